@@ -30,6 +30,10 @@ type Settings struct {
 	RetryAttempts int           // in all, before a message is dead
 	RetryMaxAge   time.Duration // from the first failed attempt on
 
+	// RetryShortest and RetryLongest bound the sum of the pauses between the attempts
+	// of a message that always fails.
+	RetryShortest, RetryLongest time.Duration
+
 	DeadLetterRetention time.Duration // of dead letters that somebody has decided
 }
 
@@ -60,6 +64,8 @@ type storedSettings struct {
 	TooOld              string  `json:"too_old,omitempty"`
 	RetryAttempts       int     `json:"retry_attempts,omitempty"`
 	RetryMaxAge         seconds `json:"retry_max_age,omitempty"`
+	RetryShortest       seconds `json:"retry_shortest,omitempty"`
+	RetryLongest        seconds `json:"retry_longest,omitempty"`
 	DeadLetterRetention seconds `json:"dead_letter_retention,omitempty"`
 }
 
@@ -106,6 +112,7 @@ func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, setting
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
 		MaxPayload: settings.MaxPayload, Ordering: settings.Ordering, TooOld: settings.TooOld,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
+		RetryShortest: seconds(settings.RetryShortest), RetryLongest: seconds(settings.RetryLongest),
 		DeadLetterRetention: seconds(settings.DeadLetterRetention),
 	})
 	if err == nil {
@@ -153,6 +160,7 @@ func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings
 			Retention: time.Duration(stored.Retention), HandlerTimeout: time.Duration(stored.HandlerTimeout),
 			MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld,
 			RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),
+			RetryShortest: time.Duration(stored.RetryShortest), RetryLongest: time.Duration(stored.RetryLongest),
 			DeadLetterRetention: time.Duration(stored.DeadLetterRetention),
 		}
 		return c, nil

@@ -115,7 +115,11 @@ func (in *Inbox) claim(ctx context.Context, t *task, outcome handler.Outcome) (*
 	if t.committedByHandler() {
 		b.Queue(in.rows.claimCommittedAsDead, in.consumerID, t.identity.id, t.buried.committed.stamp)
 	} else {
-		in.store.QueueClaim(b, entries[:], t.stored != nil, in.limits)
+		limits := in.limits
+		if outcome == handler.Stored {
+			limits = in.storeLimits
+		}
+		in.store.QueueClaim(b, entries[:], t.stored != nil, limits)
 	}
 	switch outcome {
 	case handler.Processed:

@@ -71,6 +71,10 @@ type Config struct {
 
 	// RetryOf, if set, returns the schedule for an error: what is zero in it is as
 	// in Retry. It is asked with each failed attempt.
+	//
+	// Each distinct schedule counts its own attempts and its own age, also across
+	// processes. The largest Attempts and the largest MaxAge among the schedules of
+	// a message's errors bound its totals.
 	RetryOf func(err error) Retry
 
 	// Ordering is what messages of one key wait for. Defaults to [PerKey].
@@ -230,7 +234,6 @@ func (c Config) withDefaults(maxConns int32) Config {
 		setDefault(&c.QuickAttempts, min(3, c.Retry.Attempts))
 	}
 	setDefault(&c.QuickAttempts, 3)
-	c.Retry = c.Retry.withDefaults(c.QuickAttempts)
 	setDefault(&c.MaxStored, 10_000_000)
 	setDefault(&c.MaxStoredPerKey, 100_000)
 	setDefault(&c.Lease, min(max(time.Minute, 2*c.HandlerTimeout), 24*time.Hour))
@@ -242,6 +245,7 @@ func (c Config) withDefaults(maxConns int32) Config {
 	setDefault(&c.MaxInFlight, 10_000)
 	setDefault(&c.MaxInFlightBytes, 64<<20)
 	setDefault(&c.Retention, 14*24*time.Hour)
+	c.Retry = c.Retry.withDefaults(c.QuickAttempts, c.Retention)
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
@@ -363,9 +367,11 @@ func (c Config) settings(maxConns int32) dedup.Settings {
 	if c.TooOld == TooOldRun {
 		tooOld = "run"
 	}
+	shortest, longest := c.schedule().window()
 	return dedup.Settings{
 		Workers: c.Workers, PoolSize: int(maxConns), Retention: c.Retention, HandlerTimeout: c.HandlerTimeout, MaxPayload: c.MaxPayload,
 		Ordering: c.Ordering.String(), TooOld: tooOld,
 		RetryAttempts: c.Retry.Attempts, RetryMaxAge: c.Retry.MaxAge, DeadLetterRetention: c.DeadLetterRetention,
+		RetryShortest: shortest, RetryLongest: longest,
 	}
 }

@@ -58,7 +58,7 @@ func TestNew_Defaults(t *testing.T) {
 			require.Equal(t, 10_000, cfg.MaxInFlight)
 			require.Equal(t, 64<<20, cfg.MaxInFlightBytes)
 			require.Equal(t, 14*24*time.Hour, cfg.Retention)
-			require.Equal(t, inbox.Retry{Attempts: 8, Delay: time.Second, MaxDelay: 30 * time.Second, MaxAge: 24 * time.Hour}, cfg.Retry)
+			require.Equal(t, inbox.Retry{Attempts: 60, Delay: time.Second, MaxDelay: 5 * time.Minute, MaxAge: 24 * time.Hour}, cfg.Retry)
 			require.Nil(t, cfg.RetryOf)
 			require.Equal(t, inbox.PerKey, cfg.Ordering)
 			require.Equal(t, 10_000_000, cfg.MaxStored)
@@ -91,8 +91,8 @@ func TestNew_Attempts(t *testing.T) {
 	}{
 		{name: "FewInAll", all: 2, wantQuick: 2, wantAll: 2, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
 		{name: "ManyInAll", all: 100, wantQuick: 3, wantAll: 100, maxStored: -1, wantMaxStored: -1, wantsWorkAhead: 32},
-		{name: "ManyQuick", quick: 10, wantQuick: 10, wantAll: 10, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
-		{name: "FewQuick", quick: 1, wantQuick: 1, wantAll: 8, wantMaxStored: 10_000_000, workAhead: 1, wantsWorkAhead: 1},
+		{name: "ManyQuick", quick: 10, wantQuick: 10, wantAll: 67, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
+		{name: "FewQuick", quick: 1, wantQuick: 1, wantAll: 58, wantMaxStored: 10_000_000, workAhead: 1, wantsWorkAhead: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -166,7 +166,7 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		},
 		{name: "NegativeDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Delay: -1}}, want: "Retry.Delay is -1ns"},
 		{
-			name: "MaxDelayBelowDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Delay: time.Minute}},
+			name: "MaxDelayBelowDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Attempts: 8, Delay: time.Minute}},
 			want: "Retry.MaxDelay is 30s; it must not be below Retry.Delay, which is 1m0s",
 		},
 		{

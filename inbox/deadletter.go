@@ -249,7 +249,7 @@ func (in *Inbox) announce(ctx context.Context, t *task, letter *dlq.Letter) {
 	}
 	in.cfg.Logger.ErrorContext(ctx, "message is dead: a person must decide", in.attrs(t,
 		slog.Int64("dead_letter", letter.ID), slog.String("reason", string(letter.Reason)),
-		slog.Int("attempts", t.attempts), slog.Any("error", cause))...)
+		slog.Int("attempts", t.attempts), t.failures.logAttr(), slog.Any("error", cause))...)
 	in.observe(ctx, Event{Kind: DeadLettered, Message: t.msg, Attempt: t.attempts, Reason: string(letter.Reason), Err: cause})
 	in.callPerson(ctx, letter)
 }

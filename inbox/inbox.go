@@ -26,6 +26,8 @@ type Inbox struct {
 	handle     handler.Func
 	cfg        Config
 
+	defaultAttempts bool // the user did not set Retry.Attempts
+
 	store   dedup.Store
 	letters dlq.Store
 	tables  *tables
@@ -40,6 +42,8 @@ type Inbox struct {
 	lanes    *lanes
 	keeper   *keeper
 	flights  flights
+	storing  flights // calls of Store
+	blocked  blockedKeys
 	counters counters
 
 	failedBefore failedBefore
@@ -77,6 +81,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		errs = append(errs, errors.New("handler is nil"))
 	}
 	maxConns := pool.Config().MaxConns
+	defaultAttempts := cfg.Retry.Attempts == 0
 	cfg = cfg.withDefaults(maxConns)
 	errs = append(errs, dedup.CheckConsumer(consumer), schema.CheckName(cfg.Schema), cfg.validate(maxConns))
 	if err := errors.Join(errs...); err != nil {
@@ -95,6 +100,9 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		events:     outbox.NewWriter(cfg.Schema).WithCodec(cfg.Codec),
 		limits:     dedup.NewLimits(cfg.LockTimeout, cfg.HandlerTimeout+cfg.WatchdogGrace),
 		flights:    flights{byID: make(map[dedup.ID]*task)},
+		storing:    flights{byID: make(map[dedup.ID]*task)},
+
+		defaultAttempts: defaultAttempts,
 
 		storeLimits:  dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), cfg.HandlerTimeout+cfg.WatchdogGrace),
 		failedBefore: failedBefore{byID: make(map[dedup.ID]putOff)},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"time"
 
 	"github.com/semel-go/semel/breaker"
@@ -213,26 +214,25 @@ func (in *Inbox) fail(ctx context.Context, t *task, cause error) error {
 	if t.buried != nil || t.later != nil { // what cannot be written is retried for ever
 		return in.outage(ctx, t, cause)
 	}
+	s := in.charge(t, cause)
 	if b := t.toBlame(cause); b != nil {
 		return in.waitForDependency(ctx, t, b, cause)
 	}
-	retry := in.retryOf(cause)
-	if t.attempts >= retry.Attempts || time.Since(t.failures.first) >= retry.MaxAge {
+	h := history{attempts: t.attempts, first: t.failures.first, tallies: t.failures.tallies}
+	left := s.allowance(h, time.Now())
+	if left.exhausted() {
 		in.bury(t, dlq.Exhausted, cause)
 		return nil
 	}
-	asked, askedFor := handler.RetryDelay(cause)
-	if t.attempts >= in.cfg.QuickAttempts || asked > in.cfg.QuickMaxDelay && !mayOpenBreaker(cause) {
-		delay := retry.delay(t.attempts, in.cfg.QuickAttempts)
-		if askedFor {
-			delay = asked
-		}
-		in.postponed(ctx, t, delay, cause)
+	hint := retryHint{mayOpenBreaker: mayOpenBreaker(cause)}
+	hint.delay, hint.asked = handler.RetryDelay(cause)
+	if !s.inPlace(h, hint) {
+		in.postponed(ctx, t, s.delay(left, hint, rand.Float64()), left, cause)
 		return nil
 	}
 	delay := t.quickDelay(in.cfg)
-	if askedFor {
-		delay = min(asked, in.cfg.QuickMaxDelay)
+	if hint.asked {
+		delay = min(hint.delay, in.cfg.QuickMaxDelay)
 	}
 	in.cfg.Logger.WarnContext(ctx, "attempt failed", in.attrs(t,
 		slog.Int("attempt", t.attempts), slog.Duration("retry_in", delay), slog.Any("error", cause))...)
@@ -260,12 +260,20 @@ func (in *Inbox) failed(t *task, cause error) {
 	t.failures.last = now
 	in.counters.failedAttempts.Add(1)
 	if b := breaker.Of(cause); b != nil {
-		t.failedCalls = append(t.failedCalls, failedCall{b, now})
+		t.failedCalls = append(t.failedCalls, failedCall{breaker: b, at: now})
 	}
 }
 
-// failures is what the dead letter will tell.
-type failures struct{ first, last time.Time }
+// failures describes the failed attempts of a message.
+type failures struct {
+	first, last time.Time
+	tallies     tallies
+}
+
+// logAttr is the time from the first failed attempt to the latest.
+func (f failures) logAttr() slog.Attr {
+	return slog.Duration("failing_for", f.last.Sub(f.first).Round(time.Millisecond))
+}
 
 func (t *task) quickDelay(cfg Config) time.Duration {
 	if t.quick == nil {

@@ -17,6 +17,7 @@ import (
 type failedCall struct {
 	breaker *breaker.Breaker
 	at      time.Time
+	retry   Retry // the schedule that counted the attempt
 }
 
 // isPardoned reports that the breaker has opened since. It may be closed again.
@@ -41,7 +42,13 @@ func (t *task) toBlame(cause error) *breaker.Breaker {
 // forgive takes the failures off that say nothing about the message any more.
 func (in *Inbox) forgive(t *task) (any bool) {
 	before := len(t.failedCalls)
-	t.failedCalls = slices.DeleteFunc(t.failedCalls, failedCall.isPardoned)
+	t.failedCalls = slices.DeleteFunc(t.failedCalls, func(f failedCall) bool {
+		if !f.isPardoned() {
+			return false
+		}
+		t.failures.tallies = t.failures.tallies.remove(f.retry)
+		return true
+	})
 	n := before - len(t.failedCalls)
 	if n == 0 {
 		return false

@@ -110,5 +110,6 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	r.MessageID, r.Message, r.Altered = id.Bytes, message.Message(), message.Altered()
 	r.StoredAt, r.ReadyAt, r.ParkedAt = msgrow.UTC(at), msgrow.UTC(ready), msgrow.UTC(parked)
 	r.FirstFailedAt, r.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)
+	r.Errors = withoutTallies(r.Errors)
 	return r, nil
 }

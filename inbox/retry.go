@@ -5,21 +5,27 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/breaker"
 )
 
 // Retry is a schedule of attempts. The first ones are quick, see
 // [Config.QuickAttempts]; before each later one the message waits in the inbox,
 // and its source goes on.
+//
+// With the defaults a failing message is retried for more than 1 hour, typically 2.
+// Its pauses add up to at most 4 h 9 min.
 type Retry struct {
 	// Attempts is how many a message gets in all, quick ones among them. Then it
-	// goes to the dead letters. Defaults to 8, or to QuickAttempts if that is more.
+	// goes to the dead letters. Defaults to QuickAttempts plus 57, which is 60.
 	Attempts int
 
 	// Delay and MaxDelay shape the pause before attempts from the inbox: the n-th
 	// is drawn evenly from 0 to min(MaxDelay, Delay·2ⁿ), when it is written. An
 	// error marked with [handler.RetryAfter] says itself how long, also beyond
-	// MaxDelay. Default to 1 s and 30 s.
+	// MaxDelay. If Attempts is not set, such an error can only lengthen the pause.
+	//
+	// Delay defaults to 1 s and MaxDelay to 5 min. MaxDelay defaults to 30 s if
+	// Attempts is set, or if MaxAge or [Config.Retention] leaves no room for 5 min.
 	Delay    time.Duration
 	MaxDelay time.Duration
 
@@ -28,11 +34,20 @@ type Retry struct {
 	MaxAge time.Duration
 }
 
-func (r Retry) withDefaults(quick int) Retry {
-	setDefault(&r.Attempts, max(8, quick))
+// With these values the pauses of a message add up to more than an hour.
+const (
+	defaultStoredAttempts = 57
+	defaultMaxDelay       = 5 * time.Minute
+)
+
+func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	setDefault(&r.Delay, time.Second)
-	setDefault(&r.MaxDelay, 30*time.Second)
 	setDefault(&r.MaxAge, 24*time.Hour)
+	if r.Attempts == 0 && r.MaxAge >= defaultMaxDelay && (retention < 0 || retention > r.MaxAge+defaultMaxDelay) {
+		setDefault(&r.MaxDelay, defaultMaxDelay)
+	}
+	setDefault(&r.MaxDelay, 30*time.Second)
+	setDefault(&r.Attempts, max(quick+defaultStoredAttempts, quick)) // the sum may overflow
 	return r
 }
 
@@ -76,15 +91,25 @@ func (r Retry) validate(quick int, retention time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// delay is the pause before an attempt from the inbox, after so many failed.
-func (r Retry) delay(failed, quick int) time.Duration {
-	return jitter.Draw(r.Delay, r.MaxDelay, max(failed-quick, 0)+1)
+// schedule returns the schedule of Config.Retry.
+func (c Config) schedule() schedule {
+	return schedule{Retry: c.Retry, quick: c.QuickAttempts, quickMaxDelay: c.QuickMaxDelay}
 }
 
-// retryOf is the schedule for a message that failed with err.
-func (in *Inbox) retryOf(err error) Retry {
+// charge returns the schedule for cause and counts the latest failed attempt of t
+// against it. Without RetryOf there is one schedule, which needs no tally.
+func (in *Inbox) charge(t *task, cause error) schedule {
+	s := in.cfg.schedule()
+	s.defaultAttempts = in.defaultAttempts
 	if in.cfg.RetryOf == nil {
-		return in.cfg.Retry
+		t.failures.tallies = nil
+		return s
 	}
-	return in.cfg.Retry.over(in.cfg.RetryOf(err))
+	own := in.cfg.RetryOf(cause)
+	s.Retry, s.defaultAttempts = s.over(own), s.defaultAttempts && own.Attempts == 0
+	t.failures.tallies = t.failures.tallies.add(s.Retry, t.failures.last.Sub(t.failures.first))
+	if breaker.Of(cause) != nil {
+		t.failedCalls[len(t.failedCalls)-1].retry = s.Retry
+	}
+	return s
 }

@@ -27,6 +27,11 @@ type Stats struct {
 	Paused  bool
 
 	GatesClosed []string // dependencies of [Config.Gates] that are away
+
+	// Blocked counts the consumer's blocked keys, and BlockedKeys names the 20 oldest.
+	// With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.
+	Blocked     int
+	BlockedKeys []BlockedKey
 }
 
 // counters are the fields of Stats that only ever change by addition.
@@ -49,6 +54,7 @@ func (c *counters) handled() int64 {
 func (in *Inbox) Stats() Stats {
 	c := &in.counters
 	running, waiting := in.lanes.counts()
+	blockedKeys, blocked := in.blocked.snapshot()
 	return Stats{
 		Processed:      c.outcomes[handler.Processed].Load(),
 		Superseded:     c.outcomes[handler.Superseded].Load(),
@@ -66,5 +72,7 @@ func (in *Inbox) Stats() Stats {
 		Stuck:          int(c.stuck.Load()),
 		Paused:         c.paused.Load() > 0,
 		GatesClosed:    in.keeper.away(),
+		Blocked:        blocked,
+		BlockedKeys:    blockedKeys,
 	}
 }

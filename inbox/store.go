@@ -34,7 +34,7 @@ type queries struct {
 
 	decideLetter, enqueue, isWaiting string
 
-	waiting, status, list, content, countBefore, runNow, replayed string // for people
+	waiting, status, list, content, countBefore, runNow, replayed, blockedKeys string // for people
 }
 
 //go:embed queries/lock.sql
@@ -187,7 +187,7 @@ func newTables(schemaName string) *tables {
 			journaled: q(journaledSQL), journalBegin: q(journalBeginSQL), journalEnd: q(journalEndSQL), journalForget: q(journalForgetSQL), isFull: q(isFullSQL), ends: q(endsSQL), storeAtOnce: q(storeAtOnceSQL), lockMany: q(lockManySQL), unparkSettled: q(unparkSettledSQL), journalPurge: q(journalPurgeSQL),
 			decideLetter: q(decideLetterSQL), enqueue: q(enqueueSQL), isWaiting: q(isWaitingSQL),
 			waiting: q(waitingSQL), status: q(statusSQL), list: q(listSQL), content: q(contentSQL), countBefore: q(countBeforeSQL),
-			runNow: q(runNowSQL), replayed: q(replayedSQL),
+			runNow: q(runNowSQL), replayed: q(replayedSQL), blockedKeys: q(blockedKeysSQL),
 			probe: q(probeSQL), probeLetters: q(probeLettersSQL), claimCommitted: q(claimCommittedSQL), claimCommittedAsDead: q(claimCommittedAsDeadSQL), lockRow: q(lockRowSQL), hasPlace: q(hasPlaceSQL),
 		},
 	}

@@ -28,6 +28,7 @@ type stored struct {
 	fingerprint pgtype.Int8
 	letterID    int64 // the dead letter that holds the message; 0: the row does
 	attempts    int   // that failed before
+	tallies     tallies
 	failing     time.Duration
 	age         time.Duration // since it was stored
 	abandoned   bool          // who held it before died or froze
@@ -45,14 +46,16 @@ func (s *stored) scan(row pgx.CollectableRow) error {
 		id           pgtype.UUID
 		letter       pgtype.Int8
 		failing, age pgtype.Interval
+		counted      pgtype.Text
 	)
-	own := []any{&s.seq, &id, &s.key, &s.fingerprint, &letter, &s.attempts, &failing, &age, &s.abandoned}
+	own := []any{&s.seq, &id, &s.key, &s.fingerprint, &letter, &s.attempts, &failing, &age, &s.abandoned, &counted}
 	if err := row.Scan(append(own, s.message.Targets()...)...); err != nil {
 		return err
 	}
 	s.id, s.letterID = id.Bytes, letter.Int64
 	s.failing, s.age = max(duration(failing), 0), duration(age)
 	s.attempts = min(max(s.attempts, 0), maxAttempts)
+	s.tallies = parseTallies(counted.String)
 	return nil
 }
 
@@ -80,7 +83,7 @@ func (in *Inbox) taskOf(s *stored, msg *handler.Message, letter *dlq.Letter) *ta
 	t := &task{stored: s, msg: msg, replay: letter, attempts: s.attempts}
 	if s.attempts > 0 {
 		t.failures.first = time.Now().Add(-s.failing)
-		t.failures.last = t.failures.first
+		t.failures.last, t.failures.tallies = t.failures.first, s.tallies
 		t.failedCalls = in.failedBefore.recall(s.id, s.attempts)
 	}
 	t.key = laneKey(t.msg)

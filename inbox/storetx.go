@@ -18,7 +18,7 @@ import (
 // keys is kept ([Config.Ordering]), and short, since others that store a message of
 // the same key wait for its end.
 //
-// The outcome is that of [Inbox.Store]. A copy that another transaction holds is
+// The outcome is that of [Inbox.Store]. A copy whose first claim is uncommitted is
 // waited for, as long as tx's lock_timeout allows; no setting of tx is changed.
 // After an error tx must be rolled back, if the database has not done so.
 //
@@ -85,6 +85,13 @@ func (in *Inbox) claimAndStoreTx(ctx context.Context, tx pgx.Tx, t *task) (handl
 		if _, err := tx.Exec(ctx, schema.Qualify(aliasRemoveSQL, in.cfg.Schema), in.consumerID, t.identity.id); err != nil {
 			return 0, fmt.Errorf("remove an alias: %w", err)
 		}
+	}
+	// A claim would wait for a worker that handles the message.
+	switch seen, err := in.store.SeenMany(ctx, tx, in.consumerID, []dedup.ID{t.identity.id}); {
+	case err != nil:
+		return 0, err
+	case seen[t.identity.id].Found:
+		return in.knownTx(ctx, tx, t)
 	}
 	entries := []dedup.Entry{t.entry(in.consumerID, outcome)}
 	won, err := in.store.ClaimMany(ctx, tx, in.consumerID, entries, outcome)

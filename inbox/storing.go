@@ -48,7 +48,7 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 	} else if v.kind == permanent {
 		in.bury(t, reasonOf(v.err), v.err)
 	}
-	outcome, err := in.storeUntilSettled(ctx, t)
+	outcome, err := in.storeOnce(ctx, t)
 	if err != nil {
 		return 0, fmt.Errorf("store message %.255q for consumer %q: %w", msg.ID, in.consumer, err)
 	}
@@ -60,8 +60,10 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // a lane and a worker: it waits for no handler.
 func (in *Inbox) storeUntilSettled(ctx context.Context, t *task) (handler.Outcome, error) {
 	patience := jitter.New(in.cfg.QuickDelay, in.cfg.QuickMaxDelay)
+	step := in.firstStoreStep
 	for tries := 1; ; tries++ {
-		v := in.step(ctx, t)
+		v := step(ctx, t)
+		step = in.step
 		if v.kind == elsewhere && t.buried == nil {
 			v = in.inOtherHandsAlready(ctx, t)
 		}
@@ -177,7 +179,7 @@ func (in *Inbox) tooManyOfKey(t *task) error {
 func (in *Inbox) newRow(t *task, letter int64) newRow {
 	r := newRow{letter: pgtype.Int8{Int64: letter, Valid: letter != 0}, maxPerKey: in.cfg.MaxStoredPerKey}
 	if t.later != nil {
-		r.delay, r.errors, r.payload = t.later.delay, storable(t.later.errors), t.later.payload
+		r.delay, r.errors, r.payload = t.later.delay, t.storedErrors(), t.later.payload
 	}
 	if letter != 0 || r.maxPerKey < 0 || !in.ordered(t) {
 		r.maxPerKey = 0 // a place that must be kept, or that nothing waits behind
@@ -259,6 +261,11 @@ func (in *Inbox) firstArgs(t *task, key pgtype.Int8, r newRow) []any {
 	return []any{in.consumerID, key, t.identity.id, t.identity.fingerprint, t.attempts, t.failing(), r.errors, interval(r.delay)}
 }
 
+// storedErrors is the value of the column errors for a postponed message.
+func (t *task) storedErrors() []string {
+	return t.failures.tallies.appendTo(storable(t.later.errors))
+}
+
 // storable are errors as the database takes them: what a handler got as an answer
 // may be anything.
 func storable(errs []string) []string {
@@ -280,7 +287,7 @@ func (in *Inbox) putOff(ctx context.Context, t *task) verdict {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
 	_, err := in.pool.Exec(timed, in.rows.retry, in.consumerID, t.stored.id, t.stored.owner,
-		interval(t.later.delay), t.attempts, t.failing(), storable(t.later.errors))
+		interval(t.later.delay), t.attempts, t.failing(), t.storedErrors())
 	if err != nil {
 		return in.judgeOwn(ctx, fmt.Errorf("put message off: %w", err))
 	}
@@ -302,9 +309,10 @@ func (in *Inbox) notYet(ctx context.Context, t *task) verdict {
 }
 
 // postponed decides that the next attempt is made from the inbox.
-func (in *Inbox) postponed(ctx context.Context, t *task, delay time.Duration, cause error) {
+func (in *Inbox) postponed(ctx context.Context, t *task, delay time.Duration, left allowance, cause error) {
 	t.later = &postponement{delay: delay, errors: errorChain(cause)}
 	in.cfg.Logger.WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one", in.attrs(t,
-		slog.Int("attempt", t.attempts), slog.Duration("retry_in", delay), slog.Any("error", cause))...)
+		slog.Int("attempt", t.attempts), slog.Duration("retry_in", delay), slog.Int("attempts_left", left.attemptsLeft),
+		t.failures.logAttr(), slog.Any("error", cause))...)
 	in.observe(ctx, Event{Kind: AttemptFailed, Message: t.msg, Attempt: t.attempts, Err: cause, Delay: delay})
 }

@@ -54,6 +54,6 @@ func (in *Inbox) leaveAlone(ctx context.Context, s *stored, cause error) {
 			slog.String("consumer", in.consumer), slog.Int64("seq", s.seq), slog.Any("error", cause))
 	}
 	t := &task{stored: s, attempts: s.attempts, later: &postponement{delay: delay, errors: dlq.Chain(cause)}}
-	t.failures.first = time.Now().Add(-s.failing)
+	t.failures = failures{first: time.Now().Add(-s.failing), tallies: s.tallies}
 	in.putOff(ctx, t)
 }

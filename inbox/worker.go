@@ -121,6 +121,7 @@ func (w *worker) takeAll(ctx context.Context, r *run) {
 			}
 		}
 		timer.Reset(pollAtRest)
+		in.checkBlocked(ctx)
 		room := w.room()
 		if room == 0 { // something ends, or it goes on: then there is a signal
 			continue

@@ -28,6 +28,7 @@ WITH due AS MATERIALIZED (
         CASE WHEN isfinite(i.first_failed_at) THEN clock_timestamp() - i.first_failed_at END AS failing,
         CASE WHEN isfinite(i.stored_at) THEN clock_timestamp() - i.stored_at END AS age,
         s.lease_owner IS NOT NULL AS abandoned, s.ready_at AS was_ready_at,
+        CASE WHEN starts_with(i.errors[cardinality(i.errors)], 'semel attempts by schedule: ') THEN i.errors[cardinality(i.errors)] END AS tallies,
         i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
         i.content_type, i.occurred_at,
         i.payload, i.header_names, i.header_values, i.header_tags,
@@ -35,7 +36,7 @@ WITH due AS MATERIALIZED (
         i.origin_exchange, i.origin_routing_key, i.origin_time, i.origin_redelivered, i.altered
 )
 SELECT
-    t.seq, t.message_id, t.key_hash, t.fingerprint, t.dead_letter_id, t.attempts, t.failing, t.age, t.abandoned,
+    t.seq, t.message_id, t.key_hash, t.fingerprint, t.dead_letter_id, t.attempts, t.failing, t.age, t.abandoned, t.tallies,
     t.message_text, t.raw_id, t.message_type, t.key, t.message_version, t.correlation_id, t.causation_id, t.source,
     t.content_type, t.occurred_at,
     t.payload, t.header_names, t.header_values, t.header_tags,
