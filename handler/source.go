@@ -30,6 +30,15 @@ type Sink interface {
 	Deliver(ctx context.Context, d *Delivery) error
 }
 
+// NamedSink is a [Sink] that belongs to one consumer. A source may use the name to
+// detect another consumer that takes messages from the same subscription.
+//
+// Consumer must always return the same name, and be safe for concurrent use.
+type NamedSink interface {
+	Sink
+	Consumer() string
+}
+
 // Delivery is one arrival of a message.
 type Delivery struct {
 	// Message must not be nil and belongs to the engine until the delivery is

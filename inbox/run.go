@@ -145,6 +145,9 @@ func (in *Inbox) newRun(handlers context.Context, src handler.Source) *run {
 	return r
 }
 
+// Consumer implements [handler.NamedSink].
+func (r *run) Consumer() string { return r.in.consumer }
+
 // Deliver implements [handler.Sink].
 func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
 	key := laneKey(d.Message)
