@@ -200,14 +200,23 @@ type Config struct {
 type BadIDPolicy int
 
 const (
-	// BadIDDeadLetter sends it to the dead letters, reason bad_id.
+	// BadIDDeadLetter sends it to the dead letters, reason bad_id, with one
+	// exception. If the message carries no id at all and [Config.ID] is nil, it is
+	// handled once under its position in the source (Kafka: topic id, partition,
+	// offset). A resent or mirrored copy has another position and is handled again.
 	BadIDDeadLetter BadIDPolicy = iota
 
 	// BadIDPosition handles it under its position in the source (Kafka: topic
 	// id, partition, offset). This guards against redelivery only: a copy that
 	// the producer sent again is handled again. Without a position the message
 	// goes to the dead letters.
+	//
+	// It records positions in another form than the other policies. Drain the
+	// consumer before you change to or from it, or a redelivery is handled again.
 	BadIDPosition
+
+	// BadIDRequire sends it to the dead letters, reason bad_id, without exception.
+	BadIDRequire
 )
 
 // MismatchPolicy says what happens to a message whose id was seen with another
@@ -302,8 +311,8 @@ func (c Config) validate(maxConns int32) error {
 	if c.TxOptions.CommitQuery != "" {
 		refuse("TxOptions.CommitQuery is set; the engine ends the transaction itself")
 	}
-	if c.BadID < BadIDDeadLetter || c.BadID > BadIDPosition {
-		refuse("BadID is %d; it must be BadIDDeadLetter or BadIDPosition", c.BadID)
+	if c.BadID < BadIDDeadLetter || c.BadID > BadIDRequire {
+		refuse("BadID is %d; it must be BadIDDeadLetter, BadIDPosition or BadIDRequire", c.BadID)
 	}
 	if c.Mismatch < MismatchDeadLetter || c.Mismatch > MismatchSkip {
 		refuse("Mismatch is %d; it must be MismatchDeadLetter or MismatchSkip", c.Mismatch)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -76,6 +77,7 @@ func fingerprintOf(msg *handler.Message) int64 {
 
 func (in *Inbox) identifyAs(t *task, id string, err error, fingerprint int64, known bool) verdict {
 	t.identity.fingerprint = pgtype.Int8{Int64: fingerprint, Valid: known}
+	missing := err == nil && id == "" && in.cfg.ID == nil
 	if err == nil {
 		err = dedup.CheckID(id)
 	}
@@ -86,8 +88,19 @@ func (in *Inbox) identifyAs(t *task, id string, err error, fingerprint int64, kn
 		t.identity.text = dedup.Text(id, t.identity.id)
 	case in.cfg.BadID == BadIDPosition && origin.Position != "":
 		t.identity.id = dedup.HashID([]byte("position"), []byte(origin.Transport), []byte(origin.Position))
-		t.identity.text = pgtype.Text{String: printable(origin.Transport + " " + origin.Position), Valid: true}
+		t.identity.text = positionText(origin)
+	case missing && in.cfg.BadID == BadIDDeadLetter && origin.Position != "" && !hasIDHeader(t.msg):
+		// Another process may dead-letter the same record, so both claim one id.
+		t.identity.id = surrogateID(t.msg)
+		t.identity.text = positionText(origin)
+		in.warnedOfMissingID.Do(func() {
+			in.cfg.Logger.Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
+				slog.String("consumer", in.consumer), slog.String("topic", printable(origin.Topic)))
+		})
 	default:
+		if missing {
+			err = withIDAdvice(err, origin.Transport)
+		}
 		t.identity.surrogate = true
 		t.identity.id = surrogateID(t.msg)
 		return verdict{kind: permanent, err: fmt.Errorf("%w: %w", errUnusableID, err)}
@@ -98,9 +111,29 @@ func (in *Inbox) identifyAs(t *task, id string, err error, fingerprint int64, kn
 	return verdict{}
 }
 
-// surrogateID is what the dead letter of a message without a usable id is
-// claimed under: its one position where the source has one, else all that is
-// known of it.
+// hasIDHeader reports whether the producer meant to send an id, even an empty one.
+func hasIDHeader(msg *handler.Message) bool {
+	_, ok := msg.Headers.First(handler.HeaderID)
+	return ok
+}
+
+// withIDAdvice adds to err where a broker's message can carry its id.
+func withIDAdvice(err error, transport string) error {
+	switch transport {
+	case "rabbitmq":
+		return fmt.Errorf("%w: set the property message_id, the header message-id or Config.ID", err)
+	case "kafka":
+		return fmt.Errorf("%w: set the header message-id or Config.ID", err)
+	}
+	return err
+}
+
+func positionText(o *handler.Origin) pgtype.Text {
+	return pgtype.Text{String: printable(o.Transport + " " + o.Position), Valid: true}
+}
+
+// surrogateID identifies a message without a usable id: by its position, or else
+// by its topic and content. The result is stored, so its form must not change.
 func surrogateID(msg *handler.Message) dedup.ID {
 	o := &msg.Origin
 	if o.Position != "" {

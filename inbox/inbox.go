@@ -55,6 +55,8 @@ type Inbox struct {
 	wake         chan struct{} // one place: something is ready in it
 	suspects     chan struct{} // one place: empty while a suspect runs
 
+	warnedOfMissingID sync.Once
+
 	started  atomic.Bool   // the start checks passed
 	starting chan struct{} // one place: held while they run
 	pooled   atomic.Bool   // they found a pooler before the database, and prepared statements in use

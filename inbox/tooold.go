@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/brokertime"
 )
 
 // ErrTooOld is wrapped by the error of a dead letter with the reason too_old:
@@ -67,7 +68,7 @@ func (s *streak) end() {
 // is all that a young message pays.
 func (in *Inbox) mayBeForgotten(t *task) bool {
 	at := t.msg.Origin.Time
-	return !at.IsZero() && t.stored == nil && in.cfg.TooOld == TooOldDeadLetter && time.Since(at) > unpurgedAge
+	return brokertime.Plausible(at) && t.stored == nil && in.cfg.TooOld == TooOldDeadLetter && time.Since(at) > unpurgedAge
 }
 
 // queueAge queues the look at whether the message is too old behind its claim.

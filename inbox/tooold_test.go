@@ -279,3 +279,20 @@ func TestTooOld_ManyThroughProcess(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
 }
+
+// Case B4: after a purge, messages with a timestamp of 0 or in seconds became dead
+// letters and paused the consumer. Such a time is unknown, for every source.
+func TestTooOld_ImplausibleTime(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.inbox(t, effect, inbox.Config{})
+	b.purged(t, "14 days")
+	now := time.Now()
+	for _, millis := range []int64{0, -1, 1, now.Unix(), 9_999_999_999, now.UnixMicro(), now.UnixNano()} {
+		msg := message(fmt.Sprint("evt_", millis))
+		msg.Origin.Time = time.UnixMilli(millis)
+		requireProcessedAs(t, in, msg, handler.Processed)
+	}
+	requireProcessedAs(t, in, old("historic", 40*365*day), handler.Dead)
+}

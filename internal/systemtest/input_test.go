@@ -79,7 +79,7 @@ func TestInput_ThroughBrokers(t *testing.T) {
 		send(t, b.broker, sent...)
 		seen := &sightings{next: routes(), headers: map[string]handler.Headers{}}
 
-		r := b.start(t, seen.handle, inbox.Config{MaxPayload: maxPayload})
+		r := b.start(t, seen.handle, inbox.Config{MaxPayload: maxPayload, BadID: inbox.BadIDRequire})
 		r.awaitSettled(t, len(tests))
 		r.finish(t)
 

@@ -76,7 +76,7 @@ func TestPoison_RecordsReachTheDeadLettersAsTheyCame(t *testing.T) {
 		send(t, topic, good[i+1])
 	}
 
-	r := b.start(t, routes(), inbox.Config{})
+	r := b.start(t, routes(), inbox.Config{BadID: inbox.BadIDRequire})
 	r.awaitSettled(t, len(good)+len(tests))
 	r.finish(t)
 

@@ -1,0 +1,19 @@
+// Package brokertime recognises timestamps that a producer left at zero or wrote
+// in the wrong unit.
+package brokertime
+
+import "time"
+
+// A unit that is too coarse puts today into 1970. A unit that is too fine puts
+// today beyond the year 50,000.
+const (
+	earliest = 31_536_000     // 1971-01-01, in Unix seconds
+	latest   = 32_503_680_000 // 3000-01-01
+)
+
+// Plausible reports whether t lies in the years 1971 to 2999. Callers treat any
+// other time as unknown, and do not guess its unit.
+func Plausible(t time.Time) bool {
+	seconds := t.Unix()
+	return seconds >= earliest && seconds < latest
+}
