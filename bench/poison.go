@@ -30,7 +30,7 @@ func (b *bench) poison(ctx context.Context) (result, error) {
 	return b.poisoned(ctx, handler.Permanent(errPoison))
 }
 
-// poisonRetried is poison with messages that fail at each of their eight attempts.
+// poisonRetried is poison with messages that fail at every attempt.
 func (b *bench) poisonRetried(ctx context.Context) (result, error) {
 	return b.poisoned(ctx, errPoison)
 }

@@ -51,8 +51,8 @@ type GuardConfig struct {
 	CountGaps bool
 
 	// Hold keeps a version from running before the one below it: the message fails
-	// with [ErrGap] and is tried again after Hold. That spends an attempt, so it waits
-	// at most Hold times the attempts of its consumer, then it is a dead letter;
+	// with [ErrGap] and is tried again after Hold, as with [handler.RetryAfter]. That
+	// spends an attempt. After its consumer's last attempt it is a dead letter;
 	// replayed by a person it runs in spite of the gap. Only for versions that rise by
 	// one, and not with ordering Strict, where what is missing waits behind what
 	// waits for it. 0: nothing is held.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -35,7 +34,6 @@ func ExampleConfig_strict() {
 
 	in, err := inbox.New(pool, "ledger", post, inbox.Config{
 		Ordering: inbox.Strict,
-		Retry:    inbox.Retry{Attempts: 8, Delay: time.Second, MaxDelay: 30 * time.Second},
 	})
 	if err != nil {
 		log.Fatal(err)

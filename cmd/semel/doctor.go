@@ -175,6 +175,7 @@ func (d *doctorCall) examineDatabase(ctx context.Context) (findings []doctor.Fin
 		add(doctor.Retries(consumers)...)
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
+			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
 			add(doctor.Purges(ctx, conn, d.schema, consumers)...)
 			add(doctor.Archive(ctx, conn, d.schema)...)
 		}

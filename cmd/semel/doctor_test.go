@@ -119,7 +119,7 @@ func TestDoctor_SettingsByHand(t *testing.T) {
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "not everything that was asked for could be looked at")
 	require.Contains(t, r.stdout, `read the settings of consumer "billing": `)
-	require.Contains(t, r.stdout, "retries, consumer shipping: a message is retried for 24h")
+	require.Contains(t, r.stdout, "retries, consumer shipping: retries end with attempt 8 or after 24h")
 }
 
 // Case D14: rows were purged, and then Kafka delivered their messages again

@@ -1,6 +1,11 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/dedup"
+)
 
 const retryCheck = "retries"
 
@@ -15,7 +20,7 @@ func Retries(consumers []Consumer) []Finding {
 		}
 		f := Finding{
 			Check: retryCheck, Consumer: c.Name, Level: OK,
-			Found: fmt.Sprintf("a message is retried for %s, the consumer remembers for %s", span(age), span(c.Retention)),
+			Found: fmt.Sprintf("%s; the consumer remembers for %s", retryTimes(c.Settings), span(c.Retention)),
 		}
 		if c.Retention > 0 && (age < 0 || age >= c.Retention) {
 			f.Level = Problem
@@ -25,6 +30,22 @@ func Retries(consumers []Consumer) []Finding {
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// retryTimes rounds outwards, so that both bounds stay true.
+func retryTimes(s dedup.Settings) string {
+	if s.RetryLongest <= 0 { // a single attempt, or a release that does not record the times
+		return fmt.Sprintf("retries end with attempt %d or after %s, whichever comes first", s.RetryAttempts, span(s.RetryMaxAge))
+	}
+	unit := time.Second
+	if s.RetryShortest >= time.Hour {
+		unit = time.Minute
+	}
+	text := "a failing message"
+	if s.RetryShortest >= unit {
+		text += fmt.Sprintf(" is retried for at least %s and", span(s.RetryShortest.Truncate(unit)))
+	}
+	return fmt.Sprintf("%s is a dead letter after at most %s of pauses", text, span((s.RetryLongest + unit - 1).Truncate(unit)))
 }
 
 // DeadLetters compares what consumers remember with how long they keep dead

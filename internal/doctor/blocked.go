@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/semel-go/semel/inbox"
+)
+
+const blockedCheck = "blocked keys"
+
+// BlockedKeys names the keys that have been blocked for 5 minutes, for each consumer
+// with ordering Strict or ViaInbox.
+func BlockedKeys(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
+	store := inbox.NewStore(schemaName)
+	var findings []Finding
+	for _, c := range consumers {
+		if o := c.Settings.Ordering; o != inbox.Strict.String() && o != inbox.ViaInbox.String() {
+			continue
+		}
+		f := Finding{Check: blockedCheck, Level: OK, Found: "no failing or parked message has blocked its key for 5m"}
+		switch keys, total, err := store.BlockedKeys(ctx, db, c.Name); {
+		case err != nil:
+			f = Unread(blockedCheck, "", err)
+		case total > 0:
+			f.Level, f.Found = Warning, describeBlocked(keys, total)
+			f.Why = "later messages of a blocked key wait for its first message"
+			f.Do = "read the error with semel inbox show -seq N and fix the cause; then use semel inbox run-now, or replay or discard the dead letter"
+		}
+		f.Consumer = c.Name
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+func describeBlocked(keys []inbox.BlockedKey, total int) string {
+	parts := make([]string, 0, len(keys)+1)
+	for _, k := range keys {
+		by := fmt.Sprintf("seq %d", k.Seq)
+		if k.DeadLetterID != 0 {
+			by += fmt.Sprintf(", dead letter %d", k.DeadLetterID)
+		}
+		parts = append(parts, fmt.Sprintf("%.255q for %s (%s)", k.Key, span(k.For), by))
+	}
+	if total > len(keys) {
+		parts = append(parts, fmt.Sprintf("and %d more", total-len(keys)))
+	}
+	return strings.Join(parts, ", ")
+}
