@@ -166,11 +166,16 @@ func (in *Inbox) claimMany(ctx context.Context, tx pgx.Tx, tasks []*task, outcom
 			ids = append(ids, t.identity.id)
 		}
 	}
+	// A claim would wait for a worker that handles the message.
+	seen, err := in.store.SeenMany(ctx, tx, in.consumerID, ids)
+	if err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, func(e dedup.Entry) bool { return seen[e.MessageID].Found })
 	won, err := in.store.ClaimMany(ctx, tx, in.consumerID, entries, handler.Stored)
 	if err != nil {
 		return nil, err
 	}
-	seen := map[dedup.ID]dedup.Seen{}
 	if len(won) < len(entries) {
 		if seen, err = in.store.SeenMany(ctx, tx, in.consumerID, ids); err != nil {
 			return nil, err

@@ -48,6 +48,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		indexes         []string
 	}{
 		{"Take", q.take, `0, ` + owner + `, '1 min', 100, 1000000`, []string{byTime, byID}},
+		{"BlockedKeys", q.blockedKeys, `0, '5 min', 10000, 20`, []string{byTime, byKey}},
 		{"NextDue", q.nextDue, `0`, []string{byTime}},
 		{"Behind", q.behind, `0, 1, 9223372036854775807`, []string{byKey}},
 		{"GoOn", q.goOn, `0, 1`, []string{byKey, byID}},

@@ -94,6 +94,9 @@ func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, handler.Mismatch, outcome)
 			require.Equal(t, map[handler.Outcome]int{handler.Duplicate: 200}, counts())
+			outcomes, err := in.StoreAll(t.Context(), []*handler.Message{keyed("evt_1", "a"), keyed("evt_2", "a"), changed})
+			require.NoError(t, err)
+			require.Equal(t, []handler.Outcome{handler.Duplicate, handler.Stored, handler.Mismatch}, outcomes)
 			require.Zero(t, timeouts.Load())
 			require.NoError(t, pgx.BeginTxFunc(t.Context(), pool, pgx.TxOptions{BeginQuery: "BEGIN; SET LOCAL lock_timeout = '1s'"}, func(tx pgx.Tx) error {
 				outcome, err = in.StoreTx(t.Context(), tx, keyed("evt_1", "a"))
