@@ -68,8 +68,13 @@ func TestRetry_PartlyFilledStaysValid(t *testing.T) {
 	durations := []time.Duration{0, time.Millisecond, 30 * time.Second, time.Minute, 5 * time.Minute, day - time.Minute, 14*day - time.Minute}
 	n := len(durations)
 	for _, cfg := range []inbox.Config{
-		{}, {Retention: day}, {Retention: day + 31*time.Second}, {Retention: day + 5*time.Minute},
-		{QuickAttempts: 100}, {QuickAttempts: math.MaxInt}, {Retry: inbox.Retry{Attempts: 1}},
+		{},
+		{Retention: day},
+		{Retention: day + 31*time.Second},
+		{Retention: day + 5*time.Minute},
+		{QuickAttempts: 100},
+		{QuickAttempts: math.MaxInt},
+		{Retry: inbox.Retry{Attempts: 1}},
 	} {
 		for i := range n * n * n {
 			r := &cfg.Retry
