@@ -51,11 +51,13 @@ linters:
             - "**/breaker/*.go"
             - "**/internal/heapwalk/*.go"
             - "**/internal/jitter/*.go"
+            - "**/internal/pgscan/*.go"
             - "**/internal/purging/*.go"
             - "**/internal/replay/*.go"
             - "!$test"
           allow:
             - github.com/semel-go/semel/internal/jitter
+            - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/replay
           deny:
             - pkg: github.com/semel-go/semel
@@ -76,6 +78,7 @@ linters:
             - github.com/semel-go/semel/internal/evidence
             - github.com/semel-go/semel/internal/heapwalk
             - github.com/semel-go/semel/internal/jitter
+            - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
             - github.com/semel-go/semel/internal/purging
             - github.com/semel-go/semel/internal/replay
@@ -105,6 +108,7 @@ linters:
             - github.com/semel-go/semel/dedup$
             - github.com/semel-go/semel/handler
             - github.com/semel-go/semel/internal/jitter
+            - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
             - github.com/semel-go/semel/internal/replay
             - github.com/semel-go/semel/schema
@@ -125,6 +129,7 @@ linters:
             - github.com/semel-go/semel/dlq
             - github.com/semel-go/semel/handler
             - github.com/semel-go/semel/internal/jitter
+            - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
             - github.com/semel-go/semel/internal/purging
             - github.com/semel-go/semel/outbox

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/heapwalk"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // MinRetention is how long rows stay at least: a copy of a message may be on its
@@ -75,9 +76,9 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 		}
 		consumer = pgtype.Int4{Int32: ConsumerID(cfg.Consumer), Valid: true}
 	}
-	var before time.Time
+	var before pgtype.Timestamptz
 	var blocks int64
-	if err := db.QueryRow(ctx, s.queries().purgeStart, retention, s.queries().schema, table).Scan(&before, &blocks); err != nil {
+	if err := db.QueryRow(ctx, s.queries().purgeStart, retention, s.queries().schema, table).Scan(pgscan.Time(&before), &blocks); err != nil {
 		return 0, err
 	}
 	heap := heapwalk.Tables{
@@ -119,7 +120,7 @@ func (s Store) QueueWatermark(b *pgx.Batch, consumer string, told func(time.Time
 	b.Queue(s.queries().register, id, consumer)
 	b.Queue(s.queries().watermark, id).QueryRow(func(row pgx.Row) error {
 		var before pgtype.Timestamptz
-		err := row.Scan(&before)
+		err := row.Scan(pgscan.Time(&before))
 		if before.InfinityModifier == pgtype.Infinity {
 			before.Time = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 		}

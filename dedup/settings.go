@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // Settings are how a consumer is configured, as far as somebody beside it must
@@ -146,7 +148,7 @@ func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings
 		var c ConsumerSettings
 		var text []byte
 		var at pgtype.Timestamptz
-		if err := row.Scan(&c.Consumer, &text, &at); err != nil || text == nil {
+		if err := row.Scan(&c.Consumer, &text, pgscan.Time(&at)); err != nil || text == nil {
 			return c, err
 		}
 		c.NotedAt = at.Time

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // ErrNoVersion is returned by [Store.Version] for an entity of which no guarded
@@ -65,7 +67,7 @@ func (s Store) Gaps(ctx context.Context, q querier, consumer string, limit int) 
 
 func readVersion(row pgx.CollectableRow) (v EntityVersion, err error) {
 	var updated pgtype.Timestamptz
-	err = row.Scan(&v.Kind, &v.Entity, &v.Version, &v.Gaps, &v.MessageID, &updated)
+	err = row.Scan(&v.Kind, pgscan.Bytes(&v.Entity), &v.Version, &v.Gaps, &v.MessageID, pgscan.Time(&updated))
 	v.UpdatedAt = updated.Time.UTC()
 	return v, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // decode reads a row of queries/load.sql or queries/list.sql and undoes what
@@ -21,8 +22,9 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 		firstFailed, lastFailed, created, resolved, redactedAt pgtype.Timestamptz
 	)
 	own := []any{
-		&l.ID, &l.Consumer, &l.State, &l.Owner, &l.DecidedBy, &l.Count, &created, &resolved, &redactedAt,
-		&l.ConsumerID, &messageID, &l.Fingerprint, &l.Reason, &l.Attempts, &firstFailed, &lastFailed, (*msgrow.Names)(&l.Errors), &outcome,
+		&l.ID, &l.Consumer, &l.State, &l.Owner, &l.DecidedBy, &l.Count, pgscan.Time(&created), pgscan.Time(&resolved), pgscan.Time(&redactedAt),
+		&l.ConsumerID, &messageID, &l.Fingerprint, &l.Reason, &l.Attempts, pgscan.Time(&firstFailed), pgscan.Time(&lastFailed),
+		(*msgrow.Names)(&l.Errors), &outcome,
 	}
 	if err := row.Scan(append(own, message.Targets()...)...); err != nil {
 		return Letter{}, err

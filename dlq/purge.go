@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/heapwalk"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // defaultPurgeBatch is how many rows one transaction changes.
@@ -76,7 +77,8 @@ func (s Store) Purge(ctx context.Context, q querier, cfg PurgeConfig) (Purged, e
 	var blocks int64
 	rows, err := q.Query(ctx, s.queries().purgeStart, orNever(cfg.MaxAge), orNever(cfg.RedactAfter), cfg.Consumer, s.queries().schema, cfg.Open)
 	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{&deleteBefore, &redactBefore, &consumer, &blocks}, func() error { return nil })
+		_, err = pgx.ForEachRow(rows, []any{pgscan.Time(&deleteBefore), pgscan.Time(&redactBefore), &consumer, &blocks},
+			func() error { return nil })
 	}
 	if err == nil {
 		heap := heapwalk.Tables{Lookup: heapwalk.ByQuery(q.Query), Schema: s.queries().schema, Names: []string{"dead_letters"}}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 const (
@@ -42,7 +43,7 @@ func (s Store) BlockedKeys(ctx context.Context, q querier, consumer string) (old
 		var k BlockedKey
 		var key []byte
 		var age float64
-		_, err = pgx.ForEachRow(rows, []any{&key, &k.Seq, &k.DeadLetterID, &age, &total}, func() error {
+		_, err = pgx.ForEachRow(rows, []any{pgscan.Bytes(&key), &k.Seq, &k.DeadLetterID, &age, &total}, func() error {
 			k.Key, k.For = string(key), seconds(age).Truncate(time.Second)
 			oldest = append(oldest, k)
 			return nil

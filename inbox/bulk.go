@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // mostKeys bounds the keys that one transaction locks: the server's table of locks
@@ -220,10 +221,10 @@ func (in *Inbox) lockKeys(ctx context.Context, tx pgx.Tx, tasks []*task) (map[in
 		numbers[i] = lockNumber(in.consumerID, pgtype.Int8{Int64: key, Valid: true})
 	}
 	slices.Sort(numbers)
-	var now time.Time
+	var now pgtype.Timestamptz
 	b := &pgx.Batch{}
 	b.Queue(in.rows.lockMany, numbers)
-	b.Queue(`SELECT clock_timestamp()`).QueryRow(func(row pgx.Row) error { return row.Scan(&now) })
+	b.Queue(`SELECT timestamptz_send(clock_timestamp())`).QueryRow(func(row pgx.Row) error { return row.Scan(pgscan.Time(&now)) })
 	b.Queue(in.rows.ends, in.consumerID, keys).Query(func(rows pgx.Rows) error {
 		var key, last, first int64
 		_, err := pgx.ForEachRow(rows, []any{&key, &last, &first}, func() error {
@@ -233,9 +234,9 @@ func (in *Inbox) lockKeys(ctx context.Context, tx pgx.Tx, tasks []*task) (map[in
 		return err
 	})
 	if err := tx.SendBatch(ctx, b).Close(); err != nil {
-		return nil, now, fmt.Errorf("lock %d keys: %w", len(keys), err)
+		return nil, now.Time, fmt.Errorf("lock %d keys: %w", len(keys), err)
 	}
-	return ends, now, nil
+	return ends, now.Time, nil
 }
 
 // storedColumns are the columns of [Inbox.copiedRow].

@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // State is what a message of the inbox waits for.
@@ -101,7 +102,7 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	)
 	own := []any{
 		&r.Seq, &r.Consumer, &r.ConsumerID, &id, &r.State, &r.Fingerprint,
-		&at, &ready, &parked, &firstFailed, &lastFailed,
+		pgscan.Time(&at), pgscan.Time(&ready), pgscan.Time(&parked), pgscan.Time(&firstFailed), pgscan.Time(&lastFailed),
 		&r.Attempts, &r.DeadLetterID, (*msgrow.Names)(&r.Errors), &r.Damage,
 	}
 	if err := row.Scan(append(own, message.Targets()...)...); err != nil {

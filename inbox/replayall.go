@@ -134,7 +134,7 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 // look finds out what has become of the replays that began.
 func (b *bulkReplay) look(ctx context.Context) error {
 	d := &b.done
-	rows, err := b.db.Query(ctx, b.store.tables().rows.replayed, d.Begun, b.claimed)
+	rows, err := b.db.Query(ctx, b.store.tables().rows.replayed, d.Begun, uuids(b.claimed))
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&d.Waiting, &d.Handled, &d.DiedAgain, &d.Superseded, &d.Skipped}, func() error { return nil })
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 const (
@@ -97,7 +98,7 @@ func (s Store) count(ctx context.Context, q querier, c *ConsumerStatus) (full bo
 	var stored, due int64
 	var oldestReady, oldest float64
 	var next pgtype.Timestamptz
-	columns := []any{&stored, &c.Ready, &due, &c.Taken, &c.Parked, &oldestReady, &oldest, &next}
+	columns := []any{&stored, &c.Ready, &due, &c.Taken, &c.Parked, &oldestReady, &oldest, pgscan.Time(&next)}
 	_, err = pgx.ForEachRow(rows, columns, func() error { return nil })
 	c.Delayed = max(due-c.Taken, 0)
 	c.Behind = max(stored-c.Ready-due-c.Parked, 0)

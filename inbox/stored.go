@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // stored is a message of the inbox that this process holds by a lease. The
@@ -48,7 +49,7 @@ func (s *stored) scan(row pgx.CollectableRow) error {
 		failing, age pgtype.Interval
 		counted      pgtype.Text
 	)
-	own := []any{&s.seq, &id, &s.key, &s.fingerprint, &letter, &s.attempts, &failing, &age, &s.abandoned, &counted}
+	own := []any{&s.seq, &id, &s.key, &s.fingerprint, &letter, &s.attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &s.abandoned, &counted}
 	if err := row.Scan(append(own, s.message.Targets()...)...); err != nil {
 		return err
 	}

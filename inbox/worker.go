@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 const (
@@ -203,7 +204,7 @@ func (w *worker) take(ctx context.Context, n int) (taken []*stored, due time.Dur
 	due = pollAtRest
 	b.Queue(in.rows.nextDue, in.consumerID).QueryRow(func(row pgx.Row) error {
 		var until pgtype.Interval
-		if err := row.Scan(&until); err != nil || !until.Valid {
+		if err := row.Scan(pgscan.Interval(&until)); err != nil || !until.Valid {
 			return err
 		}
 		due = min(max(duration(until), lockedDelay), pollAtRest)

@@ -9,6 +9,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // archiveBatch is what goes into one object, as it stands in the database: whoever
@@ -54,7 +56,8 @@ func decodeBatch(row pgx.CollectableRow) (*archiveBatch, error) {
 		first, last         pgtype.Int8
 		archivedAt, retains pgtype.Timestamptz
 	)
-	err := row.Scan(&b.id, &b.ids, &object, &events, &sum, &first, &last, &archivedAt, &retains, &b.verified)
+	err := row.Scan(&b.id, &b.ids, &object, &events, pgscan.Bytes(&sum), &first, &last,
+		pgscan.Time(&archivedAt), pgscan.Time(&retains), &b.verified)
 	if err != nil || b.ids == nil {
 		return b, err
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // archivedRow is a row of the outbox as a line of the archive has it: all columns
@@ -53,9 +55,11 @@ func (r *archivedRow) scan(rows pgx.Rows, version *rowVersion) error {
 	var values [][]byte
 	err := rows.Scan(
 		&version.place, &version.xmin, &r.Seq, &r.ID, &r.AggregateType, &r.AggregateID, &r.Type, &r.Version,
-		&r.CreatedAt, &r.PublishedAt, &r.DiscardedAt, &r.OccurredAt, &r.ContentType, &r.CorrelationID, &r.CausationID, &r.Source,
-		(*[]byte)(&r.Payload), &r.HeaderNames, &values, &r.HeaderTags, &r.Attempts, &r.LastError,
-		&r.FirstFailedAt, &r.NextAttemptAt, &r.QuarantinedAt, &r.LeaseEpoch, &r.LeaseAttempts,
+		pgscan.Time(&r.CreatedAt.Timestamptz), pgscan.Time(&r.PublishedAt.Timestamptz), pgscan.Time(&r.DiscardedAt.Timestamptz),
+		pgscan.Time(&r.OccurredAt.Timestamptz), &r.ContentType, &r.CorrelationID, &r.CausationID, &r.Source,
+		pgscan.Bytes((*[]byte)(&r.Payload)), &r.HeaderNames, pgscan.BytesArray(&values), &r.HeaderTags, &r.Attempts, &r.LastError,
+		pgscan.Time(&r.FirstFailedAt.Timestamptz), pgscan.Time(&r.NextAttemptAt.Timestamptz),
+		pgscan.Time(&r.QuarantinedAt.Timestamptz), &r.LeaseEpoch, &r.LeaseAttempts,
 	)
 	if values != nil {
 		r.HeaderValues = make([]blob, len(values))

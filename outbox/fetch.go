@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // HeaderAttempt is the header that says the how manieth attempt to publish an
@@ -169,8 +170,8 @@ const (
 // costs nothing.
 func (f *eventRow) scan(rows pgx.Rows) error {
 	*f = eventRow{targets: [...]any{
-		&f.seq, &f.id, &f.shard, nil, nil, nil, &f.version, &f.payload, nil,
-		&f.occurred, nil, nil, nil, &f.names, &f.values, nil, &f.attempts,
+		&f.seq, &f.id, &f.shard, nil, nil, nil, &f.version, pgscan.Bytes(&f.payload), nil,
+		pgscan.Time(&f.occurred), nil, nil, nil, &f.names, pgscan.BytesArray(&f.values), nil, &f.attempts,
 	}}
 	for i, value := range rows.RawValues() {
 		if value == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/heapwalk"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // defaultPurgeBatch is how many rows one transaction deletes.
@@ -58,18 +59,18 @@ func (s Store) Purge(ctx context.Context, db querier, olderThan time.Duration, c
 	if cfg.Batch < 0 || olderThan < 0 || cfg.ArchiveRetention < 0 {
 		return 0, fmt.Errorf("purge the outbox: batch %d, age %s and archive retention %s must not be negative", cfg.Batch, olderThan, cfg.ArchiveRetention)
 	}
-	var before time.Time
+	var before pgtype.Timestamptz
 	var blocks int64
 	rows, err := db.Query(ctx, s.queries().purgeStart, olderThan, s.queries().schema)
 	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{&before, &blocks}, func() error { return nil })
+		_, err = pgx.ForEachRow(rows, []any{pgscan.Time(&before), &blocks}, func() error { return nil })
 	}
 	switch {
 	case err != nil:
 	case cfg.Archive != nil:
 		a := archiving{
 			store: s, q: s.queries(), db: db, archive: cfg.Archive, retention: cfg.ArchiveRetention,
-			before: pgtype.Timestamptz{Time: before, Valid: true}, batch: cfg.Batch,
+			before: before, batch: cfg.Batch,
 		}
 		deleted, err = a.run(ctx, blocks, cfg.Progress)
 	default:

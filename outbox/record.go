@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // State is where an event stands.
@@ -82,9 +83,10 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 		values                                                            [][]byte
 	)
 	err := row.Scan(
-		&r.Seq, &id, &shard, &r.AggregateType, &r.AggregateID, &r.Type, &version, &contentType, &occurred,
-		&correlation, &causation, &source, &created, &published, &nextAttempt, &quarantined, &discarded, &failing,
-		&r.Attempts, &lastError, &r.Payload, &names, &values, &tags,
+		&r.Seq, &id, &shard, &r.AggregateType, &r.AggregateID, &r.Type, &version, &contentType, pgscan.Time(&occurred),
+		&correlation, &causation, &source, pgscan.Time(&created), pgscan.Time(&published), pgscan.Time(&nextAttempt),
+		pgscan.Time(&quarantined), pgscan.Time(&discarded), pgscan.Time(&failing),
+		&r.Attempts, &lastError, pgscan.Bytes(&r.Payload), &names, pgscan.BytesArray(&values), &tags,
 	)
 	if err != nil {
 		return Record{}, err

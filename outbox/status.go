@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // maxCounted bounds what a status costs when very much is pending.
@@ -107,7 +108,7 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 		var r RelayStatus
 		var id uuid.UUID
 		var started pgtype.Timestamptz
-		err := row.Scan(&id, &r.Name, &started, &r.Shards)
+		err := row.Scan(&id, &r.Name, pgscan.Time(&started), &r.Shards)
 		r.ID, r.StartedAt = id.String(), msgrow.UTC(started)
 		return r, err
 	})

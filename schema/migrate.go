@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // DB is what migrations need of a database: *pgxpool.Pool and *pgx.Conn have it.
@@ -25,7 +27,7 @@ const (
 	takeLock      = `SELECT pg_catalog.pg_advisory_xact_lock($1)`
 	schemaExists  = `SELECT count(*) FROM pg_catalog.pg_namespace WHERE nspname = $1`
 	tableExists   = `SELECT count(*) FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = 'schema_migrations'`
-	listApplied   = `SELECT version, name, oldest_binary, applied_at FROM semel.schema_migrations ORDER BY version`
+	listApplied   = `SELECT version, name, oldest_binary, timestamptz_send(applied_at) FROM semel.schema_migrations ORDER BY version`
 	recordUp      = `INSERT INTO semel.schema_migrations (version, name, oldest_binary) VALUES ($1, $2, $3)`
 	recordDown    = `DELETE FROM semel.schema_migrations WHERE version = $1`
 )
@@ -181,7 +183,7 @@ func readApplied(ctx context.Context, tx pgx.Tx, schemaName string) ([]Migration
 		applied, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (Migration, error) {
 			m := Migration{Applied: true}
 			var at pgtype.Timestamptz // one without end must not keep every program from its start
-			err := row.Scan(&m.Version, &m.Name, &m.OldestBinary, &at)
+			err := row.Scan(&m.Version, &m.Name, &m.OldestBinary, pgscan.Time(&at))
 			m.AppliedAt = at.Time
 			return m, err
 		})

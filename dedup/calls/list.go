@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // ErrNotFound is returned by [Store.Load] when there is no such call.
@@ -111,12 +112,12 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 	if f.Consumer != "" {
 		consumer = pgtype.Int4{Int32: dedup.ConsumerID(f.Consumer), Valid: true}
 	}
-	var ids []dedup.ID
+	var ids []pgtype.UUID
 	if f.Message != "" {
-		ids = append(ids, dedup.MessageID(f.Message))
+		ids = append(ids, pgtype.UUID{Bytes: dedup.MessageID(f.Message), Valid: true})
 		var claimedAs pgtype.UUID
 		if claimedAs.Scan(f.Message) == nil {
-			ids = append(ids, claimedAs.Bytes)
+			ids = append(ids, claimedAs)
 		}
 	}
 	rows, err := q.Query(ctx, s.queries().list, consumer, pgtype.Int2{Int16: int16(f.State), Valid: f.State != 0}, f.Open, f.Step, ids, f.Limit)
@@ -165,8 +166,9 @@ func decodeRecord(row pgx.CollectableRow) (r Record, err error) {
 	var text, by, letterState, codec pgtype.Text
 	var letter pgtype.Int8
 	err = row.Scan(&r.ConsumerID, &r.MessageID, &r.Step, &r.Consumer, &r.Message,
-		&r.State, &r.Generation, &r.Attempts, &r.Key, &created, &updated,
-		&sentFirst, &deadline, &lease, &r.UnderWay, &text, &by, &letter, &letterState, &r.Result, &codec)
+		&r.State, &r.Generation, &r.Attempts, &r.Key, pgscan.Time(&created), pgscan.Time(&updated),
+		pgscan.Time(&sentFirst), pgscan.Time(&deadline), pgscan.Time(&lease), &r.UnderWay, &text, &by, &letter, &letterState,
+		pgscan.Bytes(&r.Result), &codec)
 	r.CreatedAt, r.UpdatedAt = timeOf(created), timeOf(updated)
 	r.SentFirst, r.Deadline, r.LeaseUntil = timeOf(sentFirst), timeOf(deadline), timeOf(lease)
 	r.Error, r.ResolvedBy, r.LetterID, r.LetterState = text.String, by.String, letter.Int64, letterState.String

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // Result returns what the call of a step came to, as [Ledger.Do] has stored it. It is
@@ -40,7 +41,7 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 
 // load reads how a call stands.
 func (l *Ledger) load(ctx context.Context, db querier, t *try) (s stored, state State, err error) {
-	err = db.QueryRow(ctx, l.q.result, t.consumerID, t.call.MessageID, t.call.Step).Scan(&state, &s.result, &s.codec, &s.lost)
+	err = db.QueryRow(ctx, l.q.result, t.consumerID, t.call.MessageID, t.call.Step).Scan(&state, pgscan.Bytes(&s.result), &s.codec, &s.lost)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return stored{}, 0, nil

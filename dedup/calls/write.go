@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // maxError bounds the text of an error in the ledger, in bytes.
@@ -37,15 +38,17 @@ func (l *Ledger) take(ctx context.Context, db querier, t *try) error {
 		generation, attempts pgtype.Int4
 		epoch                pgtype.Int8
 		key                  pgtype.Text
+		now                  pgtype.Timestamptz
 		sentFirst, deadline  pgtype.Timestamptz
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key}
 	err := l.begin(bounded, db, t, l.q.take, args,
-		&outcome, &t.now, &taken, &state, &generation, &epoch, &attempts, &key, &sentFirst, &deadline,
-		&t.stored.result, &t.stored.codec, &t.stored.lost)
+		&outcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
+		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
 	if err != nil {
 		return handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}
+	t.now = now.Time
 	if outcome.Valid {
 		o := handler.Outcome(outcome.Int16)
 		t.stored.settled = o != handler.Stored && o != handler.Dead
@@ -80,7 +83,7 @@ func (l *Ledger) intend(ctx context.Context, db querier, t *try) (ours bool, err
 		t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		t.call.Generation, t.call.Key, interval(t.lease), interval(t.opts.Timeout + l.cfg.Grace),
 	}
-	err = l.begin(bounded, db, t, l.q.intend, args, &t.call.Attempt, &sentFirst, &deadline)
+	err = l.begin(bounded, db, t, l.q.intend, args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
 	switch {
 	case err == pgx.ErrNoRows: //nolint:errorlint // as the row returns it
 		return false, nil

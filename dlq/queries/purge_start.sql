@@ -10,8 +10,8 @@ WITH start AS MATERIALIZED (
         (SELECT c.id FROM semel.consumers AS c WHERE c.name = $3::text) AS consumer_id
 )
 SELECT
-    s.delete_before,
-    s.redact_before,
+    timestamptz_send(s.delete_before),
+    timestamptz_send(s.redact_before),
     s.consumer_id,
     CASE
         WHEN $3::text <> '' AND s.consumer_id IS NULL THEN 0

@@ -36,7 +36,7 @@ WITH candidates AS MATERIALIZED (
 )
 SELECT
     c.key, c.seq, c.letter,
-    least(extract(epoch FROM statement_timestamp()) - extract(epoch FROM c.since), 9e9)::float8,
+    least(extract(epoch FROM statement_timestamp()) - extract(epoch FROM c.since), 9e9),
     count(*) OVER ()
 FROM candidates AS c
 WHERE c.since <= statement_timestamp() - $2::interval

@@ -7,13 +7,14 @@
 -- parked, inbox_messages_consumer_id_ready_at_idx for what is ready; else the whole table.
 SELECT
     l.seq, l.consumer, l.consumer_id, l.message_id, l.state, l.fingerprint,
-    l.stored_at, l.ready_at, l.parked_at, l.first_failed_at, l.last_failed_at,
+    timestamptz_send(l.stored_at), timestamptz_send(l.ready_at), timestamptz_send(l.parked_at),
+    timestamptz_send(l.first_failed_at), timestamptz_send(l.last_failed_at),
     l.attempts, coalesce(l.dead_letter_id, 0), l.errors, l.damage,
     l.message_text, l.raw_id, l.message_type, l.key, l.message_version, l.correlation_id, l.causation_id, l.source,
-    l.content_type, l.occurred_at,
+    l.content_type, timestamptz_send(l.occurred_at),
     NULL::bytea AS payload, NULL::text[] AS header_names, NULL::bytea[] AS header_values, NULL::text AS header_tags,
     l.origin_transport, l.origin_topic, l.origin_partition, l.origin_offset, l.origin_position,
-    l.origin_exchange, l.origin_routing_key, l.origin_time, l.origin_redelivered, l.altered
+    l.origin_exchange, l.origin_routing_key, timestamptz_send(l.origin_time), l.origin_redelivered, l.altered
 FROM (
     SELECT
         i.seq, coalesce(c.name, '') AS consumer, i.consumer_id, i.message_id, coalesce(i.fingerprint, d.fingerprint) AS fingerprint,

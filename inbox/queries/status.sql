@@ -73,8 +73,8 @@ WITH clock AS MATERIALIZED (
 )
 SELECT
     stored.n, ready.n, due.n, ahead.taken, parked.n,
-    least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM longest.since), 0), 9e9)::float8,
-    least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM first.stored_at), 0), 9e9)::float8,
-    CASE WHEN isfinite(ahead.next_due) THEN ahead.next_due END
+    least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM longest.since), 0), 9e9),
+    least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM first.stored_at), 0), 9e9),
+    timestamptz_send(CASE WHEN isfinite(ahead.next_due) THEN ahead.next_due END)
 FROM clock, stored, ready, due, parked, longest, ahead,
     LATERAL (SELECT least(longest.oldest, ahead.oldest, parked.oldest) AS stored_at) AS first

@@ -36,11 +36,12 @@ WITH due AS MATERIALIZED (
         i.origin_exchange, i.origin_routing_key, i.origin_time, i.origin_redelivered, i.altered
 )
 SELECT
-    t.seq, t.message_id, t.key_hash, t.fingerprint, t.dead_letter_id, t.attempts, t.failing, t.age, t.abandoned, t.tallies,
+    t.seq, t.message_id, t.key_hash, t.fingerprint, t.dead_letter_id, t.attempts,
+    interval_send(t.failing), interval_send(t.age), t.abandoned, t.tallies,
     t.message_text, t.raw_id, t.message_type, t.key, t.message_version, t.correlation_id, t.causation_id, t.source,
-    t.content_type, t.occurred_at,
+    t.content_type, timestamptz_send(t.occurred_at),
     t.payload, t.header_names, t.header_values, t.header_tags,
     t.origin_transport, t.origin_topic, t.origin_partition, t.origin_offset, t.origin_position,
-    t.origin_exchange, t.origin_routing_key, t.origin_time, t.origin_redelivered, t.altered
+    t.origin_exchange, t.origin_routing_key, timestamptz_send(t.origin_time), t.origin_redelivered, t.altered
 FROM taken AS t
 ORDER BY t.was_ready_at, t.seq

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/pgscan"
 )
 
 // Row takes the columns of a message as they are stored. It may be used again
@@ -30,11 +31,11 @@ func (r *Row) Targets() []any {
 	*r = Row{}
 	m := &r.message
 	return []any{
-		&r.messageText, &r.rawID, &r.messageType, &m.Key, &r.version,
-		&r.correlation, &r.causation, &r.source, &r.contentType, &r.occurred,
-		&m.Payload, (*Names)(&r.headerNames), &r.headerValues, &r.headerTags,
+		&r.messageText, pgscan.Bytes(&r.rawID), &r.messageType, pgscan.Bytes(&m.Key), &r.version,
+		&r.correlation, &r.causation, &r.source, &r.contentType, pgscan.Time(&r.occurred),
+		pgscan.Bytes(&m.Payload), (*Names)(&r.headerNames), pgscan.BytesArray(&r.headerValues), &r.headerTags,
 		&r.transport, &r.topic, &r.partition, &r.offset, &r.position,
-		&r.exchange, &r.routingKey, &r.at, &m.Origin.Redelivered, &r.altered,
+		&r.exchange, &r.routingKey, pgscan.Time(&r.at), &m.Origin.Redelivered, &r.altered,
 	}
 }
 

@@ -5,7 +5,7 @@
 -- Locks: nothing. Index: outbox_blocked_idx.
 SELECT
     o.aggregatetype, o.aggregateid, o.shard, o.seq, o.id, o.lease_attempts, coalesce(o.lease_epoch, 0), o.quarantined_at IS NOT NULL,
-    coalesce(least(greatest(extract(epoch FROM o.next_attempt_at) - extract(epoch FROM clock_timestamp()), 0), 1e8), 0)::float8
+    coalesce(least(greatest(extract(epoch FROM o.next_attempt_at) - extract(epoch FROM clock_timestamp()), 0), 1e8), 0)
 FROM semel.outbox AS o
 WHERE o.shard BETWEEN $1 AND $2
   AND o.published_at IS NULL

@@ -19,4 +19,4 @@ WHERE c.consumer_id = $1::int
   AND c.lease_owner = $4::uuid
   AND c.epoch = $5::bigint
   AND c.lease_until > clock_timestamp()
-RETURNING c.attempts, c.sent_first_at, c.deadline
+RETURNING c.attempts, timestamptz_send(c.sent_first_at), timestamptz_send(c.deadline)

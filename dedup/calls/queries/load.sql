@@ -2,8 +2,8 @@
 -- Locks: nothing. Index: calls_pkey.
 SELECT
     c.consumer_id, c.message_id, c.step, coalesce(n.name, ''), coalesce(c.message_text, c.message_id::text),
-    c.state, c.generation, c.attempts, c.idempotency_key, c.created_at, c.updated_at,
-    c.sent_first_at, c.deadline, c.lease_until,
+    c.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),
+    timestamptz_send(c.sent_first_at), timestamptz_send(c.deadline), timestamptz_send(c.lease_until),
     coalesce(greatest(c.lease_until, c.deadline) > clock_timestamp(), false) AND c.state <> 2, -- done
     c.error, c.resolved_by, d.id, d.state,
     c.result, c.result_codec

@@ -40,8 +40,9 @@ WITH seen AS MATERIALIZED (
     RETURNING c.state, c.generation, c.epoch, c.attempts, c.idempotency_key, c.sent_first_at, c.deadline
 )
 SELECT
-    (SELECT s.outcome FROM seen AS s), clock_timestamp(),
-    t.taken, t.state, t.generation, t.epoch, t.attempts, t.idempotency_key, t.sent_first_at, t.deadline,
+    (SELECT s.outcome FROM seen AS s), timestamptz_send(clock_timestamp()),
+    t.taken, t.state, t.generation, t.epoch, t.attempts, t.idempotency_key, timestamptz_send(t.sent_first_at),
+    timestamptz_send(t.deadline),
     t.result, t.result_codec, t.error
 FROM (VALUES (1)) AS one (n)
 LEFT JOIN (

@@ -1,0 +1,156 @@
+package main_test
+
+import (
+	"context"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/pgtest"
+	"github.com/semel-go/semel/outbox"
+)
+
+// withSettings returns the schema of db behind connections with these name=value pairs.
+func withSettings(t *testing.T, db *pgtest.DB, settings string) *pgtest.DB {
+	t.Helper()
+	other := &pgtest.DB{Schema: db.Schema, URL: db.URL + " " + settings}
+	if u, err := url.Parse(db.URL); err == nil && u.Scheme != "" {
+		other.URL = db.URL + "&" + strings.ReplaceAll(settings, " ", "&")
+	}
+	other.Pool = other.NewPool(t, 6)
+	return other
+}
+
+// Case B7: with a German date style nothing started, and other output settings left messages unhandled.
+// A message passes the inbox, the dead letters, the ledger, the relay and the archive unchanged, in every query mode.
+func TestSessionSettings(t *testing.T) {
+	t.Parallel()
+
+	for mode, settings := range map[string]string{
+		"cache_statement": "DateStyle=German IntervalStyle=sql_standard client_encoding=LATIN1",
+		"cache_describe":  "DateStyle=Postgres,MDY IntervalStyle=postgres_verbose",
+		"describe_exec":   "DateStyle=SQL,MDY TimeZone=Pacific/Chatham",
+		"exec":            "DateStyle=SQL,DMY IntervalStyle=iso_8601 TimeZone=Asia/Kolkata standard_conforming_strings=off",
+		"simple_protocol": "DateStyle=German IntervalStyle=sql_standard TimeZone=America/St_Johns",
+	} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t)
+			db := withSettings(t, s.db, settings+" bytea_output=escape extra_float_digits=-15 default_query_exec_mode="+mode)
+			raw := []byte("\\x41'\"\x00\xff")
+			msg := &handler.Message{
+				ID: "evt_1", Type: "order.paid", Key: raw, Version: 1, Payload: []byte(`{"name":"Müller\\x41"}`),
+				Headers:    handler.Headers{{Name: "h", Value: raw}},
+				OccurredAt: time.Date(2026, 3, 4, 5, 6, 7, 8000, time.UTC),
+			}
+			in := forwarder(t, s, db)
+			_, err := in.StoreAll(t.Context(), []*handler.Message{msg})
+			require.NoError(t, err)
+			requireSameOutput(t, s.db, db, "inbox show -consumer shipping evt_1")
+			s.exec(t, `UPDATE inbox_messages SET stored_at = now() - interval '123 hours'`)
+			status, err := inbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
+			require.NoError(t, err)
+			require.Equal(t, 123*time.Hour, status.Consumers[0].Oldest.Round(time.Hour))
+
+			ctx, cancel := context.WithCancel(t.Context())
+			done := make(chan error, 1)
+			go func() { done <- in.Work(ctx) }()
+			defer func() { cancel(); require.NoError(t, <-done) }()
+			require.Eventually(t, func() bool { return s.semel(t, "dlq", "show", "1").code == 0 }, deadline, 5*tick)
+			require.Equal(t, msg, s.letter(t, 1).Message)
+			s.mended.Store(true)
+			works(t, db, "dlq", "replay", "-consumer", "shipping", "-yes")
+			require.Eventually(t, func() bool { return len(s.effects(t)) == 1 }, deadline, tick)
+			var own string
+			require.NoError(t, db.NewPool(t, 1).QueryRow(t.Context(), `SELECT `+outputSettings).Scan(&own))
+			require.Equal(t, []string{own}, s.effects(t), "the handler sees the settings of its pool")
+			version, err := dedup.NewStore(db.Schema).Version(t.Context(), db.Pool, "shipping", "", raw)
+			require.NoError(t, err)
+			require.Equal(t, raw, version.Entity)
+
+			e := newReceiver(t, signingSecret, nil)
+			relay := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL)
+			require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, tick, "%s", relay.stderr)
+			relay.stop(t, syscall.SIGTERM)
+			require.Equal(t, msg.Payload, e.taken()[0].Payload)
+			requireSameOutput(t, s.db, db, "dlq show 1", "dlq list -state all", "calls show -consumer shipping evt_1", "outbox list")
+			requirePurges(t, s, db, strings.TrimPrefix(e.taken()[0].ID, "standard:"))
+		})
+	}
+}
+
+const outputSettings = `current_setting('DateStyle') || current_setting('IntervalStyle') || current_setting('bytea_output')`
+
+// forwarder passes each payload through the ledger into two events, once s is mended.
+func forwarder(t *testing.T, s *shop, db *pgtest.DB) *inbox.Inbox {
+	t.Helper()
+	book, err := calls.New(db.Pool, calls.Config{Schema: db.Schema})
+	require.NoError(t, err)
+	prepare := func(ctx context.Context, msg *handler.Message) error {
+		_, err := book.Do(ctx, msg, "echo", func(context.Context, string) ([]byte, error) { return msg.Payload, nil }, calls.Options{})
+		return err
+	}
+	handle := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if !s.mended.Load() {
+			return s.handle(ctx, tx, msg)
+		}
+		result, err := book.Result(ctx, tx, msg, "echo")
+		if err != nil {
+			return err
+		}
+		if _, err := tx.Exec(ctx, `INSERT INTO effects (id) SELECT `+outputSettings); err != nil {
+			return err
+		}
+		event := outbox.Event{
+			AggregateType: "order", AggregateID: "1", Type: "echoed", Payload: result, OccurredAt: msg.OccurredAt,
+			Headers: handler.Headers{{Name: "h", Value: []byte(`a\b`)}},
+		}
+		return outbox.NewWriter(db.Schema).Write(ctx, tx, event, event)
+	}
+	in, err := inbox.New(db.Pool, "shipping", dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{})(handle), inbox.Config{
+		Schema: db.Schema, Ordering: inbox.Strict, Prepare: prepare, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	})
+	require.NoError(t, err)
+	return in
+}
+
+func requireSameOutput(t *testing.T, plain, other *pgtest.DB, commands ...string) {
+	t.Helper()
+	for _, command := range commands {
+		args := strings.Fields(command + " -json")
+		require.Equal(t, works(t, plain, args...), works(t, other, args...), command)
+	}
+}
+
+// requirePurges ages all rows, purges them through db, and restores the events.
+func requirePurges(t *testing.T, s *shop, db *pgtest.DB, event string) {
+	t.Helper()
+	s.exec(t, `UPDATE outbox SET published_at = '2020-01-02'; UPDATE dead_letters SET resolved_at = '2020-01-02';
+		UPDATE processed_messages SET processed_at = '2020-01-02'`)
+	require.Contains(t, semel(t, db.URL, "doctor", "-schema", db.Schema).stdout, "has not purged")
+	before, dir := works(t, s.db, "outbox", "show", event, "-json"), t.TempDir()
+	works(t, db, "outbox", "purge", "-older", "2d", "-archive", dir, "-yes")
+	works(t, db, "dlq", "purge", "-older", "2d", "-yes")
+	works(t, db, "inbox", "purge", "-older", "30d", "-yes")
+	var left bool
+	require.NoError(t, s.db.Pool.QueryRow(t.Context(),
+		`SELECT EXISTS (TABLE outbox) OR EXISTS (TABLE dead_letters) OR EXISTS (TABLE processed_messages)`).Scan(&left))
+	require.False(t, left)
+	files, err := filepath.Glob(filepath.Join(dir, "*", "*", "*", "*.gz"))
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+	works(t, db, "outbox", "restore", files[0])
+	require.Equal(t, before, works(t, db, "outbox", "show", event, "-json"))
+}

@@ -1,0 +1,66 @@
+// Package pgscan has scan targets that do not depend on the settings of a session.
+//
+// In the query modes exec and simple_protocol, PostgreSQL sends every value as text.
+// DateStyle, IntervalStyle and bytea_output change that text, and pgx reads only their
+// defaults. The sessions belong to the application, so Semel cannot change the settings.
+//
+// A query therefore returns a time as timestamptz_send(x), an interval as
+// interval_send(x), and a fraction as numeric, which ignores extra_float_digits.
+package pgscan
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Time returns the target for a column timestamptz_send(x).
+func Time(t *pgtype.Timestamptz) any { return timeTarget{t} }
+
+// Interval returns the target for a column interval_send(x).
+func Interval(i *pgtype.Interval) any { return intervalTarget{i} }
+
+// postgresEpoch is 2000-01-01 UTC in Unix seconds.
+const postgresEpoch = 946_684_800
+
+type timeTarget struct{ to *pgtype.Timestamptz }
+
+func (t timeTarget) ScanText(text pgtype.Text) error { return scanText(t, text) }
+
+func (t timeTarget) ScanBytes(src []byte) error {
+	*t.to = pgtype.Timestamptz{Valid: src != nil}
+	if src == nil {
+		return nil
+	}
+	if len(src) != 8 {
+		return fmt.Errorf("read a time: got %d bytes, want 8", len(src))
+	}
+	switch micros := int64(binary.BigEndian.Uint64(src)); micros { //nolint:gosec // two's complement
+	case math.MaxInt64:
+		t.to.InfinityModifier = pgtype.Infinity
+	case math.MinInt64:
+		t.to.InfinityModifier = pgtype.NegativeInfinity
+	default:
+		t.to.Time = time.Unix(postgresEpoch+micros/1e6, micros%1e6*1e3)
+	}
+	return nil
+}
+
+type intervalTarget struct{ to *pgtype.Interval }
+
+func (t intervalTarget) ScanText(text pgtype.Text) error { return scanText(t, text) }
+
+func (t intervalTarget) ScanBytes(src []byte) error {
+	return pgtype.IntervalCodec{}.PlanScan(nil, pgtype.IntervalOID, pgtype.BinaryFormatCode, t.to).Scan(src, t.to)
+}
+
+func scanText(target pgtype.BytesScanner, text pgtype.Text) error {
+	var b bytea
+	if err := b.ScanText(text); err != nil {
+		return err
+	}
+	return target.ScanBytes(b)
+}
