@@ -1,45 +1,17 @@
 -- Deletes at most $4 rows of before $3, of the blocks from $1 on and before $2, of
--- consumer $5 (NULL: of all), and notes how far that goes. What is stored, waits
--- for a person as a dead letter, or has made a call of which nobody knows the end,
--- stays; so does what somebody has dated by hand before 2000, since nobody knows how
--- old that is. The other calls go with their messages. Returns how many messages it
--- found, and how many of them nobody else has deleted.
+-- consumer $5 (NULL: of all), and notes how far that goes. Calls go with their messages.
+-- Returns how many records it found and how many it deleted.
+-- The relation purgeable is internal/purging/purgeable.sql.
 -- Locks: the rows it deletes, in the order of the table, then those of their
 -- consumers, which no claim takes.
--- Index: none, a TID range scan; dead_letters_consumer_id_message_id_idx and
--- dead_letters_consumer_id_message_id_fingerprint_idx; calls_open_idx, calls_pkey.
+-- Index: none, a TID range scan; calls_pkey.
 WITH old AS MATERIALIZED (
     SELECT o.ctid AS place
-    FROM semel.processed_messages AS o
+    FROM purgeable AS o
     WHERE o.ctid >= $1
       AND o.ctid < $2
       AND o.processed_at < $3
-      AND o.processed_at >= '2000-01-01'
       AND ($5::int IS NULL OR o.consumer_id = $5)
-      AND o.outcome <> 4 -- stored
-      AND NOT EXISTS (
-          SELECT
-          FROM semel.dead_letters AS d
-          WHERE d.consumer_id = o.consumer_id
-            AND d.message_id = o.message_id
-            AND d.reason <> 'mismatch'
-            AND d.state IN ('open', 'replaying')
-      )
-      AND NOT EXISTS (
-          SELECT
-          FROM semel.dead_letters AS d
-          WHERE d.consumer_id = o.consumer_id
-            AND d.message_id = o.message_id
-            AND d.reason = 'mismatch'
-            AND d.state IN ('open', 'replaying')
-      )
-      AND NOT EXISTS (
-          SELECT
-          FROM semel.calls AS k
-          WHERE k.consumer_id = o.consumer_id
-            AND k.message_id = o.message_id
-            AND k.state IN (1, 4) -- started, unknown
-      )
     LIMIT $4
 ), gone AS (
     DELETE FROM semel.processed_messages AS p

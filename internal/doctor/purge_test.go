@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/doctor"
 	"github.com/semel-go/semel/internal/pgtest"
 	"github.com/semel-go/semel/schema"
@@ -111,4 +112,26 @@ func TestPurges_Forbidden(t *testing.T) {
 	findings = doctor.Purges(t.Context(), conn, db.Schema, remembering(14*day))
 	require.Equal(t, doctor.NotChecked, findings[0].Level)
 	require.True(t, findings[0].Failed, "a connection that is gone is something else")
+}
+
+// Case B20: the doctor asked for a purge of records that a call with an unknown outcome keeps.
+// It warns only if a purge deletes a record, and that purge clears the warning.
+func TestPurges_AgreesWithThePurge(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, conn := role(t, db, "", schema.Operator)
+	level := func() doctor.Level { return doctor.Purges(t.Context(), conn, db.Schema, remembering(14*day))[0].Level }
+	for state, kept := range map[calls.State]bool{calls.Started: true, calls.Unknown: true, calls.Done: false, calls.Failed: false, calls.Ready: false} {
+		handled(t, db, "shipping", state.String(), 3, 30)
+		exec(t, db, `INSERT INTO calls (consumer_id, message_id, step, state, idempotency_key)
+			VALUES (consumer_id('shipping'), message_id($1), 'charge', $2, 'key')`, state.String(), int(state))
+		require.Equal(t, kept, level() == doctor.OK, state)
+
+		deleted, err := dedup.NewStore(db.Schema).Purge(t.Context(), db.Pool, 14*day, dedup.PurgeConfig{})
+
+		require.NoError(t, err)
+		require.Equal(t, kept, deleted == 0, state)
+		require.Equal(t, doctor.OK, level(), state)
+	}
 }

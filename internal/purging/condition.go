@@ -1,0 +1,15 @@
+package purging
+
+import (
+	_ "embed"
+	"strings"
+)
+
+//go:embed purgeable.sql
+var purgeableSQL string
+
+// WithPurgeable replaces the relation "purgeable" in query with the records that a
+// purge may delete once they are old. The purge and the doctor share this condition.
+func WithPurgeable(query string) string {
+	return strings.ReplaceAll(query, "FROM purgeable ", "FROM (\n"+purgeableSQL+") ")
+}
