@@ -35,6 +35,8 @@ const (
 	// AmbiguousID: a record or a call under a second id may belong to this message,
 	// so it is either a copy or a new message with copied headers.
 	AmbiguousID Reason = "ambiguous_id"
+	// Removed: an operator took the message out of the inbox.
+	Removed Reason = "removed"
 )
 
 // State says what has become of a dead letter. The texts are stored.

@@ -32,7 +32,7 @@ type queries struct {
 
 	journaled, journalBegin, journalEnd, journalForget, journalPurge, isFull, ends, storeAtOnce, lockMany, unparkSettled string
 
-	decideLetter, enqueue, isWaiting string
+	decideLetter, discard, enqueue, isWaiting string
 
 	waiting, status, list, content, countBefore, runNow, replayed, blockedKeys string // for people
 }
@@ -185,7 +185,7 @@ func newTables(schemaName string) *tables {
 			renew: q(renewSQL), release: q(releaseSQL), retry: q(retrySQL), pardon: q(pardonSQL), putBehind: q(putBehindSQL),
 			remove: q(removeSQL), removePlace: q(removePlaceSQL), goOn: q(goOnSQL), park: q(parkSQL), resumeStuck: q(resumeStuckSQL), resumeBehind: q(resumeBehindSQL),
 			journaled: q(journaledSQL), journalBegin: q(journalBeginSQL), journalEnd: q(journalEndSQL), journalForget: q(journalForgetSQL), isFull: q(isFullSQL), ends: q(endsSQL), storeAtOnce: q(storeAtOnceSQL), lockMany: q(lockManySQL), unparkSettled: q(unparkSettledSQL), journalPurge: q(journalPurgeSQL),
-			decideLetter: q(decideLetterSQL), enqueue: q(enqueueSQL), isWaiting: q(isWaitingSQL),
+			decideLetter: q(decideLetterSQL), discard: q(discardSQL), enqueue: q(enqueueSQL), isWaiting: q(isWaitingSQL),
 			waiting: q(waitingSQL), status: q(statusSQL), list: q(listSQL), content: q(contentSQL), countBefore: q(countBeforeSQL),
 			runNow: q(runNowSQL), replayed: q(replayedSQL), blockedKeys: q(blockedKeysSQL),
 			probe: q(probeSQL), probeLetters: q(probeLettersSQL), claimCommitted: q(claimCommittedSQL), claimCommittedAsDead: q(claimCommittedAsDeadSQL), lockRow: q(lockRowSQL), hasPlace: q(hasPlaceSQL),
