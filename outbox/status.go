@@ -81,6 +81,20 @@ func (s Store) Status(ctx context.Context, q querier) (*Status, error) {
 	return st, nil
 }
 
+// Count returns the exact number of events, including published and discarded ones.
+// It reads the whole table; [Status.Rows] is a cheap estimate.
+// q is a pool, a connection or a transaction.
+func (s Store) Count(ctx context.Context, q querier) (n int64, err error) {
+	rows, err := q.Query(ctx, s.queries().count)
+	if err == nil {
+		n, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
+	}
+	if err != nil {
+		return 0, fmt.Errorf("count the events of the outbox: %w", err)
+	}
+	return n, nil
+}
+
 func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 	sql := s.queries()
 	var st Status

@@ -21,7 +21,7 @@ type Store struct {
 
 type storeQueries struct {
 	schema                                  string // its name
-	kinds, relays, unowned, size            string
+	kinds, relays, unowned, size, count     string
 	listPending, listHeld, list, loadRecord string
 	retry, discard                          string
 	purgeTurn, purgeStart, purge            string
@@ -44,6 +44,9 @@ var (
 	unownedSQL string
 	//go:embed queries/size.sql
 	sizeSQL string
+
+	//go:embed queries/count.sql
+	countSQL string
 	//go:embed queries/list_pending.sql
 	listPendingSQL string
 	//go:embed queries/list_held.sql
@@ -110,6 +113,7 @@ func newStoreQueries(schemaName string) *storeQueries {
 	return &storeQueries{
 		schema: schemaName,
 		kinds:  q(kindsSQL), relays: q(relaysSQL), unowned: q(unownedSQL), size: q(sizeSQL),
+		count:       q(countSQL),
 		listPending: q(listPendingSQL), listHeld: q(listHeldSQL), list: q(listSQL), loadRecord: q(loadRecordSQL),
 		retry: q(retrySQL), discard: q(discardSQL),
 		purgeTurn: q(purgeTurnSQL), purgeStart: q(purgeStartSQL), purge: q(purgeSQL),

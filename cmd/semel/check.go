@@ -5,7 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -38,6 +38,7 @@ func (c *call) check(ctx context.Context) error {
 	maxDead := c.flags.Int64("max-dead", 0, "how many dead letters may be open")
 	maxUnowned := c.flags.Int64("max-unowned", 0, "how many dead letters may be open that nobody looks after")
 	maxUnknown := c.flags.Int64("max-unknown-calls", 0, "how many calls to the outside there may be of which nobody can tell whether they were done")
+	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
@@ -61,20 +62,16 @@ func (c *call) check(ctx context.Context) error {
 			}
 			events = st.Total()
 		}
-		over := false
-		say := func(name, figure, limit string, isOver bool) {
-			verdict := "ok"
-			if isOver {
-				verdict, over = "OVER", true
-			}
-			fmt.Fprintf(c.stdout, "%-4s %s %s, limit %s\n", verdict, name, figure, limit)
-		}
+		var results []comparison
 		if asked["max-pending-age"] {
 			limit := time.Duration(maxAge)
-			say("pending age", ageText(events.Oldest), ageText(limit), events.Oldest > limit)
+			results = append(results, comparison{
+				Name: "pending_age_seconds", Value: events.Oldest.Seconds(), Limit: limit.Seconds(), Over: events.Oldest > limit,
+				text: fmt.Sprintf("pending age %s, limit %s", ageText(events.Oldest), ageText(limit)),
+			})
 		}
 		if asked["max-quarantined"] {
-			say("quarantined", strconv.FormatInt(events.Quarantined, 10), strconv.FormatInt(*maxQuarantined, 10), events.Quarantined > *maxQuarantined)
+			results = append(results, compareCount("quarantined", events.Quarantined, *maxQuarantined))
 		}
 		letters := []struct {
 			name, flag string
@@ -92,18 +89,50 @@ func (c *call) check(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			say(l.name, strconv.FormatInt(n, 10), strconv.FormatInt(l.limit, 10), n > l.limit)
+			results = append(results, compareCount(l.name, n, l.limit))
 		}
 		if asked["max-unknown-calls"] {
 			n, err := calls.NewStore(c.schema).CountUnknown(ctx, conn)
 			if err != nil {
 				return err
 			}
-			say("unknown calls", strconv.FormatInt(n, 10), strconv.FormatInt(*maxUnknown, 10), n > *maxUnknown)
+			results = append(results, compareCount("unknown calls", n, *maxUnknown))
 		}
-		if over {
-			return errOver
-		}
-		return nil
+		return c.printComparisons(results, *asJSON)
 	})
+}
+
+// comparison is a value and its limit.
+type comparison struct {
+	Name  string  `json:"name"`
+	Value float64 `json:"value"`
+	Limit float64 `json:"limit"`
+	Over  bool    `json:"over"`
+	text  string
+}
+
+func compareCount(name string, n, limit int64) comparison {
+	return comparison{
+		Name: strings.ReplaceAll(name, " ", "_"), Value: float64(n), Limit: float64(limit), Over: n > limit,
+		text: fmt.Sprintf("%s %d, limit %d", name, n, limit),
+	}
+}
+
+// printComparisons returns errOver if a value exceeds its limit.
+func (c *call) printComparisons(results []comparison, asJSON bool) (over error) {
+	for _, r := range results {
+		verdict := "ok"
+		if r.Over {
+			verdict, over = "OVER", errOver
+		}
+		if !asJSON {
+			fmt.Fprintf(c.stdout, "%-4s %s\n", verdict, r.text)
+		}
+	}
+	if asJSON {
+		if err := writeJSON(c.stdout, object{"ok": over == nil, "checks": results}); err != nil {
+			return err
+		}
+	}
+	return over
 }

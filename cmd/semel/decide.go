@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // decision is what a person decides on rows: events, whose ids are texts, or dead
@@ -15,6 +16,7 @@ type decision[ID comparable] struct {
 	unchanged string                                // what to say of one that it cannot change
 	why       map[ID]string                         // and of those of which more is known
 	chosen    []ID                                  // those it is about
+	skipped   []string                              // one line for each chosen row that -yes would not change
 	objects   []object                              // the same as JSON
 	print     func() error                          // and for a person
 	do        func(ids []ID) ([]ID, error)          // decides, and returns those that it changed
@@ -33,25 +35,39 @@ func (c *call) confirmFlags(things string) *confirmation {
 
 // decide shows what is chosen, and with -yes does it.
 func decide[ID comparable](c *call, f *confirmation, d decision[ID]) error {
-	if !f.asJSON {
-		if len(d.chosen) == 0 {
-			fmt.Fprintf(c.stdout, "no %s\n", d.things)
-			return nil
-		}
-		fmt.Fprintf(c.stdout, "%s:\n", d.will)
-		if err := d.print(); err != nil {
-			return err
-		}
-	} else if !f.yes {
-		if err := writeJSON(c.stdout, d.objects); err != nil {
-			return err
-		}
+	if len(d.chosen) == 0 && !f.asJSON {
+		fmt.Fprintf(c.stdout, "no %s\n", d.things)
+		return nil
 	}
-	if !f.yes {
+	switch err := preview(c, f, d); {
+	case err != nil:
+		return err
+	case !f.yes && len(d.skipped) > 0 && len(d.skipped) == len(d.chosen):
+		return errors.New("nothing was done, and -yes would change nothing")
+	case !f.yes:
 		return errNotConfirmed
 	}
 	changed, err := d.do(d.chosen)
 	return errors.Join(err, report(c, f, d, changed))
+}
+
+// preview shows the rows that -yes changes and, in a dry run, the others.
+func preview[ID comparable](c *call, f *confirmation, d decision[ID]) error {
+	switch {
+	case f.asJSON && f.yes:
+		return nil
+	case f.asJSON:
+		return writeJSON(c.stdout, d.objects)
+	case len(d.skipped) < len(d.chosen):
+		fmt.Fprintf(c.stdout, "%s:\n", d.will)
+		if err := d.print(); err != nil {
+			return err
+		}
+	}
+	if len(d.skipped) > 0 && !f.yes {
+		fmt.Fprintf(c.stdout, "leaves unchanged:\n%s\n", printable(strings.Join(d.skipped, "\n")))
+	}
+	return nil
 }
 
 // report says what was done, and why the rest was not.

@@ -33,12 +33,13 @@ func dlqList(ctx context.Context, c *call) error {
 	f := dlq.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "only of the consumer of this `name`")
 	state := c.flags.String("state", string(dlq.Open), "only in this `state`: "+strings.Join(states, ", "))
-	reason := c.flags.String("reason", "", "only dead for this `reason`")
+	reason := c.reasonFlag()
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "only those that this `name` looks after")
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only those that nobody looks after")
 	c.flags.IntVar(&f.Limit, "limit", 100, "how many to list")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
+	wide := c.flags.Bool("wide", false, "print all columns, in lines that may exceed 120 characters")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err
@@ -54,6 +55,9 @@ func dlqList(ctx context.Context, c *call) error {
 	}
 	if *state != allStates {
 		f.State = dlq.State(*state)
+	}
+	if err := c.checkReason(ctx, *reason); err != nil {
+		return err
 	}
 	f.Reason = dlq.Reason(*reason)
 
@@ -78,7 +82,7 @@ func dlqList(ctx context.Context, c *call) error {
 		if err != nil {
 			return err
 		}
-		return c.printList(letters, total, f.Before)
+		return c.printList(letters, total, f.Before, *wide)
 	})
 }
 
@@ -109,12 +113,16 @@ func noConsumer(name string, names []string) error {
 	return fmt.Errorf("no consumer %q: there are %s", name, strings.Join(names, ", "))
 }
 
-func (c *call) printList(letters []dlq.Letter, total, before int64) error {
+func (c *call) printList(letters []dlq.Letter, total, before int64, wide bool) error {
 	if len(letters) == 0 {
 		fmt.Fprintln(c.stdout, "no dead letters")
 		return nil
 	}
-	if err := c.printLetters(letters); err != nil {
+	show := c.printLetters
+	if wide {
+		show = c.printWideLetters
+	}
+	if err := show(letters); err != nil {
 		return err
 	}
 	if before == 0 && total > int64(len(letters)) {
@@ -124,6 +132,19 @@ func (c *call) printList(letters []dlq.Letter, total, before int64) error {
 }
 
 func (c *call) printLetters(letters []dlq.Letter) error {
+	columns := []column{{"ID", 0}, {"REASON", 3}, {"ERROR", 3}, {"CONSUMER", 1}, {"MESSAGE", 1}, {"STATE", 0}, {"OWNER", 1}, {"LAST FAILED", 0}}
+	rows := make([][]string, len(letters))
+	for i := range letters {
+		l := &letters[i]
+		rows[i] = []string{
+			strconv.FormatInt(l.ID, 10), string(l.Reason), firstOf(l.Errors), consumerName(l), l.Message.ID,
+			string(l.State), l.Owner, when(l.LastFailedAt),
+		}
+	}
+	return printFitted(c.stdout, columns, rows)
+}
+
+func (c *call) printWideLetters(letters []dlq.Letter) error {
 	t := newTable(c.stdout, "ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR")
 	for i := range letters {
 		l := &letters[i]

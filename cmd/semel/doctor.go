@@ -155,6 +155,7 @@ func (d *doctorCall) examineDatabase(ctx context.Context) (findings []doctor.Fin
 	err = d.withDatabase(ctx, func(conn *pgx.Conn) error {
 		tables, usable := doctor.Schema(ctx, conn, d.schema)
 		add(tables)
+		add(doctor.Session(conn.PgConn().ParameterStatus)...)
 		var noted []dedup.ConsumerSettings
 		if usable {
 			add(doctor.Rights(ctx, conn, d.schema))

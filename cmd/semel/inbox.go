@@ -19,6 +19,7 @@ func inboxCommands() []command {
 		{name: "list", synopsis: " [flags]", summary: "List the messages that wait, in the order stored.", do: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one message that waits, with its payload.", do: inboxShow},
 		{name: "run-now", synopsis: " -consumer NAME ID... -yes [flags]", summary: "Make messages ready that wait for their next attempt.", note: asApplication, do: inboxRunNow},
+		{name: "remove", synopsis: " -consumer NAME (ID... | -type TYPE | -key KEY | -all) -yes [flags]", summary: "Take out waiting messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
 		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete the records of messages that were handled long ago.", note: asApplication, do: inboxPurge},
 	}
 }

@@ -30,7 +30,7 @@ func (c *call) replayChosen(ctx context.Context, r *replay) error {
 				return err
 			}
 		}
-		ids, first, err := snapshot(ctx, conn, store, r.filter)
+		ids, redacted, first, err := snapshot(ctx, conn, store, r.filter)
 		if err != nil {
 			return err
 		}
@@ -38,18 +38,8 @@ func (c *call) replayChosen(ctx context.Context, r *replay) error {
 			fmt.Fprintln(c.stdout, "no dead letters")
 			return nil
 		}
-		if !r.asJSON {
-			fmt.Fprintf(c.stdout, "handles again %d dead letters, the oldest first, %s:\n", len(ids), &r.rate)
-			if err := c.printLetters(first); err != nil {
-				return err
-			}
-			if more := len(ids) - len(first); more > 0 {
-				fmt.Fprintf(c.stdout, "and %d more\n", more)
-			}
-		} else if !r.yes {
-			if err := writeJSON(c.stdout, object{"ids": ids}); err != nil {
-				return err
-			}
+		if err := c.previewBulk(r, ids, redacted, first); err != nil {
+			return err
 		}
 		if !r.yes {
 			return errNotConfirmed
@@ -61,19 +51,44 @@ func (c *call) replayChosen(ctx context.Context, r *replay) error {
 	})
 }
 
+func (c *call) previewBulk(r *replay, ids, redacted []int64, first []dlq.Letter) error {
+	switch {
+	case r.asJSON && r.yes:
+		return nil
+	case r.asJSON && len(redacted) > 0:
+		return writeJSON(c.stdout, object{"ids": ids, "redacted": redacted})
+	case r.asJSON:
+		return writeJSON(c.stdout, object{"ids": ids})
+	}
+	n := len(ids) - len(redacted)
+	first = slices.DeleteFunc(first, func(l dlq.Letter) bool { return !l.RedactedAt.IsZero() })
+	fmt.Fprintf(c.stdout, "handles again %d dead letters, the oldest first, %s:\n", n, &r.rate)
+	err := c.printLetters(first)
+	if more := n - len(first); more > 0 {
+		fmt.Fprintf(c.stdout, "and %d more\n", more)
+	}
+	if len(redacted) > 0 {
+		fmt.Fprintf(c.stdout, "leaves %d unchanged: the payload was deleted\n", len(redacted))
+	}
+	return err
+}
+
 // snapshot is which letters a filter chooses, the oldest first, and the first few
-// of them. New ones have higher ids.
-func snapshot(ctx context.Context, conn *pgx.Conn, store dlq.Store, f dlq.Filter) (ids []int64, first []dlq.Letter, err error) {
+// of them. New ones have higher ids. Redacted are those among ids without a payload.
+func snapshot(ctx context.Context, conn *pgx.Conn, store dlq.Store, f dlq.Filter) (ids, redacted []int64, first []dlq.Letter, err error) {
 	limit := f.Limit
 	f.Limit = bulkPage
 	var tail []dlq.Letter
 	for {
 		page, err := store.List(ctx, conn, f)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 		for i := range page {
 			ids = append(ids, page[i].ID)
+			if !page[i].RedactedAt.IsZero() {
+				redacted = append(redacted, page[i].ID)
+			}
 		}
 		if tail = append(tail, page...); len(tail) > bulkShown {
 			tail = tail[len(tail)-bulkShown:]
@@ -87,8 +102,9 @@ func snapshot(ctx context.Context, conn *pgx.Conn, store dlq.Store, f dlq.Filter
 	slices.Reverse(tail)
 	if limit > 0 && len(ids) > limit {
 		ids = ids[:limit]
+		redacted = slices.DeleteFunc(redacted, func(id int64) bool { return id > ids[limit-1] })
 	}
-	return ids, tail[:min(len(tail), len(ids))], nil
+	return ids, redacted, tail[:min(len(tail), len(ids))], nil
 }
 
 // bulkProgress tells now and then how far it is.

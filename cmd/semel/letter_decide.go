@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -33,7 +34,7 @@ func dlqAssign(ctx context.Context, c *call) error {
 	if *owner == "" {
 		d.will, d.did = "assigns to nobody", "assigned to nobody"
 	}
-	return c.decideLetters(ctx, ids, confirmed, d, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
+	return c.decideLetters(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
 		assigned, err := store.Assign(ctx, conn, *owner, ids...)
 		return assigned.Changed, err
 	})
@@ -72,9 +73,17 @@ func (c *call) letterID(argument string) (int64, error) {
 	return id, nil
 }
 
+// precondition reports whether a decision would change the letter. It serves the
+// preview only: the store decides under its locks.
+type precondition func(conn *pgx.Conn, l *dlq.Letter) (bool, error)
+
+func ifUndecided(_ *pgx.Conn, l *dlq.Letter) (bool, error) { return isUndecided(l), nil }
+
+func isUndecided(l *dlq.Letter) bool { return l.State == dlq.Open || l.State == dlq.Replaying }
+
 // decideLetters shows the letters of these ids, and with -yes decides on them.
 // One that does not exist stops it before anything is done.
-func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
+func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
 	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
 		var letters []dlq.Letter
 		for _, id := range ids {
@@ -83,8 +92,20 @@ func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confir
 				return err
 			}
 			l.Message.Payload, l.Message.Headers = nil, nil // many could be large
-			letters = append(letters, *l)
-			d.objects = append(d.objects, summary(l))
+			changes, err := applies(conn, l)
+			if err != nil {
+				return err
+			}
+			o := summary(l)
+			o["would_change"] = changes
+			d.objects = append(d.objects, o)
+			if changes {
+				letters = append(letters, *l)
+				continue
+			}
+			why := cmp.Or(d.unchanged, whyNot(l))
+			o.putText("why", why)
+			d.skipped = append(d.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
 		d.things, d.chosen = "dead letters", ids
 		d.print = func() error { return c.printLetters(letters) }

@@ -25,7 +25,7 @@ func dlqReplay(ctx context.Context, c *call) error {
 	c.needsDatabase()
 	r := &replay{rate: 50}
 	c.flags.StringVar(&r.filter.Consumer, "consumer", "", "those of the consumer of this `name` that are open")
-	reason := c.flags.String("reason", "", "only dead for this `reason`")
+	reason := c.reasonFlag()
 	c.flags.StringVar(&r.filter.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&r.filter.Owner, "owner", "", "only those that this `name` looks after")
 	c.flags.IntVar(&r.filter.Limit, "limit", 0, "how many at most, the oldest first (default all)")
@@ -51,6 +51,9 @@ func dlqReplay(ctx context.Context, c *call) error {
 		return c.usage("-limit must not be negative")
 	case r.stopAfter < -1 || r.stopAfter == 0:
 		return c.usage("-stop-after must be at least 1, or -1")
+	}
+	if err := c.checkReason(ctx, *reason); err != nil {
+		return err
 	}
 	if r.by, err = c.who(*by); err != nil {
 		return err
@@ -81,8 +84,18 @@ func (c *call) replayNamed(ctx context.Context, r *replay, ids []int64) error {
 		d.will, d.did = "handles again as new messages, at the end of their keys", "are handled again as new messages"
 		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.by) }
 	}
+	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
+		switch {
+		case !l.RedactedAt.IsZero():
+			return false, nil
+		case r.reopen:
+			return l.State == dlq.Discarded, nil
+		}
+		replaying, err := store.IsReplaying(ctx, conn, l)
+		return isUndecided(l) && !replaying, err
+	}
 	begun := 0
-	err := c.decideEach(ctx, ids, r.confirmation, d, func(conn *pgx.Conn, l *dlq.Letter) error {
+	err := c.decideEach(ctx, ids, r.confirmation, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
 		err := again(conn, l)
 		if err == nil {
 			begun++
@@ -117,16 +130,16 @@ func dlqDiscard(ctx context.Context, c *call) error {
 	}
 	store := inbox.NewStore(c.schema)
 	d := decision[int64]{will: "never handles", did: "discarded"}
-	return c.decideEach(ctx, ids, confirmed, d, func(conn *pgx.Conn, l *dlq.Letter) error {
+	return c.decideEach(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
 		return store.Discard(ctx, conn, l.ID, name)
 	})
 }
 
 // decideEach decides on dead letters one at a time. One that cannot be changed,
 // which its error says, does not keep the others from it.
-func (c *call) decideEach(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], do func(conn *pgx.Conn, l *dlq.Letter) error) error {
+func (c *call) decideEach(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
 	d.why = make(map[int64]string)
-	return c.decideLetters(ctx, ids, confirmed, d, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
+	return c.decideLetters(ctx, ids, confirmed, d, applies, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
 			if errors.Is(err, dlq.ErrNotFound) { // purged meanwhile

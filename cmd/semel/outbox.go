@@ -102,6 +102,9 @@ func (c *call) printEvents(records []outbox.Record) error {
 	return t.flush()
 }
 
+// maxCountedBytes is the size up to which outbox status counts all events.
+const maxCountedBytes = 256 << 20
+
 func outboxStatus(ctx context.Context, c *call) error {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
@@ -112,6 +115,12 @@ func outboxStatus(ctx context.Context, c *call) error {
 		st, err := store.Status(ctx, conn)
 		if err != nil {
 			return err
+		}
+		st.Rows = -1 // the estimate can be far off after a purge or a burst
+		if st.Bytes <= maxCountedBytes {
+			if st.Rows, err = store.Count(ctx, conn); err != nil {
+				return err
+			}
 		}
 		if *asJSON {
 			return writeJSON(c.stdout, statusObject(st))
@@ -154,11 +163,11 @@ func (c *call) printStatus(st *outbox.Status) error {
 			fmt.Fprintf(c.stdout, "\n%d of 256 shards have no relay: their events wait\n", st.UnownedShards)
 		}
 	}
-	rows := "an unknown number of"
+	rows := ""
 	if st.Rows >= 0 {
-		rows = fmt.Sprintf("about %d", st.Rows)
+		rows = fmt.Sprintf("%d events kept in all, ", st.Rows)
 	}
-	fmt.Fprintf(c.stdout, "\n%s events kept in all, %s on disk\n", rows, sizeText(st.Bytes))
+	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, sizeText(st.Bytes))
 	return nil
 }
 

@@ -260,3 +260,26 @@ func TestCheck(t *testing.T) {
 	require.Empty(t, r.stdout)
 	require.Contains(t, r.stderr, "count dead letters")
 }
+
+func TestOutbox_StatusIgnoresTheEstimate(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	events(t, db)
+	writeEach(t, db, 3, "after-analyze")
+
+	require.Contains(t, works(t, db, "outbox", "status"), "\n9 events kept in all")
+}
+
+func TestCheck_JSON(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	events(t, s.db)
+
+	r := s.semel(t, "check", "-json", "-max-quarantined", "0", "-max-unknown-calls", "3")
+
+	require.Equal(t, 2, r.code)
+	require.JSONEq(t, `{"ok": false, "checks": [{"name": "quarantined", "value": 1, "limit": 0, "over": true},
+		{"name": "unknown_calls", "value": 0, "limit": 3, "over": false}]}`, r.stdout)
+}

@@ -97,16 +97,19 @@ func (c *call) kafkaOptions(f *kafkaFlags) (seeds []string, opts []kgo.Opt, err 
 
 func (c *call) kafkaLogin(mechanism string) (sasl.Mechanism, error) {
 	user, password := os.Getenv(kafkaUserVariable), os.Getenv(kafkaPasswordVariable)
+	var login sasl.Mechanism
+	switch mechanism {
+	case "plain":
+		login = plain.Auth{User: user, Pass: password}.AsMechanism()
+	case "scram-sha-256":
+		login = scram.Auth{User: user, Pass: password}.AsSha256Mechanism()
+	case "scram-sha-512":
+		login = scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
+	default:
+		return nil, c.usage("-kafka-login %q: it is plain, scram-sha-256 or scram-sha-512", mechanism)
+	}
 	if user == "" || password == "" {
 		return nil, c.usage("-kafka-login needs $%s and $%s", kafkaUserVariable, kafkaPasswordVariable)
 	}
-	switch mechanism {
-	case "plain":
-		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
-	case "scram-sha-256":
-		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism(), nil
-	case "scram-sha-512":
-		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism(), nil
-	}
-	return nil, c.usage("-kafka-login %q: it is plain, scram-sha-256 or scram-sha-512", mechanism)
+	return login, nil
 }

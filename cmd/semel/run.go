@@ -59,6 +59,7 @@ func commands() []command {
 		{name: "check", synopsis: " [flags]", summary: "Compare what waits with limits, for a monitoring system.", do: check},
 		{name: "doctor", synopsis: " [flags]", summary: "Look for what would break the promise later, and say what to do.", do: examine},
 		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish the events of the outbox until it is told to stop.", do: relay},
+		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", do: printVersion},
 	}
 }
 
@@ -66,6 +67,9 @@ func commands() []command {
 // before it returns it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	root := command{name: "semel", summary: "Every message handled once, or in front of a person.", group: commands()}
+	if len(args) > 0 && (args[0] == "-version" || args[0] == "--version") {
+		args = append([]string{"version"}, args[1:]...)
+	}
 	err := root.run(ctx, "semel", args, stdout, stderr)
 	if err != nil && !errors.Is(err, flag.ErrHelp) && !hasTold(err) {
 		fmt.Fprintf(stderr, "semel: %s\n", printable(err.Error()))

@@ -115,6 +115,7 @@ func TestHelp(t *testing.T) {
 		"help_inbox.txt":   {"inbox", "-h"},
 		"help_waits.txt":   {"inbox", "list", "-h"},
 		"help_run_now.txt": {"inbox", "run-now", "-h"},
+		"help_remove.txt":  {"inbox", "remove", "-h"},
 		"help_outbox.txt":  {"outbox", "-h"},
 		"help_retry.txt":   {"outbox", "retry", "-h"},
 		"help_archive.txt": {"outbox", "purge", "-h"},
@@ -148,7 +149,7 @@ func TestCommandLine_Refused(t *testing.T) {
 		code int
 		want string
 	}{
-		{name: "Nothing", code: 2, want: "semel needs a command: migrate, dlq, outbox, inbox, calls, check, doctor, relay\nRun \"semel -h\" for help."},
+		{name: "Nothing", code: 2, want: "semel needs a command: migrate, dlq, outbox, inbox, calls, check, doctor, relay, version\nRun \"semel -h\" for help."},
 		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat", but: migrate, dlq, outbox`},
 		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\", but: list, show, assign, replay, discard, purge\nRun \"semel dlq -h\" for help."},
 		{name: "NoSubcommand", args: []string{"migrate"}, code: 2, want: "semel migrate needs a command: up, down, status, print, grants"},
@@ -164,6 +165,10 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "ShowWithoutID", args: []string{"dlq", "show"}, code: 2, want: "needs one argument"},
 		{name: "ShowBadID", args: []string{"dlq", "show", "evt_1"}, code: 2, want: `"evt_1" is no id of a dead letter`},
 		{name: "ListBadState", args: []string{"dlq", "list", "-state", "lost"}, code: 2, want: `-state "lost": it is one of open, replaying`},
+		{name: "ListBadReason", args: []string{"dlq", "list", "-reason", "exausted"}, code: 2, want: `-reason "exausted": it is one of bad_id, undecodable`},
+		{name: "ReplayBadReason", args: []string{"dlq", "replay", "-reason", "exausted"}, code: 2, want: `-reason "exausted": it is one of bad_id, undecodable`},
+		{name: "RemoveNothing", args: []string{"inbox", "remove", "-consumer", "shipping", "-key", "", "-yes"}, code: 2, want: "needs -consumer, and the ids of messages"},
+		{name: "RemoveBoth", args: []string{"inbox", "remove", "-consumer", "shipping", "evt_1", "-all"}, code: 2, want: "not both"},
 		{name: "ListBadLimit", args: []string{"dlq", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
 		{name: "ListTwoOwners", args: []string{"dlq", "list", "-owner", "ann", "-unowned"}, code: 2, want: "-owner and -unowned exclude each other"},
 		{name: "AssignNothing", args: []string{"dlq", "assign", "-to", "ann"}, code: 2, want: "semel dlq assign needs the ids of dead letters"},

@@ -154,3 +154,14 @@ func requirePurges(t *testing.T, s *shop, db *pgtest.DB, event string) {
 	works(t, db, "outbox", "restore", files[0])
 	require.Equal(t, before, works(t, db, "outbox", "show", event, "-json"))
 }
+
+func TestDoctor_SessionSettings(t *testing.T) {
+	t.Parallel()
+
+	db := withSettings(t, pgtest.New(t), "client_encoding=LATIN1 standard_conforming_strings=off")
+
+	out := semel(t, db.URL, "doctor", "-schema", db.Schema).stdout
+
+	require.Contains(t, out, "client_encoding is LATIN1")
+	require.Contains(t, out, "standard_conforming_strings is off")
+}

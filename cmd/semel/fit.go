@@ -1,0 +1,94 @@
+package main
+
+import (
+	"cmp"
+	"io"
+	"math"
+	"strings"
+)
+
+const (
+	screenWidth = 120
+	columnGap   = 2
+	ellipsis    = "..."
+)
+
+// column is a column of a table that fits the screen. If space is short, the columns
+// divide it by their shares. A column with share 0 is never shortened.
+type column struct {
+	title string
+	share int
+}
+
+// printFitted prints a table of at most screenWidth terminal columns.
+func printFitted(w io.Writer, columns []column, rows [][]string) error {
+	titles, widths := make([]string, len(columns)), make([]int, len(columns))
+	for i, c := range columns {
+		titles[i] = c.title
+	}
+	rows = append([][]string{titles}, rows...)
+	for _, row := range rows {
+		for i, cell := range row {
+			row[i] = cmp.Or(oneLine(cell, math.MaxInt), "-")
+			widths[i] = min(max(widths[i], textWidth(row[i])), screenWidth)
+		}
+	}
+	narrow(columns, widths)
+	var out strings.Builder
+	for _, row := range rows {
+		padding := 0
+		for i, cell := range row {
+			cell = shorten(cell, widths[i])
+			out.WriteString(strings.Repeat(" ", padding) + cell)
+			padding = widths[i] - textWidth(cell) + columnGap
+		}
+		out.WriteByte('\n')
+	}
+	_, err := io.WriteString(w, out.String())
+	return err
+}
+
+// narrow reduces widths until the table fits. Titles stay whole.
+func narrow(columns []column, widths []int) {
+	total := -columnGap
+	for _, width := range widths {
+		total += width + columnGap
+	}
+	for ; total > screenWidth; total-- {
+		widest := -1
+		for i, c := range columns {
+			if c.share > 0 && widths[i] > len(c.title) && (widest < 0 || widths[i]*columns[widest].share > widths[widest]*c.share) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			return
+		}
+		widths[widest]--
+	}
+}
+
+// shorten cuts the middle, because a wrapped error ends with its root cause.
+func shorten(s string, width int) string {
+	if textWidth(s) <= width {
+		return s
+	}
+	runes := []rune(s)
+	for keep := min(width-len(ellipsis), len(runes)); ; keep-- {
+		s = string(runes[:keep-keep/3]) + ellipsis + string(runes[len(runes)-keep/3:])
+		if textWidth(s) <= width {
+			return s
+		}
+	}
+}
+
+// textWidth estimates terminal columns: East Asian scripts and emoji take two.
+func textWidth(s string) (width int) {
+	for _, r := range s {
+		width++
+		if r >= 0x2600 || r >= 0x1100 && r <= 0x115f {
+			width++
+		}
+	}
+	return width
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/inbox"
+)
+
+const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq replay -reopen" brings it back.
+Its id stays on record, so a later copy is a duplicate. The next message of its key may run.
+`
+
+func inboxRemove(ctx context.Context, c *call) error {
+	c.needsDatabase()
+	f := inbox.Filter{Limit: bulkPage}
+	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
+	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
+	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
+	all := c.flags.Bool("all", false, "all its messages, instead of ids")
+	by, confirmed := c.byFlag(), c.confirmFlags("messages")
+	ids, err := c.parse()
+	if err != nil {
+		return err
+	}
+	f.Key = []byte(*key)
+	switch filtered := f.Type != "" || *key != "" || *all; {
+	case f.Consumer == "" || len(ids) == 0 && !filtered:
+		return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all: see \"semel inbox list\"", c.path)
+	case len(ids) > 0 && filtered:
+		return c.usage("name messages by their ids or choose them by flags, not both")
+	}
+	name, err := c.who(*by)
+	if err != nil {
+		return err
+	}
+	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+		records, err := chooseStored(ctx, conn, store, f, ids)
+		if err != nil {
+			return err
+		}
+		if len(records) == 0 && !confirmed.asJSON {
+			fmt.Fprintln(c.stdout, "no messages")
+			return nil
+		}
+		if err := c.previewRemoval(records, confirmed); err != nil {
+			return err
+		}
+		if !confirmed.yes {
+			return errNotConfirmed
+		}
+		letters, err := store.Remove(ctx, conn, records, name)
+		return errors.Join(err, c.reportRemoval(records, letters, confirmed))
+	})
+}
+
+// chooseStored returns the messages of these ids or, without ids, all that match f.
+func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string) (records []inbox.Record, err error) {
+	for _, id := range ids {
+		w, err := store.Load(ctx, conn, f.Consumer, id)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Seq == w.Seq }) {
+			records = append(records, w.Record)
+		}
+	}
+	if len(ids) > 0 {
+		return records, nil
+	}
+	for {
+		page, err := store.List(ctx, conn, f)
+		if records = append(records, page...); err != nil || len(page) < f.Limit {
+			return records, err
+		}
+		f.After = page[len(page)-1].Seq
+	}
+}
+
+func (c *call) previewRemoval(records []inbox.Record, f *confirmation) error {
+	switch {
+	case f.asJSON && f.yes:
+		return nil
+	case f.asJSON:
+		return writeJSON(c.stdout, storedObjects(records))
+	}
+	fmt.Fprintln(c.stdout, "removes from the inbox, and keeps as discarded dead letters:")
+	err := c.printStored(records[:min(len(records), bulkShown)])
+	if more := len(records) - bulkShown; more > 0 {
+		fmt.Fprintf(c.stdout, "and %d more\n", more)
+	}
+	return err
+}
+
+func (c *call) reportRemoval(records []inbox.Record, letters map[int64]int64, f *confirmation) error {
+	if !f.asJSON {
+		fmt.Fprintf(c.stdout, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))
+	}
+	objects := make([]object, len(records))
+	for i := range records {
+		r := &records[i]
+		letter, removed := letters[r.Seq]
+		objects[i] = object{"seq": r.Seq, "changed": removed}
+		objects[i].putText("id", r.Message.ID)
+		if removed {
+			objects[i]["dead_letter_id"] = letter
+		} else if !f.asJSON {
+			fmt.Fprintf(c.stdout, "%s was not removed\n", oneLine(r.Message.ID, screenWidth))
+		}
+	}
+	if f.asJSON {
+		if err := writeJSON(c.stdout, objects); err != nil {
+			return err
+		}
+	}
+	if left := len(records) - len(letters); left > 0 {
+		return fmt.Errorf("%d of %d messages were not removed; a worker may have handled them: see \"semel inbox list\"", left, len(records))
+	}
+	return nil
+}

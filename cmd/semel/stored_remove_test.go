@@ -1,0 +1,102 @@
+package main_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+func (s *shop) store(t *testing.T, key string, ids ...string) {
+	t.Helper()
+	in := s.consumer(t, s.db.Pool)
+	for _, id := range ids {
+		_, err := in.Store(t.Context(), &handler.Message{ID: id, Type: "order.paid", Key: []byte(key), Payload: []byte(`{"id": 1}`)})
+		require.NoError(t, err)
+	}
+}
+
+func (s *shop) stored(t *testing.T) []inbox.Record {
+	t.Helper()
+	records, err := inbox.NewStore(s.db.Schema).List(t.Context(), s.db.Pool, inbox.Filter{})
+	require.NoError(t, err)
+	return records
+}
+
+func TestInbox_Remove(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.store(t, "k", "a", "b", "c", "d")
+	before, err := inbox.NewStore(s.db.Schema).Load(t.Context(), s.db.Pool, "shipping", "a")
+	require.NoError(t, err)
+	require.Contains(t, s.semel(t, "inbox", "remove", "-consumer", "shipping", "-all").stderr, "add -yes")
+	require.Contains(t, s.semel(t, "inbox", "remove", "-consumer", "shipping", "a", "typo", "-yes").stderr, "no such message")
+	require.Len(t, s.stored(t), 4)
+
+	out := works(t, withSettings(t, s.db, "default_query_exec_mode=simple_protocol"), "inbox", "remove", "-consumer", "shipping", "a", "c", "a", "-by", "ann", "-yes", "-json")
+
+	require.JSONEq(t, `[{"id":"a","seq":1,"changed":true,"dead_letter_id":2},{"id":"c","seq":3,"changed":true,"dead_letter_id":1}]`, out, "the head goes last")
+	l := s.letter(t, 2)
+	require.Equal(t, []any{dlq.Removed, dlq.Discarded, "ann", before.Message}, []any{l.Reason, l.State, l.DecidedBy, l.Message})
+	left := s.stored(t)
+	require.Equal(t, []inbox.State{inbox.StateReady, inbox.StateBehind}, []inbox.State{left[0].State, left[1].State})
+	s.send(t, handler.Duplicate, "k", "c")
+	works(t, s.db, "dlq", "replay", "-reopen", "2", "-yes")
+	s.mended.Store(true)
+	s.works(t)
+	require.Eventually(t, func() bool { return len(s.stored(t)) == 0 }, deadline, tick)
+	require.Equal(t, []string{"b", "d", "a"}, s.effects(t))
+}
+
+func TestInbox_RemoveWithDeadLetters(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.store(t, "sad", "a", "b")
+	stale := s.stored(t)
+	stop := s.works(t)
+	require.Eventually(t, func() bool { return s.stored(t)[0].State == inbox.StateParked }, deadline, tick)
+	stop()
+	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, stale[:1], "ann")
+	require.NoError(t, err)
+	require.Empty(t, letters, "the message died after its record was read")
+	s.store(t, "other", "c")
+	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at)
+		VALUES (consumer_id('shipping'), message_id('b'), 'exhausted', 'resolved', now())`)
+
+	require.Contains(t, works(t, s.db, "inbox", "remove", "-consumer", "shipping", "-key", "sad", "-yes"), "2 of 2 removed")
+
+	require.Len(t, s.stored(t), 1)
+	require.Equal(t, dlq.Discarded, s.letter(t, 1).State)
+	require.Equal(t, dlq.Removed, s.letter(t, 2).Reason)
+	require.Zero(t, s.letter(t, 2).RedactedAt)
+	require.NotEmpty(t, s.letter(t, 2).Message.Payload)
+}
+
+// Each message is either handled, in order, or removed.
+func TestInbox_RemoveBesideAWorker(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.mended.Store(true)
+	var ids []string
+	for n := range 50 {
+		ids = append(ids, fmt.Sprint("evt_", n))
+	}
+	s.store(t, "k", ids...)
+	records := s.stored(t)
+	stop := s.works(t)
+	require.Eventually(t, func() bool { return len(s.effects(t)) > 0 }, deadline, tick/10)
+
+	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, records, "ann")
+
+	require.NoError(t, err)
+	stop()
+	require.Empty(t, s.stored(t))
+	require.Equal(t, ids[:len(ids)-len(letters)], s.effects(t))
+}
