@@ -75,7 +75,9 @@ linters:
           allow:
             - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/handler
+            - github.com/semel-go/semel/internal/brokertime
             - github.com/semel-go/semel/internal/evidence
+            - github.com/semel-go/semel/internal/groupowner
             - github.com/semel-go/semel/internal/heapwalk
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
@@ -128,6 +130,7 @@ linters:
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq
             - github.com/semel-go/semel/handler
+            - github.com/semel-go/semel/internal/brokertime
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow

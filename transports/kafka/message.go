@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokertime"
 )
 
 // topicID is how the broker tells a topic from one of the same name made later.
@@ -33,7 +34,9 @@ func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 			m.Headers[i] = handler.Header{Name: h.Key, Value: h.Value}
 		}
 	}
-	if r.Timestamp.UnixMilli() >= 0 { // -1 is a record without one
+	// Microseconds and nanoseconds overflow in the client and give an arbitrary date.
+	// A fraction of a millisecond reveals the overflow.
+	if brokertime.Plausible(r.Timestamp) && r.Timestamp.Nanosecond()%1e6 == 0 {
 		m.Origin.Time = r.Timestamp
 	}
 	m.ReadHeaders()

@@ -4,6 +4,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokertime"
 )
 
 // message returns what arrived from queue. The properties that other clients
@@ -33,11 +34,11 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 	msg.ReadHeaders()
 	if d.MessageId != "" && msg.ID != d.MessageId { // the headers may be copied from another message
 		msg.ID, msg.AliasID = d.MessageId, msg.ID
-		if !d.Timestamp.IsZero() && d.Timestamp.Unix() != msg.OccurredAt.Unix() {
+		if brokertime.Plausible(d.Timestamp) && d.Timestamp.Unix() != msg.OccurredAt.Unix() {
 			msg.OccurredAt = d.Timestamp.UTC()
 		}
 	}
-	if msg.OccurredAt.IsZero() && !d.Timestamp.IsZero() {
+	if msg.OccurredAt.IsZero() && brokertime.Plausible(d.Timestamp) {
 		msg.OccurredAt = d.Timestamp.UTC() // last: it has whole seconds, the header has them exactly
 	}
 	return msg
