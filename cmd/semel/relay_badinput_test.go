@@ -37,9 +37,8 @@ func lastError(t *testing.T, db *pgtest.DB, kind string) (text string) {
 	return text
 }
 
-// A topic that nobody made, a payload over the topic's limit and one over the
-// client's: these events are in quarantine with the reason, what follows them in
-// their aggregates waits, and all others are published.
+// An event above the topic's or the client's size limit is quarantined, and an
+// event for a missing topic waits. Each holds up only its own aggregate.
 func TestRelay_Kafka_Refused(t *testing.T) {
 	t.Parallel()
 
@@ -72,7 +71,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 	p := startRelay(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix)
 
 	for kind, want := range map[string]struct{ states, err string }{
-		"missing": {"quarantined 1, pending 1", "UNKNOWN_TOPIC_OR_PARTITION"},
+		"missing": {"waiting 1, pending 1", "UNKNOWN_TOPIC_OR_PARTITION"},
 		"narrow":  {"quarantined 1, pending 1, published 2", "MESSAGE_TOO_LARGE"},
 		"order":   {"published 1, quarantined 2, published 1, pending 2, published 3", "MESSAGE_TOO_LARGE"},
 	} {
@@ -80,7 +79,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 		require.Contains(t, lastError(t, db, kind), want.err)
 	}
 	p.stop(t, syscall.SIGTERM)
-	require.Equal(t, 3, strings.Count(p.stderr.String(), "event is in quarantine: a person must decide"))
+	require.Equal(t, 2, strings.Count(p.stderr.String(), "event is in quarantine: a person must decide"))
 }
 
 // Rows that were written by hand, past the checks of outbox.Write: a type of 300

@@ -27,8 +27,10 @@ import (
 // directly must choose between losing the message and standing still (franz-go's
 // example of a dead letter queue; Brighter ADR 0055). Here the source goes on
 // with nothing lost: each letter is in the database, its event waits in the
-// outbox or in quarantine with the reason, and is published once the topic is
-// there.
+// outbox with the reason, and is published once the topic is there.
+//
+// Case B5: a relay quarantined the events of a topic that did not exist yet. They
+// wait, and are published without an operator when the topic is created.
 func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	t.Parallel()
 
@@ -40,17 +42,17 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	send(t, topic, sent...)
 
 	r.awaitSettled(t, len(sent))
-	b.awaitHeld(t, outbox.StateQuarantined, "UNKNOWN_TOPIC_OR_PARTITION")
+	b.awaitHeld(t, outbox.StateWaiting, "UNKNOWN_TOPIC_OR_PARTITION")
 	r.finish(t)
 	require.Zero(t, topic.left(t), "the source went on")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(dead))
 	events := b.events(t)
 	require.Zero(t, events[outbox.StatePublished])
-	require.Equal(t, len(dead), events[outbox.StateQuarantined]+events[outbox.StateWaiting]+events[outbox.StatePending])
+	require.Equal(t, len(dead), events[outbox.StateWaiting]+events[outbox.StatePending])
 
 	topic.createDeadTopic(t, 3)
-	b.retryUntilPublished(t, len(dead))
+	await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(dead) })
 	requireTold(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
 }
 
@@ -84,8 +86,8 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	requireTold(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
 }
 
-// Case K9: whoever publishes may not write to the dead letter topic. The letters
-// are there, their events are in quarantine with that reason, and are published
+// Case K9: the relay may not write to the dead letter topic. The letters
+// are there, their events wait with that reason, and are published
 // once the right is given.
 func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	t.Parallel()
@@ -116,13 +118,13 @@ func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	require.NoError(t, errors.Join(kafka.NewPublisher(client).Publish(t.Context(), sent)...))
 
 	r.awaitSettled(t, len(sent))
-	b.awaitHeld(t, outbox.StateQuarantined, "TOPIC_AUTHORIZATION_FAILED")
+	b.awaitHeld(t, outbox.StateWaiting, "TOPIC_AUTHORIZATION_FAILED")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(poisoned))
 	require.Zero(t, b.events(t)[outbox.StatePublished])
 
 	grant(kadm.NewACLs().Topics(dead).Operations(kadm.OpWrite))
-	b.retryUntilPublished(t, len(poisoned))
+	await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
 	r.finish(t)
 	requireTold(t, client, admin, dead, sent, poisoned)
 }

@@ -76,8 +76,9 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // Messages of one key and topic are written in the order of msgs; those behind
 // one that fails fail too ([ErrBehindFailed]).
 //
-// A message whose topic does not exist, that is too large, or that the brokers
-// forbid or refuse has a permanent error. Every other error is one that
+// A message that is too large or that the brokers refuse has a permanent error. If
+// its topic is missing or forbidden, the error is an ordinary one, so a relay
+// retries the message until its MaxAge. Every other error is one that
 // [handler.IsUnavailable] recognises: the brokers are away, or the topic was
 // deleted and made anew and the next attempt goes to the new one. When ctx ends
 // first, the message may still be written.
@@ -235,6 +236,11 @@ func published(msg *handler.Message, err error) error {
 	if isPermanent(err) {
 		return handler.Permanent(err)
 	}
+	// An operator can create the topic or grant the right. Brokers report a missing
+	// topic as forbidden until its ACL exists.
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return err
+	}
 	if answer, ok := errors.AsType[*kerr.Error](err); ok && (!answer.Retriable || errors.Is(err, kerr.CorruptMessage)) {
 		return handler.Unavailable(err) // the record may be the cause
 	}
@@ -248,16 +254,13 @@ func isOfOne(err error) bool {
 		errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
 }
 
-// isPermanent reports whether err is about the message or about what the
-// client may do. The client has tried an unknown topic several times before it
-// says so. All other errors say that the brokers do not do their part: the
-// client has tried what can be tried. An unknown topic id is one of them: the
-// topic was made anew, and the next attempt goes to the new one.
+// isPermanent reports whether err is about the message or about the client's
+// rights on the cluster. An unknown topic id is neither: the topic was recreated,
+// and the next attempt goes to the new one.
 func isPermanent(err error) bool {
 	for _, permanent := range [...]*kerr.Error{
 		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.PolicyViolation,
-		kerr.UnknownTopicOrPartition, kerr.InvalidTopicException,
-		kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+		kerr.InvalidTopicException, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
 		kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType,
 	} {
 		if errors.Is(err, permanent) {

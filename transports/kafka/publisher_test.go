@@ -3,7 +3,6 @@ package kafka_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"strconv"
 	"testing"
@@ -113,10 +112,12 @@ func TestPublisher_Permanent(t *testing.T) {
 
 	require.NoError(t, errs[0])
 	require.NoError(t, errs[5])
-	for i, want := range map[int]error{1: kafka.ErrNoMessage, 2: kafka.ErrNoTopic, 3: kerr.MessageTooLarge, 4: kerr.UnknownTopicOrPartition} {
+	for i, want := range map[int]error{1: kafka.ErrNoMessage, 2: kafka.ErrNoTopic, 3: kerr.MessageTooLarge} {
 		require.ErrorIs(t, errs[i], want)
 		require.True(t, handler.IsPermanent(errs[i]), "message %d: %v", i, errs[i])
 	}
+	require.ErrorIs(t, errs[4], kerr.UnknownTopicOrPartition)
+	require.False(t, handler.IsPermanent(errs[4]) || handler.IsUnavailable(errs[4]), "a missing topic is a failed attempt")
 	require.ErrorContains(t, errs[3], `publish message "large" to Kafka`)
 	require.Len(t, b.consume(t, b.topic, 2), 2)
 }
@@ -130,7 +131,7 @@ func TestPublisher_TopicMadeAnew(t *testing.T) {
 		p := kafka.NewPublisher(b.producer(t, kgo.MetadataMinAge(10*time.Millisecond))).To(b.topic)
 		publish := func(id string) error {
 			err := p.Publish(t.Context(), []*handler.Message{{ID: id}})[0]
-			require.False(t, handler.IsPermanent(err) && !errors.Is(err, kerr.UnknownTopicOrPartition), "%v", err)
+			require.False(t, handler.IsPermanent(err), "%v", err)
 			return err
 		}
 		require.NoError(t, publish("one"))
@@ -155,7 +156,7 @@ func TestPublisher_Forbidden(t *testing.T) {
 	errs := kafka.NewPublisher(b.producer(t)).To(b.topic).Publish(t.Context(), []*handler.Message{{ID: "one"}})
 
 	require.ErrorIs(t, errs[0], kerr.TopicAuthorizationFailed)
-	require.True(t, handler.IsPermanent(errs[0]))
+	require.False(t, handler.IsPermanent(errs[0]) || handler.IsUnavailable(errs[0]), "a forbidden topic is a failed attempt")
 }
 
 // Case "published" is not "confirmed": a client that does not wait for all
