@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/semel-go/semel/internal/groupowner"
 )
 
 // Kafka is what the checks of topics need of a [kadm.Client].
@@ -50,7 +52,7 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []Consu
 // group has the name of the consumer, unless another one is given.
 func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Consumer) []Finding {
 	var findings []Finding
-	for _, c := range consumers {
+	for i, c := range consumers {
 		name := group
 		if name == "" {
 			name = c.Name
@@ -66,6 +68,9 @@ func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Con
 			topics = append(topics, topic)
 		}
 		slices.Sort(topics)
+		if group == "" || i == 0 { // once for each group
+			findings = append(findings, sharedGroup(name, topics, offsets)...)
+		}
 		if len(topics) == 0 {
 			findings = append(findings, Finding{
 				Check: "group", Object: name, Level: NotChecked,
@@ -75,6 +80,22 @@ func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Con
 			})
 		}
 		findings = append(findings, Topics(ctx, kafka, topics, []Consumer{c})...)
+	}
+	return findings
+}
+
+// sharedGroup reports each topic that several consumers read in one group.
+func sharedGroup(group string, topics []string, offsets kadm.OffsetResponses) []Finding {
+	var findings []Finding
+	for _, topic := range topics {
+		if names := groupowner.Consumers(offsets[topic]); len(names) > 1 {
+			findings = append(findings, Finding{
+				Check: "group", Object: group, Level: Problem,
+				Found: fmt.Sprintf("the consumers %q read topic %s in the same group", names, topic),
+				Why:   "each consumer gets only part of the messages",
+				Do:    "give each consumer its own SourceConfig.Group, and let each read the topic again",
+			})
+		}
 	}
 	return findings
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/semel-go/semel/internal/groupowner"
 	"github.com/semel-go/semel/internal/jitter"
 )
 
@@ -139,7 +140,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	ctx = kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
-		nameOwners(req, marks)
+		nameOwners(req, marks, c.member.consumer)
 		return nil
 	})
 	var refused error
@@ -163,12 +164,12 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 }
 
 // nameOwners makes the metadata of a commit.
-func nameOwners(req *kmsg.OffsetCommitRequest, marks map[partition]mark) {
+func nameOwners(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consumer string) {
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
-			owner := marks[partition{topic.Topic, p.Partition}].owner
+			owner := groupowner.Format(marks[partition{topic.Topic, p.Partition}].owner, consumer)
 			p.Metadata = &owner
 		}
 	}

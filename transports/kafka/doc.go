@@ -39,7 +39,8 @@
 //
 // The metadata of a commit says whether its owner runs or has drained. Nothing
 // of a partition is handed out before the broker has a commit that says
-// "semel running"; for a new group it stands at the first record. The last
+// "semel running", followed by the consumer's name if the sink has one. For a
+// new group that commit stands at the first record. The last
 // commit of a partition that is given back, or of a Run that ends, says
 // "semel drained" if nothing of it is out any more.
 //
@@ -63,7 +64,22 @@
 // A broker that is away and a topic that does not exist are waited for; both
 // are logged as errors, at once and every half minute. What waiting does not
 // mend ends Run with an error: a topic or group that is forbidden, credentials
-// that are refused, another process with the same static member id.
+// that are refused, another process that takes over the static member id.
+//
+// With KIP-848 (kgo.ServerSideBalancer), a killed process keeps its static member
+// id until its session ends. A new process with that id warns and waits.
+//
+// # Added partitions
+//
+// The source checks its topics every 10 seconds. It logs added partitions, and the
+// group reads them from kgo.ConsumeStartOffset, by default the first record.
+//
+// # One group for each consumer
+//
+// Two consumers that read a topic in one group each get only part of its records.
+// The source checks the group's commits every 10 seconds, and warns once for each
+// other consumer named there. A consumer is named after it has received a record.
+// If its process is killed, the name stays until the partition's next commit.
 //
 // # Shutdown
 //
@@ -76,4 +92,9 @@
 // A record's Origin.Position is topic id, partition and offset, so that it
 // differs after a topic was made anew. Brokers before Kafka 3.1 send no topic
 // id; Position is empty then.
+//
+// # Timestamps
+//
+// A record's timestamp is its Origin.Time. If the timestamp is missing, lies before
+// 1971 or is not in milliseconds, Origin.Time is zero.
 package kafka

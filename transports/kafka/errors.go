@@ -26,7 +26,6 @@ var fatal = [...]struct {
 	{kerr.InvalidSessionTimeout, "choose a kgo.SessionTimeout between the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms"},
 	{kerr.InconsistentGroupProtocol, "give all members of the group the same balancers, and let no other kind of client join it"},
 	{kerr.FencedInstanceID, "another process runs with the same kgo.InstanceID: give every process its own"},
-	{kerr.UnreleasedInstanceID, "another process runs with the same kgo.InstanceID: give every process its own"},
 	// Only with kgo.NoResetOffset.
 	{kerr.OffsetOutOfRange, "the committed offset is not in the log any more: set the group's offset to where it shall go on, or leave out kgo.NoResetOffset"},
 	// The client tried long enough to exclude a topic that is just being made.
@@ -51,6 +50,10 @@ func (m *member) fetchFailed(p partition, err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, kgo.ErrClientClosed):
 		// a poll that was interrupted
+	case errors.Is(err, kerr.UnreleasedInstanceID):
+		// With KIP-848 a killed process keeps its id. The client retries the join.
+		m.report.log(slog.LevelWarn, "the instance id is in use; waiting for its session to end", err,
+			slog.String("todo", "if this outlasts the group's session timeout, give every process its own kgo.InstanceID"))
 	case errors.As(err, &session) && isFatal:
 		m.fail(fmt.Errorf("join the group: %w: %s", session.Err, todo))
 	case errors.As(err, &session):

@@ -14,3 +14,7 @@ func (s *Source) SetDoubt(d time.Duration) { s.doubt = d }
 // SetCommitInterval sets the time between periodic commits. It must be called
 // before Run.
 func (s *Source) SetCommitInterval(d time.Duration) { s.commitEvery = d }
+
+// SetWatchInterval sets the time between checks of topics and group. It must be
+// called before Run.
+func (s *Source) SetWatchInterval(d time.Duration) { s.watchEvery = d }

@@ -24,6 +24,12 @@ type member struct {
 	window amount                  // the most that may be fetched and not committed, see share
 	fail   context.CancelCauseFunc // ends the Run with an error
 
+	consumer string // empty unless the sink is a [handler.NamedSink]
+
+	// Only watch uses these.
+	partitionCounts map[string]int  // by topic
+	otherConsumers  map[string]bool // already logged
+
 	drain        time.Duration // how long the deliveries of a revoked partition may take
 	revokeCommit time.Duration // and then its commit
 
@@ -42,6 +48,10 @@ type member struct {
 // newMember checks the options and makes a member that is not in the group yet.
 func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.CancelCauseFunc) (*member, error) {
 	m := &member{source: s, sink: sink, assignments: map[partition]*assignment{}}
+	m.partitionCounts, m.otherConsumers = map[string]int{}, map[string]bool{}
+	if named, ok := sink.(handler.NamedSink); ok {
+		m.consumer = named.Consumer()
+	}
 	m.fail = func(err error) {
 		s.health.failed(err) // at once: the deliveries that are out may take their time
 		fail(err)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/semel-go/semel/internal/groupowner"
 )
 
 // The client calls the methods below one after the other, from the goroutine
@@ -42,7 +44,7 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 				}
 				told := ""
 				if p.Metadata != nil {
-					told = *p.Metadata
+					told, _ = groupowner.Parse(*p.Metadata)
 				}
 				if a.startAt(p.Offset, told) {
 					suspected++

@@ -32,6 +32,7 @@ type Source struct {
 	doubt  time.Duration // see committer
 
 	commitEvery time.Duration // commitInterval, except in tests
+	watchEvery  time.Duration // watchCalm, except in tests
 
 	mu     sync.Mutex // guards member
 	member *member    // of the Run that is going on, or nil
@@ -50,7 +51,7 @@ type Source struct {
 // BlockRebalanceOnPoll, ConsumeRegex, resetting to the end) are refused.
 func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	config.Topics = slices.Clone(config.Topics)
-	return &Source{config: config, opts: slices.Clone(opts), doubt: doubtTime, commitEvery: commitInterval}
+	return &Source{config: config, opts: slices.Clone(opts), doubt: doubtTime, commitEvery: commitInterval, watchEvery: watchCalm}
 }
 
 // Run joins the group and delivers messages to sink until ctx ends. Then it

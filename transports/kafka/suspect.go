@@ -1,6 +1,10 @@
 package kafka
 
-import "math"
+import (
+	"math"
+
+	"github.com/semel-go/semel/internal/groupowner"
+)
 
 // What a commit says about its owner, as its metadata.
 //
@@ -11,8 +15,8 @@ import "math"
 // one more crash: this one's commit says ownerRunning before its first record
 // is handed out.
 const (
-	ownerRunning = "semel running" // records from the offset on may be handed out
-	ownerDrained = "semel drained" // none is, and none of an earlier owner that died is left
+	ownerRunning = groupowner.Running // records from the offset on may be handed out
+	ownerDrained = "semel drained"    // none is, and none of an earlier owner that died is left
 )
 
 // suspicion knows which records an owner that died may have had in flight: of

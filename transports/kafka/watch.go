@@ -14,7 +14,7 @@ import (
 
 const (
 	watchTimeout = 10 * time.Second
-	watchCalm    = 30 * time.Second // between looks while all is well
+	watchCalm    = 10 * time.Second // between looks while all is well
 	watchTrouble = 3 * time.Second  // and while it is not
 )
 
@@ -25,7 +25,7 @@ func (m *member) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	well := true
-	for {
+	for first := true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return
@@ -33,12 +33,17 @@ func (m *member) watch(ctx context.Context) {
 		}
 		was := well
 		well = m.look(ctx)
+		if !first {
+			// The client alone finds new topics and partitions after minutes. As the
+			// group's leader it must also find those of the other members' topics.
+			m.client.ForceMetadataRefresh()
+		}
 		if well && !was {
 			m.report.logger.InfoContext(ctx, "Kafka is reachable and has all topics")
-			m.client.ForceMetadataRefresh() // or the client finds out within minutes
 		}
 		if well {
-			timer.Reset(watchCalm)
+			m.checkGroup(ctx)
+			timer.Reset(m.source.watchEvery)
 		} else {
 			timer.Reset(watchTrouble)
 		}
@@ -64,15 +69,16 @@ func (m *member) look(ctx context.Context) bool {
 	}
 	well := true
 	for i := range topics {
-		err := kerr.ErrorForCode(topics[i].ErrorCode)
-		if err == nil {
-			continue
-		}
-		well = false
 		name := ""
 		if topics[i].Topic != nil {
 			name = *topics[i].Topic
 		}
+		err := kerr.ErrorForCode(topics[i].ErrorCode)
+		if err == nil {
+			m.countPartitions(ctx, name, len(topics[i].Partitions))
+			continue
+		}
+		well = false
 		todo, isFatal := verdict(err)
 		switch {
 		case isFatal:
@@ -86,6 +92,17 @@ func (m *member) look(ctx context.Context) bool {
 		}
 	}
 	return well
+}
+
+// countPartitions logs the growth of a topic. It warns because producers then move
+// keys to other partitions, which can reorder their records.
+func (m *member) countPartitions(ctx context.Context, topic string, count int) {
+	before := m.partitionCounts[topic]
+	if before > 0 && count > before {
+		m.report.logger.WarnContext(ctx, "partitions were added to a topic",
+			slog.String("topic", topic), slog.Int("before", before), slog.Int("after", count))
+	}
+	m.partitionCounts[topic] = max(before, count) // a broker's metadata can lag
 }
 
 func askForTopics(ctx context.Context, client *kgo.Client, names []string) ([]kmsg.MetadataResponseTopic, error) {

@@ -1,0 +1,34 @@
+package kafka
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/semel-go/semel/internal/groupowner"
+)
+
+// checkGroup warns once for each other consumer that reads one of the source's
+// topics in the same group.
+func (m *member) checkGroup(ctx context.Context) {
+	if m.consumer == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
+	defer cancel()
+	commits, err := kadm.NewClient(m.client).FetchOffsets(ctx, m.source.config.Group)
+	if err != nil {
+		return // the group is new, or joining it reports the same error
+	}
+	for _, topic := range m.source.config.Topics {
+		for _, other := range groupowner.Consumers(commits[topic]) {
+			if other == m.consumer || m.otherConsumers[other] {
+				continue
+			}
+			m.otherConsumers[other] = true
+			m.report.logger.WarnContext(ctx, "another consumer uses the same group: each gets only part of the messages",
+				slog.String("consumer", m.consumer), slog.String("other_consumer", other), slog.String("topic", topic))
+		}
+	}
+}
