@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -68,6 +69,24 @@ func TestMissingID_BesideDeadLetters(t *testing.T) {
 	requireProcessedAs(t, in, plainRecord("t/0/2"), handler.Processed)
 	requireProcessedAs(t, strict, plainRecord("t/0/2"), handler.Duplicate)
 	require.Equal(t, 1, b.count(t, `SELECT count(*) FROM dead_letters`))
+}
+
+func TestMissingID_Stored(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.inbox(t, effect, inbox.Config{})
+	for _, position := range []string{"t/0/1", "t/0/1", "t/0/2"} {
+		_, err := in.Store(t.Context(), plainRecord(position))
+		require.NoError(t, err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- in.Work(t.Context()) }()
+	t.Cleanup(func() { require.NoError(t, <-ended) })
+
+	require.Eventually(t, func() bool { return b.count(t, `SELECT count(*) FROM inbox`) == 0 }, time.Minute, 10*time.Millisecond)
+	requireProcessedAs(t, in, plainRecord("t/0/1"), handler.Duplicate)
+	require.Equal(t, 2, b.effects(t, ""))
 }
 
 func TestMissingID_DeadLetters(t *testing.T) {
