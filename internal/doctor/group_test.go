@@ -27,19 +27,19 @@ func TestGroupTopics_SharedGroup(t *testing.T) {
 	})
 	examine := func(second string) []doctor.Finding {
 		offsets := kadm.Offsets{}
-		offsets.Add(kadm.Offset{Topic: topic, Metadata: "semel running shipping"})
+		offsets.Add(kadm.Offset{Topic: topic, Metadata: "semel running consumer=shipping"})
 		offsets.Add(kadm.Offset{Topic: topic, Partition: 1, Metadata: second})
-		offsets.Add(kadm.Offset{Topic: otherTopic, Metadata: "semel running audit"})
+		offsets.Add(kadm.Offset{Topic: otherTopic, Metadata: "semel running consumer=audit"})
 		require.NoError(t, b.admin.CommitAllOffsets(t.Context(), group, offsets))
 		findings := doctor.GroupTopics(t.Context(), b.admin, group, []doctor.Consumer{{Name: "billing"}, {Name: "shipping"}})
 		return slices.DeleteFunc(findings, func(f doctor.Finding) bool { return f.Check != "group" })
 	}
 
-	findings := examine("semel running billing")
+	findings := examine("semel running consumer=billing")
 	require.Len(t, findings, 1)
 	require.Equal(t, doctor.Problem, findings[0].Level)
 	require.Contains(t, findings[0].Found, `["billing" "shipping"]`)
-	for _, harmless := range []string{"semel running shipping", "semel running", "semel drained", "another client"} {
+	for _, harmless := range []string{"semel running consumer=shipping", "semel running", "semel drained", "another client"} {
 		require.Empty(t, examine(harmless), harmless)
 	}
 }

@@ -13,18 +13,20 @@ import (
 // Running is the state of an owner that has not drained its partition.
 const Running = "semel running"
 
+const namePrefix = Running + " consumer="
+
 // Format returns the metadata of a commit. Only a running owner is named, so a
 // consumer that has left the group causes no warning.
 func Format(state, consumer string) string {
 	if state != Running || consumer == "" {
 		return state
 	}
-	return state + " " + consumer
+	return namePrefix + consumer
 }
 
 // Parse reverses [Format]. It returns any other metadata as the state.
 func Parse(metadata string) (state, consumer string) {
-	if name, ok := strings.CutPrefix(metadata, Running+" "); ok {
+	if name, ok := strings.CutPrefix(metadata, namePrefix); ok {
 		return Running, name
 	}
 	return metadata, ""

@@ -67,7 +67,7 @@ func TestPlainJSON_Kafka(t *testing.T) {
 
 	offsets, err := topic.admin.FetchOffsets(t.Context(), topic.group)
 	require.NoError(t, err)
-	require.Equal(t, "semel running shipping", offsets.Sorted()[0].Metadata, "Run tells the source its consumer")
+	require.Equal(t, "semel running consumer=shipping", offsets.Sorted()[0].Metadata, "Run tells the source its consumer")
 }
 
 // Case B1: RabbitMQ has no position, so 1,000 plain JSON messages become dead

@@ -105,7 +105,7 @@ func TestSource_SuspectsAfterNamedOwner(t *testing.T) {
 	startSink(t, b.source(static, way.opt()), namedSink{func(d *handler.Delivery) { out <- d }, "shipping"})
 	d := <-out
 	defer d.Settled()
-	require.Equal(t, saysRunning+" shipping", b.owner(t, 0))
+	require.Equal(t, saysRunning+" consumer=shipping", b.owner(t, 0))
 	way.cut()
 
 	heir := start(t, b.source(static), transporttest.SinkConfig{})
