@@ -25,7 +25,7 @@ func TestProbe_LockedTable(t *testing.T) {
 	for table, msg := range map[string]*handler.Message{
 		"processed_messages": message("evt_1"),
 		"inbox_messages":     keyed("evt_1", "k"),
-		"dead_letters":       message(""),
+		"dead_letters":       message(" "),
 	} {
 		t.Run(table, func(t *testing.T) {
 			t.Parallel()
