@@ -84,7 +84,7 @@ func TestMissingID_Stored(t *testing.T) {
 	go func() { ended <- in.Work(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
 
-	require.Eventually(t, func() bool { return b.count(t, `SELECT count(*) FROM inbox`) == 0 }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return b.count(t, `SELECT count(*) FROM inbox_messages`) == 0 }, time.Minute, 10*time.Millisecond)
 	requireProcessedAs(t, in, plainRecord("t/0/1"), handler.Duplicate)
 	require.Equal(t, 2, b.effects(t, ""))
 }

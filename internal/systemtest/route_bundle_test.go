@@ -119,21 +119,6 @@ func (b *testBundle) awaitHeld(t *testing.T, state outbox.State, reason string) 
 	})
 }
 
-// retryUntilPublished does what a person does who has mended the cause.
-func (b *testBundle) retryUntilPublished(t *testing.T, n int) {
-	t.Helper()
-	store := outbox.NewStore(b.Schema)
-	await(t, fmt.Sprint(n, " events published"), func() bool {
-		records, err := store.List(t.Context(), b.Pool, outbox.Filter{State: outbox.StateQuarantined})
-		require.NoError(t, err)
-		for _, r := range records {
-			_, err := store.Retry(t.Context(), b.Pool, r.ID)
-			require.NoError(t, err)
-		}
-		return b.events(t)[outbox.StatePublished] == n
-	})
-}
-
 // requireTold requires that the dead letter topic holds these messages, each
 // under one id, as they came and with where they came from, and each key in order.
 func requireTold(t *testing.T, client *kgo.Client, admin *kadm.Client, topic string, sent []*handler.Message, dead []string) {
