@@ -113,8 +113,8 @@ fmt: tools ## format all Go files
 	@cd bench && ../bin/golangci-lint fmt
 
 .PHONY: plants
-plants: services-up ## plant known bugs one by one; fail unless a test catches each
-	@$(with_services) go run ./internal/plants
+plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b)
+	@$(with_services) go run ./internal/plants '$(PLANT)'
 
 .PHONY: chaos
 chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD=)

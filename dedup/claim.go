@@ -40,7 +40,7 @@ func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed boo
 func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
 	write := func(query string, stored ID) (bool, error) {
 		tag, err := tx.Exec(ctx, query, ConsumerID(consumer), stored, Text(id, stored))
-		return claimWon(tag), err
+		return tag.RowsAffected() == 1, err
 	}
 	return s.claim(consumer, id, write, func(query string, stored ID) pgx.Row {
 		return tx.QueryRow(ctx, query, ConsumerID(consumer), stored)

@@ -182,13 +182,15 @@ func entityID(kind string, entity []byte) ID { return HashID([]byte(kind), entit
 func (v entityVersion) note(ctx context.Context, tx pgx.Tx, counts bool) (older bool, previous int64, err error) {
 	var before pgtype.Int8
 	err = tx.QueryRow(ctx, v.queries.guard, v.consumer, v.id, v.kind, v.entity, v.message, v.version, v.below, v.gaps, counts).Scan(&before)
-	if older, err = isOlder(err); err != nil {
+	switch {
+	case errors.Is(err, pgx.ErrNoRows): // the entity has a newer version
+		return true, v.below, nil
+	case err != nil:
 		return false, 0, v.failed(err)
+	case !before.Valid:
+		return false, v.below, nil
 	}
-	if !before.Valid {
-		return older, v.below, nil
-	}
-	return older, before.Int64, nil
+	return false, before.Int64, nil
 }
 
 // fill takes a version that came late off the gaps.

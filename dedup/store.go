@@ -194,7 +194,7 @@ func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	for i := 0; i < len(claimed) && err == nil; i++ {
 		var tag pgconn.CommandTag
 		if tag, err = results.Exec(); err == nil {
-			claimed[i] = claimWon(tag)
+			claimed[i] = tag.RowsAffected() == 1
 		}
 	}
 	if closeErr := results.Close(); err == nil {

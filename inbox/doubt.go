@@ -1,5 +1,3 @@
-//go:build !plant_assume_committed
-
 package inbox
 
 // doubt says what a COMMIT without the server's answer means: the message runs

@@ -1,5 +1,3 @@
-//go:build !plant_outage_spends_attempts
-
 package inbox
 
 import (

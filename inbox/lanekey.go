@@ -1,5 +1,3 @@
-//go:build !plant_no_lanes
-
 package inbox
 
 import (

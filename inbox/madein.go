@@ -1,5 +1,3 @@
-//go:build !plant_no_claim
-
 package inbox
 
 // madeIn reports whether the transaction xid made the claim.

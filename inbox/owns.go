@@ -1,5 +1,3 @@
-//go:build !plant_replay_without_claim
-
 package inbox
 
 // owns reports whether a message is this process's to handle: if the claim made

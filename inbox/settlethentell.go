@@ -1,5 +1,3 @@
-//go:build !plant_ack_before_commit
-
 package inbox
 
 import "context"

@@ -1,5 +1,3 @@
-//go:build !plant_not_lowest_seq
-
 package inbox
 
 import _ "embed"

@@ -1,5 +1,3 @@
-//go:build !plant_settle_unhandled
-
 package inbox
 
 import "github.com/semel-go/semel/handler"

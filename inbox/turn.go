@@ -1,5 +1,3 @@
-//go:build !plant_overtake_inbox
-
 package inbox
 
 import "math"

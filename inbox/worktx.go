@@ -1,5 +1,3 @@
-//go:build !plant_record_before_work
-
 package inbox
 
 import (

@@ -38,7 +38,7 @@ func (r *relayRun) publish(l *lane, batch []*event) {
 	}
 	var answers []error
 	if len(msgs) > 0 {
-		answers = r.ask(ctx, msgs)
+		answers = r.publisher.Publish(ctx, msgs)
 	}
 	for i := range batch {
 		switch {

@@ -17,6 +17,8 @@ var (
 	sequenceSQL string
 	//go:embed queries/horizon.sql
 	horizonSQL string
+	//go:embed queries/read.sql
+	readSQL string
 	//go:embed queries/scan.sql
 	scanSQL string
 	//go:embed queries/load.sql
@@ -43,6 +45,8 @@ var (
 	leaveSQL string
 	//go:embed queries/renew.sql
 	renewSQL string
+	//go:embed queries/acquire.sql
+	acquireSQL string
 	//go:embed queries/release.sql
 	releaseSQL string
 )

@@ -82,3 +82,10 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone en
 		t.ended = t.unknown(fmt.Errorf("%w; %w", reason, t.ended.said))
 	}
 }
+
+// unresolved reports whether an earlier attempt under this key has an unknown outcome.
+// An operator's decision to retry does not resolve that attempt.
+func (t *try) unresolved() bool {
+	neverSent := t.before.state == Ready && !t.before.sentFirst.Valid
+	return !neverSent && t.before.state != Failed && !t.notDone
+}

@@ -36,7 +36,11 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		return nil, context.Cause(ctx)
 	}
 	defer l.letGo(ctx, t)
-	if err := l.intended(ctx, t, func(db querier) error { return l.work(ctx, db, t, call) }); err != nil {
+	// The intent commits first, so a crash cannot leave a call without a record.
+	if err := l.take(ctx, t); err != nil {
+		return nil, err
+	}
+	if err := l.work(ctx, t, call); err != nil {
 		return nil, err
 	}
 	return l.settle(ctx, t)
@@ -53,12 +57,11 @@ type try struct {
 	lease      time.Duration
 	began      time.Time // before the statement by which it was last taken: the database's lease ends later than one from here
 
-	now        time.Time // of the database
-	taken      bool
-	fresh      bool // its row is new
-	before     standing
-	generation int    // as it stands in the row
-	stored     stored // if it is not ours
+	now    time.Time // of the database
+	taken  bool
+	fresh  bool // its row is new
+	before standing
+	stored stored // if it is not ours
 
 	notDone  bool         // the provider answered No in this try
 	requests atomic.Int32 // HTTP requests that carried the key in this try
@@ -121,7 +124,7 @@ func messageID(cause *handler.Cause, msg *handler.Message) dedup.ID {
 func (c Call) name() string { return fmt.Sprintf("call %q of message %s", c.Step, c.MessageID) }
 
 // work does with a call that was taken, or was not, what its row asks for.
-func (l *Ledger) work(ctx context.Context, db querier, t *try, call Func) error {
+func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	if !t.taken {
 		return l.notOurs(ctx, t)
 	}
@@ -129,12 +132,12 @@ func (l *Ledger) work(ctx context.Context, db querier, t *try, call Func) error 
 	case sendIntended:
 		l.send(ctx, t, call)
 	case sendAgain:
-		return l.again(ctx, db, t, call)
+		return l.again(ctx, t, call)
 	case sendAnew:
 		if err := t.renew(); err != nil {
 			return err
 		}
-		return l.again(ctx, db, t, call)
+		return l.again(ctx, t, call)
 	case ask:
 		if t.before.state == Failed {
 			if err := t.renew(); err != nil {
@@ -142,7 +145,7 @@ func (l *Ledger) work(ctx context.Context, db querier, t *try, call Func) error 
 			}
 		}
 		if l.ask(ctx, t) {
-			return l.again(ctx, db, t, call)
+			return l.again(ctx, t, call)
 		}
 	case wait:
 		t.ended = t.awaitDeadline()
@@ -171,8 +174,8 @@ func (l *Ledger) notOurs(ctx context.Context, t *try) error {
 }
 
 // again commits the intent of a call whose row is older, and makes it.
-func (l *Ledger) again(ctx context.Context, db querier, t *try, call Func) error {
-	ours, err := l.intend(ctx, db, t)
+func (l *Ledger) again(ctx context.Context, t *try, call Func) error {
+	ours, err := l.intend(ctx, t)
 	switch {
 	case err != nil:
 		return err

@@ -48,3 +48,7 @@ func (t *try) unsent() bool {
 func (t *try) remembered(grace time.Duration) bool {
 	return t.opts.KeyTTL > 0 && t.call.Key != "" && !t.call.SentFirst.After(t.now.Add(grace)) && !t.now.Add(t.opts.Timeout+grace).After(t.call.SentFirst.Add(t.opts.KeyTTL))
 }
+
+// underWay reports whether the last attempt of a call may not have ended yet: an
+// answer of the provider would be out of date as soon as it is given.
+func underWay(now time.Time, c Call) bool { return now.Before(c.Deadline) }

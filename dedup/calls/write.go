@@ -24,7 +24,7 @@ func newOwner() (pgtype.UUID, error) {
 }
 
 // take takes the row of a call, or finds out why it cannot.
-func (l *Ledger) take(ctx context.Context, db querier, t *try) error {
+func (l *Ledger) take(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -42,7 +42,7 @@ func (l *Ledger) take(ctx context.Context, db querier, t *try) error {
 		sentFirst, deadline  pgtype.Timestamptz
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key}
-	err := l.begin(bounded, db, t, l.q.take, args,
+	err := l.begin(bounded, t, l.q.take, args,
 		&outcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
 		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
 	if err != nil {
@@ -57,7 +57,6 @@ func (l *Ledger) take(ctx context.Context, db querier, t *try) error {
 	if t.stored.found {
 		t.call.Generation, t.call.Attempt, t.call.Key = int(generation.Int32), int(attempts.Int32), key.String
 		t.call.SentFirst, t.call.Deadline = timeOf(sentFirst), timeOf(deadline)
-		t.generation = t.call.Generation
 		t.before = standing{State(state.Int16), sentFirst, deadline}
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
@@ -71,10 +70,7 @@ func (l *Ledger) take(ctx context.Context, db querier, t *try) error {
 
 // intend commits that a call will be made whose row is older. It reports false if
 // the row is in somebody else's hand, or could be.
-func (l *Ledger) intend(ctx context.Context, db querier, t *try) (ours bool, err error) {
-	if t.call.Generation == t.generation {
-		t.call.Key = keyAgain(t.call)
-	}
+func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	l.trace(ctx, BeforeIntent, t.call)
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -83,7 +79,7 @@ func (l *Ledger) intend(ctx context.Context, db querier, t *try) (ours bool, err
 		t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		t.call.Generation, t.call.Key, interval(t.lease), interval(t.opts.Timeout + l.cfg.Grace),
 	}
-	err = l.begin(bounded, db, t, l.q.intend, args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
+	err = l.begin(bounded, t, l.q.intend, args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
 	switch {
 	case err == pgx.ErrNoRows: //nolint:errorlint // as the row returns it
 		return false, nil
@@ -97,17 +93,14 @@ func (l *Ledger) intend(ctx context.Context, db querier, t *try) (ours bool, err
 
 // begin sends a statement from which the time of a try runs. The wait for a connection
 // is not part of that.
-func (l *Ledger) begin(ctx context.Context, db querier, t *try, sql string, args []any, targets ...any) error {
-	if db == querier(l.pool) {
-		conn, err := l.pool.Acquire(ctx)
-		if err != nil {
-			return err
-		}
-		defer conn.Release()
-		db = conn
+func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targets ...any) error {
+	conn, err := l.pool.Acquire(ctx)
+	if err != nil {
+		return err
 	}
+	defer conn.Release()
 	t.began = time.Now()
-	return db.QueryRow(ctx, sql, args...).Scan(targets...)
+	return conn.QueryRow(ctx, sql, args...).Scan(targets...)
 }
 
 // giveBack lets others have the call, as it stands. It reports false if they have it

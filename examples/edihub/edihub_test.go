@@ -70,7 +70,7 @@ func TestEdihub(t *testing.T) {
 func TestEdihub_TellsDoubles(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_no_claim"), "-rate", "100")
+	p := programtest.Start(t, program.Build(t, "no-claim"), "-rate", "100")
 
 	output, status := p.End(t)
 

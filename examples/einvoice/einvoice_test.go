@@ -72,7 +72,7 @@ func number(t *testing.T, text string) int {
 func TestEInvoice_TellsDoubles(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_new_key_per_attempt"), "-variant", "keys", "-n", "120", "-maintenance", "2s")
+	p := programtest.Start(t, program.Build(t, "new-key-per-attempt"), "-variant", "keys", "-n", "120", "-maintenance", "2s")
 
 	output, status := p.End(t)
 

@@ -50,7 +50,7 @@ func TestLedger(t *testing.T) {
 func TestLedger_TellsDisorder(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_mark_before_confirm"), "-rate", "3000", "-for", "5s", "-relays", "2", "-kill")
+	p := programtest.Start(t, program.Build(t, "mark-before-confirm"), "-rate", "3000", "-for", "5s", "-relays", "2", "-kill")
 
 	output, status := p.End(t)
 

@@ -55,7 +55,7 @@ func TestMerchants(t *testing.T) {
 func TestMerchants_TellsDoubles(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_no_claim"), "-down", "1s")
+	p := programtest.Start(t, program.Build(t, "no-claim"), "-down", "1s")
 
 	output, status := p.End(t)
 

@@ -74,7 +74,7 @@ func TestOrders_Lenient(t *testing.T) {
 func TestOrders_TellsDoubles(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_no_claim"), "-n", "60")
+	p := programtest.Start(t, program.Build(t, "no-claim"), "-n", "60")
 
 	output, status := p.End(t)
 

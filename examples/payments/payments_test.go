@@ -46,7 +46,7 @@ func TestPayments(t *testing.T) {
 func TestPayments_TellsWhatTheGuardIsFor(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	p := programtest.Start(t, program.Build(t, "plant_guard_lets_older_run"), "-n", "100")
+	p := programtest.Start(t, program.Build(t, "guard-lets-older-run"), "-n", "100")
 
 	output, status := p.End(t)
 
@@ -63,7 +63,7 @@ func TestPayments_TellsDoubles(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	for range 3 {
-		p := programtest.Start(t, program.Build(t, "plant_no_claim"))
+		p := programtest.Start(t, program.Build(t, "no-claim"))
 
 		output, status := p.End(t)
 

@@ -17,7 +17,7 @@ var (
 )
 
 // The map has one line for each file of the library, and for nothing else.
-// Files of tests, package comments and plants explain themselves.
+// Tests and package comments explain themselves.
 func TestDesign_FileMap(t *testing.T) {
 	t.Parallel()
 
@@ -31,7 +31,7 @@ func TestDesign_FileMap(t *testing.T) {
 		}
 	}
 	files := goFiles(t, func(path string) bool {
-		return rooms.MatchString(path) && !strings.HasSuffix(path, "_test.go") && !strings.HasSuffix(path, "_plant.go") && !strings.HasSuffix(path, "/doc.go")
+		return rooms.MatchString(path) && !strings.HasSuffix(path, "_test.go") && !strings.HasSuffix(path, "/doc.go")
 	})
 	require.ElementsMatch(t, files, mapped, "docs/design.md, section File map: one line \"- `file.go`: what it is\" for each file")
 }

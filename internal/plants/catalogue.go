@@ -1,22 +1,17 @@
 package main
 
-import "strings"
-
-// plant is a known bug: a file with the build tag plant_NAME replaces one
-// function. All its proofs must catch it.
+// plant names a known bug of package overlay. All its proofs must catch it.
 type plant struct {
 	name   string
 	proofs []proof
 }
-
-func (p plant) tag() string { return "plant_" + strings.ReplaceAll(p.name, "-", "_") }
 
 // catalogue is all plants.
 func catalogue() []plant {
 	return []plant{
 		{"no-claim", []proof{ // every copy believes that it is the first
 			unit("./inbox", "TestConcurrency_FiftyCopiesInTwoProcesses"),
-			unit("./inbox", "TestCut"),
+			unit("./inbox", "TestCut/Handled"),
 			unit("./internal/systemtest", "TestCut_RabbitMQ"),
 			chaos("memory", "after-commit", 2, "doubled"),
 		}},
@@ -37,7 +32,7 @@ func catalogue() []plant {
 		{"assume-committed", []proof{ // a COMMIT without an answer counts as done
 			unit("./inbox", "TestJudgeCommit"),
 			unit("./inbox", "TestFault_CommitAnswerLost"),
-			unit("./inbox", "TestCut"),
+			unit("./inbox", "TestCut/Handled"),
 		}},
 		{"no-lanes", []proof{ // messages of a key run at once
 			unit("./inbox", "TestRun_OrderPerKey"),

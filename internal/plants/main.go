@@ -1,7 +1,7 @@
 // Command plants proves the proofs: it plants known bugs one by one and sees
 // that the tests that are there to catch them do.
 //
-//	go run ./internal/plants [NAME...]
+//	go run ./internal/plants [NAME,...]
 //
 // It prints a line for each plant and a last one that sums up, and ends with
 // status 1 unless all are caught. Every proof also runs once without a bug: a
@@ -15,7 +15,10 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
+
+	"github.com/semel-go/semel/internal/plants/overlay"
 )
 
 // parallel is how many proofs run at once. Most of them wait for services.
@@ -30,12 +33,19 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, names []string, stdout, stderr io.Writer) error {
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+	names := strings.Fields(strings.ReplaceAll(strings.Join(args, ","), ",", " "))
 	plants, err := choose(catalogue(), names)
 	if err != nil {
 		return err
 	}
-	results := prove(ctx, plants, stderr)
+	dir, err := os.MkdirTemp("", "semel-plants-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	b := &builder{root: ".", dir: dir, overlay: func(plant string) (string, error) { return overlay.Flag(ctx, plant, dir) }}
+	results := prove(ctx, b, plants, stderr)
 	caught := 0
 	for _, r := range results {
 		fmt.Fprintln(stdout, r)

@@ -2,16 +2,13 @@ package main
 
 import (
 	"bytes"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/plants/overlay"
 	"github.com/semel-go/semel/internal/services"
 )
 
@@ -19,42 +16,21 @@ import (
 func TestCatalogue_KnowsEveryPlant(t *testing.T) {
 	t.Parallel()
 
-	tag := regexp.MustCompile(`(?m)^//go:build (plant_\w+)$`)
-	found := map[string]bool{}
-	root := filepath.Join("..", "..")
-	require.NoError(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, "_plant.go") {
-			if d != nil && d.IsDir() && path != root && path != ".." && strings.HasPrefix(d.Name(), ".") {
-				return fs.SkipDir
-			}
-			return err
-		}
-		text, err := os.ReadFile(path)
-		if m := tag.FindSubmatch(text); m != nil {
-			found[string(m[1])] = true
-		}
-		return err
-	}))
-
 	var known []string
 	for _, p := range catalogue() {
-		known = append(known, p.tag())
+		known = append(known, p.name)
 		require.NotEmpty(t, p.proofs, p.name)
-		require.True(t, found[p.tag()], "no file has the build tag %s", p.tag())
 	}
-	for name := range found {
-		require.True(t, slices.Contains(known, name), "%s is planted and not in the catalogue", name)
-	}
+	require.ElementsMatch(t, overlay.Names(), known)
 }
 
 // module writes a module with a plant, "broken", and tests that see it or not.
-func module(t *testing.T) string {
+func module(t *testing.T) *builder {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":        "module example.com/planted\n\ngo 1.26\n",
-		"well.go":       "//go:build !plant_broken\n\npackage planted\n\nfunc answer() int { return 42 }\n",
-		"well_plant.go": "//go:build plant_broken\n\npackage planted\n\nfunc answer() int { return 41 }\n",
+		"go.mod":  "module example.com/planted\n\ngo 1.26\n",
+		"well.go": "package planted\n\nfunc answer() int { return 42 }\n",
 		"planted_test.go": `package planted
 
 import (
@@ -72,13 +48,17 @@ func TestFails(t *testing.T)   { t.Fatal("always") }
 func TestSkipped(t *testing.T) { t.Skip("no service") }
 `,
 		"other/other_test.go": "package other\n\nimport \"testing\"\n\nfunc TestOther(*testing.T) {}\n",
-		"other/bad_plant.go":  "//go:build plant_broken\n\npackage other\n\nfunc bad() int { return \"not a number\" }\n",
 	} {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
-	return dir
+	plants := map[string]overlay.Plant{"broken": {
+		{File: "well.go", Old: "42", New: "41"},
+		{File: "other/other_test.go", Old: "{}", New: "{ undefined() }"},
+	}}
+	out := t.TempDir()
+	return &builder{root: dir, dir: out, overlay: func(name string) (string, error) { return plants[name].Write(dir, out) }}
 }
 
 func TestProve(t *testing.T) {
@@ -104,11 +84,9 @@ func TestProve(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			tt.proof.dir = module(t)
-			tt.proof.env = []string{"GOWORK=off", "GOFLAGS=-mod=mod"}
 			var progress bytes.Buffer
 
-			results := prove(t.Context(), []plant{{"broken", []proof{tt.proof}}}, &progress)
+			results := prove(t.Context(), module(t), []plant{{"broken", []proof{tt.proof}}}, &progress)
 
 			require.Len(t, results, 1)
 			if tt.want == "" {

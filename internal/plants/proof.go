@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,9 +15,8 @@ import (
 
 // proof is a test that must fail with a plant and pass without.
 type proof struct {
-	dir  string // where the go command runs; empty: here
 	pkg  string
-	test string
+	test string // TestName or TestName/Subtest
 	env  []string
 
 	// plantEnv, if set, is the variable that brings the plant into child
@@ -80,8 +79,8 @@ func archives(point string) proof {
 func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.env...), " ") }
 
 // passes runs the proof without a plant. An error says why it is none.
-func (p proof) passes(ctx context.Context) error {
-	if out, err := p.run(ctx, nil, nil); err != nil {
+func (p proof) passes(ctx context.Context, b *builder) error {
+	if out, err := p.run(ctx, b, "", nil); err != nil {
 		return fmt.Errorf("%s fails without a plant too: %w\n%s", p.test, err, out)
 	}
 	return nil
@@ -90,15 +89,15 @@ func (p proof) passes(ctx context.Context) error {
 // catches runs the proof with a plant. An error says why it was not caught; a
 // test that does not compile, is skipped, or fails for another reason has
 // caught nothing.
-func (p proof) catches(ctx context.Context, pl plant) error {
-	args, env := []string{"-tags=" + pl.tag()}, []string(nil)
+func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
+	builtWith, env := pl.name, []string(nil)
 	if p.plantEnv != "" {
-		args, env = nil, []string{p.plantEnv + "=" + pl.name}
+		builtWith, env = "", []string{p.plantEnv + "=" + pl.name}
 	}
 	failed := regexp.MustCompile(`(?m)^\s*--- FAIL: ` + p.test + `\b`)
 	var missed error
 	for range tries {
-		out, err := p.run(ctx, args, env)
+		out, err := p.run(ctx, b, builtWith, env)
 		switch {
 		case err == nil:
 			missed = fmt.Errorf("%s passes with it", p.test)
@@ -114,11 +113,14 @@ func (p proof) catches(ctx context.Context, pl plant) error {
 }
 
 // run runs the test where nothing may be skipped, and sees that it ran.
-func (p proof) run(ctx context.Context, args, env []string) (out string, err error) {
-	args = append([]string{"test", "-vet=off", "-count=1", "-v", "-timeout=3m", "-run=^" + p.test + "$"}, append(args, p.pkg)...)
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = p.dir
-	cmd.Env = append(os.Environ(), "SEMEL_SERVICES=required", services.AllVariable+"=1")
+func (p proof) run(ctx context.Context, tests *builder, plant string, env []string) (out string, err error) {
+	binary, err := tests.binary(ctx, p.pkg, plant)
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=3m", "-test.run=^"+strings.ReplaceAll(p.test, "/", "$/^")+"$")
+	cmd.Dir = filepath.Join(tests.root, p.pkg)
+	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.AllVariable+"=1")
 	cmd.Env = append(cmd.Env, p.env...)
 	cmd.Env = append(cmd.Env, env...)
 	var b bytes.Buffer

@@ -39,7 +39,7 @@ type job struct {
 
 // prove runs all proofs of all plants, a few at once: each with its plant, and
 // each once without.
-func prove(ctx context.Context, plants []plant, progress io.Writer) []result {
+func prove(ctx context.Context, b *builder, plants []plant, progress io.Writer) []result {
 	var jobs []*job
 	add := func(name string, do func() error) *job {
 		j := &job{name: name, do: do}
@@ -51,9 +51,9 @@ func prove(ctx context.Context, plants []plant, progress io.Writer) []result {
 	for i, pl := range plants {
 		for _, p := range pl.proofs {
 			if healthy[p.String()] == nil {
-				healthy[p.String()] = add("without a plant    "+p.String(), func() error { return p.passes(ctx) })
+				healthy[p.String()] = add("without a plant    "+p.String(), func() error { return p.passes(ctx, b) })
 			}
-			catching := add(fmt.Sprintf("%-18s %s", pl.name, p), func() error { return p.catches(ctx, pl) })
+			catching := add(fmt.Sprintf("%-18s %s", pl.name, p), func() error { return p.catches(ctx, b, pl) })
 			needed[i] = append(needed[i], catching, healthy[p.String()])
 		}
 	}

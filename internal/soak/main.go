@@ -57,7 +57,7 @@ type config struct {
 	disturbances []disturbance // in turn
 }
 
-// Plants of the child itself. Those of the library are build tags.
+// Plants of the child itself. Those of the library are in internal/plants/overlay.
 const (
 	plantLeak           = "leak"
 	plantLeakConnection = "leak-connection"

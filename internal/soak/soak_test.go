@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/plants/overlay"
 	"github.com/semel-go/semel/internal/services"
 )
 
@@ -76,13 +77,13 @@ func TestSoak_Plant(t *testing.T) {
 	for _, tt := range []struct {
 		plant, disturb, seen string
 	}{
-		{plant: "no_claim", seen: "doubled"},
-		{plant: "settle_unhandled", disturb: "restart", seen: "lost"},
+		{plant: "no-claim", seen: "doubled"},
+		{plant: "settle-unhandled", disturb: "restart", seen: "lost"},
 	} {
 		t.Run(tt.plant, func(t *testing.T) {
 			t.Parallel()
 
-			status, out := soak(t, build(t, "plant_"+tt.plant), "-for", "10s", "-rate", "200", "-disturb", tt.disturb)
+			status, out := soak(t, build(t, tt.plant), "-for", "10s", "-rate", "200", "-disturb", tt.disturb)
 
 			require.Equal(t, 1, status, "%s", out)
 			require.Positive(t, field(t, out, `SOAK for=10s .*`+tt.seen+`=(\d+)`), "%s", out)
@@ -92,10 +93,12 @@ func TestSoak_Plant(t *testing.T) {
 }
 
 // build builds the program, with a planted bug of the library or without.
-func build(t *testing.T, tags string) (binary string) {
+func build(t *testing.T, plant string) (binary string) {
 	t.Helper()
 	binary = filepath.Join(t.TempDir(), "soak")
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-tags="+tags, "-o", binary, ".").CombinedOutput()
+	flag, err := overlay.Flag(t.Context(), plant, t.TempDir())
+	require.NoError(t, err)
+	out, err := exec.CommandContext(t.Context(), "go", "build", flag, "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return binary
 }

@@ -64,7 +64,9 @@ func (t *tracker) take(r *kgo.Record) *entry {
 // settle marks e, which may be any of those in flight.
 func (t *tracker) settle(e *entry) {
 	e.settled, e.record = true, nil
-	t.pass()
+	for len(t.entries) > 0 && t.entries[0].settled {
+		t.passFirst()
+	}
 }
 
 // passFirst leaves the first record behind.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/examples/internal/database"
+	"github.com/semel-go/semel/internal/plants/overlay"
 )
 
 // Package is what the tests of an example share: its built programs, and a database.
@@ -35,8 +36,9 @@ func (p *Package) Main(m *testing.M) {
 	os.Exit(status)
 }
 
-// Build builds the program in the working directory, once for each set of tags.
-func (p *Package) Build(t *testing.T, tags string) (binary string) {
+// Build builds the program in the working directory, once for each plant. An empty
+// plant builds the unchanged code.
+func (p *Package) Build(t *testing.T, plant string) (binary string) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -45,9 +47,11 @@ func (p *Package) Build(t *testing.T, tags string) (binary string) {
 		require.NoError(t, err)
 		p.dir = dir
 	}
-	binary = filepath.Join(p.dir, "program-"+tags)
+	binary = filepath.Join(p.dir, "program-"+plant)
 	if _, err := os.Stat(binary); errors.Is(err, os.ErrNotExist) {
-		out, err := exec.Command("go", "build", "-tags", tags, "-o", binary, ".").CombinedOutput() //nolint:gosec // the test's
+		flag, err := overlay.Flag(t.Context(), plant, p.dir)
+		require.NoError(t, err)
+		out, err := exec.Command("go", "build", flag, "-o", binary, ".").CombinedOutput() //nolint:gosec // the test's
 		require.NoError(t, err, "%s", out)
 	}
 	return binary

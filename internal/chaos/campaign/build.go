@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/internal/chaos/wire"
+	"github.com/semel-go/semel/internal/plants/overlay"
 )
 
 // The children's programs.
@@ -85,31 +86,29 @@ func build(ctx context.Context, dir, program, plant string) (binary string, err 
 		switch {
 		case err != nil:
 			return "", err
-		case !changes: // a mistyped plant would prove that all is well
-			return "", fmt.Errorf("plant %q: no file that %s is built from has the build tag %s", plant, path.Base(program), tagOf(plant))
+		case !changes: // the campaign would pass and prove nothing
+			return "", fmt.Errorf("plant %q: it changes no file of %s", plant, path.Base(program))
 		}
 	}
-	binary = filepath.Join(dir, path.Base(program))
-	_, err = goTool(ctx, "build", "-tags="+tagOf(plant), "-o", binary, program)
-	return binary, err
-}
-
-func tagOf(plant string) string {
-	if plant == "" {
-		return ""
+	flag, err := overlay.Flag(ctx, plant, dir)
+	if err != nil {
+		return "", err
 	}
-	return "plant_" + strings.ReplaceAll(plant, "-", "_")
+	binary = filepath.Join(dir, path.Base(program))
+	_, err = goTool(ctx, "build", "-ldflags=-s -w", flag, "-o", binary, program)
+	return binary, err
 }
 
 // planted reports whether a plant changes the program.
 func planted(ctx context.Context, program, plant string) (bool, error) {
-	const files = `{{range .GoFiles}}{{$.ImportPath}}/{{.}}{{"\n"}}{{end}}`
-	plain, err := goTool(ctx, "list", "-deps", "-f", files, program)
+	edits, err := overlay.Find(plant)
 	if err != nil {
 		return false, err
 	}
-	tagged, err := goTool(ctx, "list", "-deps", "-tags="+tagOf(plant), "-f", files, program)
-	return plain != tagged, err
+	const format = `{{range .GoFiles}}{{$.ImportPath}}/{{.}} {{end}}{{range .EmbedFiles}}{{$.ImportPath}}/{{.}} {{end}}`
+	listed, err := goTool(ctx, "list", "-deps", "-f", format, program)
+	files := strings.Fields(listed)
+	return slices.ContainsFunc(edits, func(e overlay.Edit) bool { return slices.Contains(files, path.Join(overlay.Module, e.File)) }), err
 }
 
 // PlantsRelay reports whether a plant is one of relays.

@@ -108,7 +108,7 @@ func (w *writers) take(ctx context.Context, tx pgx.Tx, kind, id string, n int) (
 		err = tx.QueryRow(ctx, schema.Qualify(`UPDATE semel.accounts SET version = version + $2 WHERE id = $1 RETURNING version`, w.schema), id, n).Scan(&version)
 		return version, err
 	}
-	if err := hold(ctx, tx, kind, id); err != nil {
+	if err := outbox.Lock(ctx, tx, kind, id); err != nil {
 		return 0, err
 	}
 	w.mu.Lock()
