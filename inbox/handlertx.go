@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
@@ -95,8 +94,17 @@ func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns
 
 // SendBatch implements [pgx.Tx].
 func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	callbacks := slices.ContainsFunc(b.QueuedQueries, func(q *pgx.QueuedQuery) bool { return q.Fn != nil })
-	return &handlerBatch{BatchResults: tx.Tx.SendBatch(tx.admit(ctx), b), tx: tx, callbacks: callbacks}
+	results, watched := &handlerBatch{tx: tx}, &pgx.Batch{}
+	for _, q := range b.QueuedQueries {
+		if own := watched.Queue(q.SQL, q.Arguments...); q.Fn != nil {
+			own.Fn = func(br pgx.BatchResults) error {
+				results.calledBack = true
+				return q.Fn(br)
+			}
+		}
+	}
+	results.BatchResults = tx.Tx.SendBatch(tx.admit(ctx), watched)
+	return results
 }
 
 // admit returns the context for the next statement. It records the reasons for which
@@ -158,14 +166,14 @@ func (r *handlerRow) Scan(dest ...any) error { return r.tx.record(r.row.Scan(des
 
 type handlerBatch struct {
 	pgx.BatchResults
-	tx        *handlerTx
-	callbacks bool // Close may return a callback's error about a statement that was executed
+	tx         *handlerTx
+	calledBack bool // Close may return a callback's error about a statement that was executed
 }
 
 // Close implements [pgx.BatchResults].
 func (b *handlerBatch) Close() error {
 	err := b.BatchResults.Close()
-	if b.callbacks && !errors.As(err, new(pgx.ErrPreprocessingBatch)) {
+	if b.calledBack {
 		return err
 	}
 	return b.tx.record(err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -111,4 +112,27 @@ func TestHandlerTx_NilAfterTheContextEnded(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.Zero(t, in.Stats().FailedAttempts)
 	requireOutcome(t, b.inbox(t, effect, inbox.Config{}), message("evt_3"), handler.Processed)
+}
+
+// Case B7: in the mode simple_protocol, pgx reports an unsent batch with an untyped error.
+// A handler that ignores this error has failed, as in the other modes.
+func TestHandlerTx_UnsentBatchInTextModes(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
+		config := b.Pool.Config()
+		config.ConnConfig.DefaultQueryExecMode = mode
+		pool, err := pgxpool.NewWithConfig(t.Context(), config)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		in := b.inboxOn(t, pool, "batches", func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+			batch := &pgx.Batch{}
+			batch.Queue(`SELECT $1`, make(chan int)).Query(func(pgx.Rows) error { return nil })
+			_ = tx.SendBatch(ctx, batch).Close()
+			return nil
+		}, inbox.Config{})
+
+		requireOutcome(t, in, message(mode.String()), handler.Dead)
+	}
 }
