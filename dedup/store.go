@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/purgeable"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -126,7 +126,7 @@ func newQueries(schemaName string) *queries {
 		watermark:    schema.Qualify(watermarkSQL, schemaName),
 		purgeTurn:    schema.Qualify(purgeTurnSQL, schemaName),
 		purgeStart:   schema.Qualify(purgeStartSQL, schemaName),
-		purge:        schema.Qualify(purging.WithPurgeable(purgeSQL), schemaName),
+		purge:        schema.Qualify(purgeable.Expand(purgeSQL), schemaName),
 		purgeCalls:   schema.Qualify(purgeCallsSQL, schemaName),
 
 		purgeVersions: schema.Qualify(purgeVersionsSQL, schemaName),

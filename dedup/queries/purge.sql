@@ -1,7 +1,7 @@
 -- Deletes at most $4 rows of before $3, of the blocks from $1 on and before $2, of
 -- consumer $5 (NULL: of all), and notes how far that goes. Calls go with their messages.
 -- Returns how many records it found and how many it deleted.
--- The relation purgeable is internal/purging/purgeable.sql.
+-- The relation purgeable is internal/purgeable/purgeable.sql.
 -- Locks: the rows it deletes, in the order of the table, then those of their
 -- consumers, which no claim takes.
 -- Index: none, a TID range scan; calls_pkey.

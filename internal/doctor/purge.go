@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/purgeable"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -18,7 +18,7 @@ const purgeCheck = "purge"
 
 // Purges looks for consumers that do not purge what they should have.
 func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
-	sql := schema.Qualify(purging.WithPurgeable(purgeOverdueSQL), schemaName)
+	sql := schema.Qualify(purgeable.Expand(purgeOverdueSQL), schemaName)
 	var findings []Finding
 	for _, c := range consumers {
 		if c.Retention == 0 {

@@ -1,6 +1,6 @@
 -- Whether consumer $1 purged within a day, and whether a purge would delete a record
 -- older than $2 plus a day. Only the first blocks are read, to bound the cost.
--- The relation purgeable is internal/purging/purgeable.sql.
+-- The relation purgeable is internal/purgeable/purgeable.sql.
 -- Locks: nothing. Index: none, a TID range scan.
 SELECT
     coalesce((

@@ -1,4 +1,5 @@
-package purging
+// Package purgeable defines which records of messages a purge may delete.
+package purgeable
 
 import (
 	_ "embed"
@@ -8,8 +9,8 @@ import (
 //go:embed purgeable.sql
 var purgeableSQL string
 
-// WithPurgeable replaces the relation "purgeable" in query with the records that a
+// Expand replaces the relation "purgeable" in query with the records that a
 // purge may delete once they are old. The purge and the doctor share this condition.
-func WithPurgeable(query string) string {
+func Expand(query string) string {
 	return strings.ReplaceAll(query, "FROM purgeable ", "FROM (\n"+purgeableSQL+") ")
 }
