@@ -1,6 +1,9 @@
 package main
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/semel-go/semel/examples/internal/edifact"
@@ -19,6 +22,7 @@ type document struct {
 // fraction comes near an amount.
 type invoice struct {
 	Number   string        `json:"number"`
+	Type     string        `json:"type,omitempty"` // the code of BGM unless it is 380, an invoice; 381 is a credit note
 	Date     string        `json:"date"`
 	Buyer    party         `json:"buyer"`
 	Seller   party         `json:"seller"`
@@ -39,6 +43,8 @@ type invoiceLine struct {
 	Quantity    string `json:"quantity"`
 	Unit        string `json:"unit,omitempty"`
 	Price       string `json:"price,omitempty"`
+	PriceBasis  string `json:"price_basis,omitempty"` // the quantity that Price is for; empty means 1
+	PriceUnit   string `json:"price_unit,omitempty"`
 	Amount      string `json:"amount,omitempty"`
 }
 
@@ -69,46 +75,107 @@ func canonical(raw []byte) (*document, error) {
 	return d, nil
 }
 
-// readInvoice reads a message, segment by segment. The qualifier in front of a
-// segment's data says what it means; those not named here say nothing we need.
-func readInvoice(m edifact.Message) (*invoice, error) {
-	i := &invoice{}
-	line := &invoiceLine{} // before the first LIN, and after UNS: nobody's
-	var err error
+// section is the header of a message, one of its lines, or its summary.
+type section []edifact.Segment
+
+func split(m edifact.Message) (header section, lines []section, summary section) {
+	current := &header
 	for _, s := range m.Segments {
-		switch qualifier := s.Component(1, 1); {
-		case s.Tag == "BGM":
-			i.Number = s.Component(2, 1)
-		case s.Tag == "DTM" && (qualifier == "3" || qualifier == "137" && i.Date == ""):
-			i.Date, err = readDate(s)
-		case s.Tag == "NAD" && qualifier == "BY":
-			i.Buyer = readParty(s)
-		case s.Tag == "NAD" && qualifier == "SE":
-			i.Seller = readParty(s)
-		case s.Tag == "CUX":
-			i.Currency = s.Component(1, 2)
-		case s.Tag == "LIN":
-			i.Lines = append(i.Lines, invoiceLine{Number: qualifier, Item: s.Component(3, 1)})
-			line = &i.Lines[len(i.Lines)-1]
-		case s.Tag == "UNS":
-			line = &invoiceLine{}
-		case s.Tag == "IMD":
-			line.Description = s.Component(3, 4)
-		case s.Tag == "QTY" && qualifier == "47":
-			line.Unit = s.Component(1, 3)
-			line.Quantity, err = s.Decimal(1, 2)
-		case s.Tag == "PRI":
-			line.Price, err = s.Decimal(1, 2)
-		case s.Tag == "MOA" && (qualifier == "203" || qualifier == "66"):
-			line.Amount, err = s.Decimal(1, 2)
-		case s.Tag == "MOA" && (qualifier == "39" || qualifier == "128"):
-			i.Total, err = s.Decimal(1, 2)
+		switch s.Tag {
+		case "LIN":
+			lines = append(lines, nil)
+			current = &lines[len(lines)-1]
+		case "UNS":
+			current = &summary
 		}
-		if err != nil {
+		*current = append(*current, s)
+	}
+	return header, lines, summary
+}
+
+// find returns the first segment with the tag and the most preferred qualifier.
+// The qualifier "" matches any. Without a match, all components of the result are empty.
+func (sec section) find(tag string, preferred ...string) edifact.Segment {
+	for _, qualifier := range preferred {
+		for _, s := range sec {
+			if s.Tag == tag && (qualifier == "" || s.Component(1, 1) == qualifier) {
+				return s
+			}
+		}
+	}
+	return edifact.Segment{}
+}
+
+// readInvoice reads a message. Senders use different qualifiers for the same fact.
+func readInvoice(m edifact.Message) (*invoice, error) {
+	header, lines, summary := split(m)
+	bgm := header.find("BGM", "")
+	i := &invoice{
+		Number:   bgm.Component(2, 1),
+		Buyer:    readParty(header.find("NAD", "BY", "IV")),       // buyer, invoicee
+		Seller:   readParty(header.find("NAD", "SE", "SU", "II")), // seller, supplier, issuer
+		Currency: section(m.Segments).find("CUX", "").Component(1, 2),
+	}
+	if code := bgm.Component(1, 1); code != "380" {
+		i.Type = code
+	}
+	var err error
+	if date := header.find("DTM", "3", "137"); date.Tag != "" {
+		if i.Date, err = readDate(date); err != nil {
 			return nil, err
 		}
 	}
+	for _, sec := range lines {
+		line, err := readLine(sec)
+		if err != nil {
+			return nil, err
+		}
+		i.Lines = append(i.Lines, line)
+	}
+	if summary == nil && len(lines) > 0 { // without UNS, the totals follow the last line
+		summary = lines[len(lines)-1]
+	}
+	if i.Total, err = readTotal(slices.Concat(summary, header)); err != nil {
+		return nil, err
+	}
 	return i, i.check(m.Header)
+}
+
+func readLine(sec section) (invoiceLine, error) {
+	quantity, price := sec.find("QTY", "47"), sec.find("PRI", "AAA", "INV", "") // the net price first
+	line := invoiceLine{
+		Number: sec[0].Component(1, 1), Item: sec[0].Component(3, 1),
+		Unit: quantity.Component(1, 3), PriceUnit: price.Component(1, 6),
+	}
+	var description []string
+	for _, s := range sec {
+		if text := s.Component(3, 4) + s.Component(3, 5); s.Tag == "IMD" && text != "" {
+			description = append(description, text)
+		}
+	}
+	line.Description = strings.Join(description, " ")
+	var errs [4]error
+	line.Quantity, errs[0] = readNumber(quantity)
+	line.Amount, errs[1] = readNumber(sec.find("MOA", "203", "66"))
+	line.Price, errs[2] = readNumber(price)
+	line.PriceBasis, errs[3] = price.PriceBasis()
+	return line, cmp.Or(errs[:]...)
+}
+
+func readTotal(sec section) (string, error) {
+	totals := []string{"77", "39", "86", "128"}
+	if sec.find("MOA", "113").Tag == "" { // without a prepayment, the amount due is the total
+		totals = append(totals, "9")
+	}
+	return readNumber(sec.find("MOA", totals...))
+}
+
+// readNumber returns the number after the qualifier, or "" for a missing segment.
+func readNumber(s edifact.Segment) (string, error) {
+	if s.Tag == "" {
+		return "", nil
+	}
+	return s.Decimal(1, 2)
 }
 
 // check finds what is missing. The message is named by its first segment.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -124,4 +125,35 @@ func FuzzCanonical(f *testing.F) {
 		require.NoError(t, err)
 		require.NotContains(t, string(text), "\\ufffd")
 	})
+}
+
+// Case B19: an invoice uses NAD+SU, MOA+77, a price basis or other common qualifiers.
+// The document has the right parties, prices and total.
+func TestCanonical_Qualifiers(t *testing.T) {
+	t.Parallel()
+
+	same := canonicalText(t, []byte(invoic))
+	tests := []struct{ name, old, new, want string }{
+		{"Supplier", "NAD+SE", "NAD+SU", same},
+		{"Invoicee", "NAD+BY", "NAD+IV", same},
+		{"InvoiceAmount", "MOA+39", "MOA+77", same},
+		{"MessageTotal", "MOA+39", "MOA+86", same},
+		{"AmountDue", "MOA+39", "MOA+9", same},
+		{"SeveralTotals", "MOA+39:1612.58", "MOA+9:1'MOA+77:1612.58'MOA+128:2", same},
+		{"Prepaid", "MOA+39:1612.58", "MOA+9:1'MOA+113:1611.58", `"amount":"410"}]}`},
+		{"GrossPrice", "PRI+INV:20.5", "PRI+AAA:20.5'PRI+AAB:25", same},
+		{"SegmentsOfALine", "PRI+INV:20.5", "PRI+INV:20.5'IMD+C++CU'MOA+77:1'NAD+SE+1'DTM+3:20200101:102", same},
+		{"PriceBasis", "PRI+INV:20.5", "PRI+AAA:2050:::100:PCE", `"price":"2050","price_basis":"100","price_unit":"PCE"`},
+		{"CreditNote", "BGM+380", "BGM+381", `"type":"381"`},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			require.Contains(t, invoic, tt.old)
+
+			raw := strings.NewReplacer(tt.old, tt.new, "UNT+20", "UNT+"+strconv.Itoa(20+strings.Count(tt.new, "'"))).Replace(invoic)
+
+			require.Contains(t, canonicalText(t, []byte(raw)), tt.want)
+		})
+	}
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/semel-go/semel/examples/internal/edifact"
 )
@@ -29,6 +31,7 @@ type reader struct {
 type line struct {
 	segment         edifact.Segment
 	quantity, price *big.Rat
+	unit, priceUnit string
 	spoilt          bool // and what is missing in it is no news
 }
 
@@ -38,7 +41,7 @@ func readOrder(partner string, m edifact.Message) (order, error) {
 	if m.Type != "ORDERS" {
 		return order{}, m.Header.Errorf(2, "it is of type %.10q, what is taken here is ORDERS", m.Type)
 	}
-	r := reader{order: order{Currency: "EUR", Total: new(big.Rat), Raw: m.Text()}}
+	r := reader{order: order{Total: new(big.Rat), Raw: m.Text()}}
 	for _, s := range m.Segments {
 		r.read(s)
 	}
@@ -49,6 +52,7 @@ func readOrder(partner string, m edifact.Message) (order, error) {
 	if r.Lines == 0 {
 		r.wrong.add(m.Header.Errorf(0, "the message has no line (LIN)"))
 	}
+	r.Currency = cmp.Or(r.Currency, "EUR")
 	r.ID = "ORD-" + partner + "-" + r.Number
 	return r.order, r.wrong.err()
 }
@@ -58,16 +62,22 @@ func (r *reader) read(s edifact.Segment) {
 	switch {
 	case s.Tag == "BGM":
 		r.Number = s.Component(2, 1)
-	case s.Tag == "CUX" && qualifier == "2":
-		r.Currency = s.Component(1, 2)
+	case s.Tag == "CUX" && (qualifier == "2" || r.Currency == ""):
+		currency := s.Component(1, 2)
+		if r.Currency != "" && r.Currency != currency {
+			r.wrong.add(s.Errorf(1, "the order has two currencies, %.10q and %.10q", r.Currency, currency))
+		}
+		r.Currency = currency
 	case s.Tag == "LIN":
 		r.endLine()
 		r.Lines++
 		r.line = &line{segment: s}
 	case s.Tag == "QTY" && qualifier == "21" && r.line != nil: // ordered
-		r.line.quantity = r.decimal(s)
+		r.refuseSecond(s, r.line.quantity)
+		r.line.quantity, r.line.unit = r.decimal(s), s.Component(1, 3)
 	case s.Tag == "PRI" && qualifier == "AAA" && r.line != nil: // net
-		r.line.price = r.decimal(s)
+		r.refuseSecond(s, r.line.price)
+		r.line.price, r.line.priceUnit = r.unitPrice(s), s.Component(1, 6)
 	case s.Tag == "UNS": // the sums follow
 		r.endLine()
 	case s.Tag == "CNT" && qualifier == "2" && s.Component(1, 2) != fmt.Sprint(r.Lines):
@@ -85,9 +95,38 @@ func (r *reader) endLine() {
 		r.wrong.add(l.segment.Errorf(0, "the line has no quantity (QTY+21)"))
 	case l.price == nil:
 		r.wrong.add(l.segment.Errorf(0, "the line has no price (PRI+AAA)"))
+	case !sameUnit(l.unit, l.priceUnit):
+		r.wrong.add(l.segment.Errorf(0, "the quantity is in %.10q and the price is per %.10q: use one unit", cmp.Or(l.unit, "PCE"), l.priceUnit))
 	default:
 		r.Total.Add(r.Total, new(big.Rat).Mul(l.quantity, l.price))
 	}
+}
+
+// sameUnit reports whether a price applies to a quantity. A quantity without a unit
+// counts pieces.
+func sameUnit(ofQuantity, ofPrice string) bool {
+	pieces := []string{"", "PCE", "EA", "C62", "H87"}
+	return ofPrice == "" || ofPrice == ofQuantity || slices.Contains(pieces, ofQuantity) && slices.Contains(pieces, ofPrice)
+}
+
+// refuseSecond refuses a value that the line already has: the total would be a guess.
+func (r *reader) refuseSecond(s edifact.Segment, first *big.Rat) {
+	if first != nil {
+		r.wrong.add(s.Errorf(1, "the line has a second %s+%s: use one line for each", s.Tag, s.Component(1, 1)))
+	}
+}
+
+// unitPrice is the price of a PRI segment, divided by its basis.
+func (r *reader) unitPrice(s edifact.Segment) *big.Rat {
+	price := r.decimal(s)
+	text, err := s.PriceBasis()
+	if err != nil {
+		r.wrong.add(err)
+	}
+	if basis, ok := new(big.Rat).SetString(text); ok && price != nil {
+		price.Quo(price, basis)
+	}
+	return price
 }
 
 // decimal is the number behind the qualifier of a segment of the line.

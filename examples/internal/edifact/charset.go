@@ -2,6 +2,7 @@ package edifact
 
 import (
 	"bytes"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -47,6 +48,25 @@ func (c charset) wrong(raw []byte) int {
 		}
 	}
 	return -1
+}
+
+// cause explains why wrong refused b.
+func (c charset) cause(b byte) string {
+	switch {
+	case b < utf8.RuneSelf:
+		return "it is a control character"
+	case c == ascii:
+		return "UNB declares ASCII; declare UNOC for ISO 8859-1 or UNOW for UTF-8"
+	case c == latin1:
+		return "the file may be Windows-1252; save it as UTF-8"
+	}
+	return "it is not valid UTF-8"
+}
+
+// isUTF8 ignores line breaks, because wrapping at a fixed width can split a character.
+// Real ISO 8859-1 text beyond ASCII is almost never valid UTF-8.
+func isUTF8(data []byte) bool {
+	return utf8.Valid(data) || utf8.Valid(slices.DeleteFunc(slices.Clone(data), isLineBreak))
 }
 
 // text decodes data.

@@ -12,6 +12,9 @@
 // Line breaks are no part of the data, wherever they are. Text is UTF-8, whatever it
 // was in the interchange. Not read are several interchanges in one piece, repeated
 // elements (syntax version 4), and interactive or encrypted interchanges.
+//
+// A UTF-8 byte order mark is skipped. An interchange that declares UNOC and is valid
+// UTF-8 is read as UTF-8. UTF-16 is refused.
 package edifact
 
 // Interchange is what one partner sends another at a time, UNB to UNZ.

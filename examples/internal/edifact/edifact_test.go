@@ -198,7 +198,7 @@ func TestParser_Lenient(t *testing.T) {
 	in, err := lenient.Parse([]byte(strings.NewReplacer("UNT+7", "UNT+21", "UNOC", "UNOA", "second", "M\xfcller").Replace(order)))
 	require.NoError(t, err)
 	require.Len(t, in.Warnings, 2)
-	require.EqualError(t, in.Warnings[0], "segment 4 (FTX), element 4, byte 141: byte 0xfc is no character of the interchange's syntax")
+	require.EqualError(t, in.Warnings[0], "segment 4 (FTX), element 4, byte 141: byte 0xfc is no character of the interchange's syntax: UNB declares ASCII; declare UNOC for ISO 8859-1 or UNOW for UTF-8")
 	require.EqualError(t, in.Warnings[1], "segment 8 (UNT), element 1, byte 201: it says 21 segments, there are 7")
 	require.Equal(t, "Müller line", in.Messages[0].Segments[1].Component(4, 2))
 

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // maxRef bounds partners' ids and references, as the standard does.
@@ -197,7 +196,7 @@ func (e *envelope) characters(seg Segment) error {
 	if !e.lenient || e.set != ascii {
 		return wrong
 	}
-	if e.set = latin1; utf8.Valid(e.data) {
+	if e.set = latin1; isUTF8(e.data) {
 		e.set = utf8Text
 	}
 	if err := e.check(seg); err != nil {

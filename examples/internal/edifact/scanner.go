@@ -1,6 +1,9 @@
 package edifact
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 // maxSegments bounds what an interchange costs us.
 const maxSegments = 500_000
@@ -17,6 +20,10 @@ type scanner struct {
 
 func newScanner(data []byte) (*scanner, error) {
 	s := &scanner{data: data, set: latin1} // until UNB tells
+	if bytes.Contains(data[:min(len(data), 4)], []byte{0}) {
+		return nil, &Error{Text: "the interchange is UTF-16, UTF-32 or binary: save it as UTF-8 or ISO 8859-1"}
+	}
+	s.at = len(data) - len(bytes.TrimPrefix(data, []byte("\ufeff")))
 	s.skip()
 	marks, repetition, size, err := readSeparators(data[s.at:])
 	if err != nil {
@@ -30,14 +37,17 @@ func newScanner(data []byte) (*scanner, error) {
 // declare tells what UNB says of the rest: its character set, and the syntax version.
 func (s *scanner) declare(set charset, version string) {
 	s.set = set
+	if set == latin1 && isUTF8(s.data) { // editors change the encoding and leave UNOC in the header
+		s.set = utf8Text
+	}
 	if version >= "4" {
 		s.marks.repetition = s.repetition
 	}
 }
 
-// skip passes over what may stand between segments.
+// skip passes over white space and the end-of-file mark of DOS.
 func (s *scanner) skip() {
-	for s.at < len(s.data) && (isLineBreak(s.data[s.at]) || s.data[s.at] == ' ' || s.data[s.at] == '\t') {
+	for s.at < len(s.data) && strings.IndexByte("\r\n \t\x1a", s.data[s.at]) >= 0 {
 		s.at++
 	}
 }
@@ -98,7 +108,7 @@ func (s *scanner) check(seg Segment) *Error {
 		}
 		return here <= at
 	})
-	err := seg.Errorf(0, "byte 0x%02x is no character of the interchange's syntax", seg.raw[at])
+	err := seg.Errorf(0, "byte 0x%02x is no character of the interchange's syntax: %s", seg.raw[at], s.set.cause(seg.raw[at]))
 	err.Element, err.Offset = element, seg.Offset+at
 	return err
 }

@@ -79,6 +79,21 @@ func (s Segment) Decimal(element, component int) (string, error) {
 	return number, nil
 }
 
+// PriceBasis returns the quantity that the price of a PRI segment is for: "100" of
+// PRI+AAA:12.50:::100. It is empty if the segment states none. A basis that is not a
+// positive number is an error.
+func (s Segment) PriceBasis() (string, error) {
+	text := s.Component(1, 5)
+	if text == "" {
+		return "", nil
+	}
+	basis, err := s.Decimal(1, 5)
+	if err != nil || basis[0] == '-' || strings.Trim(basis, "0.") == "" {
+		return "", s.Errorf(1, "the price basis is %s, it must be a positive number", quote(text))
+	}
+	return basis, nil
+}
+
 // Errorf returns an error about an element, or about the segment if that is 0.
 func (s Segment) Errorf(element int, format string, args ...any) *Error {
 	offset := s.Offset
