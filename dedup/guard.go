@@ -64,7 +64,19 @@ type GuardConfig struct {
 	First int64
 }
 
-// ByTime takes for the version of a message when it occurred, in microseconds.
+// ByTime uses the time at which a message occurred as its version, in microseconds.
+// A message without a time has no version.
+//
+// Messages with equal times all run, in the order of arrival. Stripe's times are whole
+// seconds, so invoice.finalized can run after invoice.paid and reopen a paid invoice.
+// The handler must decide such ties. If the states have a fixed order, rank them by
+// event type or status, and never lower the rank (see examples/payments/invoice.go):
+//
+//	UPDATE invoices SET status = $2, rank = $3 WHERE id = $1 AND rank < $3
+//
+// Otherwise ignore the state in the message and fetch the object from the provider.
+// Fetch it in the guarded handler: the guard locks the entity, so an earlier fetch
+// cannot overwrite a later one.
 func ByTime(msg *handler.Message) (version int64, ok bool) {
 	return msg.OccurredAt.UnixMicro(), !msg.OccurredAt.IsZero()
 }

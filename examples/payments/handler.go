@@ -39,6 +39,14 @@ func newHandler(schemaName string, events outbox.Writer, others handler.Func) ha
 		"payment_intent.succeeded":      newest(handler.JSON(paid)),
 		"payment_intent.payment_failed": newest(handler.JSON(bookDeclined)),
 		"charge.refunded":               newest(handler.JSON(bookRefunded)),
+		"invoice.created":               trackInvoice("draft"),
+		"invoice.updated":               trackInvoice("draft"),
+		"invoice.finalized":             trackInvoice("open"),
+		"invoice.payment_failed":        trackInvoice("open"),
+		"invoice.marked_uncollectible":  trackInvoice("uncollectible"),
+		"invoice.voided":                trackInvoice("void"),
+		"invoice.payment_succeeded":     trackInvoice("paid"),
+		"invoice.paid":                  trackInvoice("paid"),
 		malformedType:                   handler.JSON(refuseLine),
 	}, others)
 }

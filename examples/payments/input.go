@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -32,11 +31,9 @@ const (
 	maxBody = 24 << 20
 )
 
-// input reads callbacks from JSON Lines.
+// input makes callbacks of the records of a file.
 type input struct {
-	name   string
-	lines  *bufio.Reader
-	number int // of the line read last
+	file
 
 	unparsable []byte // the body of one more callback, after the last line
 
@@ -50,14 +47,14 @@ func newInput(name string, r io.Reader) *input {
 	if len(name) > 100 || dedup.CheckID(name) != nil {
 		name = "input" // it becomes part of ids
 	}
-	return &input{name: name, lines: bufio.NewReaderSize(r, 64<<10)}
+	return &input{file: newFile(name, r)}
 }
 
 // next returns the next callback. Every line is one, whatever is wrong with it,
 // unless it is empty. The error is io.EOF at the end.
 func (in *input) next() (callback, error) {
 	for {
-		line, size, err := in.readLine()
+		line, size, err := in.read()
 		if errors.Is(err, io.EOF) && in.unparsable != nil {
 			c := callback{body: in.unparsable}
 			in.unparsable = nil
@@ -72,7 +69,7 @@ func (in *input) next() (callback, error) {
 			continue
 		}
 		m, wrong := decodeLine(line, size)
-		from := fmt.Sprintf("%s line %d", in.name, in.number)
+		from := in.name + " " + in.position()
 		if wrong != nil {
 			in.malformed++
 			m = message{id: from, kind: malformedType}
@@ -87,42 +84,6 @@ func (in *input) next() (callback, error) {
 		}
 		in.tally.add(c)
 		return c, nil
-	}
-}
-
-// readLine returns a line without its end, or the beginning of one that is too
-// long, and its size. The last line needs no end.
-func (in *input) readLine() (line []byte, size int, err error) {
-	in.number++
-	for {
-		part, err := in.lines.ReadSlice('\n')
-		size += len(part)
-		if size <= maxLine+len("\r\n") {
-			line = append(line, part...)
-		} else {
-			line = line[:min(len(line), keptOfLonger)]
-		}
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-			continue
-		case errors.Is(err, io.EOF) && size > 0:
-		case errors.Is(err, io.EOF):
-			return nil, 0, err
-		case err != nil:
-			return nil, 0, fmt.Errorf("read line %d of %s: %w", in.number, in.name, err)
-		}
-		whole := len(line) == size
-		if in.number == 1 {
-			line = bytes.TrimPrefix(line, []byte("\ufeff")) // some editors begin a file with it
-		}
-		if whole {
-			line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
-			size = len(line)
-		}
-		if size > maxLine {
-			line = line[:keptOfLonger]
-		}
-		return line, size, nil
 	}
 }
 
@@ -146,6 +107,7 @@ func decodeLine(line []byte, size int) (m message, err error) {
 		ID   string          `json:"id"`
 		Type string          `json:"type"`
 		Body json.RawMessage `json:"body"`
+		Data json.RawMessage `json:"data"`
 	}
 	switch {
 	case size > maxLine:
@@ -167,6 +129,9 @@ func decodeLine(line []byte, size int) (m message, err error) {
 	}
 	if bytes.Equal(line, []byte("null")) {
 		return m, errors.New("it is not a JSON object")
+	}
+	if l.Body == nil && l.Data != nil { // a provider's event without our envelope
+		l.Body = line
 	}
 	return message{id: l.ID, kind: l.Type, body: l.Body}, nil
 }

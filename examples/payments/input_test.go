@@ -42,7 +42,7 @@ func TestInput_Lines(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			in := newInput("a/b.jsonl", strings.NewReader(tt.line+"\n"))
-			line, size, err := in.readLine()
+			line, size, err := in.read()
 			require.NoError(t, err)
 
 			m, err := decodeLine(line, size)

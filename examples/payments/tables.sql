@@ -26,6 +26,13 @@ CREATE TABLE payments (
     was_refunded bigint NOT NULL DEFAULT 0
 );
 
+-- The invoices that the provider issues. The rank orders their statuses.
+CREATE TABLE provider_invoices (
+    id     text    NOT NULL PRIMARY KEY,
+    status text    NOT NULL,
+    rank   integer NOT NULL
+);
+
 CREATE TABLE accounts (
     id      text   NOT NULL PRIMARY KEY,
     balance bigint NOT NULL
