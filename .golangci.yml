@@ -59,6 +59,7 @@ linters:
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/replay
+            - github.com/semel-go/semel/internal/sqlstate
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the ground floor imports nothing of ours"
@@ -85,6 +86,8 @@ linters:
             - github.com/semel-go/semel/internal/purgeable
             - github.com/semel-go/semel/internal/purging
             - github.com/semel-go/semel/internal/replay
+            - github.com/semel-go/semel/internal/sqlfiles
+            - github.com/semel-go/semel/internal/sqlstate
             - github.com/semel-go/semel/schema
           deny:
             - pkg: github.com/semel-go/semel
@@ -114,6 +117,8 @@ linters:
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
             - github.com/semel-go/semel/internal/replay
+            - github.com/semel-go/semel/internal/sqlfiles
+            - github.com/semel-go/semel/internal/sqlstate
             - github.com/semel-go/semel/schema
             - net/http/httptrace # does not import net/http
           deny:
@@ -125,8 +130,13 @@ linters:
           list-mode: lax
           files:
             - "**/inbox/*.go"
+            - "**/inbox/internal/*/*.go"
             - "!$test"
           allow:
+            - github.com/semel-go/semel/inbox/internal
+            - github.com/semel-go/semel/internal/pooler
+            - github.com/semel-go/semel/internal/sqlfiles
+            - github.com/semel-go/semel/internal/sqlstate
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq
@@ -141,6 +151,13 @@ linters:
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the engine imports stores and the ground floor; transports reach it as handler.Source"
+        schedule:
+          list-mode: strict
+          files:
+            - "**/inbox/internal/schedule/*.go"
+            - "!$test"
+          allow:
+            - $gostd
         tests-below-the-engine:
           list-mode: lax
           files:
@@ -164,6 +181,7 @@ linters:
             - "**/dlq/*.go"
             - "**/outbox/*.go"
             - "**/inbox/*.go"
+            - "**/inbox/internal/*/*.go"
             - "**/transports/kafka/*.go"
             - "**/transports/memory/*.go"
             - "**/transports/rabbitmq/*.go"

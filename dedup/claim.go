@@ -76,7 +76,7 @@ func (s Store) claim(consumer, id string, write func(string, ID) (bool, error), 
 		return false, fmt.Errorf("claim message %q for consumer %q: %w", id, consumer, err)
 	}
 	q, stored := s.queries(), MessageID(id)
-	for _, query := range [...]string{q.claim, q.claimAlias} {
+	for _, query := range [...]string{q.sql("claim"), q.sql("claim_alias")} {
 		switch won, err := write(query, stored); {
 		case err != nil:
 			return fail(err)
@@ -84,7 +84,7 @@ func (s Store) claim(consumer, id string, write func(string, ID) (bool, error), 
 			return true, nil
 		}
 		var aliasOf string
-		switch err := read(q.seen, stored).Scan(new(int16), new(sql.NullInt64), &aliasOf); {
+		switch err := read(q.sql("seen"), stored).Scan(new(int16), new(sql.NullInt64), &aliasOf); {
 		case errors.Is(err, sql.ErrNoRows): // pgx.ErrNoRows wraps it
 			return fail(ErrNoRecord)
 		case err != nil:

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 var (
@@ -193,7 +193,7 @@ func entityID(kind string, entity []byte) ID { return HashID([]byte(kind), entit
 // before it.
 func (v entityVersion) note(ctx context.Context, tx pgx.Tx, counts bool) (older bool, previous int64, err error) {
 	var before pgtype.Int8
-	err = tx.QueryRow(ctx, v.queries.guard, v.consumer, v.id, v.kind, v.entity, v.message, v.version, v.below, v.gaps, counts).Scan(&before)
+	err = tx.QueryRow(ctx, v.queries.sql("guard"), v.consumer, v.id, v.kind, v.entity, v.message, v.version, v.below, v.gaps, counts).Scan(&before)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows): // the entity has a newer version
 		return true, v.below, nil
@@ -207,7 +207,7 @@ func (v entityVersion) note(ctx context.Context, tx pgx.Tx, counts bool) (older 
 
 // fill takes a version that came late off the gaps.
 func (v entityVersion) fill(ctx context.Context, tx pgx.Tx) error {
-	if _, err := tx.Exec(ctx, v.queries.guardFill, v.consumer, v.id, v.version); err != nil {
+	if _, err := tx.Exec(ctx, v.queries.sql("guard_fill"), v.consumer, v.id, v.version); err != nil {
 		return v.failed(err)
 	}
 	return nil
@@ -215,8 +215,7 @@ func (v entityVersion) fill(ctx context.Context, tx pgx.Tx) error {
 
 func (v entityVersion) failed(err error) error {
 	err = fmt.Errorf("note version %d of the message's entity: %w", v.version, err)
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) && pg.Code == "55P03" { // lock_timeout: another handler has the entity
+	if sqlstate.Is(err, sqlstate.LockTimeout) { // lock_timeout: another handler has the entity
 		return handler.InFlight(err)
 	}
 	return handler.Outage(err)

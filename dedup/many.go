@@ -22,7 +22,7 @@ func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entri
 	for i, e := range entries {
 		ids[i], fingerprints[i], texts[i] = pgtype.UUID{Bytes: e.MessageID, Valid: true}, e.Fingerprint, e.Text
 	}
-	rows, err := tx.Query(ctx, s.queries().claimMany, consumerID, ids, fingerprints, texts, int16(outcome))
+	rows, err := tx.Query(ctx, s.queries().sql("claim_many"), consumerID, ids, fingerprints, texts, int16(outcome))
 	claimed := make(map[ID]struct{}, len(entries))
 	if err == nil {
 		var id pgtype.UUID
@@ -32,7 +32,7 @@ func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entri
 		})
 	}
 	if err == nil && len(claimed) < len(entries) {
-		err = checkRecorded(tx.QueryRow(ctx, s.queries().unrecorded, consumerID, ids))
+		err = checkRecorded(tx.QueryRow(ctx, s.queries().sql("unrecorded"), consumerID, ids))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("claim %d messages: %w", len(entries), err)
@@ -46,7 +46,7 @@ func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []
 	for i, id := range ids {
 		uuids[i] = pgtype.UUID{Bytes: id, Valid: true}
 	}
-	rows, err := tx.Query(ctx, s.queries().seenMany, consumerID, uuids)
+	rows, err := tx.Query(ctx, s.queries().sql("seen_many"), consumerID, uuids)
 	seen := make(map[ID]Seen, len(ids))
 	if err == nil {
 		var (

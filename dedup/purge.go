@@ -78,7 +78,7 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 	}
 	var before pgtype.Timestamptz
 	var blocks int64
-	if err := db.QueryRow(ctx, s.queries().purgeStart, retention, s.queries().schema, table).Scan(pgscan.Time(&before), &blocks); err != nil {
+	if err := db.QueryRow(ctx, s.queries().sql("purge_start"), retention, s.queries().schema, table).Scan(pgscan.Time(&before), &blocks); err != nil {
 		return 0, err
 	}
 	heap := heapwalk.Tables{
@@ -100,7 +100,7 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 //
 // [Store.Purge] does not ask: whoever calls it has decided.
 func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
-	tag, err := db.Exec(ctx, s.queries().purgeTurn, ConsumerID(consumer), every)
+	tag, err := db.Exec(ctx, s.queries().sql("purge_turn"), ConsumerID(consumer), every)
 	if err != nil {
 		return false, fmt.Errorf("take the turn to purge what consumer %.64q handled: %w", consumer, err)
 	}
@@ -117,8 +117,8 @@ func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every 
 // does nothing, but fails with a serialization failure if its row has changed.
 func (s Store) QueueWatermark(b *pgx.Batch, consumer string, told func(time.Time)) {
 	id := ConsumerID(consumer)
-	b.Queue(s.queries().register, id, consumer)
-	b.Queue(s.queries().watermark, id).QueryRow(func(row pgx.Row) error {
+	b.Queue(s.queries().sql("register"), id, consumer)
+	b.Queue(s.queries().sql("watermark"), id).QueryRow(func(row pgx.Row) error {
 		var before pgtype.Timestamptz
 		err := row.Scan(pgscan.Time(&before))
 		if before.InfinityModifier == pgtype.Infinity {

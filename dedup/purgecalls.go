@@ -13,7 +13,7 @@ import (
 // It returns how many it deleted, also with an error. Everything else is as with
 // [Store.Purge].
 func (s Store) PurgeCalls(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
-	deleted, err = s.purge(ctx, db, "calls", s.queries().purgeCalls, retention, cfg)
+	deleted, err = s.purge(ctx, db, "calls", s.queries().sql("purge_calls"), retention, cfg)
 	if err != nil {
 		return deleted, fmt.Errorf("purge calls of more than %s ago (%d deleted): %w", retention, deleted, err)
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // ErrBadConsumer is returned for a consumer name that is empty, only white
@@ -62,7 +64,7 @@ func (s Store) Register(ctx context.Context, db DB, consumer string) error {
 	// Above READ COMMITTED one that registers at the same moment makes the
 	// INSERT fail instead of doing nothing; the row is there then.
 	for tries := 0; errors.Is(err, pgx.ErrNoRows) && tries < maxRegisterTries; tries++ {
-		if _, err = db.Exec(ctx, s.queries().register, id, consumer); err == nil || isSerialization(err) {
+		if _, err = db.Exec(ctx, s.queries().sql("register"), id, consumer); err == nil || isSerialization(err) {
 			name, err = s.consumerName(ctx, db, id)
 		}
 	}
@@ -76,11 +78,10 @@ func (s Store) Register(ctx context.Context, db DB, consumer string) error {
 }
 
 func (s Store) consumerName(ctx context.Context, db DB, id int32) (name string, err error) {
-	err = db.QueryRow(ctx, s.queries().consumerName, id).Scan(&name)
+	err = db.QueryRow(ctx, s.queries().sql("consumer_name"), id).Scan(&name)
 	return name, err
 }
 
 func isSerialization(err error) bool {
-	var pg *pgconn.PgError
-	return errors.As(err, &pg) && pg.Code == "40001"
+	return sqlstate.Is(err, sqlstate.Serialization)
 }

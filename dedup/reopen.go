@@ -11,7 +11,7 @@ import (
 // false if the message has another outcome. Fingerprint and text of e are for a
 // row that was purged; its outcome is not read.
 func (s Store) Reopen(ctx context.Context, tx pgx.Tx, e Entry) (bool, error) {
-	tag, err := tx.Exec(ctx, s.queries().reopen, e.ConsumerID, e.MessageID, e.Fingerprint, e.Text)
+	tag, err := tx.Exec(ctx, s.queries().sql("reopen"), e.ConsumerID, e.MessageID, e.Fingerprint, e.Text)
 	if err != nil {
 		return false, fmt.Errorf("reopen message %s of consumer %d: %w", e.MessageID, e.ConsumerID, err)
 	}

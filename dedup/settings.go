@@ -3,17 +3,16 @@ package dedup
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // Settings are how a consumer is configured, as far as somebody beside it must
@@ -118,11 +117,11 @@ func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, setting
 		DeadLetterRetention: seconds(settings.DeadLetterRetention),
 	})
 	if err == nil {
-		_, err = db.Exec(ctx, s.queries().settingsNote, ConsumerID(consumer), string(text))
+		_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text))
 		// Above READ COMMITTED a process that starts at the same moment is in the
 		// way. One that always is notes its own, and the consumer's row is right.
 		for tries := 0; isSerialization(err) && tries < maxRegisterTries; tries++ {
-			_, err = db.Exec(ctx, s.queries().settingsNote, ConsumerID(consumer), string(text))
+			_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text))
 		}
 	}
 	if err != nil && !isForbidden(err) && !isSerialization(err) {
@@ -140,7 +139,7 @@ type querier interface {
 // LoadSettings returns what each registered consumer noted, by name. What cannot be
 // read is told of the one consumer. db is a pool, a connection or a transaction.
 func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings, error) {
-	rows, err := db.Query(ctx, s.queries().settingsLoad)
+	rows, err := db.Query(ctx, s.queries().sql("settings_load"))
 	if err != nil {
 		return nil, fmt.Errorf("load the settings of consumers: %w", err)
 	}
@@ -174,6 +173,5 @@ func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings
 }
 
 func isForbidden(err error) bool {
-	var pg *pgconn.PgError
-	return errors.As(err, &pg) && pg.Code == "42501"
+	return sqlstate.Is(err, sqlstate.Forbidden)
 }

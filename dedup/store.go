@@ -1,7 +1,7 @@
 package dedup
 
 import (
-	_ "embed"
+	"embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -10,8 +10,12 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/purgeable"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
+
+//go:embed queries
+var queryFiles embed.FS
 
 // Store is the processed_messages table of one schema. The zero value is the
 // default schema, [schema.Default]. It is safe for concurrent use.
@@ -20,84 +24,10 @@ type Store struct {
 }
 
 type queries struct {
-	schema                                                                                     string // its name
-	claim, claimTimed, reclaimTimed, reopen, claimMany, seenMany, seen, consumerName, register string
-	purgeTurn, purgeStart, purge, purgeCalls, watermark                                        string
-	settingsNote, settingsLoad, end, unrecorded, claimAlias                                    string
-	guard, guardFill, version, gaps, purgeVersions                                             string
+	sql    sqlfiles.Set
+	schema string // its name
+	purge  string
 }
-
-//go:embed queries/claim.sql
-var claimSQL string
-
-//go:embed queries/claim_alias.sql
-var claimAliasSQL string
-
-//go:embed queries/claim_timed.sql
-var claimTimedSQL string
-
-//go:embed queries/reclaim_timed.sql
-var reclaimTimedSQL string
-
-//go:embed queries/claim_many.sql
-var claimManySQL string
-
-//go:embed queries/seen_many.sql
-var seenManySQL string
-
-//go:embed queries/reopen.sql
-var reopenSQL string
-
-//go:embed queries/unrecorded.sql
-var unrecordedSQL string
-
-//go:embed queries/seen.sql
-var seenSQL string
-
-//go:embed queries/consumer_name.sql
-var consumerNameSQL string
-
-//go:embed queries/register.sql
-var registerSQL string
-
-//go:embed queries/watermark.sql
-var watermarkSQL string
-
-//go:embed queries/purge_turn.sql
-var purgeTurnSQL string
-
-//go:embed queries/purge_start.sql
-var purgeStartSQL string
-
-//go:embed queries/purge.sql
-var purgeSQL string
-
-//go:embed queries/purge_calls.sql
-var purgeCallsSQL string
-
-//go:embed queries/settings_note.sql
-var settingsNoteSQL string
-
-//go:embed queries/settings_load.sql
-var settingsLoadSQL string
-
-//go:embed queries/end.sql
-var endSQL string
-
-//go:embed queries/guard.sql
-var guardSQL string
-
-//go:embed queries/guard_fill.sql
-var guardFillSQL string
-
-//go:embed queries/version.sql
-var versionSQL string
-
-//go:embed queries/gaps.sql
-var gapsSQL string
-
-//go:embed queries/purge_versions.sql
-var purgeVersionsSQL string
 
 var defaultQueries = newQueries(schema.Default)
 
@@ -110,33 +40,11 @@ func newQueries(schemaName string) *queries {
 	if schemaName == "" {
 		schemaName = schema.Default
 	}
+	sql := sqlfiles.Load(queryFiles, schemaName)
 	return &queries{
-		schema:       schemaName,
-		claim:        schema.Qualify(claimSQL, schemaName),
-		claimAlias:   schema.Qualify(claimAliasSQL, schemaName),
-		claimTimed:   schema.Qualify(claimTimedSQL, schemaName),
-		reclaimTimed: schema.Qualify(reclaimTimedSQL, schemaName),
-		claimMany:    schema.Qualify(claimManySQL, schemaName),
-		seenMany:     schema.Qualify(seenManySQL, schemaName),
-		reopen:       schema.Qualify(reopenSQL, schemaName),
-		seen:         schema.Qualify(seenSQL, schemaName),
-		unrecorded:   schema.Qualify(unrecordedSQL, schemaName),
-		consumerName: schema.Qualify(consumerNameSQL, schemaName),
-		register:     schema.Qualify(registerSQL, schemaName),
-		watermark:    schema.Qualify(watermarkSQL, schemaName),
-		purgeTurn:    schema.Qualify(purgeTurnSQL, schemaName),
-		purgeStart:   schema.Qualify(purgeStartSQL, schemaName),
-		purge:        schema.Qualify(purgeable.Expand(purgeSQL), schemaName),
-		purgeCalls:   schema.Qualify(purgeCallsSQL, schemaName),
-
-		purgeVersions: schema.Qualify(purgeVersionsSQL, schemaName),
-		end:           schema.Qualify(endSQL, schemaName),
-		guard:         schema.Qualify(guardSQL, schemaName),
-		guardFill:     schema.Qualify(guardFillSQL, schemaName),
-		version:       schema.Qualify(versionSQL, schemaName),
-		gaps:          schema.Qualify(gapsSQL, schemaName),
-		settingsNote:  schema.Qualify(settingsNoteSQL, schemaName),
-		settingsLoad:  schema.Qualify(settingsLoadSQL, schemaName),
+		sql:    sql,
+		schema: schemaName,
+		purge:  schema.Qualify(purgeable.Expand(sql("purge")), schemaName),
 	}
 }
 
@@ -177,9 +85,9 @@ func (l Limits) Lock() any { return l.lock }
 // [pgx.Batch.BeginTx]. Again says that the caller holds these messages (a
 // replay): a row with outcome stored or dead is taken over.
 func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limits) {
-	sql := s.queries().claimTimed
+	sql := s.queries().sql("claim_timed")
 	if again {
-		sql = s.queries().reclaimTimed
+		sql = s.queries().sql("reclaim_timed")
 	}
 	for i := range entries {
 		e := &entries[i]
@@ -223,7 +131,7 @@ func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 // QueueSeen queues the look at a message on b; seen is filled when b is closed.
 // It must be a later statement than the claim.
 func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
-	b.Queue(s.queries().seen, consumerID, id).Query(func(rows pgx.Rows) error {
+	b.Queue(s.queries().sql("seen"), consumerID, id).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			seen.Found = true
 			var outcome int16

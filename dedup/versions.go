@@ -38,7 +38,7 @@ type EntityVersion struct {
 // transaction.
 func (s Store) Version(ctx context.Context, q querier, consumer, kind string, entity []byte) (EntityVersion, error) {
 	var v EntityVersion
-	rows, err := q.Query(ctx, s.queries().version, ConsumerID(consumer), entityID(kind, entity))
+	rows, err := q.Query(ctx, s.queries().sql("version"), ConsumerID(consumer), entityID(kind, entity))
 	if err == nil {
 		v, err = pgx.CollectExactlyOneRow(rows, readVersion)
 	}
@@ -55,7 +55,7 @@ func (s Store) Version(ctx context.Context, q querier, consumer, kind string, en
 // limit of them.
 func (s Store) Gaps(ctx context.Context, q querier, consumer string, limit int) ([]EntityVersion, error) {
 	var list []EntityVersion
-	rows, err := q.Query(ctx, s.queries().gaps, ConsumerID(consumer), limit)
+	rows, err := q.Query(ctx, s.queries().sql("gaps"), ConsumerID(consumer), limit)
 	if err == nil {
 		list, err = pgx.CollectRows(rows, readVersion)
 	}
@@ -81,7 +81,7 @@ func readVersion(row pgx.CollectableRow) (v EntityVersion, err error) {
 // Nobody calls it unless you do: a row of about 210 bytes for each entity and
 // consumer, kept for ever, is what most can afford. Else it is as [Store.Purge].
 func (s Store) PurgeVersions(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
-	deleted, err = s.purge(ctx, db, "key_versions", s.queries().purgeVersions, retention, cfg)
+	deleted, err = s.purge(ctx, db, "key_versions", s.queries().sql("purge_versions"), retention, cfg)
 	if err != nil {
 		return deleted, fmt.Errorf("purge versions of more than %s ago (%d deleted): %w", retention, deleted, err)
 	}

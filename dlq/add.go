@@ -29,9 +29,9 @@ func (s Store) Add(ctx context.Context, tx pgx.Tx, l *Letter) (id, count int64, 
 	if err != nil {
 		return 0, 0, fmt.Errorf("store message %.64q as dead letter of consumer %d: %w", l.Message.ID, l.ConsumerID, err)
 	}
-	sql := s.queries().add
+	sql := s.queries().sql("add")
 	if l.Reason == Mismatch {
-		sql = s.queries().addMismatch
+		sql = s.queries().sql("add_mismatch")
 	}
 	if err := tx.QueryRow(ctx, sql, values(l, payload)...).Scan(&id, &count); err != nil {
 		return 0, 0, fmt.Errorf("store message %.64q as dead letter of consumer %d: %w", l.Message.ID, l.ConsumerID, err)
@@ -56,7 +56,7 @@ func (l *Letter) check() error {
 // Again counts a further copy of a message that is dead and has no usable id.
 // It reports false if there is no such dead letter.
 func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID [16]byte) (bool, error) {
-	tag, err := tx.Exec(ctx, s.queries().again, consumerID, pgtype.UUID{Bytes: messageID, Valid: true})
+	tag, err := tx.Exec(ctx, s.queries().sql("again"), consumerID, pgtype.UUID{Bytes: messageID, Valid: true})
 	if err != nil {
 		return false, fmt.Errorf("count a copy of dead message %x of consumer %d: %w", messageID, consumerID, err)
 	}
@@ -66,7 +66,7 @@ func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID
 // Resolve notes that the message was handled after all. It reports false if
 // the dead letter is neither open nor replaying: it was settled elsewhere.
 func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
-	tag, err := tx.Exec(ctx, s.queries().resolve, id)
+	tag, err := tx.Exec(ctx, s.queries().sql("resolve"), id)
 	if err != nil {
 		return false, fmt.Errorf("resolve dead letter %d: %w", id, err)
 	}
@@ -74,7 +74,7 @@ func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
 }
 
 // QueueResolve queues on b what [Store.Resolve] does.
-func (s Store) QueueResolve(b *pgx.Batch, id int64) { b.Queue(s.queries().resolve, id) }
+func (s Store) QueueResolve(b *pgx.Batch, id int64) { b.Queue(s.queries().sql("resolve"), id) }
 
 // Failure is how a replay failed.
 type Failure struct {
@@ -96,7 +96,7 @@ func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, 
 	}
 	var a msgrow.Alterations
 	chain := chainValue(&a, f.Errors)
-	tag, err := tx.Exec(ctx, s.queries().fail, id, string(f.Reason), f.Attempts, chain, a.Note())
+	tag, err := tx.Exec(ctx, s.queries().sql("fail"), id, string(f.Reason), f.Attempts, chain, a.Note())
 	if err != nil {
 		return false, fmt.Errorf("note a failed replay of dead letter %d: %w", id, err)
 	}

@@ -58,7 +58,7 @@ func (s Store) Assign(ctx context.Context, q querier, owner string, ids ...int64
 	}
 	for _, id := range ids { // one at a time: nobody waits for two of its rows
 		var assigned, exists bool
-		rows, err := q.Query(ctx, s.queries().assign, id, owner)
+		rows, err := q.Query(ctx, s.queries().sql("assign"), id, owner)
 		if err == nil {
 			_, err = pgx.ForEachRow(rows, []any{&assigned, &exists}, func() error { return nil })
 		}

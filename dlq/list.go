@@ -54,7 +54,7 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Letter, error) 
 	if err := f.check(); err != nil {
 		return nil, fmt.Errorf("list dead letters: %w", err)
 	}
-	rows, err := q.Query(ctx, s.queries().list, f.Consumer, string(f.State), string(f.Reason), f.Type, f.Before, limit, f.Owner, f.Unowned)
+	rows, err := q.Query(ctx, s.queries().sql("list"), f.Consumer, string(f.State), string(f.Reason), f.Type, f.Before, limit, f.Owner, f.Unowned)
 	var letters []Letter
 	if err == nil {
 		letters, err = pgx.CollectRows(rows, decode)
@@ -70,7 +70,7 @@ func (s Store) Count(ctx context.Context, q querier, f Filter) (int64, error) {
 	if err := f.check(); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)
 	}
-	rows, err := q.Query(ctx, s.queries().count, f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned)
+	rows, err := q.Query(ctx, s.queries().sql("count"), f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned)
 	var n int64
 	if err == nil {
 		n, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
@@ -83,7 +83,7 @@ func (s Store) Count(ctx context.Context, q querier, f Filter) (int64, error) {
 
 // Consumers returns the names of all consumers, sorted.
 func (s Store) Consumers(ctx context.Context, q querier) ([]string, error) {
-	rows, err := q.Query(ctx, s.queries().consumers)
+	rows, err := q.Query(ctx, s.queries().sql("consumers"))
 	var names []string
 	if err == nil {
 		names, err = pgx.CollectRows(rows, pgx.RowTo[string])

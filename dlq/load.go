@@ -18,7 +18,7 @@ var ErrNotFound = errors.New("no such dead letter")
 // with this id, and [handler.ErrCodec] when the store has a codec that cannot
 // decode the payload. Without one [Letter.Encoded] says that it should have.
 func (s Store) Load(ctx context.Context, q querier, id int64) (*Letter, error) {
-	rows, err := q.Query(ctx, s.queries().load, id)
+	rows, err := q.Query(ctx, s.queries().sql("load"), id)
 	if err != nil {
 		return nil, fmt.Errorf("load dead letter %d: %w", id, err)
 	}

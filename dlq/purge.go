@@ -75,7 +75,7 @@ func (s Store) Purge(ctx context.Context, q querier, cfg PurgeConfig) (Purged, e
 	var deleteBefore, redactBefore pgtype.Timestamptz
 	var consumer pgtype.Int4
 	var blocks int64
-	rows, err := q.Query(ctx, s.queries().purgeStart, orNever(cfg.MaxAge), orNever(cfg.RedactAfter), cfg.Consumer, s.queries().schema, cfg.Open)
+	rows, err := q.Query(ctx, s.queries().sql("purge_start"), orNever(cfg.MaxAge), orNever(cfg.RedactAfter), cfg.Consumer, s.queries().schema, cfg.Open)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{pgscan.Time(&deleteBefore), pgscan.Time(&redactBefore), &consumer, &blocks},
 			func() error { return nil })
@@ -84,7 +84,7 @@ func (s Store) Purge(ctx context.Context, q querier, cfg PurgeConfig) (Purged, e
 		heap := heapwalk.Tables{Lookup: heapwalk.ByQuery(q.Query), Schema: s.queries().schema, Names: []string{"dead_letters"}}
 		_, err = heap.Walk(ctx, blocks, cfg.Batch, func(ctx context.Context, from, to pgtype.TID, limit int) (found, changed int64, err error) {
 			var step Purged
-			rows, err := q.Query(ctx, s.queries().purge, from, to, deleteBefore, redactBefore, cfg.Open, consumer, limit)
+			rows, err := q.Query(ctx, s.queries().sql("purge"), from, to, deleteBefore, redactBefore, cfg.Open, consumer, limit)
 			if err == nil {
 				_, err = pgx.ForEachRow(rows, []any{&found, &step.Deleted, &step.Redacted}, func() error { return nil })
 			}

@@ -2,13 +2,17 @@ package dlq
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
+
+//go:embed queries
+var queryFiles embed.FS
 
 // Store is the dead_letters table of one schema. The zero value is the default
 // schema, [schema.Default]. It is safe for concurrent use.
@@ -18,46 +22,9 @@ type Store struct {
 }
 
 type queries struct {
-	schema                                                               string // its name
-	add, addMismatch, again, resolve, fail, load, list, count, consumers string
-	assign, purgeStart, purge                                            string
+	sql    sqlfiles.Set
+	schema string // its name
 }
-
-//go:embed queries/add.sql
-var addSQL string
-
-//go:embed queries/add_mismatch.sql
-var addMismatchSQL string
-
-//go:embed queries/again.sql
-var againSQL string
-
-//go:embed queries/resolve.sql
-var resolveSQL string
-
-//go:embed queries/fail.sql
-var failSQL string
-
-//go:embed queries/load.sql
-var loadSQL string
-
-//go:embed queries/list.sql
-var listSQL string
-
-//go:embed queries/count.sql
-var countSQL string
-
-//go:embed queries/consumers.sql
-var consumersSQL string
-
-//go:embed queries/assign.sql
-var assignSQL string
-
-//go:embed queries/purge_start.sql
-var purgeStartSQL string
-
-//go:embed queries/purge.sql
-var purgeSQL string
 
 var defaultQueries = newQueries(schema.Default)
 
@@ -79,19 +46,8 @@ func newQueries(schemaName string) *queries {
 		schemaName = schema.Default
 	}
 	return &queries{
-		schema:      schemaName,
-		add:         schema.Qualify(addSQL, schemaName),
-		addMismatch: schema.Qualify(addMismatchSQL, schemaName),
-		again:       schema.Qualify(againSQL, schemaName),
-		resolve:     schema.Qualify(resolveSQL, schemaName),
-		fail:        schema.Qualify(failSQL, schemaName),
-		load:        schema.Qualify(loadSQL, schemaName),
-		list:        schema.Qualify(listSQL, schemaName),
-		count:       schema.Qualify(countSQL, schemaName),
-		consumers:   schema.Qualify(consumersSQL, schemaName),
-		assign:      schema.Qualify(assignSQL, schemaName),
-		purgeStart:  schema.Qualify(purgeStartSQL, schemaName),
-		purge:       schema.Qualify(purgeSQL, schemaName),
+		sql:    sqlfiles.Load(queryFiles, schemaName),
+		schema: schemaName,
 	}
 }
 

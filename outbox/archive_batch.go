@@ -33,7 +33,7 @@ type archiveBatch struct {
 
 // openBatch returns the batch that is open, nil if none is.
 func (a *archiving) openBatch(ctx context.Context) (*archiveBatch, error) {
-	rows, err := a.db.Query(ctx, a.q.archiveOpen)
+	rows, err := a.db.Query(ctx, a.q.sql("archive_open"))
 	var open []*archiveBatch
 	if err == nil {
 		open, err = pgx.CollectRows(rows, decodeBatch)
@@ -72,7 +72,7 @@ func decodeBatch(row pgx.CollectableRow) (*archiveBatch, error) {
 // begin begins a batch unless somebody has one that is open.
 func (a *archiving) begin(ctx context.Context) error {
 	id := pgtype.UUID{Bytes: uuid.Must(uuid.NewV7()), Valid: true}
-	if _, err := a.ask(ctx, a.q.archiveBegin, id); err != nil {
+	if _, err := a.ask(ctx, a.q.sql("archive_begin"), id); err != nil {
 		return fmt.Errorf("begin a batch of the archive: %w", err)
 	}
 	return nil
@@ -85,7 +85,7 @@ func (a *archiving) fill(ctx context.Context, b *archiveBatch, c *archiveCopy) e
 		ids[i] = pgtype.UUID{Bytes: r.id, Valid: true}
 	}
 	name := fmt.Sprintf("events-%d-%d-%s%s", c.firstSeq, c.lastSeq, b.id, objectSuffix)
-	if _, err := a.ask(ctx, a.q.archiveFill, b.id, ids, c.sum[:], c.firstSeq, c.lastSeq, name, a.retention); err != nil {
+	if _, err := a.ask(ctx, a.q.sql("archive_fill"), b.id, ids, c.sum[:], c.firstSeq, c.lastSeq, name, a.retention); err != nil {
 		return fmt.Errorf("commit what goes into object %q of the archive: %w", name, err)
 	}
 	return nil
@@ -93,7 +93,7 @@ func (a *archiving) fill(ctx context.Context, b *archiveBatch, c *archiveCopy) e
 
 // noteVerified notes that the object is right. No: somebody gave the batch up.
 func (a *archiving) noteVerified(ctx context.Context, b *archiveBatch) (bool, error) {
-	n, err := a.ask(ctx, a.q.archiveVerified, b.id)
+	n, err := a.ask(ctx, a.q.sql("archive_verified"), b.id)
 	if err != nil {
 		return false, fmt.Errorf("note that object %q of the archive is right: %w", b.object, err)
 	}
@@ -101,14 +101,14 @@ func (a *archiving) noteVerified(ctx context.Context, b *archiveBatch) (bool, er
 }
 
 func (a *archiving) giveUp(ctx context.Context, b *archiveBatch) error {
-	if _, err := a.ask(ctx, a.q.archiveGiveUp, b.id); err != nil {
+	if _, err := a.ask(ctx, a.q.sql("archive_give_up"), b.id); err != nil {
 		return fmt.Errorf("give up object %q of the archive: %w", b.object, err)
 	}
 	return nil
 }
 
 func (a *archiving) noteDone(ctx context.Context, b *archiveBatch) error {
-	if _, err := a.ask(ctx, a.q.archiveDone, b.id); err != nil {
+	if _, err := a.ask(ctx, a.q.sql("archive_done"), b.id); err != nil {
 		return fmt.Errorf("note that the events of object %q of the archive are deleted: %w", b.object, err)
 	}
 	return nil

@@ -38,7 +38,7 @@ func (s Store) copyRows(ctx context.Context, db querier, ids []pgtype.UUID, befo
 			err = fmt.Errorf("read %d events to be archived: %w", len(ids), err)
 		}
 	}()
-	rows, err := db.Query(ctx, s.queries().archiveLoad, ids, before)
+	rows, err := db.Query(ctx, s.queries().sql("archive_load"), ids, before)
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ func (a *archiving) run(ctx context.Context, blocks int64, progress func(int64, 
 // knowsAllColumns refuses to delete rows of which a part would be lost: those of an
 // outbox that a newer program has migrated, or to which somebody has added something.
 func (a *archiving) knowsAllColumns(ctx context.Context) error {
-	rows, err := a.db.Query(ctx, a.q.archiveUnknown, a.q.schema, archivedColumns())
+	rows, err := a.db.Query(ctx, a.q.sql("archive_unknown"), a.q.schema, archivedColumns())
 	var unknown []string
 	if err == nil {
 		unknown, err = pgx.CollectRows(rows, pgx.RowTo[string])
@@ -71,7 +71,7 @@ func (a *archiving) knowsAllColumns(ctx context.Context) error {
 // then the walk looks at the rest again, without them.
 func (a *archiving) step(ctx context.Context, from, to pgtype.TID, limit int) (found, deleted int64, err error) {
 	room, n := limit-len(a.found), 0
-	rows, err := a.db.Query(ctx, a.q.archiveFind, from, to, a.before, room)
+	rows, err := a.db.Query(ctx, a.q.sql("archive_find"), from, to, a.before, room)
 	if err != nil {
 		return 0, 0, fmt.Errorf("look for events to be archived: %w", err)
 	}

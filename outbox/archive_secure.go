@@ -118,7 +118,7 @@ func (a *archiving) clear(ctx context.Context, c *archiveCopy, archived map[[16]
 			continue
 		}
 		var n int64
-		rows, err := a.db.Query(ctx, a.q.archiveDelete, ids, places, xmins)
+		rows, err := a.db.Query(ctx, a.q.sql("archive_delete"), ids, places, xmins)
 		if err == nil {
 			_, err = pgx.ForEachRow(rows, []any{&n}, func() error { return nil })
 		}

@@ -117,7 +117,7 @@ func (r *reader) heldPage() int { return r.cfg.MaxBlocked + 1 }
 // loadHeld reads the next page of rows that hold aggregates back, and counts them. The
 // first one of an aggregate is what holds it.
 func (r *reader) loadHeld(ctx context.Context, s span, epochs *byLease[int64], after *place, found map[aggregate]*block) (count int, err error) {
-	rows, err := r.pool.Query(ctx, r.q.blocked, s.lo, s.hi, r.heldPage(), r.cfg.Quarantine == Hold, after.shard, after.seq)
+	rows, err := r.pool.Query(ctx, r.sql("blocked"), s.lo, s.hi, r.heldPage(), r.cfg.Quarantine == Hold, after.shard, after.seq)
 	if err != nil {
 		return 0, err
 	}

@@ -2,14 +2,10 @@ package outbox
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
-
-//go:embed queries/by_id.sql
-var byIDSQL string
 
 // byID runs a statement that changes many events by their ids, and returns how many
 // it changed. It is one round trip, and one transaction.
@@ -20,7 +16,7 @@ var byIDSQL string
 // the table was analyzed.
 func (r *relayRun) byID(ctx context.Context, sql string, args ...any) (rows int64, err error) {
 	b := &pgx.Batch{}
-	b.Queue(byIDSQL)
+	b.Queue(defaultWriterQueries.sql("by_id"))
 	b.Queue(sql, args...).Exec(func(tag pgconn.CommandTag) error {
 		rows = tag.RowsAffected()
 		return nil

@@ -17,7 +17,7 @@ import (
 // policy is [Continue] has published later events of the aggregate already:
 // consumers see this one behind them.
 func (s Store) Retry(ctx context.Context, q querier, ids ...string) (changed []string, err error) {
-	return each(ctx, q, "retry", s.queries().retry, ids)
+	return each(ctx, q, "retry", s.queries().sql("retry"), ids)
 }
 
 // Discard decides that events are never published; the relay goes on with what
@@ -28,7 +28,7 @@ func (s Store) Retry(ctx context.Context, q querier, ids ...string) (changed []s
 // It returns the ids that it changed, in the order given. For the others a relay
 // was faster, or another person: load one to see what became of it.
 func (s Store) Discard(ctx context.Context, q querier, ids ...string) (changed []string, err error) {
-	return each(ctx, q, "discard", s.queries().discard, ids)
+	return each(ctx, q, "discard", s.queries().sql("discard"), ids)
 }
 
 // each runs a statement for one event at a time: one that locked several rows

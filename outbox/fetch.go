@@ -31,7 +31,7 @@ func (r *reader) readSpan(ctx context.Context, c *cursor, s span, p *plan) (read
 	if c.gait.sparse {
 		return r.scanSpan(ctx, c, s, p)
 	}
-	rows, err := r.query(ctx, r.q.read, c.floor, s.lo, s.hi, c.limit, r.horizon.last)
+	rows, err := r.query(ctx, r.sql("read"), c.floor, s.lo, s.hi, c.limit, r.horizon.last)
 	if err != nil {
 		return reading{}, err
 	}
@@ -46,7 +46,7 @@ func (r *reader) readSpan(ctx context.Context, c *cursor, s span, p *plan) (read
 // scanSpan looks at many events without their payloads, and loads those that
 // nothing holds back.
 func (r *reader) scanSpan(ctx context.Context, c *cursor, s span, p *plan) (reading, error) {
-	rows, err := r.pool.Query(ctx, r.q.scan, c.floor, s.lo, s.hi, scanned, r.horizon.last)
+	rows, err := r.pool.Query(ctx, r.sql("scan"), c.floor, s.lo, s.hi, scanned, r.horizon.last)
 	if err != nil {
 		return reading{}, fmt.Errorf("read the outbox: %w", err)
 	}
@@ -111,7 +111,7 @@ func (r *reader) takeWhole(ctx context.Context, c *cursor, events []*event, p *p
 }
 
 func (r *reader) load(ctx context.Context, ids []pgtype.UUID) ([]*event, error) {
-	return r.query(ctx, r.q.load, ids)
+	return r.query(ctx, r.sql("load"), ids)
 }
 
 func (r *reader) query(ctx context.Context, sql string, args ...any) ([]*event, error) {

@@ -94,7 +94,7 @@ func (r *reader) moveHorizon(ctx context.Context) (back int64, err error) {
 	looked := time.Now()
 	var last int64
 	var writers []string
-	if err := r.pool.QueryRow(ctx, r.q.horizon, r.cfg.Schema).Scan(&last, &writers); err != nil {
+	if err := r.pool.QueryRow(ctx, r.sql("horizon"), r.cfg.Schema).Scan(&last, &writers); err != nil {
 		return nothing, fmt.Errorf("look who writes to the outbox: %w", err)
 	}
 	r.horizon.looked = looked

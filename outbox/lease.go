@@ -87,7 +87,7 @@ func (r *relayRun) share(ctx context.Context, renew bool) error {
 			return err
 		}
 	}
-	rows, err := r.pool.Query(ctx, r.q.members)
+	rows, err := r.pool.Query(ctx, r.sql("members"))
 	if err != nil {
 		return fmt.Errorf("look for other relays: %w", err)
 	}
@@ -117,14 +117,14 @@ func shareOf(rank, members int) []int16 {
 }
 
 func (r *relayRun) renew(ctx context.Context) error {
-	if _, err := r.pool.Exec(ctx, r.q.announce, r.id, r.cfg.Name, r.cfg.Lease); err != nil {
+	if _, err := r.pool.Exec(ctx, r.sql("announce"), r.id, r.cfg.Name, r.cfg.Lease); err != nil {
 		return fmt.Errorf("say that the relay is alive: %w", err)
 	}
-	if _, err := r.pool.Exec(ctx, r.q.bury); err != nil {
+	if _, err := r.pool.Exec(ctx, r.sql("bury")); err != nil {
 		return fmt.Errorf("forget dead relays: %w", err)
 	}
 	sent := time.Now()
-	held, err := r.leases(ctx, r.q.renew, r.id, r.cfg.Lease)
+	held, err := r.leases(ctx, r.sql("renew"), r.id, r.cfg.Lease)
 	if err != nil {
 		return fmt.Errorf("prolong leases: %w", err)
 	}
@@ -184,7 +184,7 @@ func (r *relayRun) letGo(ctx context.Context, mine []int16) error {
 		return nil
 	}
 	// Nothing can come to be on its way: what leaves is not read any more.
-	if _, err := r.pool.Exec(ctx, r.q.release, r.id, idle, epochs); err != nil {
+	if _, err := r.pool.Exec(ctx, r.sql("release"), r.id, idle, epochs); err != nil {
 		return fmt.Errorf("give leases back: %w", err)
 	}
 	r.mu.Lock()
@@ -218,7 +218,7 @@ func (r *relayRun) take(ctx context.Context, mine []int16) error {
 		return nil
 	}
 	sent := time.Now()
-	taken, err := r.leases(ctx, r.q.acquire, r.id, r.cfg.Lease, wanted)
+	taken, err := r.leases(ctx, r.sql("acquire"), r.id, r.cfg.Lease, wanted)
 	if err != nil {
 		return fmt.Errorf("take leases: %w", err)
 	}
@@ -267,7 +267,7 @@ func (r *relayRun) leave() {
 	r.mu.Lock()
 	r.held = byLease[*lease]{}
 	r.mu.Unlock()
-	if _, err := r.pool.Exec(ctx, r.q.leave, r.id); err != nil {
+	if _, err := r.pool.Exec(ctx, r.sql("leave"), r.id); err != nil {
 		r.cfg.Logger.Warn("relay could not give its shards back: others take them when its lease runs out",
 			slog.String("relay", r.cfg.Name), slog.Any("error", err))
 	}

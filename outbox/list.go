@@ -55,12 +55,12 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 		return nil, fmt.Errorf("list events: there is no state %q, but: %q", f.State, states[1:])
 	}
 	args := []any{f.AggregateType, f.AggregateID, f.Older, limit}
-	sql := s.queries().list
+	sql := s.queries().sql("list")
 	switch f.State {
 	case StatePending:
-		sql = s.queries().listPending
+		sql = s.queries().sql("list_pending")
 	case StateWaiting, StateQuarantined:
-		sql = s.queries().listHeld
+		sql = s.queries().sql("list_held")
 		args = append(args, f.State == StateQuarantined)
 	default:
 		args = append(args, string(f.State))
@@ -85,7 +85,7 @@ func (s Store) Load(ctx context.Context, q querier, id string) (*Record, error) 
 	if err != nil {
 		return nil, fmt.Errorf("load event %.64q: %w", id, err)
 	}
-	rows, err := q.Query(ctx, s.queries().loadRecord, parsed)
+	rows, err := q.Query(ctx, s.queries().sql("load_record"), parsed)
 	var r Record
 	if err == nil {
 		r, err = pgx.CollectExactlyOneRow(rows, decodeRecord)

@@ -8,8 +8,9 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // lockedError says that events could not be noted because somebody's transaction has
@@ -22,25 +23,13 @@ func (e *lockedError) Error() string {
 
 // isLocked reports whether a statement would have had to wait for somebody's lock.
 func isLocked(err error) bool {
-	var answer *pgconn.PgError
-	return errors.As(err, &answer) && answer.Code == "55P03" || errors.As(err, new(*lockedError))
+	return sqlstate.Is(err, sqlstate.LockTimeout) || errors.As(err, new(*lockedError))
 }
 
 // isRefusal reports whether the database took part and said no: what is wrong is this
 // one row, and others are noted all the same.
 func isRefusal(err error) bool {
-	if isLocked(err) {
-		return true
-	}
-	var answer *pgconn.PgError
-	if !errors.As(err, &answer) || len(answer.Code) != 5 {
-		return false
-	}
-	switch answer.Code[:2] {
-	case "22", "23", "P0": // what is in it, a constraint, somebody's trigger
-		return true
-	}
-	return false
+	return isLocked(err) || sqlstate.IsRefusedRow(err)
 }
 
 // noteUnlocked notes what was published but for the events whose rows somebody has
@@ -58,14 +47,14 @@ func (r *relayRun) noteUnlocked(events []*event) error {
 	}
 	locked := make(map[pgtype.UUID]bool)
 	err := pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, byIDSQL); err != nil {
+		if _, err := tx.Exec(ctx, defaultWriterQueries.sql("by_id")); err != nil {
 			return err
 		}
-		free, err := collectIDs(ctx, tx, r.q.free, ids)
+		free, err := collectIDs(ctx, tx, r.sql("free"), ids)
 		if err != nil {
 			return err
 		}
-		unnoted, err := collectIDs(ctx, tx, r.q.unnoted, ids)
+		unnoted, err := collectIDs(ctx, tx, r.sql("unnoted"), ids)
 		if err != nil {
 			return err
 		}

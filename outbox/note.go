@@ -199,9 +199,9 @@ func (r *relayRun) notePublished(events []*event) error {
 		}
 		ids[i] = &e.id
 	}
-	sql := r.q.mark
+	sql := r.sql("mark")
 	if r.cfg.Done == Delete {
-		sql = r.q.remove
+		sql = r.sql("remove")
 	}
 	ctx, cancel := context.WithTimeout(r.work, r.cfg.StatementTimeout)
 	defer cancel()
@@ -249,7 +249,7 @@ func (r *relayRun) noteFailed(res *result) error {
 	defer r.failing.Unlock()
 	var quarantined bool
 	var attempts, inLease int
-	err := r.pool.QueryRow(ctx, r.q.fail, &e.id, r.id, e.epoch, storable(describe(res.err)), res.permanent, res.delay, r.cfg.MaxAge, res.age).
+	err := r.pool.QueryRow(ctx, r.sql("fail"), &e.id, r.id, e.epoch, storable(describe(res.err)), res.permanent, res.delay, r.cfg.MaxAge, res.age).
 		Scan(&quarantined, &attempts, &inLease)
 	gone := errors.Is(err, pgx.ErrNoRows) // published or discarded by others, or not ours any more
 	if err != nil && !gone {

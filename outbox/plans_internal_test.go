@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/internal/pgtest"
 	"github.com/semel-go/semel/internal/services"
+	"github.com/semel-go/semel/internal/sqlfiles"
 )
 
 // A relay runs these statements for every batch, or every half second: none may
@@ -41,19 +42,19 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	q := newRelayQueries(db.Schema)
+	sql := sqlfiles.Load(queryFiles, db.Schema)
 	const owner, ids = `'00000000-0000-7000-8000-000000000001'`, `'{ffffffff-0000-0000-0000-000000000001}'`
 	tests := []struct{ name, sql, args, index string }{
-		{"Read", q.read, `5, 64, 127, 100, 1000000000`, "outbox_ready_idx"},
-		{"ReadAll", q.read, `0, 0, 255, 100, 1000000000`, "outbox_ready_idx"},
-		{"Scan", q.scan, `0, 0, 255, 1000, 1000000000`, "outbox_ready_idx"},
-		{"Load", q.load, ids, "outbox_pkey"},
-		{"Blocked", q.blocked, `0, 255, 1001, true, -1, 0`, "outbox_blocked_idx"},
-		{"Mark", q.mark, ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
-		{"Remove", q.remove, ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
-		{"Free", q.free, ids, "outbox_pkey"},
-		{"Unnoted", q.unnoted, ids, "outbox_pkey"},
-		{"Fail", q.fail, `'ffffffff-0000-0000-0000-000000000001', ` + owner + `, 1, 'no', false, '1 s', '1 h', '0 s'`, "outbox_pkey"},
+		{"Read", sql("read"), `5, 64, 127, 100, 1000000000`, "outbox_ready_idx"},
+		{"ReadAll", sql("read"), `0, 0, 255, 100, 1000000000`, "outbox_ready_idx"},
+		{"Scan", sql("scan"), `0, 0, 255, 1000, 1000000000`, "outbox_ready_idx"},
+		{"Load", sql("load"), ids, "outbox_pkey"},
+		{"Blocked", sql("blocked"), `0, 255, 1001, true, -1, 0`, "outbox_blocked_idx"},
+		{"Mark", sql("mark"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
+		{"Remove", sql("remove"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
+		{"Free", sql("free"), ids, "outbox_pkey"},
+		{"Unnoted", sql("unnoted"), ids, "outbox_pkey"},
+		{"Fail", sql("fail"), `'ffffffff-0000-0000-0000-000000000001', ` + owner + `, 1, 'no', false, '1 s', '1 h', '0 s'`, "outbox_pkey"},
 	}
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {

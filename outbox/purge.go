@@ -61,7 +61,7 @@ func (s Store) Purge(ctx context.Context, db querier, olderThan time.Duration, c
 	}
 	var before pgtype.Timestamptz
 	var blocks int64
-	rows, err := db.Query(ctx, s.queries().purgeStart, olderThan, s.queries().schema)
+	rows, err := db.Query(ctx, s.queries().sql("purge_start"), olderThan, s.queries().schema)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{pgscan.Time(&before), &blocks}, func() error { return nil })
 	}
@@ -78,7 +78,7 @@ func (s Store) Purge(ctx context.Context, db querier, olderThan time.Duration, c
 			break
 		}
 		deleted, err = s.heap(db).Walk(ctx, blocks, cfg.Batch, func(ctx context.Context, from, to pgtype.TID, limit int) (found, gone int64, err error) {
-			rows, err := db.Query(ctx, s.queries().purge, from, to, before, limit)
+			rows, err := db.Query(ctx, s.queries().sql("purge"), from, to, before, limit)
 			if err == nil {
 				_, err = pgx.ForEachRow(rows, []any{&found, &gone}, func() error { return nil })
 			}
@@ -98,7 +98,7 @@ func (s Store) heap(db querier) heapwalk.Tables {
 // refuseUnarchived returns an error if what is purged goes to an archive: a process that
 // was not told of it, an older one or a person's, must not delete what belongs there.
 func (s Store) refuseUnarchived(ctx context.Context, db querier) error {
-	rows, err := db.Query(ctx, s.queries().archiveAny)
+	rows, err := db.Query(ctx, s.queries().sql("archive_any"))
 	archived := false
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&archived}, func() error { return nil })

@@ -42,7 +42,7 @@ func (r *relayRun) purge(ctx context.Context) {
 // takePurgeTurn reports whether this relay may purge: yes if none took the turn
 // for so long, which the database notes. With 0 it takes the turn in any case.
 func (r *Relay) takePurgeTurn(ctx context.Context, store Store, every time.Duration) (taken bool, err error) {
-	tag, err := r.pool.Exec(ctx, store.q.purgeTurn, every)
+	tag, err := r.pool.Exec(ctx, store.q.sql("purge_turn"), every)
 	if err != nil {
 		return false, fmt.Errorf("take the turn to purge the outbox: %w", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -30,7 +31,7 @@ type Relay struct {
 	ordered   bool
 	atOnce    int // how many events the publisher sends at once
 	cfg       RelayConfig
-	q         *relayQueries
+	sql       sqlfiles.Set
 	counters  counters
 	woken     chan struct{} // one place: somebody has written
 	purges    purging.Rhythm
@@ -61,7 +62,7 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 		ordered:   ordered != nil && ordered.KeepsOrder(),
 		atOnce:    atOnce,
 		cfg:       cfg,
-		q:         newRelayQueries(cfg.Schema),
+		sql:       sqlfiles.Load(queryFiles, cfg.Schema),
 		woken:     make(chan struct{}, 1),
 		purges:    purging.Usual(),
 	}, nil
@@ -155,7 +156,7 @@ func (r *Relay) checkSequence(ctx context.Context) error {
 	looking, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	var drawn, highest int64
-	err := r.pool.QueryRow(looking, r.q.sequence).Scan(&drawn, &highest)
+	err := r.pool.QueryRow(looking, r.sql("sequence")).Scan(&drawn, &highest)
 	switch {
 	case err != nil && looking.Err() != nil && ctx.Err() == nil: // much that is published and not vacuumed yet
 		r.cfg.Logger.WarnContext(ctx, "relay could not see in time where the sequence of the outbox stands, and goes on", slog.String("relay", r.cfg.Name))

@@ -47,7 +47,7 @@ func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, s
 func (s Store) restore(ctx context.Context, tx pgx.Tx, lines []archivedLine) (there []archivedLine, err error) {
 	batch := &pgx.Batch{}
 	for _, l := range lines {
-		batch.Queue(s.queries().archiveRestore, l.row.args()...).Exec(func(tag pgconn.CommandTag) error {
+		batch.Queue(s.queries().sql("archive_restore"), l.row.args()...).Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == 0 {
 				there = append(there, l)
 			}

@@ -85,7 +85,7 @@ func (s Store) Status(ctx context.Context, q querier) (*Status, error) {
 // It reads the whole table; [Status.Rows] is a cheap estimate.
 // q is a pool, a connection or a transaction.
 func (s Store) Count(ctx context.Context, q querier) (n int64, err error) {
-	rows, err := q.Query(ctx, s.queries().count)
+	rows, err := q.Query(ctx, s.queries().sql("count"))
 	if err == nil {
 		n, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
@@ -100,7 +100,7 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 	var st Status
 	var k KindStatus
 	var seconds float64
-	rows, err := q.Query(ctx, sql.kinds, sql.maxCounted)
+	rows, err := q.Query(ctx, sql.sql("kinds"), sql.maxCounted)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 	total, limit := st.Total(), int64(sql.maxCounted)
 	st.AtLeast = total.Pending >= limit || total.Waiting+total.Quarantined >= limit
 
-	if rows, err = q.Query(ctx, sql.relays); err != nil {
+	if rows, err = q.Query(ctx, sql.sql("relays")); err != nil {
 		return nil, err
 	}
 	st.Relays, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (RelayStatus, error) {
@@ -129,13 +129,13 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	if rows, err = q.Query(ctx, sql.unowned); err != nil {
+	if rows, err = q.Query(ctx, sql.sql("unowned")); err != nil {
 		return nil, err
 	}
 	if st.UnownedShards, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int]); err != nil {
 		return nil, err
 	}
-	if rows, err = q.Query(ctx, sql.size, sql.schema); err != nil {
+	if rows, err = q.Query(ctx, sql.sql("size"), sql.schema); err != nil {
 		return nil, err
 	}
 	_, err = pgx.ForEachRow(rows, []any{&st.Rows, &st.Bytes}, func() error { return nil })

@@ -33,17 +33,17 @@ func TestPlans_OfTheStore(t *testing.T) {
 	q := newStoreQueries(db.Schema)
 	const id = `'ffffffff-0000-0000-0000-000000000001'`
 	tests := []struct{ name, sql, args, want string }{
-		{"Kinds", q.kinds, `1000000`, "outbox_ready_idx"},
-		{"KindsHeld", q.kinds, `1000000`, "outbox_blocked_idx"},
-		{"ListPending", q.listPending, `'', '', '0 s', 100`, "outbox_ready_idx"},
-		{"ListHeld", q.listHeld, `'', '', '0 s', 100, true`, "outbox_blocked_idx"},
-		{"LoadRecord", q.loadRecord, id, "outbox_pkey"},
-		{"Retry", q.retry, id, "Index Scan using outbox_"}, // by id, or among the few that are held
-		{"Discard", q.discard, id, "outbox_pkey"},
-		{"Purge", q.purge, `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
-		{"ArchiveFind", q.archiveFind, `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
-		{"ArchiveLoad", q.archiveLoad, `ARRAY[` + id + `::uuid], 'infinity'`, "outbox_pkey"},
-		{"ArchiveDelete", q.archiveDelete, `ARRAY[` + id + `::uuid], '{(0,1)}', '{1}'`, "Tid Scan on outbox"},
+		{"Kinds", q.sql("kinds"), `1000000`, "outbox_ready_idx"},
+		{"KindsHeld", q.sql("kinds"), `1000000`, "outbox_blocked_idx"},
+		{"ListPending", q.sql("list_pending"), `'', '', '0 s', 100`, "outbox_ready_idx"},
+		{"ListHeld", q.sql("list_held"), `'', '', '0 s', 100, true`, "outbox_blocked_idx"},
+		{"LoadRecord", q.sql("load_record"), id, "outbox_pkey"},
+		{"Retry", q.sql("retry"), id, "Index Scan using outbox_"}, // by id, or among the few that are held
+		{"Discard", q.sql("discard"), id, "outbox_pkey"},
+		{"Purge", q.sql("purge"), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
+		{"ArchiveFind", q.sql("archive_find"), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
+		{"ArchiveLoad", q.sql("archive_load"), `ARRAY[` + id + `::uuid], 'infinity'`, "outbox_pkey"},
+		{"ArchiveDelete", q.sql("archive_delete"), `ARRAY[` + id + `::uuid], '{(0,1)}', '{1}'`, "Tid Scan on outbox"},
 	}
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
@@ -56,7 +56,7 @@ func TestPlans_OfTheStore(t *testing.T) {
 		}
 	}
 	t.Run("List", func(t *testing.T) { // with its arguments: a limit unknown could be all
-		plan := planOf(t, db, "force_custom_plan", q.list, `'', '', '0 s', 100, 'published'`)
+		plan := planOf(t, db, "force_custom_plan", q.sql("list"), `'', '', '0 s', 100, 'published'`)
 		require.Contains(t, plan, "Index Scan Backward using outbox_pkey", plan)
 	})
 }

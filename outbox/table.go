@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,9 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 )
-
-//go:embed queries/table.sql
-var tableSQL string
 
 // inspectEvery is how often a relay checks its table and sequence.
 const inspectEvery = time.Second
@@ -28,7 +24,7 @@ type table struct {
 }
 
 func (r *Relay) inspect(ctx context.Context) (t table, err error) {
-	if err := r.pool.QueryRow(ctx, r.q.table, r.cfg.Schema).Scan(&t.oid, &t.otherSequence, &t.beyond); err != nil {
+	if err := r.pool.QueryRow(ctx, r.sql("table"), r.cfg.Schema).Scan(&t.oid, &t.otherSequence, &t.beyond); err != nil {
 		return t, fmt.Errorf("inspect the outbox table: %w", err)
 	}
 	return t, nil

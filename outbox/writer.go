@@ -3,24 +3,15 @@ package outbox
 import (
 	"context"
 	"database/sql"
-	_ "embed"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/insert.sql
-var insertSQL string
-
-//go:embed queries/insert_many.sql
-var insertManySQL string
-
-//go:embed queries/lock.sql
-var lockSQL string
 
 // Writer writes to the outbox of one schema. The zero value is the default
 // schema, [schema.Default]. It is safe for concurrent use.
@@ -30,7 +21,9 @@ type Writer struct {
 	codec handler.Codec  // nil: payloads are stored as they are
 }
 
-type writerQueries struct{ insert, insertMany string }
+type writerQueries struct {
+	sql sqlfiles.Set
+}
 
 var defaultWriterQueries = newWriterQueries(schema.Default)
 
@@ -58,8 +51,7 @@ func (w Writer) WithCodec(codec handler.Codec) Writer {
 
 func newWriterQueries(schemaName string) *writerQueries {
 	return &writerQueries{
-		insert:     schema.Qualify(insertSQL, schemaName),
-		insertMany: schema.Qualify(insertManySQL, schemaName),
+		sql: sqlfiles.Load(queryFiles, schemaName),
 	}
 }
 
@@ -96,9 +88,9 @@ func (w Writer) Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	case 0:
 		return nil
 	case 1:
-		_, err = tx.Exec(ctx, w.queries().insert, rows[0].args()...)
+		_, err = tx.Exec(ctx, w.queries().sql("insert"), rows[0].args()...)
 	default:
-		_, err = tx.Exec(ctx, w.queries().insertMany, columns(rows)...)
+		_, err = tx.Exec(ctx, w.queries().sql("insert_many"), columns(rows)...)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s to the outbox: %w", named(events), err)
@@ -121,7 +113,7 @@ func (w Writer) WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error
 		return err
 	}
 	for i := range rows {
-		if _, err := tx.ExecContext(ctx, w.queries().insert, rows[i].sqlArgs()...); err != nil {
+		if _, err := tx.ExecContext(ctx, w.queries().sql("insert"), rows[i].sqlArgs()...); err != nil {
 			return fmt.Errorf("write %s to the outbox: %w", named(events), err)
 		}
 	}
@@ -138,7 +130,7 @@ func (w Writer) WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error
 // The lock is an advisory one of the database; two aggregates may share it,
 // which costs them a wait and nothing else.
 func Lock(ctx context.Context, tx pgx.Tx, aggregateType, aggregateID string) error {
-	if _, err := tx.Exec(ctx, lockSQL, lockNumber(aggregateType, aggregateID)); err != nil {
+	if _, err := tx.Exec(ctx, defaultWriterQueries.sql("lock"), lockNumber(aggregateType, aggregateID)); err != nil {
 		return fmt.Errorf("lock aggregate %.64q of type %.64q: %w", aggregateID, aggregateType, err)
 	}
 	return nil
@@ -146,7 +138,7 @@ func Lock(ctx context.Context, tx pgx.Tx, aggregateType, aggregateID string) err
 
 // LockSQL is [Lock] for database/sql.
 func LockSQL(ctx context.Context, tx *sql.Tx, aggregateType, aggregateID string) error {
-	if _, err := tx.ExecContext(ctx, lockSQL, lockNumber(aggregateType, aggregateID)); err != nil {
+	if _, err := tx.ExecContext(ctx, defaultWriterQueries.sql("lock"), lockNumber(aggregateType, aggregateID)); err != nil {
 		return fmt.Errorf("lock aggregate %.64q of type %.64q: %w", aggregateID, aggregateType, err)
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 var (
@@ -20,14 +20,10 @@ var (
 	ErrForbidden = errors.New("the database role lacks a right")
 )
 
-// insufficientPrivilege is the SQLSTATE of a missing right.
-const insufficientPrivilege = "42501"
-
 // explain adds what to do to a refusal by the database; every other error only
 // gets its context.
 func explain(doing string, err error, remedy string) error {
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) && pg.Code == insufficientPrivilege {
+	if sqlstate.Is(err, sqlstate.Forbidden) {
 		return fmt.Errorf("%s: %w: %w: %s", doing, ErrForbidden, err, remedy)
 	}
 	return fmt.Errorf("%s: %w", doing, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -95,7 +96,7 @@ func (c Config) validate() error {
 type Ledger struct {
 	pool *pgxpool.Pool
 	cfg  Config
-	q    queries
+	sql  sqlfiles.Set
 }
 
 // New returns a ledger on a pool, whose life stays with the caller. It does no I/O.
@@ -108,7 +109,7 @@ func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configure ledger of calls: %w", err)
 	}
-	return &Ledger{pool: pool, cfg: cfg, q: newQueries(cfg.Schema)}, nil
+	return &Ledger{pool: pool, cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema)}, nil
 }
 
 func (l *Ledger) trace(ctx context.Context, p Point, c Call) {

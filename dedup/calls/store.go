@@ -2,26 +2,14 @@ package calls
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/list.sql
-var listSQL string
-
-//go:embed queries/load.sql
-var loadSQL string
-
-//go:embed queries/count.sql
-var countSQL string
-
-//go:embed queries/resolve.sql
-var resolveSQL string
 
 // querier is a pool, a connection or a transaction.
 type querier interface {
@@ -37,16 +25,15 @@ type Store struct {
 	codec handler.Codec // nil: results are read and written as they are
 }
 
-type storeQueries struct{ list, load, count, resolve string }
+type storeQueries struct {
+	sql sqlfiles.Set
+}
 
 var defaultStoreQueries = newStoreQueries(schema.Default)
 
 func newStoreQueries(schemaName string) *storeQueries {
 	return &storeQueries{
-		list:    schema.Qualify(listSQL, schemaName),
-		load:    schema.Qualify(loadSQL, schemaName),
-		count:   schema.Qualify(countSQL, schemaName),
-		resolve: schema.Qualify(resolveSQL, schemaName),
+		sql: sqlfiles.Load(queryFiles, schemaName),
 	}
 }
 

@@ -42,7 +42,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		sentFirst, deadline  pgtype.Timestamptz
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key}
-	err := l.begin(bounded, t, l.q.take, args,
+	err := l.begin(bounded, t, l.sql("take"), args,
 		&outcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
 		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
 	if err != nil {
@@ -79,7 +79,7 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 		t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		t.call.Generation, t.call.Key, interval(t.lease), interval(t.opts.Timeout + l.cfg.Grace),
 	}
-	err = l.begin(bounded, t, l.q.intend, args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
+	err = l.begin(bounded, t, l.sql("intend"), args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
 	switch {
 	case err == pgx.ErrNoRows: //nolint:errorlint // as the row returns it
 		return false, nil
@@ -109,7 +109,7 @@ func (l *Ledger) giveBack(ctx context.Context, t *try, s standing, cause error) 
 	t.held = false
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
-	tag, err := l.pool.Exec(bounded, l.q.giveBack, t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
+	tag, err := l.pool.Exec(bounded, l.sql("give_back"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		int16(s.state), s.sentFirst, s.deadline, errorText(cause))
 	if err != nil {
 		return false, handler.Outage(fmt.Errorf("give back %s: %w", t.call.name(), err))
@@ -129,7 +129,7 @@ func (l *Ledger) letGo(ctx context.Context, t *try) {
 func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, err error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
-	tag, err := l.pool.Exec(bounded, l.q.finish, t.consumerID, t.call.MessageID, t.call.Step, t.call.Generation,
+	tag, err := l.pool.Exec(bounded, l.sql("finish"), t.consumerID, t.call.MessageID, t.call.Step, t.call.Generation,
 		s.result, s.codec, s.lost, t.owner, t.epoch)
 	if err != nil {
 		return false, handler.Outage(fmt.Errorf("write the result of %s: %w", t.call.name(), err))

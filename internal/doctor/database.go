@@ -2,10 +2,10 @@ package doctor
 
 import (
 	"context"
-	"errors"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // DB is what the checks of a database need of a connection to it.
@@ -17,8 +17,7 @@ type DB interface {
 
 // Unread is the finding of a check that could not read the database.
 func Unread(check, object string, err error) Finding {
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) && pg.Code == "42501" {
+	if sqlstate.Is(err, sqlstate.Forbidden) {
 		f := Unasked(check, object, err, "connect as a role that semel migrate grants has given the rights of an operator")
 		f.Failed = false // nobody has promised that it may
 		return f

@@ -5,13 +5,11 @@ package purging
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // Rhythm is when to purge.
@@ -26,12 +24,6 @@ func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Look: 20 * time.Minute
 
 // A turn lasts so long without a word; a purge that goes on says so more often.
 const wordsInATurn = 4
-
-// SQLSTATEs that have a meaning of their own here.
-const (
-	codeSerialization = "40001"
-	codeForbidden     = "42501"
-)
 
 // Loop is what the purge of one table needs. All fields are required.
 type Loop struct {
@@ -83,7 +75,7 @@ func (l Loop) Run(ctx context.Context) {
 func (l Loop) once(ctx context.Context) (mine bool, deleted int64, err error) {
 	mine, err = l.Turn(ctx, l.Every)
 	switch {
-	case sqlState(err) == codeSerialization: // above READ COMMITTED: somebody else has just taken it
+	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: somebody else has just taken it
 		return false, 0, nil
 	case err != nil || !mine:
 		return false, 0, err
@@ -99,18 +91,10 @@ func (l Loop) once(ctx context.Context) (mine bool, deleted int64, err error) {
 }
 
 func (l Loop) tellFailed(ctx context.Context, err error) {
-	if sqlState(err) == codeForbidden {
+	if sqlstate.Is(err, sqlstate.Forbidden) {
 		l.Logger.WarnContext(ctx, "old rows are not purged, this role may not: run what `semel migrate grants` prints, or have somebody else purge and set Retention to KeepForever",
 			slog.Any("error", err))
 		return
 	}
 	l.Logger.WarnContext(ctx, "old rows could not be purged: it is tried again later", slog.Any("error", err))
-}
-
-func sqlState(err error) string {
-	var pg *pgconn.PgError
-	if errors.As(err, &pg) {
-		return pg.Code
-	}
-	return ""
 }
