@@ -2,7 +2,6 @@ package inbox
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
@@ -20,9 +21,6 @@ const (
 	checkBlockedEvery = 10 * time.Second
 	maxBlockedNamed   = 20
 )
-
-//go:embed queries/blocked_keys.sql
-var blockedKeysSQL string
 
 // BlockedKey is a key whose first message has been failing, postponed or parked for
 // at least 5 minutes. With [Strict] and [ViaInbox] its later messages cannot run.
@@ -38,7 +36,7 @@ type BlockedKey struct {
 // ready, delayed and parked. The result has no meaning for a consumer with [PerKey].
 // q is a pool, a connection or a transaction.
 func (s Store) BlockedKeys(ctx context.Context, q querier, consumer string) (oldest []BlockedKey, total int, err error) {
-	rows, err := q.Query(ctx, s.tables().rows.blockedKeys, dedup.ConsumerID(consumer), interval(blockedAfter), int64(maxLooked), int64(maxBlockedNamed))
+	rows, err := q.Query(ctx, s.tables().sql("blocked_keys"), dedup.ConsumerID(consumer), stored.Interval(blockedAfter), int64(maxLooked), int64(maxBlockedNamed))
 	if err == nil {
 		var k BlockedKey
 		var key []byte
@@ -79,7 +77,7 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	}
 	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
-	oldest, total, err := Store{t: in.tables}.BlockedKeys(timed, in.pool, in.consumer)
+	oldest, total, err := in.store.BlockedKeys(timed, in.pool, in.consumer)
 	b.checked = time.Now()
 	if err != nil { // the worker reports an unavailable database
 		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))
@@ -92,7 +90,7 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 		}
 		warned[k.Key] = b.checked
 		in.cfg.Logger.WarnContext(ctx, "key is blocked",
-			slog.String("consumer", in.consumer), slog.String("key", printable(k.Key)), slog.Duration("blocked_for", k.For),
+			slog.String("consumer", in.consumer), slog.String("key", result.Printable(k.Key)), slog.Duration("blocked_for", k.For),
 			slog.Int64("seq", k.Seq), slog.Int64("dead_letter", k.DeadLetterID), slog.Int("blocked_keys", total))
 	}
 	b.warned = warned

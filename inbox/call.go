@@ -2,6 +2,8 @@ package inbox
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"runtime/debug"
 	"sync/atomic"
@@ -9,141 +11,141 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// callResult is what came of running user code once.
-type callResult struct {
-	err       error
-	expired   bool // its own deadline passed before it returned
-	abandoned bool // it did not return at all
-	own       bool // the error is of a statement of the engine: none of it ran
-	connLost  bool // the connection of its transaction is gone
-}
-
-// call runs the handler. A handler that does not return is left behind with
-// its connection, which is cut off so that the server frees the claim.
-func (in *Inbox) call(ctx context.Context, tx *claimedTx, t *task) callResult {
-	tx.Tx = workTx(ctx, tx)
-	tx.forHandler = handlerTx{Tx: tx.Tx, txFaults: &tx.txFaults}
-	tx.cause = in.cause(t)
-	tx.cause.Keep(t.kept)
-	result := in.journaled(ctx, t, func() callResult {
-		return in.guarded(handler.WithCause(ctx, &tx.cause), &tx.call, in.handle, &tx.forHandler, t)
-	})
-	tx.returned.Store(true)
-	if result.abandoned {
-		tx.conn.Hijack()      // out of the pool, which may open another in its place
-		_ = tx.socket.Close() // the only part of a connection that may be touched while the handler uses it
+// Call implements [attempt.Hooks]. It runs user code in another goroutine, so that the
+// engine survives a panic, runtime.Goexit and a call that never returns.
+func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx) result.Result {
+	res := t.marked(ctx, t.suspect != nil, func() result.Result { return t.guarded(ctx, f, tx) })
+	if res.Kind != 0 {
+		res.Stopped = context.Cause(ctx)
 	}
-	return result
+	return res
 }
 
-// cause is what user code runs for.
-func (in *Inbox) cause(t *task) handler.Cause {
-	return handler.Cause{Consumer: in.consumer, Message: t.msg, MessageID: t.identity.id, Attempt: t.attempts + 1, Replay: t.replay != nil}
+// call is one run of user code. It is used again, so that a message allocates none.
+type call struct {
+	ctx       context.Context //nolint:containedctx // an argument for the other goroutine
+	task      *task
+	f         handler.Func
+	tx        pgx.Tx
+	start     func()
+	done      chan error  // one place
+	concluded atomic.Bool // swapped by both sides, so that the second one knows
 }
 
-// prepare runs Config.Prepare, unless the message is settled already.
-func (in *Inbox) prepare(ctx context.Context, t *task) verdict {
-	t.kept = nil
-	seen, err := in.look(ctx, t)
-	waiting := seen.Outcome == handler.Stored || seen.Outcome == handler.Dead
-	switch {
-	case err != nil:
-		return in.judgeOwn(ctx, err)
-	case t.displaces(seen) && !t.alias.replaces:
-		return t.replaceAlias(seen)
-	case seen.Found && !t.displaces(seen) && (t.stored == nil || !waiting):
-		return verdict{} // the claim will tell what it is
-	case t.waits:
-		return in.notYet(ctx, t)
-	case !t.forgotten.IsZero():
-		return in.refuse(ctx, t) // what Prepare does outside may be done already
-	}
-	if v := in.checkAliases(ctx, t); v.kind != 0 {
-		return v
-	}
-	prepare := func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error { return in.cfg.Prepare(ctx, msg) }
-	cause := in.cause(t)
-	result := in.journaled(ctx, t, func() callResult {
-		return in.guarded(handler.WithCause(ctx, &cause), &guardedCall{}, failAfterContext(prepare), nil, t)
-	})
-	if result.err == nil {
-		t.kept = cause.Kept()
-		return verdict{}
-	}
-	return in.judge(ctx, result)
-}
-
-// guardedCall is one run of user code, shared with its goroutine.
-type guardedCall struct {
-	done    chan struct{} // one place: err is there
-	err     error
-	givenUp atomic.Bool // swapped by both sides: the second one knows that it is
-}
-
-// guarded runs user code in a goroutine of its own, so that nothing it does
-// reaches the engine: a panic, runtime.Goexit, or never coming back. Its
-// context ends after the handler timeout; after the watchdog's grace it is
-// given up. The call is used once.
-func (in *Inbox) guarded(ctx context.Context, c *guardedCall, f handler.Func, tx pgx.Tx, t *task) callResult {
-	msg := t.msg
-	callCtx, cancel := context.WithTimeoutCause(ctx, in.cfg.HandlerTimeout, ErrHandlerTimeout)
+func (t *task) guarded(ctx context.Context, f handler.Func, tx pgx.Tx) (res result.Result) {
+	in := t.in
+	timed, cancel := context.WithTimeoutCause(ctx, in.cfg.HandlerTimeout, ErrHandlerTimeout)
 	defer cancel()
-
-	c.done, _ = in.dones.Get().(chan struct{})
-	if c.done == nil {
-		c.done = make(chan struct{}, 1)
+	c, _ := in.shared.calls.Get().(*call)
+	if c == nil {
+		c = &call{done: make(chan error, 1)}
+		c.start = c.run
 	}
-	t.crew().do(func() {
-		normal := false
-		defer func() {
-			if value := recover(); value != nil {
-				c.err = &PanicError{Value: value, Stack: debug.Stack()}
-			} else if !normal {
-				c.err = &goexitError{stack: debug.Stack()}
-			}
-			c.err = readable(c.err)
-			if c.givenUp.Swap(true) {
-				in.counters.stuck.Add(-1)
-				in.cfg.Logger.WarnContext(ctx, "stuck handler returned", slog.String("consumer", in.consumer),
-					slog.String("message_id", printable(msg.ID)))
-				return
-			}
-			c.done <- struct{}{}
-		}()
-		c.err = f(callCtx, tx, msg)
-		normal = true
-	})
-
-	select {
-	case <-c.done:
-		in.dones.Put(c.done)                                                                // empty, and the goroutine is through with it
-		return callResult{err: c.err, expired: context.Cause(callCtx) == ErrHandlerTimeout} //nolint:errorlint // the cause is ours
-	case <-callCtx.Done():
+	c.ctx, c.task, c.f, c.tx = timed, t, f, tx
+	if t.run != nil {
+		t.run.crew.do(c.start)
+	} else {
+		go c.start()
 	}
-	expired := context.Cause(callCtx) == ErrHandlerTimeout //nolint:errorlint // the cause is ours
-	grace := time.NewTimer(in.cfg.WatchdogGrace)
-	defer grace.Stop()
-	select {
-	case <-c.done:
-		return callResult{err: c.err, expired: expired}
-	case <-grace.C:
+	if res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace); res.Abandoned {
+		in.counters.stuck.Add(1)
+		t.log().ErrorContext(ctx, "handler is stuck: it ignores the end of its context, and its goroutine is lost until it returns")
+		in.observe(ctx, Event{Kind: Stuck, Message: t.Message, Err: res.Err})
+	} else {
+		*c = call{start: c.start, done: c.done}
+		in.shared.calls.Put(c)
 	}
-	if c.givenUp.Swap(true) {
-		<-c.done // it returned at the same moment
-		return callResult{err: c.err, expired: expired}
+	if res.Err != nil {
+		res.Kind, res.Expired = result.HandlerFailed, errors.Is(context.Cause(timed), ErrHandlerTimeout)
 	}
-	in.counters.stuck.Add(1)
-	in.cfg.Logger.ErrorContext(ctx, "handler is stuck: it ignores the end of its context, and its goroutine is lost until it returns",
-		slog.String("consumer", in.consumer), slog.String("message_id", printable(msg.ID)), slog.String("message_type", printable(msg.Type)))
-	in.observe(ctx, Event{Kind: Stuck, Message: msg, Err: errStuck})
-	return callResult{err: errStuck, expired: expired, abandoned: true}
+	return res
 }
 
-// goexitError is the error of an attempt whose handler called runtime.Goexit.
+func (c *call) run() {
+	var err error
+	returned := false
+	defer func() {
+		if value := recover(); value != nil {
+			err = &PanicError{Value: value, Stack: debug.Stack()}
+		} else if !returned {
+			err = &goexitError{stack: debug.Stack()}
+		}
+		if err = readable(err); c.concluded.Swap(true) {
+			c.task.in.counters.stuck.Add(-1)
+			c.task.log().WarnContext(c.ctx, "stuck handler returned")
+			return
+		}
+		c.done <- err
+	}()
+	err = c.f(c.ctx, c.tx, c.task.Message)
+	returned = true
+}
+
+// wait abandons user code that has not returned a grace time after its context ended.
+func (c *call) wait(grace time.Duration) (abandoned bool, err error) {
+	select {
+	case err := <-c.done:
+		return false, err
+	case <-c.ctx.Done():
+	}
+	select {
+	case err := <-c.done:
+		return false, err
+	case <-time.After(grace):
+	}
+	if c.concluded.Swap(true) { // it returned at the same moment
+		return false, <-c.done
+	}
+	return true, errors.New("handler ignored the end of its context")
+}
+
+// failAfterContext fails a handler or Prepare that returns nil after its context has ended:
+// it may have skipped a part of its work.
+func failAfterContext(h handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		err := h(ctx, tx, msg)
+		if err == nil && ctx.Err() != nil {
+			return fmt.Errorf("%w: the handler returned nil after its context ended: %w", ErrTxBroken, ctx.Err())
+		}
+		return err
+	}
+}
+
+// AfterCommit implements [attempt.Hooks].
+func (t *task) AfterCommit(ctx context.Context, cause *handler.Cause) {
+	if err := recovered(cause.Committed); err != nil {
+		t.log().ErrorContext(ctx, "a function given to AfterCommit panicked; the message is settled all the same", slog.Any("error", err))
+	}
+}
+
+// recovered runs a user's callback and returns its panic, or nil.
+func recovered(f func()) (err *PanicError) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = &PanicError{Value: value, Stack: debug.Stack()}
+		}
+	}()
+	f()
+	return nil
+}
+
+// goexitError fails an attempt whose handler called runtime.Goexit.
 type goexitError struct{ stack []byte }
 
-func (e *goexitError) Error() string { return errGoexit.Error() }
-func (e *goexitError) Unwrap() error { return errGoexit }
+func (e *goexitError) Error() string { return "handler called runtime.Goexit" }
+
+// describe returns the texts of an error's chain, and the stack of a panic.
+func describe(err error) []string {
+	if panicked, ok := errors.AsType[*PanicError](err); ok {
+		return append(dlq.Chain(err), string(panicked.Stack))
+	}
+	if exited, ok := errors.AsType[*goexitError](err); ok {
+		return append(dlq.Chain(err), string(exited.stack))
+	}
+	return dlq.Chain(err)
+}

@@ -2,21 +2,14 @@ package inbox
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/schema"
 )
 
 // Config is everything about a consumer that has a default. The zero value is
@@ -231,156 +224,15 @@ const (
 	MismatchSkip
 )
 
-func (c Config) withDefaults(maxConns int32) Config {
-	setDefault(&c.Schema, schema.Default)
-	setDefault(&c.Workers, maxWorkers(maxConns))
-	setDefault(&c.HandlerTimeout, 30*time.Second)
-	setDefault(&c.WatchdogGrace, 5*time.Second)
-	setDefault(&c.DrainTimeout, 30*time.Second)
-	setDefault(&c.LockTimeout, 2*time.Second)
-	setDefault(&c.StatementTimeout, 10*time.Second)
-	if c.Retry.Attempts > 0 {
-		setDefault(&c.QuickAttempts, min(3, c.Retry.Attempts))
-	}
-	setDefault(&c.QuickAttempts, 3)
-	setDefault(&c.MaxStored, 10_000_000)
-	setDefault(&c.MaxStoredPerKey, 100_000)
-	setDefault(&c.Lease, min(max(time.Minute, 2*c.HandlerTimeout), 24*time.Hour))
-	setDefault(&c.WorkAhead, max(4*c.Workers, 16))
-	setDefault(&c.QuickDelay, 50*time.Millisecond)
-	setDefault(&c.QuickMaxDelay, time.Second)
-	setDefault(&c.OutageMaxDelay, 5*time.Second)
-	setDefault(&c.MaxPayload, 16<<20)
-	setDefault(&c.MaxInFlight, 10_000)
-	setDefault(&c.MaxInFlightBytes, 64<<20)
-	setDefault(&c.Retention, 14*24*time.Hour)
-	c.Retry = c.Retry.withDefaults(c.QuickAttempts, c.Retention)
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	return c
-}
+// TooOldPolicy says what happens to a message that is older than what the
+// consumer still remembers.
+type TooOldPolicy int
 
-// validate names every impossible value: the field, its bound, the value.
-func (c Config) validate(maxConns int32) error {
-	var errs []error
-	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+const (
+	// TooOldDeadLetter sends it to the dead letters, reason too_old. Many in a
+	// row pause the source instead.
+	TooOldDeadLetter TooOldPolicy = iota
 
-	for _, f := range []struct {
-		name  string
-		value int64
-	}{
-		{"Workers", int64(c.Workers)},
-		{"QuickAttempts", int64(c.QuickAttempts)},
-		{"WorkAhead", int64(c.WorkAhead)},
-		{"MaxPayload", int64(c.MaxPayload)},
-		{"MaxInFlight", int64(c.MaxInFlight)},
-		{"MaxInFlightBytes", int64(c.MaxInFlightBytes)},
-	} {
-		if f.value < 1 {
-			refuse("%s is %d; it must be at least 1", f.name, f.value)
-		}
-	}
-	for _, f := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"HandlerTimeout", c.HandlerTimeout},
-		{"WatchdogGrace", c.WatchdogGrace},
-		{"DrainTimeout", c.DrainTimeout},
-		{"LockTimeout", c.LockTimeout},
-		{"StatementTimeout", c.StatementTimeout},
-		{"QuickDelay", c.QuickDelay},
-		{"QuickMaxDelay", c.QuickMaxDelay},
-		{"OutageMaxDelay", c.OutageMaxDelay},
-		{"Lease", c.Lease},
-	} {
-		if f.value < time.Millisecond || f.value > 24*time.Hour {
-			refuse("%s is %s; it must be between 1ms and 24h", f.name, f.value)
-		}
-	}
-	if limit := maxWorkers(maxConns); c.Workers > limit {
-		refuse("Workers is %d; the pool has %d connections, and 2 must stay free for the engine's own writes: at most %d (raise pool_max_conns)", c.Workers, maxConns, limit)
-	}
-	if c.QuickMaxDelay < c.QuickDelay {
-		refuse("QuickMaxDelay is %s; it must not be below QuickDelay, which is %s", c.QuickMaxDelay, c.QuickDelay)
-	}
-	if c.TxOptions.AccessMode == pgx.ReadOnly || strings.Contains(strings.ToLower(c.TxOptions.BeginQuery), "read only") {
-		refuse("TxOptions ask for a read-only transaction; the claim is a write")
-	}
-	if c.TxOptions.CommitQuery != "" {
-		refuse("TxOptions.CommitQuery is set; the engine ends the transaction itself")
-	}
-	if c.BadID < BadIDDeadLetter || c.BadID > BadIDRequire {
-		refuse("BadID is %d; it must be BadIDDeadLetter, BadIDPosition or BadIDRequire", c.BadID)
-	}
-	if c.Mismatch < MismatchDeadLetter || c.Mismatch > MismatchSkip {
-		refuse("Mismatch is %d; it must be MismatchDeadLetter or MismatchSkip", c.Mismatch)
-	}
-	if c.Retention >= 0 && c.Retention < dedup.MinRetention {
-		refuse("Retention is %s; it must be at least %s, or KeepForever", c.Retention, dedup.MinRetention)
-	}
-	if c.Retention >= 0 && c.Retention < 2*c.HandlerTimeout {
-		refuse("Retention is %s; it must be at least twice HandlerTimeout, which is %s: else a record could be old before it is committed", c.Retention, c.HandlerTimeout)
-	}
-	if err := c.Retry.validate(c.QuickAttempts, c.Retention); err != nil {
-		errs = append(errs, err)
-	}
-	if c.Ordering < PerKey || c.Ordering > ViaInbox {
-		refuse("Ordering is %d; it must be PerKey, Strict or ViaInbox", c.Ordering)
-	}
-	if c.Ordering != PerKey && c.TxOptions.IsoLevel != "" && c.TxOptions.IsoLevel != pgx.ReadCommitted {
-		refuse("TxOptions.IsoLevel is %q; Ordering %s needs %q: who takes a message out of the inbox must see what came behind it meanwhile", c.TxOptions.IsoLevel, c.Ordering, pgx.ReadCommitted)
-	}
-	if err := dlq.CheckOwner(c.DeadLetterOwner); err != nil {
-		refuse("DeadLetterOwner: %w", err)
-	}
-	if c.DeadLetterRetention > 0 && c.DeadLetterRedactAfter >= c.DeadLetterRetention {
-		refuse("DeadLetterRedactAfter is %s; it must be below DeadLetterRetention, which is %s", c.DeadLetterRedactAfter, c.DeadLetterRetention)
-	}
-	if c.DeadLetterRetention < 0 || c.DeadLetterRedactAfter < 0 {
-		refuse("DeadLetterRetention is %s and DeadLetterRedactAfter %s; they must not be negative", c.DeadLetterRetention, c.DeadLetterRedactAfter)
-	}
-	for i, b := range c.Gates {
-		if b == nil {
-			refuse("Gates[%d] is nil", i)
-		} else if first := slices.Index(c.Gates, b); first < i {
-			refuse("Gates[%d] and Gates[%d] are the same breaker, %.64q", first, i, b.Name())
-		}
-	}
-	if c.TooOld < TooOldDeadLetter || c.TooOld > TooOldRun {
-		refuse("TooOld is %d; it must be TooOldDeadLetter or TooOldRun", c.TooOld)
-	}
-	if c.DeadLetterRoute != "" && !usable(c.DeadLetterRoute) {
-		refuse("DeadLetterRoute is %.64q, %d bytes; it must be UTF-8 text of at most %d bytes without NUL, not only white space",
-			c.DeadLetterRoute, len(c.DeadLetterRoute), outbox.MaxName)
-	}
-	return errors.Join(errs...)
-}
-
-// maxWorkers leaves two connections for dead letters, probes and checks.
-func maxWorkers(maxConns int32) int {
-	return max(int(maxConns)-2, 1)
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
-
-// settings is what semel doctor compares with the database and the broker.
-func (c Config) settings(maxConns int32) dedup.Settings {
-	tooOld := "dead_letter"
-	if c.TooOld == TooOldRun {
-		tooOld = "run"
-	}
-	shortest, longest := c.schedule().window()
-	return dedup.Settings{
-		Workers: c.Workers, PoolSize: int(maxConns), Retention: c.Retention, HandlerTimeout: c.HandlerTimeout, MaxPayload: c.MaxPayload,
-		Ordering: c.Ordering.String(), TooOld: tooOld,
-		RetryAttempts: c.Retry.Attempts, RetryMaxAge: c.Retry.MaxAge, DeadLetterRetention: c.DeadLetterRetention,
-		RetryShortest: shortest, RetryLongest: longest,
-	}
-}
+	// TooOldRun handles it, as a message that was never seen.
+	TooOldRun
+)

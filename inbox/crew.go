@@ -13,13 +13,8 @@ func newCrew(ended <-chan struct{}) *crew {
 	return &crew{work: make(chan func()), ended: ended}
 }
 
-// do runs f in another goroutine. It does not block. Without a crew the
-// goroutine is a new one.
+// do runs f in another goroutine. It does not block.
 func (c *crew) do(f func()) {
-	if c == nil {
-		go f()
-		return
-	}
 	select {
 	case c.work <- f:
 	default:

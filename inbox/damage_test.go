@@ -126,7 +126,7 @@ func TestWork_NeverDue(t *testing.T) {
 	b := setup(t)
 	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at)
 		VALUES (7, message_id('never'), 'infinity'), (7, message_id('always'), '-infinity')`)
-	sql, err := os.ReadFile("queries/next_due.sql")
+	sql, err := os.ReadFile("internal/stored/queries/next_due.sql")
 	require.NoError(t, err)
 	var due *time.Duration
 	require.NoError(t, b.Pool.QueryRow(t.Context(), schema.Qualify(string(sql), b.Schema), 7).Scan(&due))

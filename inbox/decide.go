@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // DB is what the decisions of a person are written through: a pool or a
@@ -51,7 +52,7 @@ func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed 
 		case dlq.Discarded:
 			return fmt.Errorf("%w: it is discarded, and only reopening it makes it a message again", ErrNoDeadLetter)
 		}
-		return s.enqueue(ctx, db, letter, by, nil, 0)
+		return s.enqueue(ctx, db, letter, by, rowOf(letter), 0)
 	})
 	return claimed, err
 }
@@ -72,7 +73,7 @@ func (s Store) IsReplaying(ctx context.Context, db DB, letter *dlq.Letter) (bool
 
 // waits reports whether the message of a dead letter is in the inbox.
 func (s Store) waits(ctx context.Context, db DB, letter *dlq.Letter) (bool, error) {
-	rows, err := db.Query(ctx, s.tables().rows.isWaiting, letter.ConsumerID, pgtype.UUID{Bytes: replayID(letter), Valid: true})
+	rows, err := db.Query(ctx, s.tables().sql("is_waiting"), letter.ConsumerID, pgtype.UUID{Bytes: replayID(letter), Valid: true})
 	if err != nil {
 		return false, err
 	}
@@ -95,22 +96,11 @@ func (s Store) Discard(ctx context.Context, db DB, id int64, by string) error {
 			if !claimed {
 				return fmt.Errorf("%w: a replay was faster", ErrNoDeadLetter)
 			}
-			t := s.tables()
-			b := &pgx.Batch{}
-			key := keyHash(letter.Message.Key)
-			if key.Valid {
-				t.rows.queueLock(b, letter.ConsumerID, key)
-			}
-			b.Queue(t.rows.remove, letter.ConsumerID, replayID(letter), nil)
-			if key.Valid {
-				b.Queue(t.rows.goOn, letter.ConsumerID, key)
-			}
-			b.Queue(t.rows.journalForget, letter.ConsumerID, replayID(letter))
-			noted := s.queueNote(b, letter.ID, dlq.Discarded, by, dlq.Open, dlq.Replaying)
-			if err := tx.SendBatch(ctx, b).Close(); err != nil {
-				return err
-			}
-			return noted()
+			rows, row, b := s.tables().rows.Of(letter.ConsumerID), rowOf(letter), &pgx.Batch{}
+			rows.QueueLock(b, row.Key)
+			rows.QueueRemove(b, row.ID, pgtype.UUID{}, nil)
+			rows.QueueNext(b, row.Key, nil)
+			return s.record(ctx, tx, b, letter, dlq.Discarded, by, dlq.Open, dlq.Replaying)
 		})
 	})
 }
@@ -121,7 +111,7 @@ func (s Store) Reopen(ctx context.Context, db DB, id int64, by string) error {
 		if letter.State != dlq.Discarded {
 			return fmt.Errorf("%w: it is %s, not discarded", ErrNoDeadLetter, letter.State)
 		}
-		return s.enqueue(ctx, db, letter, by, nil, 0)
+		return s.enqueue(ctx, db, letter, by, rowOf(letter), 0)
 	})
 }
 
@@ -141,10 +131,10 @@ func (s Store) decide(ctx context.Context, db DB, id int64, what string, f func(
 }
 
 // enqueue puts the message of a dead letter into the inbox, in one transaction
-// with the letter's new state, replaying. Held, if not nil, is to be held for lease.
-func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string, held *stored, lease time.Duration) error {
+// with the letter's new state, replaying. If row has an owner, it is leased.
+func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string, row *stored.Row, lease time.Duration) error {
 	from := []dlq.State{dlq.Open, dlq.Replaying}
-	reopens := letter.State == dlq.Discarded && held == nil
+	reopens := letter.State == dlq.Discarded && !row.Owner.Valid
 	switch {
 	case reopens:
 		from = []dlq.State{dlq.Discarded}
@@ -164,28 +154,9 @@ func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string
 				return fmt.Errorf("%w: its message was handled all the same", ErrNoDeadLetter)
 			}
 		}
-		t := s.tables()
-		key, id := keyHash(letter.Message.Key), replayID(letter)
-		var owner pgtype.UUID
-		var seq int64
-		if held != nil {
-			owner = held.owner
-		}
 		b := &pgx.Batch{}
-		if key.Valid {
-			t.rows.queueLock(b, letter.ConsumerID, key)
-		}
-		b.Queue(t.rows.enqueue, letter.ConsumerID, id, key, letter.Message.Key, letter.ID, owner, interval(lease)).
-			QueryRow(func(row pgx.Row) error { return row.Scan(&seq) })
-		b.Queue(t.rows.journalForget, letter.ConsumerID, id)
-		noted := s.queueNote(b, letter.ID, dlq.Replaying, by, from...)
-		if err := tx.SendBatch(ctx, b).Close(); err != nil {
-			return err
-		}
-		if held != nil {
-			held.seq = seq
-		}
-		return noted()
+		s.tables().rows.Of(letter.ConsumerID).QueueReplay(b, row, letter.Message.Key, lease)
+		return s.record(ctx, tx, b, letter, dlq.Replaying, by, from...)
 	})
 }
 
@@ -198,7 +169,7 @@ func (s Store) claim(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, outcome
 	s.tables().claims.QueueClaim(b, entries[:], true, decisionLimits)
 	var claimed [len(entries)]bool
 	if err := dedup.ReadClaim(tx.SendBatch(ctx, b), claimed[:]); err != nil {
-		if sqlState(err) == codeLockTimeout {
+		if sqlstate.Is(err, sqlstate.LockTimeout) {
 			err = fmt.Errorf("its message is being handled at this moment, look again when that is over: %w", err)
 		}
 		return false, err
@@ -206,27 +177,13 @@ func (s Store) claim(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, outcome
 	return claimed[0], nil
 }
 
-// entryOf is the row under which the message of a dead letter is claimed again.
-func entryOf(letter *dlq.Letter, outcome handler.Outcome) dedup.Entry {
-	return dedup.Entry{
-		ConsumerID: letter.ConsumerID, MessageID: replayID(letter), Fingerprint: letterFingerprint(letter),
-		Text: replayText(letter), Outcome: outcome,
+// record sends b together with the letter's new state, and clears the message's journal.
+func (s Store) record(ctx context.Context, tx pgx.Tx, b *pgx.Batch, letter *dlq.Letter, to dlq.State, by string, from ...dlq.State) error {
+	var changed bool
+	b.Queue(s.tables().forgetMarks, letter.ConsumerID, replayID(letter))
+	s.tables().rows.QueueDecision(b, letter.ID, to, by, &changed, from...)
+	if err := tx.SendBatch(ctx, b).Close(); err != nil || changed {
+		return err
 	}
-}
-
-// queueNote queues what writes the decision into the letter. Noted says, once b was
-// sent, whether it did.
-func (s Store) queueNote(b *pgx.Batch, id int64, state dlq.State, by string, from ...dlq.State) (noted func() error) {
-	states := make([]string, len(from))
-	for i := range from {
-		states[i] = string(from[i])
-	}
-	err := fmt.Errorf("%w: it was settled, or decided about, at this moment", ErrNoDeadLetter)
-	b.Queue(s.tables().rows.decideLetter, id, string(state), by, states).Exec(func(tag pgconn.CommandTag) error {
-		if tag.RowsAffected() > 0 {
-			err = nil
-		}
-		return nil
-	})
-	return func() error { return err }
+	return fmt.Errorf("%w: it was settled, or decided about, at this moment", ErrNoDeadLetter)
 }

@@ -19,4 +19,4 @@ func PurgeEvery(in *Inbox, every, look time.Duration) {
 func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }
 
 // StallAge replaces the two minutes over which a message may stall.
-func StallAge(in *Inbox, age time.Duration) { in.stalls.minAge = age }
+func StallAge(in *Inbox, age time.Duration) { in.policy.StallAge = age }

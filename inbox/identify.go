@@ -1,114 +1,155 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// errUnusableID marks a message that cannot be claimed under an id of its own.
-var errUnusableID = errors.New("message has no usable id")
+// names is a message's id and fingerprint before they are checked and hashed.
+type names struct {
+	id, alias   string
+	fingerprint pgtype.Int8
+	err         error // of Config.ID
+}
 
-// identify finds out under what the message is claimed, before anything is
-// decoded. Verdict kinds: none (it is known), permanent (the message cannot be
-// handled and is claimed for its dead letter only), stopped; of a suspect also
-// those of the engine's own statements.
-func (in *Inbox) identify(ctx context.Context, t *task) verdict {
-	if t.stored != nil {
-		t.identity = identityOf(t)
-		return verdict{}
+// needsUserCode reports whether Config.ID or Config.Fingerprint must run.
+func (t *task) needsUserCode() bool {
+	return t.Row == nil && (t.in.cfg.ID != nil || t.in.cfg.Fingerprint != nil)
+}
+
+// identify returns the identity under which the message is claimed. With the result
+// Rejected, only its dead letter is claimed. With another result there is no identity.
+func (t *task) identify(ctx context.Context) (attempt.Identity, result.Result) {
+	if t.Row != nil {
+		return t.identityWithoutUserCode(), result.Result{}
 	}
-	t.msg = withUsableID(t.msg)
-	if in.cfg.ID == nil && in.cfg.Fingerprint == nil {
-		t.alias.set(t.msg.ID, t.msg.AliasID)
-		return in.identifyAs(t, t.msg.ID, nil, fingerprintOf(t.msg), true)
+	if !t.needsUserCode() {
+		return t.in.identityOf(t.Message, ownNames(t.Message))
 	}
-	// The user's functions run guarded, as a handler does. What they found is
-	// read only if they came back.
-	found := struct {
-		id     string
-		alias  string
-		number int64
-		known  bool
-	}{id: t.msg.ID, known: true}
-	ask := func(context.Context, pgx.Tx, *handler.Message) (err error) {
-		if in.cfg.Fingerprint == nil {
-			found.number = fingerprintOf(t.msg)
-		} else if part := in.cfg.Fingerprint(t.msg); part != nil {
-			found.number = dedup.Fingerprint(t.msg.Type, part)
-		} else {
-			found.known = false
-		}
-		found.alias = in.cfg.aliasOf(t.msg)
-		if in.cfg.ID != nil {
-			found.id, err = in.cfg.ID(t.msg)
-		}
-		return err
-	}
-	result := in.journaled(ctx, t, func() callResult { return in.guarded(ctx, &guardedCall{}, ask, nil, t) })
+	found := names{id: t.Message.ID, fingerprint: pgtype.Int8{Valid: true}}
+	res := t.Call(ctx, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error { return t.in.cfg.findNames(msg, &found) }, nil)
 	switch {
 	case ctx.Err() != nil:
-		return verdict{kind: stopped, err: context.Cause(ctx)}
-	case result.own:
-		return in.judgeOwn(ctx, result.err)
-	case result.abandoned:
-		return in.identifyAs(t, t.msg.ID, result.err, 0, false)
+		return attempt.Identity{}, stopped(context.Cause(ctx))
+	case res.Kind == result.EngineFailed:
+		return attempt.Identity{}, res
+	case res.Abandoned: // it may still write to found
+		return t.in.identityOf(t.Message, names{id: t.Message.ID, err: res.Err})
 	}
-	t.alias.set(found.id, found.alias)
-	return in.identifyAs(t, found.id, result.err, found.number, found.known)
+	found.err = res.Err
+	return t.in.identityOf(t.Message, found)
 }
 
-// fingerprintOf is what copies of a message have in common, unless
-// [Config.Fingerprint] says something else.
-func fingerprintOf(msg *handler.Message) int64 {
-	if msg.Stable != nil {
-		return dedup.Fingerprint(msg.Type, msg.Stable)
-	}
-	return dedup.Fingerprint(msg.Type, msg.Payload)
-}
-
-func (in *Inbox) identifyAs(t *task, id string, err error, fingerprint int64, known bool) verdict {
-	t.identity.fingerprint = pgtype.Int8{Int64: fingerprint, Valid: known}
-	missing := err == nil && id == "" && in.cfg.ID == nil
-	if err == nil {
-		err = dedup.CheckID(id)
-	}
-	origin := &t.msg.Origin
+// identityWithoutUserCode is safe for a message that may crash Config.ID or Config.Fingerprint.
+func (t *task) identityWithoutUserCode() attempt.Identity {
+	n := names{id: t.Message.ID}
 	switch {
+	case t.Replay != nil:
+		e := entryOf(t.Replay, 0)
+		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint}
+	case t.Row != nil:
+		return attempt.Identity{ID: t.Row.ID, Text: textOf(t.Message, t.Row.ID), Fingerprint: t.Row.Fingerprint}
+	case !t.needsUserCode():
+		n = ownNames(t.Message)
+	case t.in.cfg.ID != nil:
+		n.err = result.ErrCrashed
+	}
+	identity, _ := t.in.identityOf(t.Message, n)
+	return identity
+}
+
+func ownNames(msg *handler.Message) names {
+	content := msg.Stable
+	if content == nil {
+		content = msg.Payload
+	}
+	return names{id: msg.ID, alias: msg.AliasID, fingerprint: pgtype.Int8{Int64: dedup.Fingerprint(msg.Type, content), Valid: true}}
+}
+
+// findNames calls the user's functions. If one panics, n keeps the earlier results.
+func (c *Config) findNames(msg *handler.Message, n *names) (err error) {
+	if c.Fingerprint == nil {
+		*n = ownNames(msg)
+	} else if part := c.Fingerprint(msg); part != nil {
+		n.fingerprint.Int64 = dedup.Fingerprint(msg.Type, part)
+	} else {
+		n.fingerprint.Valid = false
+	}
+	if n.alias = msg.AliasID; c.ID == nil {
+		return nil
+	}
+	if n.alias != "" {
+		if n.alias, err = c.ID(underAlias(msg)); err != nil {
+			n.alias = ""
+		}
+	}
+	n.id, err = c.ID(msg)
+	return err
+}
+
+// identityOf hashes names. The results are stored, so their form must not change.
+func (in *Inbox) identityOf(msg *handler.Message, n names) (attempt.Identity, result.Result) {
+	identity, origin := attempt.Identity{Fingerprint: n.fingerprint}, &msg.Origin
+	missing := n.err == nil && n.id == "" && in.cfg.ID == nil
+	switch err := cmp.Or(n.err, dedup.CheckID(n.id)); {
 	case err == nil:
-		t.identity.id = dedup.MessageID(id)
-		t.identity.text = dedup.Text(id, t.identity.id)
+		identity.ID = dedup.MessageID(n.id)
+		identity.Text = dedup.Text(n.id, identity.ID)
+		if n.alias != "" && n.alias != n.id && dedup.CheckID(n.alias) == nil {
+			identity.Alias = n.alias
+		}
 	case in.cfg.BadID == BadIDPosition && origin.Position != "":
-		t.identity.id = dedup.HashID([]byte("position"), []byte(origin.Transport), []byte(origin.Position))
-		t.identity.text = positionText(origin)
-	case missing && in.cfg.BadID == BadIDDeadLetter && origin.Position != "" && !hasIDHeader(t.msg):
+		identity.ID, identity.Text = dedup.HashID([]byte("position"), []byte(origin.Transport), []byte(origin.Position)), positionText(origin)
+	case missing && in.cfg.BadID == BadIDDeadLetter && origin.Position != "" && !hasIDHeader(msg):
 		// Another process may dead-letter the same record, so both claim one id.
-		t.identity.id = surrogateID(t.msg)
-		t.identity.text = positionText(origin)
-		in.warnedOfMissingID.Do(func() {
-			in.cfg.Logger.Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
-				slog.String("consumer", in.consumer), slog.String("topic", printable(origin.Topic)))
+		identity.ID, identity.Text = surrogateID(msg), positionText(origin)
+		in.shared.warnedOfMissingID.Do(func() {
+			in.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
+				slog.String("topic", result.Printable(origin.Topic)))
 		})
 	default:
 		if missing {
 			err = withIDAdvice(err, origin.Transport)
 		}
-		t.identity.surrogate = true
-		t.identity.id = surrogateID(t.msg)
-		return verdict{kind: permanent, err: fmt.Errorf("%w: %w", errUnusableID, err)}
+		identity.ID, identity.Surrogate = surrogateID(msg), true
+		return identity, result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: %w", result.ErrUnusableID, err)}
 	}
-	if size := len(t.msg.Payload); size > in.cfg.MaxPayload {
-		return verdict{kind: permanent, err: fmt.Errorf("%w: %d bytes, limit %d", handler.ErrPayloadTooLarge, size, in.cfg.MaxPayload)}
+	if size := len(msg.Payload); size > in.cfg.MaxPayload {
+		return identity, result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: %d bytes, limit %d", handler.ErrPayloadTooLarge, size, in.cfg.MaxPayload)}
 	}
-	return verdict{}
+	return identity, result.Result{}
+}
+
+// textOf is the readable id in the record of a stored or replayed message.
+func textOf(msg *handler.Message, id dedup.ID) pgtype.Text {
+	if dedup.CheckID(msg.ID) != nil {
+		return pgtype.Text{}
+	}
+	return dedup.Text(msg.ID, id)
+}
+
+// withUsableID returns msg, or a copy under its AliasID if its ID is unusable.
+func withUsableID(msg *handler.Message) *handler.Message {
+	if msg.AliasID != "" && dedup.CheckID(msg.ID) != nil {
+		return underAlias(msg)
+	}
+	return msg
+}
+
+func underAlias(msg *handler.Message) *handler.Message {
+	other := *msg
+	other.ID, other.AliasID = msg.AliasID, ""
+	return &other
 }
 
 // hasIDHeader reports whether the producer meant to send an id, even an empty one.
@@ -129,7 +170,7 @@ func withIDAdvice(err error, transport string) error {
 }
 
 func positionText(o *handler.Origin) pgtype.Text {
-	return pgtype.Text{String: printable(o.Transport + " " + o.Position), Valid: true}
+	return pgtype.Text{String: result.Printable(o.Transport + " " + o.Position), Valid: true}
 }
 
 // surrogateID identifies a message without a usable id: by its position, or else
@@ -140,14 +181,4 @@ func surrogateID(msg *handler.Message) dedup.ID {
 		return dedup.HashID([]byte("surrogate"), []byte(o.Transport), []byte(o.Position))
 	}
 	return dedup.HashID([]byte("surrogate"), []byte(o.Transport), []byte(o.Topic), []byte(msg.ID), msg.Payload)
-}
-
-// printable is text from outside as it may stand in a log line and in the
-// database's text.
-func printable(text string) string {
-	const limit = 255
-	if len(text) > limit {
-		text = text[:limit]
-	}
-	return strings.ReplaceAll(strings.ToValidUTF8(text, "�"), "\x00", "�")
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -53,7 +55,7 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 	if f.State != "" && !slices.Contains(states[:], f.State) {
 		return nil, fmt.Errorf("list the inbox: there is no state %q, but: %q", f.State, states)
 	}
-	search := search{state: f.State, kind: f.Type, key: keyHash(f.Key), after: f.After, limit: f.Limit}
+	search := search{state: f.State, kind: f.Type, key: stored.KeyHash(f.Key), after: f.After, limit: f.Limit}
 	if f.Limit == 0 {
 		search.limit = defaultPage
 	}
@@ -80,7 +82,7 @@ type search struct {
 }
 
 func (s Store) search(ctx context.Context, q querier, w search) ([]Record, error) {
-	rows, err := q.Query(ctx, s.tables().rows.list,
+	rows, err := q.Query(ctx, s.tables().sql("list"),
 		w.consumer, string(w.state), w.kind, w.key, w.after, w.before, w.limit, w.id, w.seq)
 	if err != nil {
 		return nil, err
@@ -114,7 +116,7 @@ const (
 func (s Store) Load(ctx context.Context, q querier, consumer, id string) (*Whole, error) {
 	w, err := s.load(ctx, q, searchFor(consumer, id))
 	if err != nil {
-		return nil, fmt.Errorf("load message %.255q of consumer %q: %w", printable(id), consumer, err)
+		return nil, fmt.Errorf("load message %.255q of consumer %q: %w", result.Printable(id), consumer, err)
 	}
 	return w, nil
 }
@@ -150,7 +152,7 @@ func (s Store) load(ctx context.Context, q querier, one search) (*Whole, error) 
 	if err := s.complete(ctx, q, w); err != nil {
 		return nil, err
 	}
-	key := keyHash(w.Message.Key)
+	key := stored.KeyHash(w.Message.Key)
 	if !key.Valid {
 		return w, nil
 	}
@@ -158,7 +160,7 @@ func (s Store) load(ctx context.Context, q querier, one search) (*Whole, error) 
 	if w.Before, err = s.search(ctx, q, search{consumer: of, key: key, before: w.Seq, limit: beforeShown}); err != nil {
 		return nil, err
 	}
-	rows, err := q.Query(ctx, s.tables().rows.countBefore, of, key, w.Seq, beforeCounted)
+	rows, err := q.Query(ctx, s.tables().sql("count_before"), of, key, w.Seq, beforeCounted)
 	if err == nil {
 		w.CountBefore, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
@@ -181,7 +183,7 @@ func (s Store) complete(ctx context.Context, q querier, w *Whole) error {
 		}
 		return nil
 	}
-	rows, err := q.Query(ctx, s.tables().rows.content, w.ConsumerID, w.MessageID)
+	rows, err := q.Query(ctx, s.tables().sql("content"), w.ConsumerID, w.MessageID)
 	if err != nil {
 		return err
 	}

@@ -4,99 +4,79 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
-// errJournaled keeps a message out of the inbox, where its first run would not
-// be recorded in the journal.
-var errJournaled = errors.New("the message may have crashed a process and must run alone first")
-
-// storeNearLimit stores and settles a delivery that its broker may soon drop.
-// It runs in the source's goroutine, so messages are stored in order, also while
-// a gate is closed or all workers are busy. If it returns false, the delivery
-// must go through its lane.
-func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, key uint64) bool {
-	in := r.in
-	if r.isDraining() || in.lanes.hasDelivery(key) {
+// storeNearLimit stores and settles a delivery that its broker may soon drop. It runs
+// in the source's goroutine, so messages are stored in order, also while a gate is
+// unavailable or all workers are busy. If it returns false, t must enter the schedule.
+func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) bool {
+	if r.followsStored(ctx, t) {
+		t.Plan.Work = result.Store
+	} else if !d.NearLimit {
+		return false
+	}
+	if isClosed(r.drain.begun) || r.hasDelivery(t.entry.Key) {
 		return false
 	}
 	began := time.Now()
-	t := &task{msg: d.Message, later: &postponement{}}
-	outcome, err := in.storeDelivered(ctx, t)
+	outcome, err := r.in.storeDelivered(ctx, d.Message)
 	if err != nil {
-		in.cfg.Logger.DebugContext(ctx, "message near the delivery limit was not stored", in.attrs(t, slog.Any("error", err))...)
+		t.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
 		return false
 	}
-	if key != 0 && in.cfg.Ordering == PerKey {
-		r.storedKeys.Store(key, nil)
+	if t.entry.Key != 0 && r.in.cfg.Ordering == PerKey {
+		r.storedKeys.Store(t.entry.Key, nil)
 	}
-	in.counters.outcomes[outcome].Add(1)
-	in.observe(ctx, Event{Kind: Settled, Message: t.msg, Outcome: outcome, Took: time.Since(began)})
+	r.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Outcome: outcome, Took: time.Since(began)})
 	d.Settled()
 	return true
 }
 
-// followsStored reports whether msg would overtake a message that storeNearLimit
+// followsStored reports whether t would overtake a message that storeNearLimit
 // stored. Only PerKey needs this: the other orderings check with every claim.
-func (r *run) followsStored(ctx context.Context, msg *handler.Message, key uint64) bool {
-	if _, ok := r.storedKeys.Load(key); !ok {
+func (r *run) followsStored(ctx context.Context, t *task) bool {
+	if _, ok := r.storedKeys.Load(t.entry.Key); !ok {
 		return false
 	}
-	if r.in.lanes.hasDelivery(key) { // that delivery is about to be stored
+	if r.hasDelivery(t.entry.Key) { // that delivery is about to be stored
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.in.cfg.StatementTimeout)
-	defer cancel()
-	tag, err := r.in.pool.Exec(ctx, r.in.rows.behind, r.in.consumerID, keyHash(msg.Key), int64(math.MaxInt64))
-	if err == nil && tag.RowsAffected() == 0 {
-		r.storedKeys.Delete(key)
-		return false
+	if waits, err := r.in.rows.HasKey(ctx, r.in.pool, t.Message.Key); waits || err != nil {
+		return true
 	}
-	return true
+	r.storedKeys.Delete(t.entry.Key)
+	return false
 }
 
 // storeDelivered is [Inbox.Store] for a message that may have crashed a process.
-func (in *Inbox) storeDelivered(ctx context.Context, t *task) (handler.Outcome, error) {
+func (in *Inbox) storeDelivered(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout+in.cfg.StatementTimeout)
 	defer cancel()
-	if t.suspect = in.suspicious(t); t.suspect {
-		t.journal = surrogateID(t.msg)
-		if in.identifiesItself() {
-			in.identify(ctx, t)
-			t.journal = t.identity.id
-		}
-		switch begun, err := in.marksOfOthers(ctx, t); {
-		case err != nil:
-			return 0, err
-		case begun > 0:
-			return 0, errJournaled
+	t := in.newTask(msg, policy.Store)
+	if t.isSuspect() {
+		var res result.Result
+		if t.suspect, res = t.readJournal(ctx); res.Kind != 0 {
+			return 0, res.Err
 		}
 	}
-	if v := in.identify(ctx, t); v.kind == permanent {
-		in.bury(t, reasonOf(v.err), v.err)
-	} else if v.kind != 0 {
-		return 0, v.err
+	if t.suspect != nil && t.suspect.crashes > 0 { // from the inbox, its first run would have no mark
+		return 0, errors.New("the message may have crashed a process and must run alone first")
 	}
-	return in.storeUntilSettled(ctx, t)
+	return t.settle(ctx)
 }
 
 // hasDelivery reports whether a message of key is in progress and not stored. A
 // later message must not reach the inbox before it. Revoked deliveries do not
 // count, because their source delivers them again.
-func (l *lanes) hasDelivery(key uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for t := l.byKey[key].head; t != nil; t = t.behind {
-		select {
-		case <-t.revoked():
-		default:
-			if t.stored == nil {
-				return true
-			}
-		}
-	}
-	return false
+func (r *run) hasDelivery(key uint64) bool {
+	return r.in.schedule.InLane(key, func(e *schedule.Entry) bool {
+		t := taskOf(e)
+		return t.Row == nil && (t.delivery == nil || !isClosed(t.delivery.Revoked))
+	})
 }

@@ -2,14 +2,11 @@ package inbox
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 )
 
@@ -45,49 +42,6 @@ func (o Ordering) String() string {
 		return orderingNames[o]
 	}
 	return "unknown"
-}
-
-// ordered reports whether the message keeps its place in its key whatever
-// happens to it.
-func (in *Inbox) ordered(t *task) bool {
-	return in.cfg.Ordering != PerKey && len(t.msg.Key) > 0
-}
-
-// keyHash stands for a key in the inbox. NULL: no key.
-func keyHash(key []byte) pgtype.Int8 {
-	if len(key) == 0 {
-		return pgtype.Int8{}
-	}
-	return pgtype.Int8{Int64: number(dedup.HashID([]byte("key"), key)), Valid: true}
-}
-
-// lockNumber is what whoever stores a message of a key, or takes one out, locks.
-func lockNumber(consumerID int32, key pgtype.Int8) int64 {
-	var parts [12]byte
-	binary.BigEndian.PutUint32(parts[:], uint32(consumerID)) //nolint:gosec // the bits, not the value
-	binary.BigEndian.PutUint64(parts[4:], uint64(key.Int64)) //nolint:gosec // likewise
-	return number(dedup.HashID([]byte("inbox key"), parts[:]))
-}
-
-func number(id dedup.ID) int64 {
-	return int64(binary.BigEndian.Uint64(id[:8])) //nolint:gosec // the bits, not the value
-}
-
-// queueTurn queues the look at whether the message must wait for others of its
-// key, behind its claim.
-func (in *Inbox) queueTurn(b *pgx.Batch, t *task) {
-	t.waits = false
-	b.Queue(in.rows.behind, in.consumerID, keyHash(t.msg.Key), turn(t)).Query(func(rows pgx.Rows) error {
-		for rows.Next() {
-			t.waits = true
-		}
-		return rows.Err()
-	})
-}
-
-// queueLock queues the lock of a key on b.
-func (q *queries) queueLock(b *pgx.Batch, consumerID int32, key pgtype.Int8) {
-	b.Queue(q.lock, lockNumber(consumerID, key))
 }
 
 // ErrUnordered is returned by [Inbox.Run] when ordering [Strict] is asked for and

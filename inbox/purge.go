@@ -2,8 +2,6 @@ package inbox
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
@@ -27,37 +25,29 @@ func (in *Inbox) purge(ctx context.Context) {
 	purging.Loop{
 		Rhythm: in.purges,
 		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
-			return in.store.TakePurgeTurn(ctx, in.pool, in.consumer, every)
+			return in.store.t.claims.TakePurgeTurn(ctx, in.pool, in.consumer, every)
 		},
 		Purge: func(ctx context.Context, goesOn func(int64, float64)) (purged int64, err error) {
 			if forgets {
-				purged, err = in.store.Purge(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
+				purged, err = in.store.t.claims.Purge(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
 				if err == nil {
 					var calls int64 // of messages that have no row
-					calls, err = in.store.PurgeCalls(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
+					calls, err = in.store.t.claims.PurgeCalls(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
 					purged += calls
 				}
 				if err == nil {
-					err = in.purgeJournal(ctx)
+					err = in.journal.Purge(ctx, in.cfg.Retention)
 				}
 			}
 			if lets && err == nil {
 				var letters dlq.Purged
-				letters, err = in.letters.Purge(ctx, in.pool, dlq.PurgeConfig{
+				letters, err = in.store.t.letters.Purge(ctx, in.pool, dlq.PurgeConfig{
 					Consumer: in.consumer, MaxAge: in.cfg.DeadLetterRetention, RedactAfter: in.cfg.DeadLetterRedactAfter, Progress: goesOn,
 				})
 				purged += letters.Deleted + letters.Redacted
 			}
 			return purged, err
 		},
-		Logger: in.cfg.Logger.With(slog.String("consumer", in.consumer)),
+		Logger: in.log(),
 	}.Run(ctx)
-}
-
-// purgeJournal forgets suspects that were settled by somebody else.
-func (in *Inbox) purgeJournal(ctx context.Context) error {
-	if _, err := in.pool.Exec(ctx, in.rows.journalPurge, in.consumerID, interval(in.cfg.Retention)); err != nil {
-		return fmt.Errorf("purge the journal of consumer %q: %w", in.consumer, err)
-	}
-	return nil
 }

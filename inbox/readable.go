@@ -1,10 +1,12 @@
 package inbox
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // longestChain is how many errors an error may wrap, one way or another.
@@ -31,8 +33,8 @@ func readable(err error) (answer error) {
 	_ = dlq.Chain(err)
 	_ = handler.IsPermanent(err)
 	_, _ = handler.RetryDelay(err)
-	_ = isOutage(err)
-	_ = reasonOf(err)
+	_ = sqlstate.IsOutage(err)
+	_ = errors.Is(err, handler.ErrUndecodable)
 	return err
 }
 

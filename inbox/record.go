@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pgscan"
 )
@@ -113,4 +114,12 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	r.FirstFailedAt, r.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)
 	r.Errors = withoutTallies(r.Errors)
 	return r, nil
+}
+
+// withoutTallies returns the error chain in a row's errors.
+func withoutTallies(errs []string) []string {
+	if last := len(errs) - 1; last >= 0 && policy.IsTallies(errs[last]) {
+		return errs[:last]
+	}
+	return errs
 }

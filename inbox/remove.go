@@ -3,7 +3,6 @@ package inbox
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,10 +11,8 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/stored"
 )
-
-//go:embed queries/discard.sql
-var discardSQL string
 
 // Remove takes waiting messages out of the inbox, for example messages that were
 // stored by mistake. The records come from [Store.List] or [Store.Load].
@@ -59,16 +56,12 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 		if claimed, err := s.claim(ctx, tx, letter, handler.Skipped); !claimed {
 			return cmp.Or(err, ErrNotFound)
 		}
-		t, key, b := s.tables(), keyHash(r.Message.Key), &pgx.Batch{}
-		if key.Valid {
-			t.rows.queueLock(b, r.ConsumerID, key)
-		}
-		b.Queue(t.rows.discard, r.ConsumerID, r.MessageID, r.Seq, by, r.Errors).
+		t, key, b := s.tables(), stored.KeyHash(r.Message.Key), &pgx.Batch{}
+		t.rows.Of(r.ConsumerID).QueueLock(b, key)
+		b.Queue(t.sql("discard"), r.ConsumerID, r.MessageID, r.Seq, by, r.Errors).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&letterID) })
-		if key.Valid {
-			b.Queue(t.rows.goOn, r.ConsumerID, key)
-		}
-		b.Queue(t.rows.journalForget, r.ConsumerID, r.MessageID)
+		t.rows.Of(r.ConsumerID).QueueNext(b, key, nil)
+		b.Queue(t.forgetMarks, r.ConsumerID, r.MessageID)
 		return tx.SendBatch(ctx, b).Close()
 	})
 	if errors.Is(err, pgx.ErrNoRows) {

@@ -2,17 +2,18 @@ package inbox
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
 // Replay handles a dead letter of this consumer again, with a new budget of
@@ -37,127 +38,65 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	}
 	t, err := in.beginReplay(ctx, deadLetterID)
 	if err != nil {
+		if ctx.Err() == nil && !errors.Is(err, ErrNoDeadLetter) && !errors.Is(err, ErrRedacted) && !errors.Is(err, handler.ErrCodec) {
+			err = result.Outage(err, nil)
+		}
 		return 0, fmt.Errorf("replay dead letter %d for consumer %q: %w", deadLetterID, in.consumer, err)
 	}
-	outcome, err := in.direct(ctx, t)
+	outcome, err := in.process(ctx, t)
 	if err != nil {
-		in.release(ctx, t.stored.owner, t.stored.id)
+		in.release(ctx, t.Row.Owner, t.Row.ID)
 	}
-	return outcome, err
+	return outcome, in.wrap("handle", t.Message, err)
 }
 
-// beginReplay puts the message of a dead letter into the inbox, for this process
-// to handle.
+// beginReplay puts the message of a dead letter into the inbox, leased by this process.
 func (in *Inbox) beginReplay(ctx context.Context, id int64) (*task, error) {
-	timed, cancel := context.WithTimeout(ctx, 3*in.cfg.StatementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*in.cfg.StatementTimeout)
 	defer cancel()
-	letter, err := in.load(timed, id)
+	letter, err := in.load(ctx, id)
 	switch {
 	case errors.Is(err, dlq.ErrNotFound):
 		return nil, fmt.Errorf("%w: there is none with this id", ErrNoDeadLetter)
 	case err != nil:
-		return nil, in.startingError(ctx, err)
-	case letter.ConsumerID != in.consumerID:
+		return nil, err
+	case letter.ConsumerID != dedup.ConsumerID(in.consumer):
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
-	s := &stored{owner: newOwner(), id: replayID(letter), key: keyHash(letter.Message.Key), letterID: letter.ID}
-	if err := (Store{t: in.tables}).enqueue(timed, in.pool, letter, "", s, in.cfg.Lease); err != nil {
-		return nil, in.startingError(ctx, err)
+	row := rowOf(letter)
+	row.Owner = stored.NewOwner()
+	if err := in.store.enqueue(ctx, in.pool, letter, "", row, in.cfg.Lease); err != nil {
+		return nil, err
 	}
-	return in.taskOf(s, letter.Message, letter), nil
+	return in.storedTask(row, letter.Message, letter, policy.Process), nil
 }
 
-// startingError says what kept a replay from beginning: the letter, or the
-// database, whatever its error says: a connection that broke has no code.
-func (in *Inbox) startingError(ctx context.Context, err error) error {
-	if ctx.Err() == nil && !errors.Is(err, ErrNoDeadLetter) && !errors.Is(err, ErrRedacted) && !errors.Is(err, handler.ErrCodec) {
-		return fmt.Errorf("%w: %w", ErrOutage, err)
+// load reads a dead letter whose message is to be handled.
+func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
+	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.pool, id)
+	if err == nil && letter.Encoded {
+		err = fmt.Errorf("%w: the payload of dead letter %d is encoded under key id %q: set Config.Codec to what it was stored with", handler.ErrCodec, id, letter.KeyID)
 	}
-	return err
+	return letter, err
 }
 
-// replayID is under what a dead letter is claimed again: the id of its first
-// claim; for a mismatch one of its own, since that row is another message's.
+// replayID is the id under which a dead letter is claimed again. A mismatch has its own,
+// because the record of its id belongs to another message.
 func replayID(letter *dlq.Letter) dedup.ID {
 	if letter.Reason != dlq.Mismatch {
 		return letter.MessageID
 	}
-	return mismatchID(letter.MessageID, *letter.Fingerprint)
+	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint)
 }
 
-// mismatchID is the id under which a second payload of a message is replayed.
-func mismatchID(id dedup.ID, fingerprint int64) dedup.ID {
-	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint))) //nolint:gosec // the bits, not the value
-}
-
-func replayText(letter *dlq.Letter) pgtype.Text {
-	if dedup.CheckID(letter.Message.ID) != nil {
-		return pgtype.Text{}
+func entryOf(letter *dlq.Letter, outcome handler.Outcome) dedup.Entry {
+	e := dedup.Entry{ConsumerID: letter.ConsumerID, MessageID: replayID(letter), Outcome: outcome}
+	if e.Text = textOf(letter.Message, e.MessageID); letter.Fingerprint != nil {
+		e.Fingerprint = pgtype.Int8{Int64: *letter.Fingerprint, Valid: true}
 	}
-	return dedup.Text(letter.Message.ID, replayID(letter))
+	return e
 }
 
-func letterFingerprint(letter *dlq.Letter) pgtype.Int8 {
-	if letter.Fingerprint == nil {
-		return pgtype.Int8{}
-	}
-	return pgtype.Int8{Int64: *letter.Fingerprint, Valid: true}
-}
-
-// settledElsewhere ends a message of the inbox that somebody else has settled. One
-// that was reopened since has a new place: that is left to whoever takes it.
-func (in *Inbox) settledElsewhere(ctx context.Context, t *task, seen dedup.Seen) verdict {
-	return in.inTx(context.WithoutCancel(ctx), func(ctx context.Context, tx pgx.Tx) (handler.Outcome, error) {
-		ordered := in.ordered(t)
-		if ordered {
-			if err := in.lockKey(ctx, tx, t.stored.key); err != nil {
-				return 0, err
-			}
-		}
-		tag, err := tx.Exec(ctx, in.rows.removePlace, in.consumerID, t.stored.id, t.stored.seq, t.stored.letterID)
-		if err != nil || tag.RowsAffected() == 0 { // who settled it has done the rest
-			return handler.Duplicate, err
-		}
-		b := &pgx.Batch{}
-		if ordered {
-			in.queueGoOn(b, t)
-		}
-		switch {
-		case t.replay == nil:
-		case seen.Outcome == handler.Skipped: // discarded: that stands, also where its dead letter was deleted and this is the next one
-			(Store{t: in.tables}).queueNote(b, t.replay.ID, dlq.Discarded, "", dlq.Open, dlq.Replaying)
-		default:
-			in.letters.QueueResolve(b, t.replay.ID)
-		}
-		if b.Len() == 0 {
-			return handler.Duplicate, nil
-		}
-		return handler.Duplicate, tx.SendBatch(ctx, b).Close()
-	})
-}
-
-// failReplay notes in the dead letter how the replay failed. It reports false if
-// a person has settled it meanwhile.
-func (in *Inbox) failReplay(ctx context.Context, tx pgx.Tx, t *task) (open bool, err error) {
-	t.letterID = t.replay.ID
-	failCtx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
-	defer cancel()
-	open, err = in.letters.Fail(failCtx, tx, t.replay.ID, dlq.Failure{
-		Reason: t.buried.reason, Attempts: t.attempts, Errors: errorChain(t.buried.err),
-	})
-	if err != nil || !open {
-		return open, err
-	}
-	return true, in.route(ctx, tx, deadAgain(t), t.buried.untold)
-}
-
-// deadAgain is the dead letter of a replay that failed, as it stands then.
-func deadAgain(t *task) *dlq.Letter {
-	letter := *t.replay
-	if letter.Reason != dlq.Mismatch {
-		letter.Reason = t.buried.reason
-	}
-	letter.Attempts += t.attempts
-	letter.LastFailedAt, letter.Errors = time.Now(), errorChain(t.buried.err)
-	return &letter
+func rowOf(letter *dlq.Letter) *stored.Row {
+	return &stored.Row{ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
 }

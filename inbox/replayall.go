@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
 const (
@@ -134,7 +135,7 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 // look finds out what has become of the replays that began.
 func (b *bulkReplay) look(ctx context.Context) error {
 	d := &b.done
-	rows, err := b.db.Query(ctx, b.store.tables().rows.replayed, d.Begun, uuids(b.claimed))
+	rows, err := b.db.Query(ctx, b.store.tables().sql("replayed"), d.Begun, stored.UUIDs(b.claimed))
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&d.Waiting, &d.Handled, &d.DiedAgain, &d.Superseded, &d.Skipped}, func() error { return nil })
 	}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/semel-go/semel/breaker"
 )
 
 // Retry is a schedule of attempts. The first ones are quick, see
@@ -51,23 +49,6 @@ func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	return r
 }
 
-// over returns r with all that is set in other.
-func (r Retry) over(other Retry) Retry {
-	set := func(field *time.Duration, value time.Duration) {
-		if value != 0 {
-			*field = value
-		}
-	}
-	if other.Attempts != 0 {
-		r.Attempts = other.Attempts
-	}
-	set(&r.Delay, other.Delay)
-	set(&r.MaxDelay, other.MaxDelay)
-	set(&r.MaxAge, other.MaxAge)
-	r.MaxDelay = max(r.MaxDelay, r.Delay)
-	return r
-}
-
 const maxRetryAge = 365 * 24 * time.Hour
 
 func (r Retry) validate(quick int, retention time.Duration) error {
@@ -89,27 +70,4 @@ func (r Retry) validate(quick int, retention time.Duration) error {
 		refuse("Retention is %s; it must be longer than Retry.MaxAge and Retry.MaxDelay together, which are %s", retention, r.MaxAge+r.MaxDelay)
 	}
 	return errors.Join(errs...)
-}
-
-// schedule returns the schedule of Config.Retry.
-func (c Config) schedule() schedule {
-	return schedule{Retry: c.Retry, quick: c.QuickAttempts, quickMaxDelay: c.QuickMaxDelay}
-}
-
-// charge returns the schedule for cause and counts the latest failed attempt of t
-// against it. Without RetryOf there is one schedule, which needs no tally.
-func (in *Inbox) charge(t *task, cause error) schedule {
-	s := in.cfg.schedule()
-	s.defaultAttempts = in.defaultAttempts
-	if in.cfg.RetryOf == nil {
-		t.failures.tallies = nil
-		return s
-	}
-	own := in.cfg.RetryOf(cause)
-	s.Retry, s.defaultAttempts = s.over(own), s.defaultAttempts && own.Attempts == 0
-	t.failures.tallies = t.failures.tallies.add(s.Retry, t.failures.last.Sub(t.failures.first))
-	if breaker.Of(cause) != nil {
-		t.failedCalls[len(t.failedCalls)-1].retry = s.Retry
-	}
-	return s
 }

@@ -1,12 +1,16 @@
 package inbox
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
 )
 
 // Case B2: the default retries ended after half a minute. The shortest of 10,000
@@ -15,57 +19,47 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	t.Parallel()
 
 	cfg := Config{}.withDefaults(4)
-	s := cfg.schedule()
-	shortest, longest := s.window()
+	s := cfg.forPolicy(true)
+	shortest, longest := s.Window()
 	require.Greater(t, shortest, time.Hour)
 	require.Equal(t, 4*time.Hour+8*time.Minute+33*time.Second, longest, "the docs quote it")
 	slowestAttempt := 2 * (cfg.HandlerTimeout + cfg.WatchdogGrace) // Prepare and handler
-	require.Less(t, longest+time.Duration(s.Attempts)*slowestAttempt, 24*time.Hour)
+	require.Less(t, longest+time.Duration(s.Retry.Attempts)*slowestAttempt, 24*time.Hour)
 
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 10_000 {
-		var now time.Time
-		h := history{attempts: s.quick}
-		for ; !s.allowance(h, now).exhausted(); h.attempts++ {
-			now = now.Add(s.delay(s.allowance(h, now), retryHint{}, random.Float64()))
+	ceilings := storedPauses(&s, 1) // 600,000 decisions would take seconds
+	for _, share := range []float64{0, 0.25, random.Float64()} {
+		for i, pause := range storedPauses(&s, share) {
+			require.Equal(t, time.Duration(share*float64(ceilings[i])), pause, "a pause is a random share of its ceiling")
 		}
-		require.WithinRange(t, now, h.first.Add(shortest), h.first.Add(longest))
 	}
+	for range 10_000 {
+		var sum time.Duration
+		for _, ceiling := range ceilings {
+			sum += time.Duration(random.Float64() * float64(ceiling))
+		}
+		require.GreaterOrEqual(t, sum, shortest)
+		require.LessOrEqual(t, sum, longest)
+	}
+}
+
+// storedPauses returns the pauses in the inbox of a message that always fails.
+func storedPauses(c *policy.Config, random float64) (pauses []time.Duration) {
+	failed, s := result.Result{Kind: result.HandlerFailed, Err: errors.New("no")}, policy.Situation{Random: random}
+	var h policy.History
+	for h.Plan.Work != result.DeadLetter {
+		if _, h = policy.Decide(policy.History{Failures: h.Failures}, failed, s, c); h.Plan.Work == result.Store {
+			pauses, s.Now = append(pauses, h.Plan.Delay), s.Now.Add(h.Plan.Delay)
+		}
+	}
+	return pauses
 }
 
 func TestSchedule_WindowEndsAtMaxAge(t *testing.T) {
 	t.Parallel()
 
-	shortest, longest := Config{Retry: Retry{Attempts: math.MaxInt}}.withDefaults(4).schedule().window()
+	shortest, longest := Config{Retry: Retry{Attempts: math.MaxInt}}.withDefaults(4).forPolicy(false).Window()
 
 	require.Equal(t, 24*time.Hour, shortest)
 	require.Equal(t, 24*time.Hour+30*time.Second, longest)
-}
-
-func TestTallies_Bounded(t *testing.T) {
-	t.Parallel()
-
-	var ts tallies
-	for i := range 100 {
-		ts = ts.add(Retry{Attempts: 1000 - i, Delay: time.Second, MaxAge: time.Hour}, time.Duration(i))
-	}
-	s := schedule{Retry: ts[len(ts)-1].retry}
-
-	require.Len(t, ts, maxTallies)
-	require.Equal(t, ts, parseTallies(ts.appendTo(nil)[0]))
-	require.Equal(t, 1000, ts.largest(Retry{}).Attempts)
-	require.Equal(t, 1, s.allowance(history{attempts: 100, tallies: ts}, time.Time{}).used)
-	require.Equal(t, ts[:len(ts)-1], ts.remove(s.Retry))
-}
-
-func FuzzParseTallies(f *testing.F) {
-	f.Add(tallies{{attempts: 1}, {attempts: 2}}.appendTo(nil)[0])
-	f.Add(tallies{{attempts: -1}}.appendTo(nil)[0])
-	f.Add(talliesPrefix + "1 of")
-	f.Fuzz(func(t *testing.T, text string) {
-		if ts := parseTallies(text); ts != nil {
-			require.Positive(t, ts[0].attempts)
-			require.Equal(t, ts, parseTallies(ts.appendTo(nil)[0]))
-		}
-	})
 }

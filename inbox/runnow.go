@@ -8,6 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
 // RunNowResult says what became of a message that was to be handled at once.
@@ -43,7 +45,7 @@ func (s Store) RunNow(ctx context.Context, q querier, consumer string, ids ...st
 	for _, id := range ids { // one at a time: nobody waits for two of its rows
 		r, err := s.runNow(ctx, q, consumer, id)
 		if err != nil {
-			return results, fmt.Errorf("run message %.255q of consumer %q now: %w", printable(id), consumer, err)
+			return results, fmt.Errorf("run message %.255q of consumer %q now: %w", result.Printable(id), consumer, err)
 		}
 		results = append(results, r)
 	}
@@ -52,7 +54,7 @@ func (s Store) RunNow(ctx context.Context, q querier, consumer string, ids ...st
 
 func (s Store) runNow(ctx context.Context, q querier, consumer, id string) (RunNowResult, error) {
 	r := RunNowResult{ID: id}
-	rows, err := q.Query(ctx, s.tables().rows.runNow, dedup.ConsumerID(consumer), dedup.MessageID(id))
+	rows, err := q.Query(ctx, s.tables().sql("run_now"), dedup.ConsumerID(consumer), dedup.MessageID(id))
 	if err != nil {
 		return r, err
 	}
@@ -76,7 +78,7 @@ func (s Store) runNow(ctx context.Context, q querier, consumer, id string) (RunN
 	}
 	first := search{
 		consumer: pgtype.Int4{Int32: found[0].ConsumerID, Valid: true},
-		key:      keyHash(found[0].Message.Key), before: found[0].Seq, limit: 1,
+		key:      stored.KeyHash(found[0].Message.Key), before: found[0].Seq, limit: 1,
 	}
 	if found, err = s.search(ctx, q, first); err == nil && len(found) > 0 {
 		r.First = &found[0]

@@ -3,6 +3,7 @@ package inbox
 import (
 	"sync/atomic"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 )
 
@@ -53,7 +54,13 @@ func (c *counters) handled() int64 {
 // Stats returns a snapshot. It is safe for concurrent use.
 func (in *Inbox) Stats() Stats {
 	c := &in.counters
-	running, waiting := in.lanes.counts()
+	running, waiting := in.schedule.Counts()
+	var unavailable []string
+	for _, gate := range in.cfg.Gates {
+		if gate.State() != breaker.Closed {
+			unavailable = append(unavailable, gate.Name())
+		}
+	}
 	blockedKeys, blocked := in.blocked.snapshot()
 	return Stats{
 		Processed:      c.outcomes[handler.Processed].Load(),
@@ -71,7 +78,7 @@ func (in *Inbox) Stats() Stats {
 		Waiting:        waiting,
 		Stuck:          int(c.stuck.Load()),
 		Paused:         c.paused.Load() > 0,
-		GatesClosed:    in.keeper.away(),
+		GatesClosed:    unavailable,
 		Blocked:        blocked,
 		BlockedKeys:    blockedKeys,
 	}

@@ -68,7 +68,7 @@ func (s Store) Status(ctx context.Context, q querier) (*Status, error) {
 }
 
 func (s Store) status(ctx context.Context, q querier) (*Status, error) {
-	rows, err := q.Query(ctx, s.tables().rows.waiting)
+	rows, err := q.Query(ctx, s.tables().sql("waiting"))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 
 // count counts what waits for a consumer. Full: not all was counted.
 func (s Store) count(ctx context.Context, q querier, c *ConsumerStatus) (full bool, err error) {
-	rows, err := q.Query(ctx, s.tables().rows.status, c.ConsumerID, int64(maxCounted), int64(maxLooked))
+	rows, err := q.Query(ctx, s.tables().sql("status"), c.ConsumerID, int64(maxCounted), int64(maxLooked))
 	if err != nil {
 		return false, err
 	}

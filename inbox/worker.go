@@ -2,274 +2,199 @@ package inbox
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/jitter"
-	"github.com/semel-go/semel/internal/pgscan"
 )
 
 const (
-	// pollAtRest is how long a worker that found nothing waits for what another
-	// process stores.
-	pollAtRest = time.Second
-
-	// lockedDelay is how long it waits at least: what is ready and was not taken is
-	// locked by somebody.
-	lockedDelay = 20 * time.Millisecond
-
-	// gather is how long it waits for more between two looks that were asked for.
-	gather = 5 * time.Millisecond
-
-	// takeAtOnce bounds the rows that one statement takes.
-	takeAtOnce = 100
+	pollAtRest  = time.Second           // between two polls that find nothing
+	lockedDelay = 20 * time.Millisecond // at least: a ready row that was not taken is locked
+	gather      = 5 * time.Millisecond  // at least, between two polls that this process asked for
+	resumeEvery = 10 * time.Minute      // between two searches for rows whose predecessor is gone
+	takeAtOnce  = 100                   // rows in one statement
 )
 
 // worker is the source of the messages in the inbox.
 type worker struct {
-	in    *Inbox
-	owner pgtype.UUID // of the leases; new for each worker, so that none mistakes another's for its own
+	in      *Inbox
+	owner   pgtype.UUID   // of its leases
+	changed chan struct{} // one place: a message has ended
+	paused  atomic.Bool
+	logged  throttle
 
-	mu       sync.Mutex // guards what follows
-	held     map[dedup.ID]*stored
+	mu       sync.Mutex // guards the fields below
+	held     map[dedup.ID]*stored.Row
 	returned []dedup.ID
-	paused   bool
-
-	changed chan struct{} // one place: something of the above did
 }
 
 func newWorker(in *Inbox) *worker {
-	return &worker{in: in, owner: newOwner(), held: make(map[dedup.ID]*stored), changed: make(chan struct{}, 1)}
+	return &worker{in: in, owner: stored.NewOwner(), held: make(map[dedup.ID]*stored.Row), changed: make(chan struct{}, 1)}
 }
 
 // Pause implements [handler.Pauser].
-func (w *worker) Pause() { w.pause(true) }
+func (w *worker) Pause() { w.paused.Store(true) }
 
 // Resume implements [handler.Pauser].
-func (w *worker) Resume() { w.pause(false) }
-
-func (w *worker) pause(paused bool) {
-	w.mu.Lock()
-	w.paused = paused
-	w.mu.Unlock()
-	w.in.wakeWorker()
+func (w *worker) Resume() {
+	w.paused.Store(false)
+	signal(w.in.shared.rowReady)
 }
 
-func (w *worker) signal() {
-	select {
-	case w.changed <- struct{}{}:
-	default:
-	}
-}
-
-// wakeWorker makes the worker look at once. Another process's finds out by
-// itself.
-func (in *Inbox) wakeWorker() {
-	select {
-	case in.wake <- struct{}{}:
-	default:
-	}
-}
-
-// Run implements [handler.Source]: it takes what is ready until ctx ends, then
-// waits for what it took and gives back what was not started.
-func (w *worker) Run(ctx context.Context, sink handler.Sink) error {
-	r, ok := sink.(*run)
-	if !ok {
-		return fmt.Errorf("work the inbox of consumer %q: the sink is not the engine's", w.in.consumer)
-	}
-	var keeping sync.WaitGroup
+// run delivers ready rows until ctx ends, then waits for them and releases the unhandled ones.
+func (w *worker) run(ctx context.Context, r *run) {
+	var renewing sync.WaitGroup
 	leases, stop := context.WithCancel(context.WithoutCancel(ctx))
-	keeping.Go(func() { w.keep(leases) })
-	w.takeAll(ctx, r)
-	for w.out() > 0 {
+	renewing.Go(func() { w.renewAll(leases) })
+	w.pollUntilEnd(ctx, r)
+	for w.count() > 0 {
 		<-w.changed
 	}
 	stop()
-	keeping.Wait()
-	w.giveBack(context.WithoutCancel(ctx))
-	return nil
+	renewing.Wait()
+	w.releaseReturned(ctx)
 }
 
-// takeAll takes messages and delivers them, until ctx ends.
-func (w *worker) takeAll(ctx context.Context, r *run) {
+func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 	in := w.in
 	trouble := jitter.New(in.cfg.QuickDelay, in.cfg.OutageMaxDelay)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var looked, logged, resumed time.Time
-	more := false // than there was room for
-	for {
+	var polled, resumed time.Time
+	for more := false; ctx.Err() == nil; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-in.wake:
-			if wait := gather - time.Since(looked); wait > 0 { // who stores one after the other is answered once
+		case <-in.shared.rowReady:
+			if wait := gather - time.Since(polled); wait > 0 {
 				timer.Reset(wait)
 				continue
 			}
 		case <-w.changed:
-			if !more || w.room() < min(in.cfg.WorkAhead/4, takeAtOnce) { // not a statement for each that ends
+			if !more || w.room() < min(in.cfg.WorkAhead/4, takeAtOnce) { // avoids a poll for each message
 				continue
 			}
 		}
 		timer.Reset(pollAtRest)
 		in.checkBlocked(ctx)
 		room := w.room()
-		if room == 0 { // something ends, or it goes on: then there is a signal
+		if room == 0 {
 			continue
 		}
 		if time.Since(resumed) > resumeEvery {
 			in.resumeStuck(ctx)
 			resumed = time.Now()
 		}
-		looked = time.Now()
-		w.giveBack(ctx)
-		rows, due, err := w.take(ctx, room)
-		if err != nil {
-			if ctx.Err() != nil {
-				return
-			}
-			if time.Since(logged) > refusalEvery {
-				logged = time.Now()
-				in.cfg.Logger.WarnContext(ctx, "looking into the inbox went wrong; it is tried again",
-					slog.String("consumer", in.consumer), slog.Any("error", err))
-			}
+		polled = time.Now()
+		if next, ok := w.poll(ctx, r, room); ok {
+			trouble.Reset()
+			more = next == 0
+			timer.Reset(next)
+		} else {
 			timer.Reset(trouble.NextBackOff())
-			continue
 		}
-		if len(rows) > 0 {
-			in.observe(ctx, Event{Kind: Taken, Messages: len(rows)})
-		}
-		delivered, err := w.deliverAll(ctx, r, rows)
-		if err != nil && time.Since(logged) > refusalEvery {
-			logged = time.Now()
-			in.cfg.Logger.WarnContext(ctx, "messages of the inbox cannot be read; they are tried again",
-				slog.String("consumer", in.consumer), slog.Any("error", err))
-		}
-		if err != nil && delivered == 0 {
-			timer.Reset(trouble.NextBackOff())
-			continue
-		}
-		trouble.Reset()
-		if more = len(rows) == room; more {
-			due = 0
-		}
-		timer.Reset(due)
 	}
 }
 
-// room is how many messages may be taken now.
-func (w *worker) room() int {
+// poll takes and delivers at most n rows. It returns the time until the next poll, or
+// false if it failed.
+func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, ok bool) {
+	in := w.in
+	w.releaseReturned(ctx)
+	rows, due, err := in.rows.Take(ctx, in.pool, w.owner, in.cfg.Lease, n, in.cfg.MaxInFlightBytes)
+	if err != nil && ctx.Err() == nil && w.logged.due() {
+		in.log().WarnContext(ctx, "looking into the inbox went wrong; it is tried again", slog.Any("error", err))
+	}
+	if len(rows) < n {
+		next = min(max(due, lockedDelay), pollAtRest)
+	}
+	if len(rows) == 0 {
+		return next, err == nil
+	}
+	in.observe(ctx, Event{Kind: Taken, Messages: len(rows)})
+	w.mu.Lock()
+	for _, row := range rows { // all first, so that their leases are renewed while deliver waits
+		w.held[row.ID] = row
+	}
+	w.mu.Unlock()
+	for _, row := range rows {
+		ok = w.deliver(ctx, r, row) || ok
+	}
+	return next, ok
+}
+
+// deliver hands a row to the engine and reports whether it could be read.
+func (w *worker) deliver(ctx context.Context, r *run, row *stored.Row) bool {
+	msg, letter, err := w.in.read(ctx, row)
+	if err != nil && ctx.Err() == nil {
+		if w.logged.due() {
+			w.in.log().WarnContext(ctx, "messages of the inbox cannot be read; they are tried again", slog.Any("error", err))
+		}
+		w.in.putOffUnreadable(ctx, row, err)
+		w.end(row, nil)
+		return false
+	}
+	if err == nil {
+		d := &handler.Delivery{Message: msg, Settled: func() { w.end(row, nil) }, Returned: func(err error) { w.end(row, err) }}
+		err = r.enter(ctx, d, w.in.storedTask(row, msg, letter, policy.Source))
+	}
+	if err != nil {
+		w.end(row, err)
+	}
+	return true
+}
+
+// end stops holding a row. After a short delay the same message may be held again already.
+func (w *worker) end(row *stored.Row, returned error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.paused {
-		return 0
+	if w.held[row.ID] == row {
+		delete(w.held, row.ID)
 	}
-	return min(max(w.in.cfg.WorkAhead-len(w.held), 0), takeAtOnce)
+	if returned != nil {
+		w.returned = append(w.returned, row.ID)
+	}
+	signal(w.changed)
 }
 
-func (w *worker) out() int {
+func (w *worker) room() int {
+	if w.paused.Load() {
+		return 0
+	}
+	return min(max(w.in.cfg.WorkAhead-w.count(), 0), takeAtOnce)
+}
+
+func (w *worker) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.held)
 }
 
-// take leases what is ready, and says when to look again. A lease that a crash of
-// the server loses costs nothing but a second look, so its commit does not wait for
-// the disk. It outlives ctx: what the server leased and nobody here knows of would
-// stay with this process until the lease is over, and be a suspect then.
-func (w *worker) take(ctx context.Context, n int) (taken []*stored, due time.Duration, err error) {
-	in := w.in
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), in.cfg.StatementTimeout)
-	defer cancel()
-	b := &pgx.Batch{}
-	b.Queue("begin isolation level read committed")
-	b.Queue("select set_config('synchronous_commit', 'off', true)")
-	b.Queue(in.rows.take, in.consumerID, w.owner, interval(in.cfg.Lease), n, int64(in.cfg.MaxInFlightBytes)).Query(func(rows pgx.Rows) (err error) {
-		taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*stored, error) {
-			s := &stored{owner: w.owner}
-			return s, s.scan(row)
-		})
-		return err
-	})
-	due = pollAtRest
-	b.Queue(in.rows.nextDue, in.consumerID).QueryRow(func(row pgx.Row) error {
-		var until pgtype.Interval
-		if err := row.Scan(pgscan.Interval(&until)); err != nil || !until.Valid {
-			return err
-		}
-		due = min(max(duration(until), lockedDelay), pollAtRest)
-		return nil
-	})
-	b.Queue("commit")
-	conn, err := in.pool.Acquire(ctx)
-	if err != nil {
-		return nil, 0, err
+func (w *worker) renewAll(ctx context.Context) {
+	for sleep(w.in.cfg.Lease/3, ctx.Done()) {
+		w.mu.Lock()
+		ids := slices.Collect(maps.Keys(w.held))
+		w.mu.Unlock()
+		w.in.renew(ctx, w.owner, ids...)
 	}
-	defer conn.Release() // one with an open transaction is thrown away
-	if err := conn.Conn().SendBatch(ctx, b).Close(); err != nil {
-		return nil, 0, err
-	}
-	return taken, due, nil
 }
 
-// deliverAll hands messages to the engine, and returns how many it could, and what
-// kept it from the last that it could not. The lease of one that waits for those
-// before it is renewed as well.
-func (w *worker) deliverAll(ctx context.Context, r *run, rows []*stored) (delivered int, unreadable error) {
+func (w *worker) releaseReturned(ctx context.Context) {
 	w.mu.Lock()
-	for _, s := range rows {
-		w.held[s.id] = s
-	}
+	ids := w.returned
+	w.returned = nil
 	w.mu.Unlock()
-	for _, s := range rows {
-		msg, letter, err := w.in.read(ctx, s)
-		switch {
-		case err == nil:
-			delivered++
-			w.deliver(ctx, r, s, w.in.taskOf(s, msg, letter))
-		case ctx.Err() != nil: // it drains
-			w.ended(s, true)
-		default:
-			unreadable = err
-			w.in.leaveAlone(ctx, s, err)
-			w.ended(s, false)
-		}
-	}
-	return delivered, unreadable
-}
-
-// deliver hands a message to the engine.
-func (w *worker) deliver(ctx context.Context, r *run, s *stored, t *task) {
-	d := &handler.Delivery{
-		Message:  t.msg,
-		Settled:  func() { w.ended(s, false) },
-		Returned: func(error) { w.ended(s, true) },
-	}
-	if err := r.deliver(ctx, d, t); err != nil { // it drains
-		w.ended(s, true)
-	}
-}
-
-// ended notes that the engine is through with a message. It may have been taken
-// once more meanwhile, when it was put off for a moment only.
-func (w *worker) ended(s *stored, returned bool) {
-	w.mu.Lock()
-	if w.held[s.id] == s {
-		delete(w.held, s.id)
-	}
-	if returned {
-		w.returned = append(w.returned, s.id)
-	}
-	w.mu.Unlock()
-	w.signal()
+	w.in.release(ctx, w.owner, ids...)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // rooms are the folders whose files the map in docs/design.md explains.
-var rooms = regexp.MustCompile(`^(handler|schema|breaker|breaker/httpbreaker|dedup|dedup/calls|dlq|outbox|inbox|transports/[a-z]+|internal/brokertime|internal/evidence|internal/groupowner|internal/jitter|internal/msgrow|internal/heapwalk|internal/pgscan|internal/purgeable|internal/purging|cmd/semel)/[^/]+\.go$`)
+var rooms = regexp.MustCompile(`^(handler|schema|breaker|breaker/httpbreaker|dedup|dedup/calls|dlq|outbox|inbox|inbox/internal/[a-z]+|internal/pooler|internal/sqlfiles|internal/sqlstate|transports/[a-z]+|internal/brokertime|internal/evidence|internal/groupowner|internal/jitter|internal/msgrow|internal/heapwalk|internal/pgscan|internal/purgeable|internal/purging|cmd/semel)/[^/]+\.go$`)
 
 var (
 	mapRoom = regexp.MustCompile("^### `([a-z/]+)/`")

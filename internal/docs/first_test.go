@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestReadme_FirstProgram(t *testing.T) {
 	run := func(name string, args ...string) string {
 		out, err := command(t, database, name, args...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		return string(out)
+		return regexp.MustCompile(`(?m)^go: downloading .*\n`).ReplaceAllString(string(out), "")
 	}
 
 	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", run("go", "run", "./cmd/semel", "migrate", "up"))

@@ -30,7 +30,7 @@ func catalogue() []plant {
 			unit("./inbox", "TestGate"),
 		}},
 		{"assume-committed", []proof{ // a COMMIT without an answer counts as done
-			unit("./inbox", "TestJudgeCommit"),
+			unit("./inbox/internal/policy", "TestDecide"),
 			unit("./inbox", "TestFault_CommitAnswerLost"),
 			unit("./inbox", "TestCut/Handled"),
 		}},

@@ -7,33 +7,32 @@ func plants() map[string]Plant {
 		"no-claim": {
 			{"dedup/store.go", "claimed[i] = tag.RowsAffected() == 1", "claimed[i] = tag.RowsAffected() >= 0"},
 			{"dedup/claim.go", "return tag.RowsAffected() == 1, err", "return tag.RowsAffected() >= 0, err"},
-			{"inbox/madein.go", "return r.xid == xid", "return true"}, // the real check would refuse the COMMIT
+			{"inbox/internal/attempt/sametx.go", "if xid != p.xid {", "if false {"}, // the real check would refuse the COMMIT
 		},
 		"ack-before-commit": {
-			{"inbox/settlethentell.go", "r.finish(t, err)", ""},
-			{"inbox/settlethentell.go", "_, err := r.in.settle(ctx, t)", "r.finish(t, nil); _, err := r.in.settle(ctx, t)"},
+			{"inbox/engine.go", "r.answer(t, err)", "if answerLate { r.answer(t, err) }"},
+			{"inbox/engine.go", "if !isClosed(t.delivery.Revoked) {", "answerLate := isClosed(t.delivery.Revoked); if !answerLate { r.answer(t, nil)"},
 		},
-		"record-before-work": {{"inbox/worktx.go", "return tx.Tx", `
+		"record-before-work": {{"inbox/internal/attempt/attempt.go", "p.reach(ctx, Claimed)", `p.reach(ctx, Claimed)
 			if ctx := context.Background(); tx.Commit(ctx) == nil {
 				if work, err := tx.conn.Begin(ctx); err == nil {
 					tx.Tx = work
-					_, _ = work.Exec(ctx, "SET LOCAL "+markerSetting+" = on") // hides the bug from checkSameTx
+					_, _ = work.Exec(ctx, "SET LOCAL "+markerSetting+" = on") // hides the bug from verify
 				}
-			}
-			return tx.Tx`}},
-		"outage-spends-attempts": {{"inbox/isaway.go", "b.State() != breaker.Closed ||", "false &&"}},
-		"assume-committed": {
-			{"inbox/doubt.go", "package inbox", `package inbox; import "github.com/semel-go/semel/handler"`},
-			{"inbox/doubt.go", "t.inDoubt = true", "return verdict{kind: settled, outcome: handler.Processed}"},
+			}`}},
+		"outage-spends-attempts": {
+			{"inbox/internal/policy/errors.go", "case b != nil && (", "case false && ("},
+			{"inbox/internal/policy/errors.go", "case b.Open:", "case false:"},
 		},
-		"no-lanes":         {{"inbox/lanekey.go", "if len(msg.Key) == 0 {", "if true {"}},
-		"settle-unhandled": {{"inbox/tell.go", "d.Returned(err)", "d.Settled()"}},
+		"assume-committed": {{"inbox/internal/policy/errors.go", "d.inDoubt, d.letter = true, d.r.Letter", "return Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
+		"no-lanes":         {{"inbox/task.go", "msg.Key) | 1", "msg.Key) & 0"}},
+		"settle-unhandled": {{"inbox/engine.go", "t.delivery.Returned(err)", "t.delivery.Settled()"}},
 		"not-lowest-seq": {
-			{"inbox/queries/take.sql", "i.ready_at <= now()", "(i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
-			{"inbox/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
+			{"inbox/internal/stored/queries/take.sql", "i.ready_at <= now()", "(i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
+			{"inbox/internal/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
 		},
-		"overtake-inbox":       {{"inbox/turn.go", "math.MaxInt64", "math.MinInt64"}},
-		"replay-without-claim": {{"inbox/owns.go", "(_ *task, claimed bool) bool { return claimed", "(t *task, claimed bool) bool { return claimed || t.replay != nil"}},
+		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "seq := stored.Last", "seq := -stored.Last"}},
+		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
 		"ack-high-water": {{"transports/kafka/tracker.go", "e.settled, e.record = true, nil", `e.settled, e.record = true, nil
 			for i, other := range t.entries {

@@ -1,0 +1,65 @@
+package inbox
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/pgtest"
+	"github.com/semel-go/semel/internal/services"
+)
+
+// The search for blocked keys must not scan the waiting rows. SEMEL_TEST_WAITING sets their number.
+func TestPlans_BlockedKeys(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	waiting := 200_000
+	if n, err := strconv.Atoi(os.Getenv("SEMEL_TEST_WAITING")); err == nil {
+		waiting = n
+	}
+	db := pgtest.New(t)
+	for _, statement := range []string{
+		// Of two consumers; keys of a hundred and no keys; behind, delayed, and a few ready.
+		`INSERT INTO inbox_messages (consumer_id, message_id, key_hash, place, ready_at, payload)
+		SELECT n % 2, lpad(to_hex(n), 32, '0')::uuid, CASE WHEN n % 10 < 5 THEN n / 100 END, n,
+			CASE WHEN n % 10 >= 5 OR n % 100 = 0 THEN clock_timestamp() + make_interval(secs => n - 100) END, '\x00'
+		FROM generate_series(1, ` + strconv.Itoa(waiting) + `) AS n`,
+		`ANALYZE inbox_messages`,
+	} {
+		_, err := db.Pool.Exec(t.Context(), statement)
+		require.NoError(t, err)
+	}
+
+	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
+		plan := explain(t, db, mode, newTables(db.Schema, time.Minute).sql("blocked_keys"), `0, '5 min', 10000, 20`)
+
+		require.NotContains(t, plan, "Seq Scan on inbox_messages", mode)
+		require.NotContains(t, plan, "Sort Key: i.", mode)
+		require.Contains(t, plan, "inbox_messages_consumer_id_ready_at_idx", mode)
+		require.Contains(t, plan, "inbox_messages_consumer_id_key_hash_seq_idx", mode)
+	}
+}
+
+// explain returns the plan of a prepared statement for its arguments.
+func explain(t *testing.T, db *pgtest.DB, mode, sql, args string) string {
+	t.Helper()
+	conn, err := db.Pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer conn.Release()
+	_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
+	require.NoError(t, err)
+	_, err = conn.Conn().Prepare(t.Context(), "explained", sql)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Conn().Deallocate(t.Context(), "explained")) }()
+	rows, err := conn.Query(t.Context(), `EXPLAIN EXECUTE explained(`+args+`)`, pgx.QueryExecModeSimpleProtocol)
+	require.NoError(t, err)
+	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,100 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// turns lets one task at a time have an id. The zero value is ready to use.
+type turns struct {
+	mu   sync.Mutex // guards byID
+	byID map[dedup.ID]turn
+}
+
+type turn struct {
+	holder *task
+	end    *turnEnd // nil while no task waits
+}
+
+// turnEnd can be read after done is closed.
+type turnEnd struct {
+	done        chan struct{}
+	outcome     handler.Outcome
+	fingerprint pgtype.Int8
+}
+
+// take gives t the turn and returns nil, or returns the end of the current turn.
+func (ts *turns) take(id dedup.ID, t *task) *turnEnd {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if ts.byID == nil {
+		ts.byID = make(map[dedup.ID]turn)
+	}
+	current := ts.byID[id]
+	switch {
+	case current.holder == nil:
+		current.holder = t
+	case current.end == nil:
+		current.end = &turnEnd{done: make(chan struct{})}
+	}
+	ts.byID[id] = current
+	return current.end
+}
+
+// leave ends the turn. Only its holder may call it.
+func (ts *turns) leave(id dedup.ID, outcome handler.Outcome) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if current := ts.byID[id]; current.end != nil {
+		current.end.outcome, current.end.fingerprint = outcome, current.holder.Fingerprint
+		close(current.end.done)
+	}
+	delete(ts.byID, id)
+}
+
+// copies returns the turns of the task's id. Store has its own, so that it waits for no handler.
+func (t *task) copies() *turns {
+	if t.caller == policy.Store {
+		return &t.in.shared.storing
+	}
+	return &t.in.shared.handling
+}
+
+// awaitCopies waits for the turn of the message's id, without a worker or a connection.
+// If a copy with the same content commits meanwhile, the message is a duplicate.
+func (t *task) awaitCopies(ctx context.Context) result.Result {
+	for end := t.copies().take(t.ID, t); end != nil; end = t.copies().take(t.ID, t) {
+		if err := t.rest(ctx, nil, end.done); err != nil {
+			return stopped(err)
+		}
+		committed := slices.Contains([]handler.Outcome{handler.Processed, handler.Superseded, handler.Skipped, handler.Duplicate}, end.outcome) ||
+			end.outcome == handler.Stored && t.caller == policy.Store
+		// A row must still be removed, and a message without an id must be counted.
+		if committed && end.fingerprint == t.Fingerprint && t.Row == nil && !t.Surrogate {
+			return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
+		}
+	}
+	return result.Result{}
+}
+
+// releaseCopies ends the task's turn. Outcome is 0 if the message is not settled.
+func (t *task) releaseCopies(outcome handler.Outcome) {
+	if t.admitted {
+		t.admitted = false
+		t.in.shared.histories.keep(t, outcome)
+		t.copies().leave(t.ID, outcome)
+	}
+}
+
+// stopped is the result of a wait that ended with cause.
+func stopped(cause error) result.Result {
+	return result.Result{Kind: result.EngineFailed, Err: cause, Stopped: cause}
+}

@@ -1,0 +1,204 @@
+package inbox
+
+import (
+	"context"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// This file is the whole way of a message:
+//
+//	Deliver or Process → schedule → attempt → policy → acknowledge
+//
+// A healthy message passes each step once.
+
+// Deliver implements [handler.Sink].
+func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
+	t := r.in.newTask(d.Message, policy.Source)
+	if r.storeNearLimit(ctx, d, t) {
+		return nil
+	}
+	return r.enter(ctx, d, t)
+}
+
+// enter waits for room in this process, then queues the message behind those of its key.
+// When its turn comes and a worker is free, the schedule starts [run.handle].
+func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
+	t.run, t.delivery, t.size, t.entry.Intake = r, d, len(d.Message.Payload), r.intake
+	if err := r.budget.take(ctx, r.drain.begun, t.size); err != nil {
+		return err
+	}
+	r.mu.Lock() // a drain begins before this block or after it, so it misses no message
+	defer r.mu.Unlock()
+	if isClosed(r.drain.begun) {
+		r.budget.give(t.size)
+		return ErrDraining
+	}
+	r.unanswered.Add(1)
+	r.in.schedule.Enter(&t.entry)
+	r.watchRevocation(d.Revoked)
+	return nil
+}
+
+// handle settles a delivery, then answers its source, then lets the next of its key run.
+// This order is the promise: an acknowledgement follows the commit.
+func (r *run) handle(ctx context.Context, t *task) {
+	err := ErrRevoked
+	if !isClosed(t.delivery.Revoked) {
+		_, err = t.settle(ctx)
+	}
+	r.answer(t, err)
+	r.leave(t, err)
+}
+
+// answer acknowledges a settled delivery, or returns it to its source.
+func (r *run) answer(t *task, err error) {
+	if err == nil {
+		t.delivery.Settled()
+	} else {
+		t.delivery.Returned(err)
+	}
+	r.budget.give(t.size)
+}
+
+// Process handles one message and returns when that is done. It blocks through
+// the message's lane, a worker slot and its quick attempts.
+//
+// A nil error means that the message is settled and may be acknowledged; the
+// outcome says how: Processed, Duplicate, Mismatch, Dead, or Stored: the quick
+// attempts are spent, or it waits behind its key, and [Inbox.Work] or
+// [Inbox.Run] handles it, here or in another process. An error means that it is
+// not settled and must come again: ctx ended, or the database or a dependency is
+// away ([ErrOutage], [DependencyError]), or a start check failed, or many in a row
+// are too old ([ErrTooOld]).
+func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
+	if err := in.accept(ctx, "handle", msg); err != nil {
+		return 0, err
+	}
+	outcome, err := in.process(ctx, in.newTask(msg, policy.Process))
+	return outcome, in.wrap("handle", msg, err)
+}
+
+// process is enter and handle on the caller's goroutine. The caller acknowledges.
+func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
+	if err := in.checkGates(); err != nil {
+		return 0, err
+	}
+	hasSlot := in.schedule.Enter(&t.entry)
+	defer in.schedule.Leave(&t.entry, nil)
+	if !hasSlot {
+		if err := t.await(ctx, nil, nil, nil); err != nil {
+			return 0, err
+		}
+	}
+	return t.settle(ctx)
+}
+
+// settle makes attempts until an outcome is committed. After an error the message must come again.
+func (t *task) settle(ctx context.Context) (outcome handler.Outcome, err error) {
+	began := time.Now()
+	defer func() { t.finish(ctx, outcome, time.Since(began)) }()
+	for {
+		action := t.decide(ctx, t.attempt(ctx))
+		if action.Kind == policy.Acknowledge {
+			return action.Outcome, nil
+		}
+		if err := t.follow(ctx, action); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// attempt runs one transaction: BEGIN with the claim, the handler, COMMIT. If the policy
+// has planned to store or dead-letter the message, that replaces the handler.
+func (t *task) attempt(ctx context.Context) result.Result {
+	if !t.admitted {
+		if res := t.admit(ctx); res.Kind != 0 {
+			return res
+		}
+	}
+	return t.isolated(ctx, t.Plan.Work == result.Handle, func() result.Result {
+		var results [1]result.Result
+		t.in.runner.Run(ctx, []*attempt.Job{&t.Job}, results[:])
+		return results[0]
+	})
+}
+
+// admit finds the message's id and waits for copies of it in this process. It has a result
+// if the message cannot be handled, or if such a copy has committed.
+func (t *task) admit(ctx context.Context) result.Result {
+	res := t.identifyChecked(ctx)
+	if res.Kind != 0 && res.Kind != result.Rejected {
+		return res
+	}
+	if copied := t.awaitCopies(ctx); copied.Kind != 0 {
+		return copied
+	}
+	t.admitted = true
+	t.in.shared.histories.recall(t)
+	return res
+}
+
+// decide asks the policy, and answers its questions, until it has an action.
+func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
+	res.Err = t.in.explainPooler(res.Err)
+	s := t.situation(res)
+	for {
+		action, next := policy.Decide(t.history, res, s, &t.in.policy)
+		switch action.Kind {
+		case policy.Probe:
+			s.ProbeErr, res.Stopped = t.probe(ctx)
+			s.Available = answer(s.ProbeErr == nil)
+		case policy.FindHolder:
+			s.Held = answer(t.reportHolder(ctx))
+		default:
+			t.history = next
+			t.report(ctx, res, action)
+			return action
+		}
+	}
+}
+
+// follow waits as the action says. Meanwhile the message holds its key, but no worker.
+func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
+	t.refundInRow(ctx, action)
+	switch action.Kind {
+	case policy.Write:
+		return nil
+	case policy.RetryHere:
+		err = t.rest(ctx, time.After(action.After), nil)
+	case policy.WaitFor:
+		err = t.waitOut(ctx, action)
+	case policy.WaitForRoom:
+		err = t.yield(ctx, action.After)
+	case policy.Halt:
+		t.run.halt(ctx, action.Err)
+		err = t.rest(ctx, nil, nil)
+	default: // policy.GiveBack
+		return withDependency(action.Breaker, action.Err)
+	}
+	if err == nil && t.Row != nil { // the worker cannot renew a row while an attempt locks it
+		t.in.renew(ctx, t.Row.Owner, t.Row.ID)
+	}
+	return err
+}
+
+// finish releases the message's copies and counts its outcome, which is 0 if it has none.
+func (t *task) finish(ctx context.Context, outcome handler.Outcome, took time.Duration) {
+	t.endSuspicion(ctx)
+	t.releaseCopies(outcome)
+	if outcome == 0 {
+		return
+	}
+	t.in.journal.CatchUp(ctx)
+	if t.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
+		t.in.counters.outcomes[outcome].Add(1)
+	}
+	if t.caller != policy.Store {
+		t.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Attempt: t.Failures.Attempts, Outcome: outcome, Took: took})
+	}
+}

@@ -1,0 +1,171 @@
+package attempt
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+// claim sends BEGIN, the claims and the statements that depend on them in one round
+// trip. The zero result means that the transaction owns all its messages.
+func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*part, result.Result) {
+	r := tx.runner
+	conn, res := r.acquire(ctx)
+	if res.Kind != 0 {
+		return nil, res
+	}
+	tx.conn, tx.socket = conn, conn.Conn().PgConn().Conn()
+	tx.markable = tx.pg().ParameterStatus(markerSetting) == "off"
+	b := &pgx.Batch{}
+	b.BeginTx(r.cfg.TxOptions)
+	for i := range tx.parts {
+		r.queueClaim(b, tx.parts[i].Job, outcome)
+	}
+	for i := range tx.parts {
+		r.queueAfterClaim(b, &tx.parts[i])
+	}
+	tx.limit(r.cfg.LockTimeout + r.cfg.StatementTimeout)
+	results := conn.Conn().SendBatch(ctx, b)
+	tx.Tx, tx.reader = results.Tx(), receiptReader{BatchResults: results, parts: tx.parts}
+	claimed := make([]bool, len(tx.parts))
+	if err := dedup.ReadClaim(&tx.reader, claimed); err != nil {
+		closeIfMisconfigured(ctx, conn, err)
+		return nil, result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim message: %w", err))
+	}
+	if i := slices.Index(claimed, false); i >= 0 {
+		return &tx.parts[i], tx.rollBackAndRead(ctx, tx.parts[i].Job)
+	}
+	defer tx.limit(0)
+	return tx.each(ctx, (*transaction).claimAliases)
+}
+
+func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome) {
+	if j.Plan.ReplaceAlias {
+		b.Queue(r.sql("alias_remove"), r.consumer, j.ID)
+	}
+	if j.Plan.ClaimCommitted {
+		b.Queue(r.sql("claim_committed_as_dead"), r.consumer, j.ID, j.Plan.Claim.Stamp)
+		return
+	}
+	limits := r.limits
+	if outcome == handler.Stored {
+		limits = r.storeLimits
+	}
+	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, outcome)}, j.Row != nil, limits)
+}
+
+func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
+	switch p.Plan.Work {
+	case result.Store:
+		r.rows.QueuePut(b, p.row, &p.put)
+	case result.Handle:
+		r.queueChecks(b, p.Job, &p.checks)
+		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
+			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
+		}
+	}
+}
+
+// checks holds the reasons for which a claimed message must not be handled.
+type checks struct {
+	behind       bool
+	purgedBefore time.Time
+}
+
+// queueChecks must follow the claim: their snapshot must include what the claim waited for.
+func (r *Runner) queueChecks(b *pgx.Batch, j *Job, c *checks) {
+	if j.Ordered {
+		seq := stored.Last
+		if j.Row != nil {
+			seq = j.Row.Seq
+		}
+		r.rows.QueueBehind(b, stored.KeyHash(j.Message.Key), seq, &c.behind)
+	}
+	if !j.SentAt.IsZero() {
+		r.claims.QueueWatermark(b, r.cfg.Consumer, func(before time.Time) { c.purgedBefore = before })
+	}
+}
+
+func (c *checks) result(j *Job) result.Result {
+	switch {
+	case j.SentAt.Before(c.purgedBefore):
+		return result.Result{Kind: result.TooOld, Err: fmt.Errorf("%w: its broker time is %s, and records are purged up to %s: find out whether it was handled, replay it if it was not",
+			result.ErrTooOld, j.SentAt.UTC().Format(time.RFC3339), c.purgedBefore.UTC().Format(time.RFC3339))}
+	case c.behind:
+		return result.Result{Kind: result.Behind}
+	}
+	return result.Result{}
+}
+
+// rollBackAndRead reads the record that a claim met. The ROLLBACK comes first,
+// because a row that a trigger wrote in this transaction is no record.
+func (tx *transaction) rollBackAndRead(ctx context.Context, j *Job) result.Result {
+	defer tx.release()
+	var seen dedup.Seen
+	b := &pgx.Batch{}
+	b.Queue("rollback")
+	tx.runner.claims.QueueSeen(b, tx.runner.consumer, j.ID, &seen)
+	tx.limit(tx.runner.cfg.StatementTimeout)
+	if err := tx.conn.Conn().SendBatch(ctx, b).Close(); err != nil {
+		return engineFailed(ctx, "read the message's record", err)
+	}
+	return j.recorded(seen)
+}
+
+// recorded is the result for a message that could not be claimed.
+func (j *Job) recorded(seen dedup.Seen) result.Result {
+	switch {
+	case j.displaces(seen):
+		return result.Result{Kind: result.Alias, Err: j.mayCopy(seen.AliasOf, seen)}
+	case !seen.Found:
+		return result.Result{Kind: result.EngineFailed, Err: fmt.Errorf("claim message: %w", dedup.ErrNoRecord)}
+	}
+	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: seen.Differs(j.Fingerprint)}
+}
+
+// Settled reports whether the message has its outcome, so that no user code will run.
+// The answer is a hint: only the claim decides.
+func (r *Runner) Settled(ctx context.Context, j *Job) (bool, result.Result) {
+	seen, res := r.read(ctx, j, nil)
+	return j.settledBy(seen), res
+}
+
+// preview makes the checks of a claim without a transaction.
+func (r *Runner) preview(ctx context.Context, j *Job) (settled bool, res result.Result) {
+	var c checks
+	seen, res := r.read(ctx, j, &c)
+	switch {
+	case res.Kind != 0 || j.settledBy(seen):
+		return res.Kind == 0, res
+	case j.displaces(seen) && !j.Plan.ReplaceAlias:
+		return false, j.recorded(seen)
+	}
+	if res := c.result(j); res.Kind != 0 {
+		return false, res
+	}
+	return false, r.previewAliases(ctx, j)
+}
+
+func (j *Job) settledBy(seen dedup.Seen) bool {
+	waiting := seen.Outcome == handler.Stored || seen.Outcome == handler.Dead
+	return seen.Found && !j.displaces(seen) && (j.Row == nil || !waiting)
+}
+
+// read reads the message's record, and its checks unless c is nil.
+func (r *Runner) read(ctx context.Context, j *Job, c *checks) (seen dedup.Seen, res result.Result) {
+	b := &pgx.Batch{}
+	r.claims.QueueSeen(b, r.consumer, j.ID, &seen)
+	if c != nil {
+		r.queueChecks(b, j, c)
+	}
+	res = engineFailed(ctx, "read the message's record", r.send(ctx, r.cfg.Pool, b))
+	return seen, res
+}

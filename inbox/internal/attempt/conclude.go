@@ -1,0 +1,120 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/sqlstate"
+)
+
+// conclude runs the engine's statements that follow a successful handler.
+//
+// The handler's settings, such as SET LOCAL ROLE, can make these statements fail.
+// After the first such failure this consumer runs them under the pool's settings.
+// That costs two round trips, which other consumers do not pay.
+func (tx *transaction) conclude(ctx context.Context, p *part) result.Result {
+	if p.cause.Outcome() == handler.Processed && !p.leavesLate() {
+		return result.Result{}
+	}
+	record, swapped := tx.recordOutcome, tx.runner.swapsSettings.Load()
+	if swapped {
+		record = tx.recordOutcomeSwapped
+	}
+	err := record(context.WithoutCancel(ctx), p)
+	switch code := sqlstate.Of(err); {
+	case err == nil && p.Row != nil && !p.removed:
+		return result.Result{Kind: result.Gone}
+	case err == nil:
+		return result.Result{}
+	case code == sqlstate.ReadOnly: // the claim has written, so the server is not the cause
+		return result.Result{Kind: result.HandlerFailed, Err: fmt.Errorf("%w: the handler made it read-only, and the engine must write after the handler: %w", result.ErrTxBroken, err)}
+	case code != "" && !swapped && !sqlstate.IsCollision(err) && !sqlstate.IsOutage(err):
+		tx.runner.swapsSettings.Store(true)
+		return result.Result{Kind: result.Repeat, Err: err}
+	}
+	return result.Result{Kind: result.EngineFailed, Err: err}
+}
+
+// leavesLate reports whether a row or a dead letter changes after the handler.
+func (j *Job) leavesLate() bool { return j.Row != nil && (j.Ordered || j.Replay != nil) }
+
+// recordOutcome writes an outcome that the handler chose, removes an ordered row and
+// resolves a replayed dead letter.
+func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
+	r := tx.runner
+	defer tx.limit(0)
+	if outcome := p.cause.Outcome(); outcome != handler.Processed {
+		tx.limit(r.cfg.StatementTimeout)
+		if err := r.claims.End(ctx, tx, r.consumer, p.ID, outcome); err != nil || !p.leavesLate() {
+			return err
+		}
+	}
+	b := &pgx.Batch{}
+	if p.Ordered {
+		r.rows.QueueLock(b, p.Row.Key)
+		r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
+		r.rows.QueueNext(b, p.Row.Key, &p.readied)
+	}
+	if p.Replay != nil {
+		r.letters.QueueResolve(b, p.Replay.ID)
+	}
+	tx.limit(r.cfg.StatementTimeout)
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		return fmt.Errorf("take the message out of the inbox: %w", err)
+	}
+	if p.removed {
+		p.reach(ctx, Leaving)
+	}
+	return nil
+}
+
+// recordOutcomeSwapped is recordOutcome under the pool's settings. It restores
+// those of the handler, because its deferred triggers run at COMMIT.
+func (tx *transaction) recordOutcomeSwapped(ctx context.Context, p *part) error {
+	ofHandler, err := tx.runner.swapSettings(ctx, tx, tx.runner.poolSettings)
+	if err != nil {
+		return err
+	}
+	if err := tx.recordOutcome(ctx, p); err != nil {
+		return err
+	}
+	_, err = tx.runner.swapSettings(ctx, tx, ofHandler)
+	return err
+}
+
+// ReadSettings reads the pool's settings. It must succeed before the first attempt.
+func (r *Runner) ReadSettings(ctx context.Context) (err error) {
+	r.poolSettings, err = r.swapSettings(ctx, r.cfg.Pool, nil)
+	return err
+}
+
+// swapSettings sets the settings that can break the engine's statements and returns
+// their previous values. With nil values it only reads them.
+func (r *Runner) swapSettings(ctx context.Context, db stored.DB, values []string) (previous []string, err error) {
+	ctx, cancel := r.timed(ctx)
+	defer cancel()
+	names := []string{"role", "search_path", "statement_timeout", "lock_timeout", "row_security"}
+	if err := db.QueryRow(ctx, r.sql("swap_settings"), pgx.QueryExecModeExec, names, values).Scan(&previous); err != nil {
+		return nil, fmt.Errorf("swap the settings of the session: %w", err)
+	}
+	return previous, nil
+}
+
+// confirmGone checks a row that a DELETE did not find. Usually another process has
+// taken over. If the row is still there, a trigger or a policy hid it.
+func (r *Runner) confirmGone(ctx context.Context, j *Job) result.Result {
+	switch exists, err := r.rows.Exists(ctx, r.cfg.Pool, j.Row); {
+	case err != nil:
+		return engineFailed(ctx, "read the message's row in the inbox", err)
+	case !exists:
+		return result.Result{Kind: result.Gone}
+	}
+	r.swapsSettings.Store(true) // the policy may be that of the handler's role
+	return engineFailed(ctx, "take the message out of the inbox", errors.New("a trigger, rule or policy on inbox_messages kept its row"))
+}

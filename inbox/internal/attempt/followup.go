@@ -1,0 +1,66 @@
+package attempt
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// followUp finishes a message without a claim, in a transaction of its own.
+func (r *Runner) followUp(ctx context.Context, j *Job) (res result.Result) {
+	timed, cancel := context.WithTimeout(ctx, 3*r.cfg.StatementTimeout)
+	defer cancel()
+	err := pgx.BeginTxFunc(timed, r.cfg.Pool, readCommitted, func(tx pgx.Tx) (err error) {
+		res, err = r.writeFollowUp(timed, tx, j)
+		return err
+	})
+	return either(result.Failure(ctx, result.EngineFailed, err), res)
+}
+
+func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, j *Job) (res result.Result, err error) {
+	res = result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
+	switch j.Plan.FollowUp {
+	case result.RecordMismatch:
+		res.Outcome, res.Letter = handler.Mismatch, r.letter(j)
+		res.Letter.Reason = dlq.Mismatch
+		res.Letter.Errors = []string{fmt.Sprintf("message id was seen before with another payload (fingerprint %d)", j.Fingerprint.Int64)}
+		err = r.addLetter(ctx, tx, j, res.Letter)
+	case result.CountCopy:
+		_, err = r.letters.Again(ctx, tx, r.consumer, j.ID)
+	case result.PutBehind:
+		b := &pgx.Batch{}
+		r.rows.QueuePutBehind(b, j.Row)
+		res.Outcome, err = handler.Stored, r.send(ctx, tx, b)
+	default:
+		res.Readied, err = r.removeSettled(ctx, tx, j)
+	}
+	return res, err
+}
+
+// removeSettled removes the row of a message that has its outcome. A message that was
+// reopened meanwhile has a new row, which stays.
+func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, j *Job) (readied bool, err error) {
+	var removed bool
+	removal, rest := &pgx.Batch{}, &pgx.Batch{}
+	if j.Ordered {
+		r.rows.QueueLock(removal, j.Row.Key)
+		r.rows.QueueNext(rest, j.Row.Key, &readied)
+	}
+	r.rows.QueueRemoveTaken(removal, j.Row, &removed)
+	switch {
+	case j.Replay == nil:
+	case j.Plan.FollowUp == result.RemoveSkipped:
+		r.rows.QueueDecision(rest, j.Replay.ID, dlq.Discarded, "", nil, dlq.Open, dlq.Replaying)
+	default:
+		r.letters.QueueResolve(rest, j.Replay.ID)
+	}
+	if err = r.send(ctx, tx, removal); err == nil && removed && rest.Len() > 0 {
+		err = r.send(ctx, tx, rest)
+	}
+	return readied, err
+}

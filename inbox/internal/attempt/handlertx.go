@@ -1,0 +1,168 @@
+package attempt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/sqlstate"
+)
+
+// handlerTx is the transaction as a handler sees it. It refuses Commit and
+// Rollback, and records statements that fail in the client. The server never
+// sees such a statement, so it would commit the transaction without it.
+type handlerTx struct {
+	pgx.Tx
+	*txFaults
+}
+
+// txFaults is shared by a handler's transaction and its savepoints.
+type txFaults struct {
+	unsent      error       // of the first statement that failed in the client
+	atSavepoint error       // the value of unsent at the last SAVEPOINT statement
+	escaped     bool        // a statement of the handler ended with a commit
+	returned    atomic.Bool // the handler has returned
+}
+
+// Commit refuses.
+func (*handlerTx) Commit(context.Context) error {
+	return errors.New("the engine commits this transaction when the handler returns nil: do not call Commit")
+}
+
+// Rollback refuses.
+func (*handlerTx) Rollback(context.Context) error {
+	return errors.New("the engine rolls this transaction back when the handler returns an error: do not call Rollback")
+}
+
+// Begin implements [pgx.Tx].
+func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	nested, err := tx.Tx.Begin(tx.admit(ctx))
+	if err != nil {
+		return nil, tx.record(err)
+	}
+	return &savepointTx{handlerTx: handlerTx{Tx: nested, txFaults: tx.txFaults}, before: tx.unsent}, nil
+}
+
+// Exec implements [pgx.Tx].
+func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	tag, err := tx.Tx.Exec(tx.admit(ctx), sql, args...)
+	switch {
+	case err != nil:
+	case tag.String() == "SAVEPOINT":
+		tx.atSavepoint = tx.unsent
+	case tag.String() == "ROLLBACK":
+		tx.unsent = tx.atSavepoint
+	case tx.Conn().PgConn().TxStatus() == 'I':
+		tx.escaped = true
+	}
+	return tag, tx.record(err)
+}
+
+// Query implements [pgx.Tx].
+func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	rows, err := tx.Tx.Query(tx.admit(ctx), sql, args...)
+	return rows, tx.record(err)
+}
+
+// QueryRow implements [pgx.Tx].
+func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return &handlerRow{row: tx.Tx.QueryRow(tx.admit(ctx), sql, args...), tx: tx}
+}
+
+// CopyFrom implements [pgx.Tx].
+func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
+	n, err := tx.Tx.CopyFrom(tx.admit(ctx), table, columns, rows)
+	return n, tx.record(err)
+}
+
+// SendBatch implements [pgx.Tx].
+func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
+	results, watched := &handlerBatch{tx: tx}, &pgx.Batch{}
+	for _, q := range b.QueuedQueries {
+		if own := watched.Queue(q.SQL, q.Arguments...); q.Fn != nil {
+			own.Fn = func(br pgx.BatchResults) error {
+				results.calledBack = true
+				return q.Fn(br)
+			}
+		}
+	}
+	results.BatchResults = tx.Tx.SendBatch(tx.admit(ctx), watched)
+	return results
+}
+
+// admit returns the context for the next statement. It records the reasons for which
+// pgx will not send it, because a query reports them only when its rows are read.
+func (tx *handlerTx) admit(ctx context.Context) context.Context {
+	if tx.returned.Load() { // pgx refuses, and the connection may have another user
+		return ctx
+	}
+	switch pg := tx.Conn().PgConn(); {
+	case pg.IsBusy():
+		_ = tx.record(errors.New("conn busy: close the rows of the previous query first"))
+	case pg.TxStatus() == 'I': // the statement would commit by itself, in every attempt
+		refused, cancel := context.WithCancelCause(ctx)
+		cancel(result.ErrTxEnded)
+		return refused
+	default:
+		_ = tx.record(ctx.Err())
+	}
+	return ctx
+}
+
+// record keeps err if the statement was not executed, and returns it. The
+// server's own errors show in the status of the transaction instead.
+func (tx *handlerTx) record(err error) error {
+	if err != nil && sqlstate.Of(err) == "" && !errors.Is(err, pgx.ErrNoRows) && !errors.As(err, new(pgx.ScanArgError)) {
+		tx.unsent = cmp.Or(tx.unsent, err)
+	}
+	return err
+}
+
+// savepointTx is a savepoint of the handler, which the handler ends itself.
+type savepointTx struct {
+	handlerTx
+	before error // the value of unsent at the savepoint
+}
+
+// Commit releases the savepoint.
+func (tx *savepointTx) Commit(ctx context.Context) error { return tx.Tx.Commit(ctx) }
+
+// Rollback undoes the work since the savepoint, including its failures.
+func (tx *savepointTx) Rollback(ctx context.Context) error {
+	err := tx.Tx.Rollback(ctx)
+	switch {
+	case err == nil:
+		tx.unsent = tx.before
+	case !errors.Is(err, pgx.ErrTxClosed): // a deferred Rollback after Commit is harmless
+		return tx.record(err)
+	}
+	return err
+}
+
+type handlerRow struct {
+	row pgx.Row
+	tx  *handlerTx
+}
+
+// Scan implements [pgx.Row].
+func (r *handlerRow) Scan(dest ...any) error { return r.tx.record(r.row.Scan(dest...)) }
+
+type handlerBatch struct {
+	pgx.BatchResults
+	tx         *handlerTx
+	calledBack bool // Close may return a callback's error about a statement that was executed
+}
+
+// Close implements [pgx.BatchResults].
+func (b *handlerBatch) Close() error {
+	err := b.BatchResults.Close()
+	if b.calledBack {
+		return err
+	}
+	return b.tx.record(err)
+}

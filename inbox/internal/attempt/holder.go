@@ -1,0 +1,71 @@
+package attempt
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+// FindHolder describes the sessions that hold a lock which the message needs.
+// PostgreSQL names them only while a statement waits. So one connection requests
+// the locks, and a second one watches it.
+func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err error) {
+	ctx, cancel := r.timed(ctx)
+	defer cancel()
+	tx, err := r.cfg.Pool.BeginTx(ctx, readCommitted)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = tx.Rollback(ctx) }() // after a failure pgx closes the connection
+	var pid int32
+	err = tx.QueryRow(ctx, `SELECT pg_backend_pid(), set_config('lock_timeout', '0', true), set_config('statement_timeout', '0', true)`).Scan(&pid, nil, nil)
+	if err != nil {
+		return "", err
+	}
+
+	// The pool may have no second connection to spare. This one connects on first use.
+	config := r.cfg.Pool.Config()
+	config.MinConns, config.MinIdleConns = 0, 0
+	watcher, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return "", err
+	}
+	defer watcher.Close()
+
+	var request sync.WaitGroup
+	defer request.Wait()
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	request.Go(func() {
+		defer stop()
+		_ = tx.SendBatch(waiting, r.locksOf(j)).Close() // only its wait matters
+	})
+	for session == "" && err == nil {
+		select {
+		case <-waiting.Done():
+			return "", nil
+		case <-time.After(50 * time.Millisecond):
+		}
+		err = watcher.QueryRow(ctx, r.sql("blockers"), pid).Scan(&session)
+	}
+	return session, err
+}
+
+// locksOf requests the locks that the engine takes for the message, in their order.
+func (r *Runner) locksOf(j *Job) *pgx.Batch {
+	b := &pgx.Batch{}
+	limits := dedup.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
+	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, handler.Processed)}, j.Row != nil, limits)
+	if j.Ordered {
+		r.rows.QueueLock(b, stored.KeyHash(j.Message.Key))
+	}
+	r.rows.QueueLockRow(b, j.ID)
+	return b
+}

@@ -1,0 +1,158 @@
+// Package attempt runs one transaction: the claim, the work, COMMIT. It returns what
+// happened as a value. It decides nothing, repeats nothing and logs nothing.
+package attempt
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/route"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/sqlfiles"
+)
+
+//go:embed queries
+var queries embed.FS
+
+// readCommitted lets a statement after a key's lock see the work of its last holder.
+var readCommitted = pgx.TxOptions{IsoLevel: pgx.ReadCommitted}
+
+// Config is the part of inbox.Config that attempts need, with its defaults applied.
+type Config struct {
+	Pool                                                         *pgxpool.Pool
+	Schema, Consumer, DeadLetterOwner                            string
+	Handler, Prepare                                             handler.Func // Prepare may be nil, and gets no transaction
+	TxOptions                                                    pgx.TxOptions
+	Codec                                                        handler.Codec
+	Route                                                        route.Route
+	HandlerTimeout, WatchdogGrace, LockTimeout, StatementTimeout time.Duration
+	MaxStored, MaxStoredPerKey                                   int
+
+	// Describe returns the texts under which an error is stored.
+	Describe func(error) []string
+}
+
+// Runner makes the attempts of one consumer. It is safe for concurrent use.
+type Runner struct {
+	cfg      Config
+	consumer int32
+	sql      sqlfiles.Set
+	claims   dedup.Store
+	letters  dlq.Store
+	rows     *stored.Table
+
+	limits      dedup.Limits
+	storeLimits dedup.Limits // short, because a worker may hold the record of a stored copy
+
+	poolSettings  []string    // see [Runner.ReadSettings]
+	swapsSettings atomic.Bool // a handler's settings may have broken a statement of the engine
+	room          room
+}
+
+// New returns a runner. It does no I/O.
+func New(cfg Config, rows *stored.Table) *Runner {
+	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
+	return &Runner{
+		cfg:         cfg,
+		consumer:    dedup.ConsumerID(cfg.Consumer),
+		sql:         sqlfiles.Load(queries, cfg.Schema),
+		claims:      dedup.NewStore(cfg.Schema),
+		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
+		rows:        rows,
+		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
+		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
+	}
+}
+
+// Job is one message in an attempt. The runner changes no exported field.
+type Job struct {
+	Identity
+	Message   *handler.Message
+	Row       *stored.Row // set if the message is in the inbox
+	Replay    *dlq.Letter // set if that row replays a dead letter
+	Ordered   bool        // it keeps its place in its key
+	SentAt    time.Time   // if set, the message must not be older than the last purge
+	ReadFirst bool        // Store reads the record first, because a claim would wait for a running handler
+
+	Plan     *result.Plan
+	Failures *result.Failures
+	Hooks    Hooks
+
+	encoded msgrow.Payload // kept, because a codec may call a key service
+}
+
+// Identity is the id and content under which a message is claimed.
+type Identity struct {
+	ID          dedup.ID
+	Text        pgtype.Text
+	Fingerprint pgtype.Int8
+	Alias       string // a second id, see alias.go
+	Surrogate   bool   // the message has no usable id, so only its dead letter is claimed
+}
+
+// Hooks connect an attempt with user code. No method may panic.
+type Hooks interface {
+	// Call runs f and returns the zero result if it succeeds.
+	Call(ctx context.Context, f handler.Func, tx pgx.Tx) result.Result
+	// AfterCommit runs the functions that the handler registered.
+	AfterCommit(ctx context.Context, cause *handler.Cause)
+	// Reached tells the observer.
+	Reached(ctx context.Context, p Point, attempt int)
+}
+
+// Point is a place in an attempt. The events of package inbox document each one.
+type Point int8
+
+// The points.
+const (
+	Claimed Point = iota
+	Handled
+	Leaving
+	Storing
+	Parking
+	Committing
+	Committed
+)
+
+func (j *Job) reach(ctx context.Context, p Point) {
+	attempt := j.Failures.Attempts
+	if p != Storing && p != Parking {
+		attempt++
+	}
+	j.Hooks.Reached(ctx, p, attempt)
+}
+
+func (r *Runner) entry(j *Job, outcome handler.Outcome) dedup.Entry {
+	return dedup.Entry{ConsumerID: r.consumer, MessageID: j.ID, Fingerprint: j.Fingerprint, Text: j.Text, Outcome: outcome}
+}
+
+// timed bounds one round trip.
+func (r *Runner) timed(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, r.cfg.StatementTimeout)
+}
+
+func (r *Runner) send(ctx context.Context, db stored.DB, b *pgx.Batch) error {
+	ctx, cancel := r.timed(ctx)
+	defer cancel()
+	return db.SendBatch(ctx, b).Close()
+}
+
+// engineFailed is the result for an error of the engine's operation, or zero for nil.
+func engineFailed(ctx context.Context, operation string, err error) result.Result {
+	if err == nil {
+		return result.Result{}
+	}
+	return result.Failure(ctx, result.EngineFailed, fmt.Errorf("%s: %w", operation, err))
+}

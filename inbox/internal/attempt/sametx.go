@@ -1,0 +1,134 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// A handler can end its transaction with SQL and begin another one. This file
+// ensures that the engine commits only the transaction that claimed.
+
+// markerSetting is "on" from the claim until its transaction ends or fails. The
+// server reports every change, so reading it costs no round trip.
+const markerSetting = "default_transaction_read_only"
+
+// receipt identifies one claim.
+type receipt struct {
+	xid   uint64 // of its transaction
+	stamp int64  // of its row; unlike an xid it is not used again after a server crash
+}
+
+// receiptReader takes the receipts from the results that dedup.ReadClaim reads.
+type receiptReader struct {
+	pgx.BatchResults
+	parts []part // whose claims are not read yet
+	begun bool   // the result of BEGIN is read
+}
+
+// Exec implements [pgx.BatchResults].
+func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
+	if !r.begun {
+		r.begun = true
+		return r.BatchResults.Exec()
+	}
+	p := &r.parts[0]
+	if r.parts = r.parts[1:]; p.Plan.ReplaceAlias {
+		_, _ = r.BatchResults.Exec() // the next read returns the error again
+	}
+	rows, err := r.Query()
+	if err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	if rows.Next() {
+		_ = rows.Scan(nil, nil, &p.xid, &p.stamp) // rows.Err returns its error
+	}
+	rows.Close()
+	return rows.CommandTag(), rows.Err()
+}
+
+// marked reports whether the marker proves that the claim's transaction is still
+// open. False proves nothing: RESET ALL removes the marker, and a proxy may hide it.
+func (tx *transaction) marked() bool {
+	pg := tx.pg()
+	return tx.markable && !pg.IsClosed() && !pg.IsBusy() && pg.ParameterStatus(markerSetting) == "on"
+}
+
+// verify returns an error unless a handler that returned nil has left the claim's
+// transaction open and complete.
+func (tx *transaction) verify(ctx context.Context, p *part) error {
+	const advice = "return its error, or guard it with a savepoint (tx.Begin)"
+	switch pg := tx.pg(); {
+	case pg.IsClosed():
+		return fmt.Errorf("%w: its connection is closed; return the error of the statement that broke it", result.ErrTxBroken)
+	case pg.IsBusy():
+		return fmt.Errorf("%w: a query is still open; close its rows before the handler returns", result.ErrTxBroken)
+	case pg.TxStatus() == 'E':
+		return fmt.Errorf("%w: a statement in it failed; %s", result.ErrTxBroken, advice)
+	case pg.TxStatus() != 'T':
+		return result.ErrTxEnded
+	case p.faults.unsent != nil:
+		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, p.faults.unsent)
+	case tx.marked():
+		return nil
+	}
+	tx.limit(tx.runner.cfg.StatementTimeout)
+	defer tx.limit(0)
+	var xid uint64
+	if err := tx.QueryRow(context.WithoutCancel(ctx), `SELECT pg_catalog.pg_current_xact_id()`).Scan(&xid); err != nil {
+		return fmt.Errorf("read the transaction id after the handler: %w", err)
+	}
+	if xid != p.xid {
+		return fmt.Errorf("%w, which then began another one: remove COMMIT and ROLLBACK from its SQL", result.ErrTxEnded)
+	}
+	return nil
+}
+
+// diagnose adds the state of the connection to the result of a failed handler.
+func (tx *transaction) diagnose(p *part, res result.Result) result.Result {
+	tx.mayHaveEnded = res.Abandoned || !tx.marked()
+	switch {
+	case res.Abandoned:
+		tx.abandon()
+	case p.faults.escaped:
+		return result.Result{Kind: result.Escaped, Err: fmt.Errorf("%w, which then committed on its own: a replay repeats those writes: %w", result.ErrTxEnded, res.Err)}
+	case tx.pg().IsClosed():
+		res.ConnLost = true
+	case tx.pg().TxStatus() == 'I' && !errors.Is(res.Err, result.ErrTxEnded):
+		res.Err = fmt.Errorf("%w: %w", result.ErrTxEnded, res.Err)
+	}
+	return res
+}
+
+// auditEarlier makes the audit that an earlier attempt could not make.
+func (r *Runner) auditEarlier(ctx context.Context, j *Job) result.Result {
+	if j.Plan.Claim == nil || j.Plan.ClaimCommitted {
+		return result.Result{}
+	}
+	return r.audit(ctx, j, j.Plan.Claim)
+}
+
+// audit returns the zero result if the handler did not commit the claim. If it did, a
+// retry would be a duplicate with a part of its work missing.
+func (r *Runner) audit(ctx context.Context, j *Job, claim *result.Claim) result.Result {
+	limit := r.cfg.StatementTimeout
+	if ctx.Err() != nil { // a shutdown or a caller waits
+		limit = min(limit, time.Second)
+	}
+	timed, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	var committed bool
+	if err := r.cfg.Pool.QueryRow(timed, r.sql("claim_committed"), r.consumer, j.ID, claim.Stamp).Scan(&committed); err != nil || !committed {
+		return engineFailed(ctx, "read the claim of a failed attempt", err)
+	}
+	return result.Result{
+		Kind: result.HandlerCommitted, Claim: claim,
+		Err: fmt.Errorf("%w with COMMIT: its earlier writes are committed, and a replay repeats them: %w", result.ErrTxEnded, claim.Err),
+	}
+}

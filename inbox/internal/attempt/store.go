@@ -1,0 +1,155 @@
+package attempt
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/sqlstate"
+)
+
+// roomCheckEvery is the time between two checks whether the inbox is full.
+const roomCheckEvery = 5 * time.Second
+
+// store claims the message as stored and inserts its row, or delays the row that it has.
+func (r *Runner) store(ctx context.Context, j *Job) result.Result {
+	if res := r.auditEarlier(ctx, j); res.Kind != 0 {
+		return res
+	}
+	if j.Row != nil {
+		ctx = context.WithoutCancel(ctx)
+		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, j.Row, r.delay(j))), storedAndReady())
+	}
+	atOnce := !j.Ordered && !j.hasAliases() // that statement reads the record itself
+	if j.ReadFirst && !atOnce {
+		if seen, res := r.read(ctx, j, nil); res.Kind != 0 || j.settledBy(seen) {
+			return either(res, j.recorded(seen))
+		}
+	}
+	row, res := r.newRow(ctx, j)
+	if res.Kind != 0 {
+		return res
+	}
+	if atOnce {
+		return r.storeAtOnce(ctx, j, row)
+	}
+	tx := r.newTransaction(j)
+	defer tx.end(ctx)
+	p := &tx.parts[0]
+	p.row, row.IfClaimed = row, true
+	if _, res := tx.claim(ctx, handler.Stored); res.Kind != 0 {
+		return res
+	}
+	if !p.put.Inserted {
+		return keyFull(row)
+	}
+	j.reach(ctx, Storing)
+	res = tx.commit(ctx)
+	res.Outcome, res.Readied = handler.Stored, p.put.Ready
+	return res
+}
+
+func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) result.Result {
+	conn, res := r.acquire(ctx)
+	if res.Kind != 0 {
+		return res
+	}
+	j.reach(ctx, Storing)
+	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
+	defer cancel()
+	claimed, err := r.rows.ClaimAndPut(timed, conn, row, r.storeLimits)
+	conn.Release()
+	switch {
+	case err != nil && sqlstate.Of(err) == "": // the statement commits by itself
+		return result.Failure(ctx, result.CommitFailed, fmt.Errorf("store message: %w", err))
+	case err != nil:
+		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("store message: %w", err))
+	case !claimed:
+		seen, res := r.read(ctx, j, nil)
+		return either(res, j.recorded(seen))
+	}
+	j.Hooks.Reached(ctx, Committed, j.Failures.Attempts)
+	return storedAndReady()
+}
+
+func storedAndReady() result.Result {
+	return result.Result{Kind: result.Committed, Outcome: handler.Stored, Readied: true}
+}
+
+// newRow checks the room and encodes the payload. That may be slow, so it comes before any lock.
+func (r *Runner) newRow(ctx context.Context, j *Job) (*stored.NewRow, result.Result) {
+	if res := r.checkRoom(ctx); res.Kind != 0 {
+		return nil, res
+	}
+	row := &stored.NewRow{Delay: r.delay(j), Claim: r.entry(j, handler.Stored), Message: j.Message, Ordered: j.Ordered}
+	if j.Ordered {
+		row.MaxPerKey = max(r.cfg.MaxStoredPerKey, 0)
+	}
+	if r.cfg.Codec == nil {
+		j.encoded.Bytes = j.Message.Payload
+	} else if !j.encoded.Encoded {
+		timed, cancel := r.timed(ctx)
+		defer cancel()
+		payload, err := msgrow.Encode(timed, r.cfg.Codec, j.Message.Payload)
+		if err != nil {
+			return nil, result.Failure(ctx, result.EngineFailed, err)
+		}
+		j.encoded = payload
+	}
+	row.Payload = j.encoded
+	return row, result.Result{}
+}
+
+func (r *Runner) delay(j *Job) stored.Delay {
+	d := stored.Delay{Attempts: j.Failures.Attempts, Since: j.Failures.First, Tallies: j.Failures.Tallies}
+	if j.Plan.Work == result.Store && j.Plan.Err != nil {
+		d.For, d.Errors = j.Plan.Delay, r.cfg.Describe(j.Plan.Err)
+	}
+	return d
+}
+
+// put inserts the row of a claimed message.
+func (r *Runner) put(ctx context.Context, tx pgx.Tx, row *stored.NewRow) (put stored.Put, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout+r.cfg.LockTimeout)
+	defer cancel()
+	b := &pgx.Batch{}
+	r.rows.QueuePut(b, row, &put)
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		return put, fmt.Errorf("store message: %w", err)
+	}
+	return put, nil
+}
+
+// room caches whether the inbox is full.
+type room struct {
+	checkedAt atomic.Int64 // Unix time in nanoseconds
+	full      atomic.Bool
+}
+
+func (r *Runner) checkRoom(ctx context.Context) result.Result {
+	last, now := r.room.checkedAt.Load(), time.Now().UnixNano()
+	if r.cfg.MaxStored >= 0 && now-last > int64(roomCheckEvery) && r.room.checkedAt.CompareAndSwap(last, now) {
+		full, err := r.rows.IsFull(ctx, r.cfg.Pool, r.cfg.MaxStored)
+		if err != nil {
+			r.room.checkedAt.Store(last)
+			return engineFailed(ctx, "check whether the inbox is full", err)
+		}
+		r.room.full.Store(full)
+	}
+	if r.room.full.Load() {
+		return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: it holds %d messages (MaxStored)", result.ErrFull, r.cfg.MaxStored)}
+	}
+	return result.Result{}
+}
+
+func keyFull(row *stored.NewRow) result.Result {
+	return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: %d messages of key %.64q wait in it (MaxStoredPerKey)",
+		result.ErrFull, row.MaxPerKey, result.Printable(string(row.Message.Key)))}
+}

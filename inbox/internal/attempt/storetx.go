@@ -1,0 +1,79 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// RunIn follows a plan other than Handle in the caller's transaction, and changes none
+// of its settings. Committed means that the work commits with tx. After Recorded, Alias
+// and Rejected, tx is unchanged. After any other result it must be rolled back.
+func (r *Runner) RunIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
+	if j.Plan.FollowUp != 0 {
+		res, err := r.writeFollowUp(ctx, tx, j)
+		return either(result.Failure(ctx, result.EngineFailed, err), res)
+	}
+	if !j.hasAliases() {
+		return r.claimAndWrite(ctx, tx, j)
+	}
+	savepoint, err := tx.Begin(ctx)
+	if err != nil {
+		return engineFailed(ctx, "begin a savepoint", err)
+	}
+	res := r.claimAndWrite(ctx, savepoint, j)
+	end := savepoint.Rollback
+	if res.Kind == result.Committed {
+		end = savepoint.Commit
+	}
+	if err := end(ctx); err != nil {
+		return engineFailed(ctx, "end a savepoint", errors.Join(res.Err, err))
+	}
+	return res
+}
+
+func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
+	if j.Plan.Work == result.DeadLetter {
+		if res := r.claimIn(ctx, tx, j, handler.Dead); res.Kind != 0 {
+			return res
+		}
+		_, err := r.writeDead(ctx, tx, j, r.letter(j))
+		return either(result.Failure(ctx, result.EngineFailed, err), result.Result{Kind: result.Committed, Outcome: handler.Dead})
+	}
+	row, res := r.newRow(ctx, j)
+	if res.Kind == 0 {
+		res = r.claimIn(ctx, tx, j, handler.Stored)
+	}
+	if res.Kind != 0 {
+		return res
+	}
+	if put, err := r.put(ctx, tx, row); err != nil || !put.Inserted {
+		return either(result.Failure(ctx, result.EngineFailed, err), keyFull(row))
+	}
+	return storedAndReady()
+}
+
+func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, j *Job, outcome handler.Outcome) result.Result {
+	if j.Plan.ReplaceAlias {
+		if _, err := tx.Exec(ctx, r.sql("alias_remove"), r.consumer, j.ID); err != nil {
+			return engineFailed(ctx, "remove an alias", err)
+		}
+	}
+	// A claim would wait for a worker that handles the message.
+	if seen, err := r.claims.SeenMany(ctx, tx, r.consumer, []dedup.ID{j.ID}); err != nil || seen[j.ID].Found {
+		return either(result.Failure(ctx, result.EngineFailed, err), j.recorded(seen[j.ID]))
+	}
+	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(j, outcome)}, outcome); {
+	case err != nil:
+		return result.Failure(ctx, result.ClaimFailed, err)
+	case len(won) > 0:
+		return r.writeAliases(ctx, tx, j, nil)
+	}
+	seen, err := r.claims.SeenMany(ctx, tx, r.consumer, []dedup.ID{j.ID})
+	return either(result.Failure(ctx, result.EngineFailed, err), j.recorded(seen[j.ID]))
+}

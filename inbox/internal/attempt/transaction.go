@@ -1,0 +1,119 @@
+package attempt
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/sqlstate"
+)
+
+// transaction is used once: an abandoned handler may keep references into it.
+type transaction struct {
+	pgx.Tx
+	runner *Runner
+	conn   *pgxpool.Conn // nil before the claim and after the end
+	parts  []part
+	single [1]part // the usual memory of parts
+	reader receiptReader
+
+	markable     bool // markerSetting was off before the claim
+	mayHaveEnded bool // a handler failed and may have committed
+	socket       net.Conn
+}
+
+// part is the state of one job in a transaction.
+type part struct {
+	*Job
+	receipt
+	checks           checks
+	row              *stored.NewRow // inserted with the claim
+	put              stored.Put
+	removed, readied bool // its row, and the next row of its key
+
+	cause      handler.Cause
+	forHandler handlerTx
+	faults     txFaults
+}
+
+func (r *Runner) newTransaction(jobs ...*Job) *transaction {
+	tx := &transaction{runner: r}
+	if tx.parts = tx.single[:]; len(jobs) > 1 {
+		tx.parts = make([]part, len(jobs))
+	}
+	for i, j := range jobs {
+		tx.parts[i].Job = j
+		tx.parts[i].cause = handler.Cause{Consumer: r.cfg.Consumer, Message: j.Message, MessageID: j.ID, Attempt: j.Failures.Attempts + 1, Replay: j.Replay != nil}
+	}
+	return tx
+}
+
+// each runs step for the parts in order, up to the first one that has a result.
+func (tx *transaction) each(ctx context.Context, step func(*transaction, context.Context, *part) result.Result) (*part, result.Result) {
+	for i := range tx.parts {
+		if res := step(tx, ctx, &tx.parts[i]); res.Kind != 0 {
+			return &tx.parts[i], res
+		}
+	}
+	return nil, result.Result{}
+}
+
+// acquire waits for a limited time, because an exhausted pool is an outage too.
+func (r *Runner) acquire(ctx context.Context) (*pgxpool.Conn, result.Result) {
+	timed, cancel := r.timed(ctx)
+	defer cancel()
+	conn, err := r.cfg.Pool.Acquire(timed)
+	return conn, engineFailed(ctx, "acquire a connection from the pool", err)
+}
+
+// end rolls back an open transaction, even if ctx has ended.
+func (tx *transaction) end(ctx context.Context) {
+	if tx.conn != nil {
+		tx.limit(tx.runner.cfg.StatementTimeout)
+		_ = tx.Rollback(context.WithoutCancel(ctx)) // after a failure the pool drops the connection
+		tx.release()
+	}
+}
+
+func (tx *transaction) release() {
+	tx.limit(0)
+	tx.conn.Release()
+	tx.conn = nil
+}
+
+// abandon leaves the connection to a handler that does not return. Only the socket
+// is safe to touch. Closing it makes the server roll back.
+func (tx *transaction) abandon() {
+	tx.conn.Hijack()
+	_ = tx.socket.Close()
+	tx.conn = nil
+}
+
+// limit bounds the next round trips by a deadline of the socket; 0 removes it. Unlike a
+// context, that allocates nothing. The driver has its own deadline on a closed connection.
+func (tx *transaction) limit(d time.Duration) {
+	var deadline time.Time
+	if d > 0 {
+		deadline = time.Now().Add(d)
+	}
+	if !tx.pg().IsClosed() {
+		_ = tx.socket.SetDeadline(deadline) // if it fails, so does the next statement
+	}
+}
+
+func (tx *transaction) pg() *pgconn.PgConn { return tx.conn.Conn().PgConn() }
+
+// closeIfMisconfigured closes a connection whose session settings may have caused
+// err. A handler's SET without LOCAL would otherwise fail every later claim on it.
+func closeIfMisconfigured(ctx context.Context, conn *pgxpool.Conn, err error) {
+	if code := sqlstate.Of(err); code != "" && code != sqlstate.LockTimeout && !sqlstate.IsCollision(err) {
+		_ = conn.Conn().Close(ctx) // the pool drops it in any case
+	}
+}

@@ -1,0 +1,188 @@
+// Package availability waits out outages. It has one mechanism for the database and
+// for each dependency behind a breaker:
+//
+//  1. A barrier in the schedule holds the affected messages.
+//  2. If all messages are affected, the sources pause.
+//  3. One probe or one message at a time tests the resource.
+//  4. The sources resume and the barrier opens.
+//
+// A gate is a dependency that all messages need.
+package availability
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/schedule"
+)
+
+// Config configures a [Monitor]. Only Gates may be empty.
+type Config struct {
+	Schedule *schedule.Schedule
+	Gates    []*breaker.Breaker
+	Probe    func(context.Context) error // tests the database
+
+	// Report is called when an outage begins, and its result when the wait ends.
+	Report func(context.Context, Outage) (ended func(recovered bool))
+
+	Delay, MaxDelay time.Duration // of the pauses between two tests
+	Patience        time.Duration // until the same message may test a gate again
+}
+
+// Outage describes an unavailable resource.
+type Outage struct {
+	Breaker *breaker.Breaker // nil: the database
+	Pauses  bool             // all messages are affected
+	Err     error            // of the database
+}
+
+// Monitor serves all sources of one consumer. It is safe for concurrent use, and
+// has goroutines only while it has sources.
+type Monitor struct {
+	cfg Config
+
+	membership sync.Mutex // serializes Add and Remove
+	running    sync.WaitGroup
+	stop       context.CancelFunc
+
+	mu        sync.Mutex // guards the fields below; held while a source is paused or resumed
+	spawn     func(func(context.Context))
+	sources   []*Source
+	outages   map[*breaker.Breaker]*outage
+	recovered time.Time // the end of the database's last outage
+}
+
+// Source is a source of messages that the monitor can pause.
+type Source struct {
+	Pauser  handler.Pauser // nil: it cannot pause
+	Blocked func()         // called when an outage begins that pauses
+
+	// Guarded by Monitor.mu.
+	ownPauses int
+	paused    bool
+}
+
+// New returns a monitor without sources.
+func New(cfg Config) *Monitor {
+	return &Monitor{cfg: cfg, outages: make(map[*breaker.Breaker]*outage)}
+}
+
+// Add includes a source until [Monitor.Remove]. Only the values of ctx are used.
+func (m *Monitor) Add(ctx context.Context, s *Source) {
+	m.membership.Lock()
+	defer m.membership.Unlock()
+	m.change(func() {
+		if m.sources = append(m.sources, s); len(m.sources) > 1 {
+			return
+		}
+		ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
+		m.spawn = func(f func(context.Context)) { m.running.Go(func() { f(ctx) }) }
+		for _, gate := range m.cfg.Gates {
+			if gate.State() != breaker.Closed { // before the first message can start
+				m.begin(gate, nil)
+			}
+			m.spawn(func(ctx context.Context) { m.watch(ctx, gate) })
+		}
+	})
+}
+
+// Remove resumes a source, so that it can run again. Its entries must have left.
+func (m *Monitor) Remove(s *Source) {
+	m.membership.Lock()
+	defer m.membership.Unlock()
+	m.change(func() {
+		m.sources = slices.DeleteFunc(m.sources, func(other *Source) bool { return other == s })
+		s.setPaused(false)
+	})
+	if len(m.sources) == 0 {
+		m.stop()
+		m.running.Wait()
+	}
+}
+
+// Hold frees the slot of e until the dependency behind b is available or e may test
+// it. A nil b is the database; then cause is the error of a probe that began at probed.
+func (m *Monitor) Hold(e *schedule.Entry, b *breaker.Breaker, cause error, probed time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if b == nil && probed.Before(m.recovered) || b != nil && b.State() == breaker.Closed { // that outage is over
+		m.cfg.Schedule.Rest(e)
+		m.cfg.Schedule.Resume(e)
+		return
+	}
+	m.cfg.Schedule.WaitAt(e, m.begin(b, cause).barrier)
+}
+
+// Pause pauses one source for a reason of the caller, until resume is called.
+func (m *Monitor) Pause(s *Source) (resume func()) {
+	m.change(func() { s.ownPauses++ })
+	return func() { m.change(func() { s.ownPauses-- }) }
+}
+
+// Blocked reports whether the database or a gate is unavailable.
+func (m *Monitor) Blocked() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.outages[nil] != nil || slices.ContainsFunc(m.cfg.Gates, func(gate *breaker.Breaker) bool { return m.outages[gate] != nil })
+}
+
+// PausedByGate reports whether a gate keeps the sources paused.
+func (m *Monitor) PausedByGate() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pausedByGate()
+}
+
+func (m *Monitor) pausedByGate() (paused bool) {
+	for _, gate := range m.cfg.Gates {
+		if o := m.outages[gate]; o != nil {
+			if o.needsMessage {
+				return false
+			}
+			paused = true
+		}
+	}
+	return paused
+}
+
+// change runs f under the lock, then pauses or resumes the sources to match.
+func (m *Monitor) change(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f()
+	all := m.outages[nil] != nil || m.pausedByGate()
+	for _, s := range m.sources {
+		s.setPaused(all || s.ownPauses > 0)
+	}
+}
+
+func (s *Source) setPaused(paused bool) {
+	switch {
+	case s.Pauser == nil || paused == s.paused:
+	case paused:
+		s.Pauser.Pause()
+	default:
+		s.Pauser.Resume()
+	}
+	s.paused = paused
+}
+
+// watch begins an outage whenever a gate's breaker opens, also through its other users.
+func (m *Monitor) watch(ctx context.Context, gate *breaker.Breaker) {
+	for ctx.Err() == nil {
+		next := gate.Changed()
+		m.mu.Lock()
+		if gate.State() != breaker.Closed {
+			next = m.begin(gate, nil).ended
+		}
+		m.mu.Unlock()
+		select {
+		case <-next:
+		case <-ctx.Done():
+		}
+	}
+}

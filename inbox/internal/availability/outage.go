@@ -1,0 +1,136 @@
+package availability
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/internal/jitter"
+)
+
+// outage is the wait for one resource.
+type outage struct {
+	Outage
+	barrier      *schedule.Barrier
+	ended        chan struct{}
+	needsMessage bool // to test a gate with, so the sources run; written under Monitor.mu
+}
+
+// begin returns the current outage of a resource, or a new one. The caller holds mu.
+func (m *Monitor) begin(b *breaker.Breaker, cause error) *outage {
+	if o := m.outages[b]; o != nil {
+		return o
+	}
+	scope, await := schedule.Waiters, m.awaitDependency
+	switch {
+	case b == nil:
+		scope, await = schedule.All, m.awaitDatabase
+	case slices.Contains(m.cfg.Gates, b):
+		scope = schedule.AllButTrials
+	}
+	o := &outage{
+		Outage:  Outage{Breaker: b, Pauses: scope != schedule.Waiters, Err: cause},
+		barrier: m.cfg.Schedule.Close(scope),
+		ended:   make(chan struct{}),
+	}
+	m.outages[b] = o
+	m.spawn(func(ctx context.Context) { m.waitOut(ctx, o, await) })
+	return o
+}
+
+func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Context, *outage) (recovered bool)) {
+	ended := m.cfg.Report(ctx, o.Outage)
+	var sources []*Source
+	m.change(func() { sources = slices.Clone(m.sources) })
+	if o.Pauses {
+		for _, s := range sources {
+			s.Blocked()
+		}
+	}
+	ended(await(ctx, o))
+	m.change(func() {
+		if delete(m.outages, o.Breaker); o.Breaker == nil {
+			m.recovered = time.Now()
+		}
+	})
+	m.cfg.Schedule.Open(o.barrier)
+	close(o.ended)
+}
+
+func (m *Monitor) awaitDatabase(ctx context.Context, _ *outage) bool {
+	for n := 1; sleep(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, n), nil); n++ {
+		if m.cfg.Probe(ctx) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitDependency lets one message at a time test a dependency until its breaker
+// closes. Unless it is a gate, the wait also ends when no message needs it.
+func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
+	for fruitless := 0; ctx.Err() == nil; {
+		changed := o.Breaker.Changed()
+		if o.Breaker.State() == breaker.Closed {
+			return true
+		}
+		if wait := min(o.Breaker.RetryIn(), m.cfg.MaxDelay); wait > 0 {
+			m.needMessage(o, false)
+			fruitless = 0
+			sleep(ctx, wait, changed)
+			continue
+		}
+		trial := m.nextTrial(ctx, o, changed)
+		if trial == nil && !o.Pauses {
+			break
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case left := <-trial:
+			// The message made no call. If it runs again, it must not do so in a busy loop.
+			if fruitless++; left {
+				fruitless = 0
+			} else {
+				sleep(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, fruitless), changed)
+			}
+		}
+	}
+	return o.Breaker.State() == breaker.Closed
+}
+
+// nextTrial starts a trial, or returns nil. A gate prefers another message than the
+// last one, which may be the cause of the failures, and resumes the sources to get it.
+func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
+	patience := time.After(m.cfg.Patience)
+	for again := !o.Pauses; ; {
+		trial, arrival := m.cfg.Schedule.Try(o.barrier, again)
+		if trial != nil || !o.Pauses {
+			return trial
+		}
+		m.needMessage(o, true)
+		select {
+		case <-arrival:
+		case <-patience:
+			again = true
+		case <-changed:
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (m *Monitor) needMessage(o *outage, needs bool) { m.change(func() { o.needsMessage = needs }) }
+
+// sleep waits for d or wake. It returns false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,152 @@
+// Package journal finds messages that crash their process. The engine adds a mark
+// before user code runs and removes it afterwards. So a mark that remains means a crash.
+package journal
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/sqlfiles"
+)
+
+//go:embed queries
+var queries embed.FS
+
+// patience is how long End retries. After a shorter outage the mark is gone before
+// another process can receive the message.
+const patience = 2 * time.Second
+
+// Journal holds the marks of one consumer. It is safe for concurrent use.
+type Journal struct {
+	pool     *pgxpool.Pool
+	sql      sqlfiles.Set
+	consumer int32
+	timeout  time.Duration
+
+	mu    sync.Mutex // guards the fields below
+	own   map[dedup.ID]counts
+	ended []dedup.ID // own marks that could not be removed
+}
+
+// counts exist while a message has marks of this process, or a read is in progress.
+type counts struct{ added, removed, readers int }
+
+// New returns the journal of a consumer. Timeout bounds each statement except Purge.
+func New(pool *pgxpool.Pool, schemaName string, consumer int32, timeout time.Duration) *Journal {
+	return &Journal{pool: pool, sql: sqlfiles.Load(queries, schemaName), consumer: consumer, timeout: timeout, own: make(map[dedup.ID]counts)}
+}
+
+// Crashes counts the marks of a message, without those that this process had at any
+// time during the read.
+func (j *Journal) Crashes(ctx context.Context, id dedup.ID) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, j.timeout)
+	defer cancel()
+	var all int
+	before := j.count(id, counts{readers: 1})
+	err := j.pool.QueryRow(ctx, j.sql("count"), j.consumer, id).Scan(&all)
+	after := j.count(id, counts{readers: -1})
+	if err != nil {
+		return 0, fmt.Errorf("read the message's row in the journal: %w", err)
+	}
+	return max(all-(after.added-before.removed), 0), nil
+}
+
+// Begin commits a mark. After an error the caller must not call End.
+func (j *Journal) Begin(ctx context.Context, id dedup.ID) error {
+	j.count(id, counts{added: 1})
+	err := j.exec(ctx, j.sql("begin"), id)
+	if err != nil {
+		j.removeLater(id) // the mark may be written; removing one too many only grants another attempt
+	}
+	return err
+}
+
+// End removes a mark. After an error [Journal.CatchUp] removes it.
+func (j *Journal) End(ctx context.Context, id dedup.ID) error {
+	for began := time.Now(); ; time.Sleep(patience / 20) {
+		err := j.remove(ctx, id)
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || time.Since(began) >= patience {
+			j.removeLater(id)
+			return err
+		}
+	}
+}
+
+// CatchUp removes the marks that an outage left. After an error it keeps the rest.
+func (j *Journal) CatchUp(ctx context.Context) {
+	j.mu.Lock()
+	ids := j.ended
+	j.ended = nil
+	j.mu.Unlock()
+	for i, id := range ids {
+		if ctx.Err() != nil || j.remove(ctx, id) != nil {
+			j.removeLater(ids[i:]...)
+			return
+		}
+	}
+}
+
+// Forget removes all marks of a message, even if ctx has ended.
+func (j *Journal) Forget(ctx context.Context, id dedup.ID) error {
+	return j.exec(context.WithoutCancel(ctx), j.sql("forget"), id)
+}
+
+// ForgetSQL is the statement of Forget, for an operator's transaction. Its
+// arguments are the consumer and the message id.
+func ForgetSQL(schemaName string) string {
+	sql := sqlfiles.Load(queries, schemaName)
+	return sql("forget")
+}
+
+// Purge removes the marks of messages that have not run for age.
+func (j *Journal) Purge(ctx context.Context, age time.Duration) error {
+	if _, err := j.pool.Exec(ctx, j.sql("purge"), j.consumer, pgtype.Interval{Microseconds: age.Microseconds(), Valid: true}); err != nil {
+		return fmt.Errorf("purge the journal: %w", err)
+	}
+	return nil
+}
+
+func (j *Journal) remove(ctx context.Context, id dedup.ID) error {
+	err := j.exec(context.WithoutCancel(ctx), j.sql("end"), id)
+	if err == nil {
+		j.count(id, counts{removed: 1})
+	}
+	return err
+}
+
+func (j *Journal) removeLater(ids ...dedup.ID) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.ended = append(j.ended, ids...)
+}
+
+func (j *Journal) exec(ctx context.Context, sql string, id dedup.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, j.timeout)
+	defer cancel()
+	if _, err := j.pool.Exec(ctx, sql, j.consumer, id); err != nil {
+		return fmt.Errorf("write the message's row in the journal: %w", err)
+	}
+	return nil
+}
+
+// count adds delta to the counts of a message and returns the sum.
+func (j *Journal) count(id dedup.ID, delta counts) counts {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	c := j.own[id]
+	c = counts{c.added + delta.added, c.removed + delta.removed, c.readers + delta.readers}
+	if j.own[id] = c; c.added == c.removed && c.readers == 0 {
+		delete(j.own, id)
+	}
+	return c
+}

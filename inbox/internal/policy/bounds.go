@@ -1,0 +1,194 @@
+package policy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// These are the bounds of the repeats that cost no attempt. A stall is such a repeat
+// while the database is available.
+const (
+	MaxReruns   = 20              // collisions in a row; one more is a failed attempt
+	MaxStalls   = 20              // so many stalls of one message ...
+	MinStallAge = 2 * time.Minute // ... over at least this time are a failed attempt
+	ManyStalled = 10              // if so many messages stall and none is handled, the cause is common
+	MaxTooOld   = 100             // dead letters too_old in a row; one more halts the source
+	MaxCrashes  = 3               // of processes while the message was in progress
+
+	othersDelay = 5 * time.Second // at least, for a message that is left to other processes
+	roomDelay   = 5 * time.Second // at most, between two attempts to store in a full inbox
+)
+
+// Stalls counts the stalls of a message. The engine keeps it for the next delivery.
+type Stalls struct {
+	count   int
+	since   time.Time
+	handled int64 // Situation.Handled, halfway to MaxStalls
+	common  bool  // since then no message was handled, and many stalled
+
+	attempts    int // that failed by stalling
+	firstFailed time.Time
+}
+
+// probeOrWait is the action while the database is not known to be available.
+func (d *decision) probeOrWait(cause error) Action {
+	switch {
+	case d.s.Available == Unchecked:
+		return Action{Kind: Probe}
+	case d.s.Caller != Source:
+		return Action{Kind: GiveBack, Err: result.Outage(cause, d.s.ProbeErr)}
+	}
+	return Action{Kind: WaitFor, Err: errors.Join(d.s.ProbeErr, cause)}
+}
+
+// repeat decides about an error that is not the message's: an outage, or else a stall.
+func (d *decision) repeat(cause error) Action {
+	if d.s.Available != Yes {
+		return d.probeOrWait(cause)
+	}
+	if a, bounded := d.stall(cause, d.c.StallAge); bounded {
+		return a
+	}
+	d.outages++
+	switch often := d.outages > d.c.QuickAttempts; {
+	case often && d.s.Caller != Source:
+		return Action{Kind: GiveBack, Err: result.Outage(cause, nil)}
+	case often && d.s.Draining:
+		return Action{Kind: GiveBack, Err: result.ErrDraining}
+	}
+	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages), Err: cause}
+}
+
+// stall counts a stall. If the bound has a consequence, it returns that action and true.
+func (d *decision) stall(cause error, minAge time.Duration) (Action, bool) {
+	s := &d.Stalls
+	d.stalled = true
+	switch s.count++; s.count {
+	case 1:
+		s.since = d.s.Now
+	case MaxStalls / 2: // earlier successes may have begun before the fault
+		s.handled = d.s.Handled
+	}
+	if s.count < MaxStalls || d.s.Now.Sub(s.since) < minAge {
+		s.common = s.handled == d.s.Handled && d.s.StalledInARow >= ManyStalled
+		return Action{}, false
+	}
+	s.count = 0
+	switch {
+	case s.common && d.s.PausedByStall:
+	case s.common:
+		// Stalled messages may fill the source's window. One makes room in each pause.
+		if d.note = CommonFault; d.s.Caller == Source && d.handling() {
+			return d.store(0, cause), true
+		}
+	case d.s.Held == Unchecked && !d.s.Unidentified:
+		return Action{Kind: FindHolder}, true
+	case d.s.Held == Yes: // that session decides the outcome
+	case !d.handling():
+		d.note = Unrecordable
+	default:
+		if s.attempts > d.Failures.Attempts { // of earlier deliveries
+			d.Failures.Attempts, d.Failures.First = s.attempts, s.firstFailed
+		}
+		s.attempts, s.firstFailed = s.attempts+1, cmp.Or(s.firstFailed, d.s.Now)
+		return d.fail(fmt.Errorf("repeated at least %d times over %s while the database was available: %w", MaxStalls, minAge, cause)), true
+	}
+	return Action{}, false
+}
+
+// rerun repeats a collision. The pause grows, so that transactions on one row drift apart.
+func (d *decision) rerun(cause error) Action {
+	if d.rerunsBefore >= MaxReruns {
+		if cause = fmt.Errorf("after %d reruns: %w", MaxReruns, cause); d.s.Caller == Store {
+			return Action{Kind: GiveBack, Err: result.Outage(cause, nil)}
+		}
+		return d.fail(cause)
+	}
+	d.reruns, d.note = d.rerunsBefore+1, Rerun
+	return Action{Kind: RetryHere, After: d.backoff(2*time.Millisecond, 2*time.Second, d.reruns), Err: cause}
+}
+
+// inFlight waits for another process's call, which may take as long as a lease.
+func (d *decision) inFlight(cause error) Action {
+	if a, bounded := d.stall(cause, max(d.c.StallAge, d.c.Lease)); bounded {
+		return a
+	}
+	return d.waitForOther(cause)
+}
+
+// claimedElsewhere waits without a bound for the session that holds the claim, because
+// only that session can decide the outcome. It is named once it exceeds a handler's time.
+func (d *decision) claimedElsewhere(cause error) Action {
+	overdue := !d.nameHolder.IsZero() && d.s.Now.After(d.nameHolder)
+	switch {
+	case d.s.Caller == Store && d.waits >= MaxReruns:
+		return Action{Kind: GiveBack, Err: result.Outage(fmt.Errorf("after %d tries: %w", d.waits+1, cause), nil)}
+	case d.s.Caller == Store:
+	case d.s.Held == Unchecked && (overdue || d.s.Available == No):
+		return Action{Kind: FindHolder}
+	case d.s.Available != Yes: // the lock may be on a whole table
+		return d.probeOrWait(cause)
+	case overdue:
+		d.nameHolder = d.s.Now.Add(d.c.StallAge)
+	case d.nameHolder.IsZero():
+		d.nameHolder = d.s.Now.Add(min(d.c.HandlerTimeout, d.c.StallAge))
+	}
+	return d.waitForOther(cause)
+}
+
+func (d *decision) waitForOther(cause error) Action {
+	d.waits++
+	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits), Err: cause}
+}
+
+// waitForDependency needs no bound, because the breaker proves the outage.
+func (d *decision) waitForDependency(b *breaker.Breaker, cause error) Action {
+	d.outages++
+	switch open := d.s.Breakers[b].Open; {
+	case d.s.Caller != Source && (open || d.outages > d.c.QuickAttempts):
+		return Action{Kind: GiveBack, Breaker: b, Err: cause}
+	case d.s.Draining:
+		return Action{Kind: GiveBack, Err: result.ErrDraining}
+	case open:
+		return Action{Kind: WaitFor, Breaker: b, Err: cause}
+	}
+	// The breaker's retry budget is spent, or it closed a moment ago.
+	delay := d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages)
+	if refused, ok := errors.AsType[*breaker.OpenError](cause); ok {
+		delay = max(delay, min(refused.RetryIn, d.c.OutageMaxDelay))
+	}
+	return Action{Kind: RetryHere, After: delay, Err: cause}
+}
+
+// full holds the message, and with it its source, until the inbox has room.
+func (d *decision) full(cause error) Action {
+	if d.fulls++; d.fulls == 1 && d.s.Caller != Store {
+		d.note = InboxFull
+	}
+	switch {
+	case d.s.Caller != Source:
+		return Action{Kind: GiveBack, Err: cause}
+	case d.s.Draining:
+		return Action{Kind: GiveBack, Err: result.ErrDraining}
+	}
+	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, roomDelay, d.fulls), Err: cause}
+}
+
+// tooOld stops after many in a row: the group was reset, or the producer's clock is wrong.
+func (d *decision) tooOld(cause error) Action {
+	if d.s.TooOldInARow <= MaxTooOld {
+		d.note = TooOld
+		return d.deadLetter(dlq.TooOld, cause)
+	}
+	a := Action{Kind: Halt, Err: fmt.Errorf("after %d in a row: %w", MaxTooOld, cause)}
+	if d.s.Caller != Source {
+		a.Kind = GiveBack
+	}
+	return a
+}

@@ -1,0 +1,179 @@
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/pooler"
+	"github.com/semel-go/semel/internal/sqlstate"
+)
+
+// This file is the error table of docs/design.md: one function for each column.
+
+func (d *decision) handlerFailed(err error) Action {
+	if d.r.Expired { // after its deadline, the handler's error is only a consequence
+		err = fmt.Errorf("%w after %s: %w", result.ErrHandlerTimeout, d.c.HandlerTimeout, err)
+	}
+	switch b := breaker.Of(err); {
+	case handler.IsInFlight(err) && !d.r.Expired:
+		return d.inFlight(err)
+	case b != nil && (d.s.Breakers[b].Open || errors.As(err, new(*breaker.OpenError)) && !d.r.Expired):
+		return d.waitForDependency(b, err)
+	case d.r.Expired:
+		return d.fail(err)
+	case handler.IsPermanent(err):
+		return d.permanent(err)
+	case sqlstate.IsCollision(err):
+		return d.rerun(err)
+	case errors.Is(err, pooler.ErrLoses), handler.IsOutage(err) && sqlstate.IsMisinstalled(err):
+		return d.repeat(err)
+	case (d.r.ConnLost || sqlstate.IsOutage(err) || handler.IsOutage(err)) && d.s.Available != Yes:
+		return d.probeOrWait(err)
+	}
+	return d.fail(err)
+}
+
+func (d *decision) engineFailed(err error) Action {
+	switch {
+	case errors.Is(err, handler.ErrCodec): // a key service can be unavailable, whatever its error says
+		return d.repeat(err)
+	case d.r.Kind == result.ClaimFailed && sqlstate.Is(err, sqlstate.LockTimeout):
+		return d.claimedElsewhere(err)
+	case sqlstate.IsCollision(err):
+		return d.rerun(err)
+	// The probe comes first, because a server near wraparound refuses all writes with class 54.
+	case sqlstate.IsRefusedContent(err) && d.s.Available == Yes && !d.s.Unidentified:
+		return d.permanent(err)
+	}
+	return d.repeat(err)
+}
+
+func (d *decision) commitFailed(err error) Action {
+	switch {
+	case sqlstate.IsCollision(err):
+		return d.rerun(err)
+	case errors.Is(err, pgx.ErrTxCommitRollback), sqlstate.Of(err) != "" && !sqlstate.IsOutage(err):
+		return d.fail(err) // for example a deferred constraint
+	}
+	// The next claim waits for this transaction and then knows. A SELECT would prove nothing.
+	d.inDoubt, d.letter = true, d.r.Letter
+	return d.repeat(err)
+}
+
+// permanent decides about an error that a retry cannot change.
+func (d *decision) permanent(err error) Action {
+	switch {
+	case d.Plan.Work == result.DeadLetter:
+		return d.reduceLetter(err)
+	case d.s.Stored && errors.Is(err, handler.ErrUnknownType) && d.s.StoredFor <= d.c.Retry.MaxAge:
+		d.note = LeftToOthers // in a rolling deploy another process may have the handler
+		return d.store(othersDelay+d.backoff(othersDelay, othersDelay, 1), err)
+	case d.blamed != nil:
+		return d.waitForDependency(d.blamed, err)
+	case d.handling():
+		d.spend()
+	}
+	return d.deadLetter(reasonOf(err), err)
+}
+
+// reduceLetter plans a smaller dead letter or event. If that was refused too, the
+// content is not the cause, and the next attempt writes all of it again.
+func (d *decision) reduceLetter(err error) Action {
+	refused := &d.Plan.LetterRefused
+	if errors.As(err, new(*result.EventError)) {
+		refused = &d.Plan.EventRefused
+	}
+	if *refused != nil {
+		*refused = nil
+		return d.repeat(err)
+	}
+	*refused = err
+	return Action{Kind: Write, Err: err}
+}
+
+// fail spends an attempt.
+func (d *decision) fail(err error) Action {
+	if !d.handling() {
+		return d.repeat(err)
+	}
+	d.spend()
+	s, counted := d.charge(err)
+	left := s.allowance(d.Failures, counted, d.s.Now)
+	if left.exhausted() {
+		return d.deadLetter(dlq.Exhausted, err)
+	}
+	d.note = AttemptFailed
+	asked, isAsked := handler.RetryDelay(err)
+	// Quick attempts let the breaker see an outage. Once open, it obeys Retry-After itself.
+	mayOpenBreaker := breaker.Of(err) != nil && handler.IsUnavailable(err)
+	switch {
+	case d.Failures.Attempts >= d.c.QuickAttempts, asked > d.c.QuickMaxDelay && !mayOpenBreaker:
+		if !isAsked || s.defaultAttempts {
+			asked = max(asked, time.Duration(d.s.Random*float64(s.ceiling(left.used))))
+		}
+		a := d.store(asked, err)
+		a.AttemptsLeft = left.attemptsLeft
+		return a
+	case isAsked:
+		return Action{Kind: RetryHere, After: min(asked, d.c.QuickMaxDelay), Err: err}
+	}
+	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.Failures.Attempts), Err: err}
+}
+
+func (d *decision) spend() {
+	if d.Failures.Attempts++; d.Failures.Attempts == 1 {
+		d.Failures.First = d.s.Now
+	}
+	d.Failures.Last, d.failed = d.s.Now, true
+}
+
+// refund takes back the attempts that failed on a breaker that has opened since.
+func (d *decision) refund() (n int) {
+	if len(d.FailedCalls) == 0 || !d.handling() {
+		return 0
+	}
+	var kept []FailedCall
+	for _, call := range d.FailedCalls {
+		switch b := d.s.Breakers[call.Breaker]; {
+		case b.Open:
+			d.blamed = call.Breaker
+		case !b.ClosedAt.After(call.at):
+			kept = append(kept, call)
+			continue
+		}
+		n++
+		d.Failures.Tallies = parseTallies(d.Failures.Tallies).remove(call.retry).String()
+	}
+	d.FailedCalls = kept
+	if d.Failures.Attempts -= n; d.Failures.Attempts <= 0 {
+		d.Failures = result.Failures{}
+	}
+	return n
+}
+
+func reasonOf(err error) dlq.Reason {
+	switch {
+	case errors.Is(err, result.ErrUnusableID):
+		return dlq.BadID
+	case errors.Is(err, result.ErrAmbiguousID):
+		return dlq.AmbiguousID
+	case errors.Is(err, result.ErrCrashed):
+		return dlq.Crashed
+	case errors.Is(err, handler.ErrUndecodable):
+		return dlq.Undecodable
+	case errors.Is(err, handler.ErrUnknownType):
+		return dlq.UnknownType
+	case errors.Is(err, handler.ErrCallUnknown):
+		return dlq.CallUnknown
+	case errors.Is(err, handler.ErrPayloadTooLarge):
+		return dlq.TooLarge
+	}
+	return dlq.Permanent
+}

@@ -1,0 +1,162 @@
+// Package policy decides what follows an attempt. It reads no clock, random source,
+// breaker or database: [Situation] carries those facts. All bounds stand in bounds.go.
+package policy
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// Decide returns the next action and the history after it. It changes none of its arguments.
+func Decide(h History, r result.Result, s Situation, c *Config) (Action, History) {
+	d := decision{History: h, r: r, s: s, c: c, rerunsBefore: h.reruns, knownClaim: r.Claim == h.Plan.Claim}
+	d.reruns, d.Plan.FollowUp, d.Plan.Claim = 0, 0, cmp.Or(r.Claim, h.Plan.Claim)
+	refunded := d.refund()
+	a := d.decide()
+	if a.Kind == Probe || a.Kind == FindHolder {
+		return a, h
+	}
+	a.Note, a.Failed, a.Stalled, a.Refunded = d.note, d.failed, d.stalled, refunded
+	return a, d.History
+}
+
+// decision is one call of Decide, with its own copy of the history.
+type decision struct {
+	History
+	r result.Result
+	s Situation
+	c *Config
+
+	rerunsBefore    int
+	knownClaim      bool             // an earlier decision has counted the attempt of r.Claim
+	blamed          *breaker.Breaker // open, and behind an earlier failure
+	note            Note
+	failed, stalled bool
+}
+
+func (d *decision) decide() Action {
+	if d.r.Stopped != nil { // a shutdown or a caller's cancellation says nothing about the message
+		return Action{Kind: GiveBack, Err: d.r.Stopped}
+	}
+	switch err := d.r.Err; d.r.Kind {
+	case result.Committed:
+		return Action{Kind: Acknowledge, Outcome: d.r.Outcome, Letter: d.r.Letter}
+	case result.Recorded:
+		return d.recorded()
+	case result.Alias:
+		if d.Plan.ReplaceAlias = true; err != nil {
+			return d.deadLetter(reasonOf(err), err)
+		}
+		return d.rerun(errors.New("the message's id is on record as an alias"))
+	case result.Behind:
+		if d.s.Stored {
+			return d.followUp(result.PutBehind)
+		}
+		return d.store(0, nil)
+	case result.TooOld:
+		return d.tooOld(err)
+	case result.Gone:
+		return d.gone()
+	case result.Full:
+		return d.full(err)
+	case result.Rejected:
+		return d.deadLetter(reasonOf(err), err)
+	case result.Repeat:
+		return d.rerun(err)
+	case result.HandlerCommitted:
+		if d.Plan.ClaimCommitted, d.note = true, HandlerCommitted; !d.knownClaim {
+			d.spend()
+		}
+		return d.deadLetter(dlq.Permanent, err)
+	case result.Escaped: // a retry would repeat committed writes
+		d.spend()
+		return d.deadLetter(reasonOf(err), err)
+	case result.HandlerFailed:
+		return d.handlerFailed(err)
+	case result.CommitFailed:
+		return d.commitFailed(err)
+	default:
+		return d.engineFailed(err)
+	}
+}
+
+// recorded decides about a message whose claim met a record.
+func (d *decision) recorded() Action {
+	// While a synchronous standby is missing, a visible record may not be replicated.
+	if d.s.LastProbeFailed && d.s.Available != Yes {
+		return d.probeOrWait(errors.New("the message's record may not be replicated"))
+	}
+	switch outcome := d.r.Outcome; {
+	case d.inDoubt && !d.r.Differs && d.planned(outcome): // the COMMIT without an answer succeeded
+		return Action{Kind: Acknowledge, Outcome: outcome, Letter: d.letter}
+	case d.s.Stored && (outcome == handler.Stored || outcome == handler.Dead):
+		return d.repeat(errors.New("claim stored message: no row was written: the message was reopened meanwhile, or a trigger on processed_messages dropped the write"))
+	case d.s.Stored && outcome == handler.Skipped:
+		return d.followUp(result.RemoveSkipped)
+	case d.s.Stored:
+		return d.followUp(result.RemoveHandled)
+	case d.s.Surrogate:
+		return d.followUp(result.CountCopy)
+	case !d.r.Differs:
+		return Action{Kind: Acknowledge, Outcome: handler.Duplicate}
+	case d.c.SkipMismatch:
+		return Action{Kind: Acknowledge, Outcome: handler.Mismatch}
+	}
+	return d.followUp(result.RecordMismatch)
+}
+
+// planned reports whether the message's own COMMIT can have written the outcome.
+func (d *decision) planned(outcome handler.Outcome) bool {
+	if outcome == handler.Stored {
+		return d.Plan.Work == result.Store && !d.s.Stored
+	}
+	return (outcome == handler.Dead) == (d.Plan.Work == result.DeadLetter)
+}
+
+// gone ends a message whose row is no longer this process's.
+func (d *decision) gone() Action {
+	switch dead := d.Plan.Work == result.DeadLetter; {
+	case dead && d.inDoubt:
+		return Action{Kind: Acknowledge, Outcome: handler.Dead, Letter: d.letter}
+	case dead && d.s.Replay:
+		return Action{Kind: Acknowledge, Outcome: handler.Duplicate}
+	}
+	return Action{Kind: Acknowledge, Outcome: handler.Stored}
+}
+
+func (d *decision) deadLetter(reason dlq.Reason, cause error) Action {
+	d.Plan.Work, d.Plan.Reason, d.Plan.Err = result.DeadLetter, reason, cause
+	d.inDoubt, d.letter = false, nil // the next claim resolves the doubt about an earlier COMMIT
+	return Action{Kind: Write, Err: cause}
+}
+
+func (d *decision) store(delay time.Duration, cause error) Action {
+	d.Plan.Work, d.Plan.Delay, d.Plan.Err = result.Store, delay, cause
+	return Action{Kind: Write, After: delay, Err: cause}
+}
+
+func (d *decision) followUp(work result.Work) Action {
+	d.Plan.FollowUp, d.reruns = work, d.rerunsBefore // its own collisions are still in a row
+	return Action{Kind: Write}
+}
+
+// handling reports whether a failure can spend an attempt and lead to another plan.
+func (d *decision) handling() bool { return d.Plan.Work == result.Handle && !d.s.Unidentified }
+
+// backoff draws the n-th pause, counted from 1, with full jitter.
+func (d *decision) backoff(base, ceiling time.Duration, n int) time.Duration {
+	return time.Duration(d.s.Random * float64(doubled(base, ceiling, n-1)))
+}
+
+func doubled(base, ceiling time.Duration, times int) time.Duration {
+	if shift := max(times, 0); base > 0 && base <= ceiling>>shift {
+		return base << shift
+	}
+	return ceiling
+}

@@ -1,0 +1,97 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// tally counts the failed attempts of one schedule.
+type tally struct {
+	retry    Retry
+	attempts int
+	began    time.Duration // from the message's first failure to this schedule's first
+}
+
+// tallies has one entry for each schedule that a message has met.
+type tallies []tally
+
+// maxTallies bounds the history if RetryOf computes a new schedule for every error.
+const maxTallies = 16
+
+// add counts an attempt that failed at age, the time since the message's first failure.
+func (ts tallies) add(r Retry, age time.Duration) tallies {
+	if i := ts.index(r); i >= 0 {
+		ts[i].attempts++
+		return ts
+	}
+	if len(ts) == 0 {
+		age = 0 // earlier attempts without a tally may be of this schedule
+	}
+	if len(ts) >= maxTallies { // the merged entry has no Delay, so it matches no schedule
+		ts[1] = tally{retry: ts[:2].largest(Retry{}), attempts: ts[0].attempts + ts[1].attempts}
+		ts = ts[1:]
+	}
+	return append(ts, tally{retry: r, attempts: 1, began: age})
+}
+
+// remove takes back one attempt of a schedule.
+func (ts tallies) remove(r Retry) tallies {
+	if i := ts.index(r); i >= 0 {
+		ts[i].attempts--
+	}
+	return slices.DeleteFunc(ts, func(t tally) bool { return t.attempts == 0 })
+}
+
+func (ts tallies) index(r Retry) int {
+	return slices.IndexFunc(ts, func(t tally) bool { return t.retry == r })
+}
+
+// largest raises Attempts and MaxAge of r to the largest values in ts.
+func (ts tallies) largest(r Retry) Retry {
+	for _, t := range ts {
+		r.Attempts, r.MaxAge = max(r.Attempts, t.retry.Attempts), max(r.MaxAge, t.retry.MaxAge)
+	}
+	return r
+}
+
+// The tallies of a stored message are the last element of inbox_messages.errors.
+// That needs no column, and a replay resets them together with the errors.
+const (
+	talliesPrefix = "semel attempts by schedule: " // also in stored/queries/take.sql
+	tallyFormat   = "%d of %d (ns: delay %d to %d, max age %d, began %d)"
+)
+
+// String returns the stored form, which is empty without tallies.
+func (ts tallies) String() string {
+	if len(ts) == 0 {
+		return ""
+	}
+	parts := make([]string, len(ts))
+	for i, t := range ts {
+		parts[i] = fmt.Sprintf(tallyFormat, t.attempts, t.retry.Attempts, t.retry.Delay, t.retry.MaxDelay, t.retry.MaxAge, t.began)
+	}
+	return talliesPrefix + strings.Join(parts, "; ")
+}
+
+// parseTallies returns nil for any text that String did not write.
+func parseTallies(text string) tallies {
+	text, ok := strings.CutPrefix(text, talliesPrefix)
+	if !ok {
+		return nil
+	}
+	var ts tallies
+	for part := range strings.SplitSeq(text, "; ") {
+		var t tally
+		_, err := fmt.Sscanf(part, tallyFormat, &t.attempts, &t.retry.Attempts, &t.retry.Delay, &t.retry.MaxDelay, &t.retry.MaxAge, &t.began)
+		if err != nil || t.attempts < 1 || t.attempts > 1<<30 || len(ts) == maxTallies {
+			return nil
+		}
+		ts = append(ts, t)
+	}
+	return ts
+}
+
+// IsTallies reports whether an element of a row's errors holds its tallies.
+func IsTallies(text string) bool { return parseTallies(text) != nil }

@@ -1,0 +1,53 @@
+package result
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// Package inbox exports and documents these errors.
+var (
+	ErrOutage         = errors.New("database unavailable")
+	ErrDraining       = errors.New("consumer is draining")
+	ErrHandlerTimeout = errors.New("handler timeout")
+	ErrTxBroken       = errors.New("transaction cannot commit")
+	ErrTxEnded        = errors.New("the engine's transaction was ended by the handler")
+	ErrFull           = errors.New("inbox is full")
+	ErrTooOld         = errors.New("message is older than what is remembered")
+)
+
+// These errors select the reason of a dead letter.
+var (
+	ErrUnusableID  = errors.New("message has no usable id")
+	ErrAmbiguousID = errors.New("ambiguous message id")
+	ErrCrashed     = errors.New("the message killed its process")
+)
+
+// EventError says that a dead letter could be written, but not its event.
+type EventError struct{ Err error }
+
+func (e *EventError) Error() string { return e.Err.Error() }
+func (e *EventError) Unwrap() error { return e.Err }
+
+// Outage returns the error for a caller whose message must come again. Probe is nil
+// if the database is available.
+func Outage(cause, probe error) error {
+	if probe == nil && errors.Is(cause, handler.ErrCodec) {
+		return &codecError{cause}
+	}
+	return fmt.Errorf("%w: %w", ErrOutage, errors.Join(cause, probe))
+}
+
+// codecError is an [ErrOutage] whose text does not blame the database.
+type codecError struct{ error }
+
+func (e *codecError) Unwrap() error        { return e.error }
+func (e *codecError) Is(target error) bool { return target == ErrOutage }
+
+// Printable shortens and cleans text from outside for a log line or a text column.
+func Printable(text string) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(text[:min(len(text), 255)], "�"), "\x00", "�")
+}

@@ -1,0 +1,71 @@
+package schedule
+
+import "cmp"
+
+// Intake groups the entries of one source. They need no goroutine until they start.
+type Intake struct {
+	start func(*Entry)
+
+	// Guarded by Schedule.mu.
+	unstarted      list
+	halted, frozen bool
+	lastStarted    uint64 // the highest number of a started entry
+}
+
+// NewIntake returns an intake that calls start when an entry gets its first slot.
+func NewIntake(start func(*Entry)) *Intake {
+	return &Intake{start: start, unstarted: list{kind: byIntake}}
+}
+
+func (in *Intake) begin(e *Entry) {
+	e.started = true
+	in.unstarted.remove(e)
+	in.lastStarted = max(in.lastStarted, e.number)
+	in.start(e)
+}
+
+// Halt stops granting slots to the entries of an intake, permanently.
+func (s *Schedule) Halt(in *Intake) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	in.halted = true
+}
+
+// Freeze begins a shutdown and withdraws the late entries: those that entered after
+// the last started one, or after Halt all that never started. The others still run,
+// so that a source that acknowledges a prefix has no gap in it.
+func (s *Schedule) Freeze(in *Intake) (withdrawn []*Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	in.frozen = true
+	return s.withdraw(in, nil)
+}
+
+// Withdraw removes the entries of an intake that never started and match, and the
+// late ones. It returns them in order. An entry stays while an earlier one of its
+// key may still return to the source: [Schedule.Leave] of that one withdraws it.
+func (s *Schedule) Withdraw(in *Intake, match func(*Entry) bool) (withdrawn []*Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	return s.withdraw(in, match)
+}
+
+func (s *Schedule) withdraw(in *Intake, match func(*Entry) bool) (withdrawn []*Entry) {
+	if match == nil && !in.frozen {
+		return nil
+	}
+	for _, e := range in.unstarted.filter(func(e *Entry) bool { return e.late() || match != nil && match(e) }) {
+		first := cmp.Or(s.lanes[e.Key].first(func(other *Entry) bool { return other.Intake == in }), e)
+		firstWaits := first.started && first.state != running
+		if first == e || match != nil && match(e) && (!firstWaits || !match(first)) {
+			s.drop(e)
+			withdrawn = append(withdrawn, e)
+		}
+	}
+	return withdrawn
+}
+
+func (e *Entry) late() bool {
+	in := e.Intake
+	return in.frozen && !e.started && (in.halted || e.number > in.lastStarted)
+}

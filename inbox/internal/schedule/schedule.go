@@ -1,0 +1,232 @@
+// Package schedule decides which entry runs next. It knows keys, slots and order,
+// and nothing of messages, brokers or databases.
+//
+// A lane is the queue of one key. A slot is the right to run. An entry runs when it
+// is first in its lane, no [Barrier] holds it, and a slot is free.
+package schedule
+
+import "sync"
+
+type state int8
+
+const (
+	gone state = iota
+	behind
+	ready
+	held
+	running
+	resting
+	yielding // resting, and an entry may pass it
+)
+
+// Entry is one piece of work. Its exported fields must not change after [Schedule.Enter].
+type Entry struct {
+	Item   any
+	Key    uint64  // 0: in no lane
+	Intake *Intake // nil: its caller waits for the slot, and no barrier holds it
+	Passes bool    // it may pass an entry that yields
+
+	// Guarded by Schedule.mu.
+	state   state
+	started bool
+	number  uint64 // in the order of entering
+	links   [kinds]link
+	granted chan struct{}
+	waitsAt *Barrier // of scope Waiters
+	trial   *trial
+}
+
+// Granted receives once when a waiting entry gets a slot. An entry of an intake
+// gets its first slot through the intake's start function instead.
+func (e *Entry) Granted() <-chan struct{} { return e.granted }
+
+// Schedule is safe for concurrent use. It calls functions with its lock held, so
+// they must not block or call the schedule.
+type Schedule struct {
+	slots int
+
+	mu             sync.Mutex // guards the fields below, entries, intakes and barriers
+	running, total int
+	entered        uint64
+	lanes          map[uint64]list
+	ready, held    list
+	closed         [All + 1]int  // barriers by scope
+	arrival        chan struct{} // see Try
+}
+
+// New returns a schedule that runs at most slots entries at a time.
+func New(slots int) *Schedule { return &Schedule{slots: slots, lanes: make(map[uint64]list)} }
+
+// Enter puts e at the end of its lane and reports whether it has a slot already.
+func (s *Schedule) Enter(e *Entry) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.total++
+	s.entered++
+	e.number = s.entered
+	if e.Intake != nil {
+		e.Intake.unstarted.insert(e, nil)
+	}
+	switch head := s.lanes[e.Key].head; {
+	case head == nil:
+		s.joinLane(e, nil, ready)
+	case e.Passes && head.state == yielding:
+		s.move(head, behind)
+		s.joinLane(e, head, ready)
+	default:
+		s.joinLane(e, nil, behind)
+	}
+	s.dispatch()
+	if e.Intake == nil && e.state != running {
+		e.granted = make(chan struct{}, 1)
+	}
+	return e.state == running
+}
+
+// Rest frees the slot of e until [Schedule.Resume]. The entry keeps its lane.
+func (s *Schedule) Rest(e *Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.suspend(e, resting)
+}
+
+// Yield is Rest, but one entry with Passes may go first. When that one has left, e
+// is ready again without Resume.
+func (s *Schedule) Yield(e *Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.suspend(e, yielding)
+	if next := s.lanes[e.Key].first(func(other *Entry) bool { return other != e && other.Passes }); next != nil {
+		s.leaveLane(next)
+		s.move(e, behind)
+		s.joinLane(next, e, ready)
+	}
+}
+
+// Resume lets a resting entry wait for a slot.
+func (s *Schedule) Resume(e *Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	if e.state == resting || e.state == yielding {
+		s.move(e, ready)
+	}
+}
+
+// Leave removes e in any state. Before the next of its key can start, it withdraws
+// entries of the same intake as [Schedule.Withdraw] does.
+func (s *Schedule) Leave(e *Entry, match func(*Entry) bool) (withdrawn []*Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.drop(e)
+	if e.Intake == nil {
+		return nil
+	}
+	return s.withdraw(e.Intake, match)
+}
+
+// InLane reports whether an entry of key matches.
+func (s *Schedule) InLane(key uint64, match func(*Entry) bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lanes[key].first(match) != nil
+}
+
+// Counts returns the number of entries with and without a slot.
+func (s *Schedule) Counts() (running, waiting int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.running, s.total - s.running
+}
+
+// unlock ends a change: it hands out the slots that the change has made usable.
+func (s *Schedule) unlock() {
+	s.dispatch()
+	s.mu.Unlock()
+}
+
+func (s *Schedule) dispatch() {
+	for s.running < s.slots && s.ready.head != nil {
+		e := s.ready.head
+		if s.holds(e) {
+			s.move(e, held)
+			continue
+		}
+		s.move(e, running)
+		switch {
+		case e.granted != nil:
+			e.granted <- struct{}{} // one place, read once for each grant
+		case e.Intake != nil:
+			e.Intake.begin(e)
+		}
+	}
+}
+
+// move is the only place where the state of an entry changes.
+func (s *Schedule) move(e *Entry, to state) {
+	switch e.state {
+	case ready:
+		s.ready.remove(e)
+	case held:
+		s.held.remove(e)
+	case running:
+		s.running--
+	}
+	switch e.state = to; to {
+	case ready:
+		s.ready.insert(e, nil)
+	case held:
+		s.held.insert(e, nil)
+		if s.arrival != nil {
+			close(s.arrival)
+			s.arrival = nil
+		}
+	case running:
+		s.running++
+	}
+}
+
+func (s *Schedule) suspend(e *Entry, to state) {
+	if e.granted == nil {
+		e.granted = make(chan struct{}, 1)
+	}
+	s.move(e, to)
+	e.endTrial()
+}
+
+func (s *Schedule) drop(e *Entry) {
+	if e.state == gone {
+		return
+	}
+	s.total--
+	s.move(e, gone)
+	e.endTrial()
+	if e.Intake != nil && !e.started {
+		e.Intake.unstarted.remove(e)
+	}
+	if head := s.leaveLane(e); head != nil && head.state == behind {
+		s.move(head, ready)
+	}
+}
+
+func (s *Schedule) joinLane(e, before *Entry, as state) {
+	s.move(e, as)
+	if e.Key != 0 {
+		lane := s.lanes[e.Key]
+		lane.kind = byKey
+		lane.insert(e, before)
+		s.lanes[e.Key] = lane
+	}
+}
+
+// leaveLane returns the first entry that remains.
+func (s *Schedule) leaveLane(e *Entry) *Entry {
+	if e.Key == 0 {
+		return nil
+	}
+	lane := s.lanes[e.Key]
+	lane.remove(e)
+	if s.lanes[e.Key] = lane; lane.head == nil {
+		delete(s.lanes, e.Key)
+	}
+	return lane.head
+}

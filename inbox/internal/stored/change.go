@@ -1,0 +1,74 @@
+package stored
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+)
+
+// PutOff ends the lease of a row and sets the time of its next attempt.
+func (t *Table) PutOff(ctx context.Context, db DB, r *Row, d Delay) error {
+	_, err := t.exec(ctx, db, t.sql("retry"), r.ID, r.Owner, Interval(d.For), d.Attempts, d.failing(), d.errors())
+	return err
+}
+
+// SetAttempts lowers the failed attempts of a row.
+func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) error {
+	_, err := t.exec(ctx, db, t.sql("set_attempts"), r.ID, r.Owner, attempts)
+	return err
+}
+
+// Exists reports whether the row is still as it was taken.
+func (t *Table) Exists(ctx context.Context, db DB, r *Row) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("has_place"), r.ID, r.Seq, r.LetterID)
+	return n > 0, err
+}
+
+// Park turns a row into the placeholder of its dead letter. It reports false if the
+// lease has another owner. The caller holds the key's lock.
+func (t *Table) Park(ctx context.Context, db DB, r *Row, letterID int64) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("park"), r.ID, letterID, r.Owner)
+	return n > 0, err
+}
+
+// QueuePutBehind queues the return of a row that was taken before its turn.
+func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
+	t.QueueLock(b, r.Key)
+	b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner)
+}
+
+// QueueRemoveTaken queues the removal of a row that is still as it was taken, whoever
+// holds its lease.
+func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
+	hit(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID), removed)
+}
+
+// QueueRemove queues the removal of a row. If owner is not NULL, it must hold the lease.
+func (t *Table) QueueRemove(b *pgx.Batch, id dedup.ID, owner pgtype.UUID, removed *bool) {
+	hit(b.Queue(t.sql("remove"), t.consumer, id, owner), removed)
+}
+
+// QueueLockRow queues the lock of a message's row.
+func (t *Table) QueueLockRow(b *pgx.Batch, id dedup.ID) { b.Queue(t.sql("lock_row"), t.consumer, id) }
+
+// QueueReplay queues the insert or unparking of a dead letter's row, and sets r.Seq.
+// If r has an owner, the row is leased.
+func (t *Table) QueueReplay(b *pgx.Batch, r *Row, key []byte, lease time.Duration) {
+	t.QueueLock(b, r.Key)
+	b.Queue(t.sql("enqueue"), t.consumer, r.ID, r.Key, key, r.LetterID, r.Owner, Interval(lease)).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq) })
+}
+
+// QueueDecision queues the change of a dead letter from one of some states to another.
+func (t *Table) QueueDecision(b *pgx.Batch, letterID int64, to dlq.State, by string, changed *bool, from ...dlq.State) {
+	states := make([]string, len(from))
+	for i := range from {
+		states[i] = string(from[i])
+	}
+	hit(b.Queue(t.sql("decide_letter"), letterID, string(to), by, states), changed)
+}

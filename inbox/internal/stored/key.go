@@ -1,0 +1,76 @@
+package stored
+
+import (
+	"context"
+	"encoding/binary"
+	"math"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+)
+
+// Last is the seq of a message that is not stored: all stored ones come before it.
+const Last int64 = math.MaxInt64
+
+// KeyHash stands for a key in the table. It is NULL for an empty key.
+func KeyHash(key []byte) pgtype.Int8 {
+	if len(key) == 0 {
+		return pgtype.Int8{}
+	}
+	return pgtype.Int8{Int64: number(dedup.HashID([]byte("key"), key)), Valid: true}
+}
+
+// QueueLock queues the lock of a key, if there is a key. A transaction takes it before
+// it adds or removes a row, so that the order of seq is the order of commits.
+func (t *Table) QueueLock(b *pgx.Batch, key pgtype.Int8) {
+	if key.Valid {
+		b.Queue(t.sql("lock"), t.lockNumber(key.Int64))
+	}
+}
+
+// QueueBehind queues the check whether the key has a row before seq.
+func (t *Table) QueueBehind(b *pgx.Batch, key pgtype.Int8, seq int64, behind *bool) {
+	hit(b.Queue(t.sql("behind"), t.consumer, key, seq), behind)
+}
+
+// HasKey reports whether the key has a row.
+func (t *Table) HasKey(ctx context.Context, db DB, key []byte) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("behind"), KeyHash(key), Last)
+	return n > 0, err
+}
+
+// QueueNext queues the statement that makes the first row of a locked key ready.
+func (t *Table) QueueNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
+	if key.Valid {
+		hit(b.Queue(t.sql("go_on"), t.consumer, key), readied)
+	}
+}
+
+// Unpark deletes parked rows whose dead letter is settled or missing.
+func (t *Table) Unpark(ctx context.Context, db DB) (int64, error) {
+	return t.exec(ctx, db, t.sql("unpark_settled"))
+}
+
+// Resume makes rows ready whose predecessor is gone. If the consumer keeps no order,
+// it makes all rows ready that wait behind another.
+func (t *Table) Resume(ctx context.Context, db DB, ordered bool) (total int64, err error) {
+	if ordered {
+		return t.exec(ctx, db, t.sql("resume_stuck"))
+	}
+	const atOnce = 5000
+	for n := int64(atOnce); n == atOnce && err == nil; total += n {
+		n, err = t.exec(ctx, db, t.sql("resume_behind"), atOnce)
+	}
+	return total, err
+}
+
+func (t *Table) lockNumber(key int64) int64 {
+	var parts [12]byte
+	binary.BigEndian.PutUint32(parts[:], uint32(t.consumer))
+	binary.BigEndian.PutUint64(parts[4:], uint64(key))
+	return number(dedup.HashID([]byte("inbox key"), parts[:]))
+}
+
+func number(id dedup.ID) int64 { return int64(binary.BigEndian.Uint64(id[:8])) }

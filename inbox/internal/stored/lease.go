@@ -1,0 +1,115 @@
+package stored
+
+import (
+	"context"
+	"crypto/rand"
+	"math"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
+)
+
+// Row is a row that this process holds by a lease. A lease keeps other workers away.
+// Correctness does not depend on it: the claim ensures one effect, in order.
+type Row struct {
+	Owner       pgtype.UUID
+	Seq         int64
+	ID          dedup.ID
+	Key         pgtype.Int8
+	Fingerprint pgtype.Int8
+	LetterID    int64         // if set, this dead letter holds the message
+	Attempts    int           // that failed
+	Tallies     string        // see [Delay]
+	Failing     time.Duration // since the first failure
+	Age         time.Duration // since it was stored
+	Abandoned   bool          // its last lease expired
+	Content     msgrow.Row
+}
+
+// NewOwner returns a unique holder of leases.
+func NewOwner() pgtype.UUID {
+	owner := pgtype.UUID{Valid: true}
+	_, _ = rand.Read(owner.Bytes[:]) // never fails
+	return owner
+}
+
+// Take leases at most n ready rows of at most maxBytes, and returns the time until the
+// next one is due. The commit does not wait for the disk, because a lost lease is harmless.
+func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
+	// If it were cancelled, rows could stay leased and later count as abandoned.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
+	defer cancel()
+	var until pgtype.Interval
+	b := &pgx.Batch{}
+	b.Queue("begin isolation level read committed")
+	b.Queue("select set_config('synchronous_commit', 'off', true)")
+	b.Queue(t.sql("take"), t.consumer, owner, Interval(lease), n, int64(maxBytes)).Query(func(rows pgx.Rows) (err error) {
+		taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
+		return err
+	})
+	b.Queue(t.sql("next_due"), t.consumer).QueryRow(func(row pgx.Row) error { return row.Scan(pgscan.Interval(&until)) })
+	b.Queue("commit")
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return nil, 0, err
+	}
+	if !until.Valid {
+		return taken, math.MaxInt64, nil
+	}
+	return taken, duration(until), nil
+}
+
+func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
+	var (
+		r            = &Row{Owner: owner}
+		id           pgtype.UUID
+		letter       pgtype.Int8
+		failing, age pgtype.Interval
+		tallies      pgtype.Text
+	)
+	own := []any{&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, &r.Attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &r.Abandoned, &tallies}
+	err := row.Scan(append(own, r.Content.Targets()...)...)
+	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(failing), 0), duration(age)
+	r.Attempts = min(max(r.Attempts, 0), 1<<30) // an operator may have written any number
+	r.Tallies = tallies.String
+	return r, err
+}
+
+// Renew extends leases. It skips a row that an attempt has locked.
+func (t *Table) Renew(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, ids ...dedup.ID) error {
+	_, err := t.exec(ctx, db, t.sql("renew"), UUIDs(ids), owner, Interval(lease))
+	return err
+}
+
+// Release ends leases and makes the rows ready, even if ctx has ended.
+func (t *Table) Release(ctx context.Context, db DB, owner pgtype.UUID, ids ...dedup.ID) error {
+	_, err := t.exec(context.WithoutCancel(ctx), db, t.sql("release"), UUIDs(ids), owner)
+	return err
+}
+
+// UUIDs converts ids to a type that pgx can send in every exec mode.
+func UUIDs(ids []dedup.ID) []pgtype.UUID {
+	list := make([]pgtype.UUID, len(ids))
+	for i, id := range ids {
+		list[i] = pgtype.UUID{Bytes: id, Valid: true}
+	}
+	return list
+}
+
+// duration is a difference of two timestamps, which has no months, or the longest
+// that there is: one of them may be thousands of years away.
+func duration(i pgtype.Interval) time.Duration {
+	const longest, day = time.Duration(math.MaxInt64), 24 * time.Hour
+	switch days := time.Duration(i.Days); {
+	case days > longest/day-2:
+		return longest
+	case days < -longest/day+2:
+		return -longest
+	default:
+		return days*day + time.Duration(i.Microseconds)*time.Microsecond
+	}
+}

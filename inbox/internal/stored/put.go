@@ -1,0 +1,151 @@
+package stored
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pgscan"
+)
+
+// Delay records the failed attempts of a message and the time of its next one.
+type Delay struct {
+	For      time.Duration
+	Attempts int
+	Since    time.Time // the first failure
+	Errors   []string
+	Tallies  string // stored as the last error
+}
+
+func (d *Delay) failing() pgtype.Interval {
+	if d.Attempts == 0 {
+		return pgtype.Interval{}
+	}
+	return Interval(time.Since(d.Since))
+}
+
+func (d *Delay) errors() []string {
+	texts := new(msgrow.Alterations).Texts("errors", d.Errors)
+	if d.Tallies == "" {
+		return texts
+	}
+	return append(slices.Clip(texts), d.Tallies)
+}
+
+// NewRow is a message to store.
+type NewRow struct {
+	Delay
+	Claim     dedup.Entry
+	Message   *handler.Message
+	Payload   msgrow.Payload
+	Ordered   bool  // it waits behind the rows of its key
+	MaxPerKey int   // 0: no limit
+	LetterID  int64 // if set, the row is parked and this dead letter holds the message
+	IfClaimed bool  // insert it only if this transaction made the claim
+}
+
+// Put is the result of [Table.QueuePut].
+type Put struct{ Inserted, Ready bool }
+
+// QueuePut queues the lock of the key and the insert behind its rows.
+func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *Put) {
+	msg, key := r.Message, KeyHash(r.Message.Key)
+	if r.LetterID != 0 {
+		msg = &handler.Message{Key: msg.Key}
+	}
+	args := append(t.leadingArgs(r, key), r.Ordered, int64(r.MaxPerKey), pgtype.Int8{Int64: r.LetterID, Valid: r.LetterID != 0})
+	args = append(args, new(msgrow.Alterations).Values(msg, r.Payload)...)
+	t.QueueLock(b, key)
+	b.Queue(t.sql("store"), append(args, r.IfClaimed)...).Query(func(rows pgx.Rows) error {
+		if put.Inserted = rows.Next(); put.Inserted {
+			return rows.Scan(&put.Ready)
+		}
+		return rows.Err()
+	})
+}
+
+// ClaimAndPut claims and stores an unordered message in one statement. It reports
+// false if the id has a record. The caller bounds the time.
+func (t *Table) ClaimAndPut(ctx context.Context, db DB, r *NewRow, limits dedup.Limits) (bool, error) {
+	args := append(t.leadingArgs(r, KeyHash(r.Message.Key)), new(msgrow.Alterations).Values(r.Message, r.Payload)...)
+	tag, err := db.Exec(ctx, t.sql("store_at_once"), append(args, r.Claim.Text, limits.Lock())...)
+	return tag.RowsAffected() > 0, err
+}
+
+func (t *Table) leadingArgs(r *NewRow, key pgtype.Int8) []any {
+	return []any{t.consumer, key, r.Claim.MessageID, r.Claim.Fingerprint, r.Attempts, r.failing(), r.errors(), Interval(r.For)}
+}
+
+// PutAll stores claimed messages in their order. If a key is full, it stores none and
+// returns the first row that does not fit. The caller bounds the time.
+func (t *Table) PutAll(ctx context.Context, tx pgx.Tx, rows []*NewRow) (refused *NewRow, err error) {
+	spans, now, err := t.lockKeys(ctx, tx, rows)
+	if err != nil {
+		return nil, err
+	}
+	columns := append([]string{"consumer_id", "key_hash", "message_id", "fingerprint", "ready_at", "place"}, msgrow.Columns()...)
+	copied, err := tx.CopyFrom(ctx, pgx.Identifier{t.schema, "inbox_messages"}, columns, pgx.CopyFromSlice(len(rows), func(i int) ([]any, error) {
+		r, ready, place := rows[i], now, pgtype.Int8{}
+		key := KeyHash(r.Message.Key)
+		if r.Ordered {
+			s, behind := spans[key.Int64]
+			if !behind {
+				s.first = 1
+			}
+			if s.last++; r.MaxPerKey > 0 && s.last-s.first >= int64(r.MaxPerKey) {
+				refused = r
+				return nil, errors.New("key is full")
+			}
+			spans[key.Int64], ready.Valid, place = s, !behind, pgtype.Int8{Int64: s.last, Valid: true}
+		}
+		own := []any{t.consumer, key, r.Claim.MessageID, r.Claim.Fingerprint, ready, place}
+		return append(own, new(msgrow.Alterations).Values(r.Message, r.Payload)...), nil
+	}))
+	if dropped := len(rows) - int(copied); err == nil && dropped > 0 {
+		err = fmt.Errorf("a trigger on inbox_messages dropped %d of %d rows", dropped, len(rows))
+	}
+	if err != nil {
+		return refused, fmt.Errorf("copy into the inbox: %w", err)
+	}
+	return nil, nil
+}
+
+// span holds the places of the first and the last row of a key.
+type span struct{ first, last int64 }
+
+// lockKeys locks the keys of ordered rows, sorted to avoid deadlocks, and reads their spans.
+func (t *Table) lockKeys(ctx context.Context, tx pgx.Tx, rows []*NewRow) (spans map[int64]span, now pgtype.Timestamptz, err error) {
+	locks := map[int64]int64{}
+	for _, r := range rows {
+		if r.Ordered {
+			key := KeyHash(r.Message.Key).Int64
+			locks[key] = t.lockNumber(key)
+		}
+	}
+	spans = map[int64]span{}
+	b := &pgx.Batch{}
+	b.Queue(t.sql("lock_many"), slices.Sorted(maps.Values(locks)))
+	b.Queue(`SELECT timestamptz_send(clock_timestamp())`).QueryRow(func(row pgx.Row) error { return row.Scan(pgscan.Time(&now)) })
+	b.Queue(t.sql("ends"), t.consumer, slices.Collect(maps.Keys(locks))).Query(func(rows pgx.Rows) error {
+		var key int64
+		var s span
+		_, err := pgx.ForEachRow(rows, []any{&key, &s.last, &s.first}, func() error {
+			spans[key] = s
+			return nil
+		})
+		return err
+	})
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		return nil, now, fmt.Errorf("lock %d keys: %w", len(locks), err)
+	}
+	return spans, now, nil
+}

@@ -1,0 +1,77 @@
+// Package stored has the engine's statements on the table inbox_messages.
+//
+// A transaction takes locks in this order: the claim, the key, the row, the dead letter.
+package stored
+
+import (
+	"context"
+	"embed"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/sqlfiles"
+)
+
+//go:embed queries
+var queries embed.FS
+
+// DB is a pool, a connection or a transaction.
+type DB interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
+}
+
+// Table is the inbox of one consumer. It is safe for concurrent use.
+type Table struct {
+	schema   string
+	sql      sqlfiles.Set
+	consumer int32
+	timeout  time.Duration
+}
+
+// New returns the table of a schema. Timeout bounds each round trip that a method
+// makes. [Table.Of] selects the consumer.
+func New(schemaName string, timeout time.Duration) Table {
+	return Table{schema: schemaName, sql: sqlfiles.Load(queries, schemaName), timeout: timeout}
+}
+
+// Of returns the inbox of a consumer.
+func (t Table) Of(consumer int32) *Table {
+	t.consumer = consumer
+	return &t
+}
+
+// IsFull reports whether the inbox holds at least limit messages.
+func (t *Table) IsFull(ctx context.Context, db DB, limit int) (full bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	err = db.QueryRow(ctx, t.sql("is_full"), t.consumer, int64(limit), t.schema).Scan(&full)
+	return full, err
+}
+
+// exec runs a statement whose first argument is the consumer, and counts its rows.
+func (t *Table) exec(ctx context.Context, db DB, sql string, args ...any) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	tag, err := db.Exec(ctx, sql, append([]any{t.consumer}, args...)...)
+	return tag.RowsAffected(), err
+}
+
+// hit sets found, if it is not nil, to whether the statement had a row.
+func hit(q *pgx.QueuedQuery, found *bool) {
+	if found != nil {
+		q.Exec(func(tag pgconn.CommandTag) error {
+			*found = tag.RowsAffected() > 0
+			return nil
+		})
+	}
+}
+
+// Interval is d as an argument of a statement.
+func Interval(d time.Duration) pgtype.Interval {
+	return pgtype.Interval{Microseconds: d.Microseconds(), Valid: true}
+}

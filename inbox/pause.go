@@ -1,0 +1,137 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/policy"
+)
+
+// pauses is the state of the pauses that concern one source only.
+type pauses struct {
+	tooOld   atomic.Int64 // expired messages in a row
+	halted   atomic.Bool
+	byStall  atomic.Bool
+	stallLog throttle
+}
+
+// probe decides whether the database is available.
+func (in *Inbox) probe(ctx context.Context) error {
+	err := in.runner.Probe(ctx)
+	if in.shared.probeFailed.Store(err != nil); err != nil {
+		return fmt.Errorf("probe the database: %w", err)
+	}
+	in.journal.CatchUp(ctx)
+	return nil
+}
+
+// checkGates returns an error while a gate must not be tried. After that a caller may
+// pass, because a process without a source has no other message to try it with.
+func (in *Inbox) checkGates() error {
+	for _, gate := range in.cfg.Gates {
+		if gate.State() != breaker.Closed && gate.RetryIn() > 0 {
+			return gateError(gate)
+		}
+	}
+	return nil
+}
+
+func gateError(gate *breaker.Breaker) error {
+	return withDependency(gate, &breaker.OpenError{Breaker: gate, RetryIn: gate.RetryIn()})
+}
+
+// reportOutage is [availability.Config.Report].
+func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
+	log, began, resumed := in.log(), time.Now(), func(bool) {}
+	if o.Breaker != nil {
+		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
+	}
+	switch {
+	case o.Breaker == nil:
+		log.ErrorContext(ctx, "database is away: intake is paused, no attempt is spent; it goes on by itself", slog.Any("error", o.Err))
+		resumed = in.reportPause(ctx, o.Err, nil)
+	case o.Pauses:
+		log.ErrorContext(ctx, "dependency is away: intake is paused, no attempt is spent; it goes on by itself", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
+		resumed = in.reportPause(ctx, o.Err, o.Err)
+	default:
+		log.WarnContext(ctx, "dependency is away: messages that need it wait, no attempt is spent; they go on by themselves", slog.Any("seen_as", o.Breaker.Cause()))
+	}
+	return func(recovered bool) {
+		switch after := slog.Duration("after", time.Since(began)); {
+		case !recovered:
+		case o.Breaker == nil:
+			log.InfoContext(ctx, "database is back: intake goes on", after)
+		case o.Pauses:
+			log.InfoContext(ctx, "dependency is back: intake goes on", after)
+		default:
+			log.InfoContext(ctx, "dependency is back: messages that waited for it go on", after)
+		}
+		resumed(recovered)
+	}
+}
+
+// reportPause counts a pause and tells the observer. Dependency is the Err of its Resumed event.
+func (in *Inbox) reportPause(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
+	began := time.Now()
+	if !errors.Is(cause, ErrTooOld) {
+		in.counters.outages.Add(1)
+	}
+	in.counters.paused.Add(1)
+	in.observe(ctx, Event{Kind: Paused, Err: cause})
+	return func(recovered bool) {
+		if in.counters.paused.Add(-1); recovered {
+			in.observe(ctx, Event{Kind: Resumed, Err: dependency, Took: time.Since(began)})
+		}
+	}
+}
+
+// pauseForStalls pauses the source until a message is handled, at most for
+// [policy.MinStallAge]. The messages in this process keep trying.
+func (r *run) pauseForStalls(ctx context.Context, cause error) {
+	if r.pauses.byStall.Swap(true) {
+		return
+	}
+	in, began, handled := r.in, time.Now(), r.in.counters.handled()
+	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+	r.helpers.Go(func() {
+		ended, resume := in.reportPause(ctx, cause, nil), in.monitor.Pause(&r.source)
+		for running := true; running && in.counters.handled() == handled && time.Since(began) < in.policy.StallAge; {
+			running = sleep(in.cfg.QuickMaxDelay, r.drain.ended)
+		}
+		ended(!isClosed(r.drain.ended))
+		resume()
+		sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
+		r.pauses.byStall.Store(false)
+	})
+}
+
+// halt pauses the source until the run ends.
+func (r *run) halt(ctx context.Context, cause error) {
+	in := r.in
+	if in.schedule.Halt(r.intake); r.pauses.halted.Swap(true) {
+		return
+	}
+	in.log().ErrorContext(ctx, "one message after the other is older than what is remembered: intake is paused, a person must decide; set Config.TooOld to TooOldRun to handle them, or the group's offsets to where they were, and start again",
+		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+	r.helpers.Go(func() {
+		defer in.reportPause(ctx, cause, nil)(false)
+		defer in.monitor.Pause(&r.source)()
+		<-r.drain.begun
+		r.giveUp()
+		<-r.drain.ended
+	})
+}
+
+// keepsRevoked reports whether a started message stays although a pause has recalled it.
+// A gate needs such a message for its trial.
+func (r *run) keepsRevoked() bool {
+	p, ok := r.source.Pauser.(handler.RecallingPauser)
+	return ok && p.PauseRecalls() && r.in.monitor.PausedByGate()
+}

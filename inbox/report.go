@@ -1,0 +1,137 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// report passes a decision on to the counters, the log, the observer and the worker.
+func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
+	in := t.in
+	if a.Failed {
+		in.counters.failedAttempts.Add(1)
+	}
+	if a.Refunded > 0 {
+		in.counters.failedAttempts.Add(-int64(a.Refunded))
+	}
+	if a.Stalled && t.caller != policy.Store {
+		in.shared.stalled.count(in.counters.handled(), cmp.Or(t.ID, surrogateID(t.Message)))
+		if t.run != nil && !handler.IsInFlight(res.Err) && t.run.pauses.stallLog.due() {
+			t.log().WarnContext(ctx, "a statement of the engine went wrong in a database that answers: it is tried again, no attempt is spent", slog.Any("error", a.Err))
+		}
+	}
+	if a.Note != 0 {
+		t.reportNote(ctx, a)
+	}
+	if a.Letter != nil {
+		t.announce(context.WithoutCancel(ctx), a.Letter)
+	}
+	if res.Readied && t.Plan.Delay < pollAtRest {
+		signal(in.shared.rowReady)
+	}
+}
+
+func (t *task) reportNote(ctx context.Context, a policy.Action) {
+	cause := slog.Any("error", a.Err)
+	switch a.Note {
+	case policy.AttemptFailed:
+		number, delay := slog.Int("attempt", t.Failures.Attempts), slog.Duration("retry_in", a.After)
+		if a.Kind == policy.RetryHere {
+			t.log().WarnContext(ctx, "attempt failed", number, delay, cause)
+		} else {
+			t.log().WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), t.failingFor(), cause)
+		}
+		t.in.observe(ctx, Event{Kind: AttemptFailed, Message: t.Message, Attempt: t.Failures.Attempts, Err: a.Err, Delay: a.After})
+	case policy.Rerun:
+		t.in.counters.reruns.Add(1)
+	case policy.TooOld:
+		t.in.counters.tooOld.Add(1)
+	case policy.LeftToOthers:
+		t.log().WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
+	case policy.InboxFull:
+		t.log().ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
+	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
+		t.log().ErrorContext(ctx, "handler committed the engine's transaction")
+	case policy.Unrecordable:
+		t.log().ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
+	case policy.CommonFault:
+		if t.run != nil {
+			t.run.pauseForStalls(ctx, a.Err)
+		} else {
+			t.log().ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
+		}
+	}
+}
+
+// announce reports a committed dead letter.
+func (t *task) announce(ctx context.Context, letter *dlq.Letter) {
+	cause, id := t.Plan.Err, slog.Int64("dead_letter", letter.ID)
+	if letter.Reason == dlq.Mismatch {
+		cause = errors.New(letter.Errors[0])
+	}
+	t.log().ErrorContext(ctx, "message is dead: a person must decide",
+		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", t.Failures.Attempts), t.failingFor(), slog.Any("error", cause))
+	t.in.observe(ctx, Event{Kind: DeadLettered, Message: t.Message, Attempt: t.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
+	if notify := t.in.cfg.OnDeadLetter; notify != nil {
+		if err := recovered(func() { notify(ctx, letter) }); err != nil {
+			t.log().ErrorContext(ctx, "OnDeadLetter panicked; the dead letter is written all the same", id, slog.Any("error", err))
+		}
+	}
+}
+
+// reportHolder logs the session that holds the message and reports whether there is one.
+// If the search fails, it assumes so.
+func (t *task) reportHolder(ctx context.Context) bool {
+	session, err := t.in.runner.FindHolder(ctx, &t.Job)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		t.log().ErrorContext(ctx, "message waits, and the search for a session that holds it failed", slog.Any("error", err))
+	case session != "":
+		t.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", result.Printable(session)))
+	}
+	return err != nil || session != ""
+}
+
+var eventAt = [...]EventKind{
+	attempt.Claimed: Claimed, attempt.Handled: Handled, attempt.Leaving: Leaving, attempt.Storing: Storing,
+	attempt.Parking: Parking, attempt.Committing: Committing, attempt.Committed: Committed,
+}
+
+// Reached implements [attempt.Hooks].
+func (t *task) Reached(ctx context.Context, p attempt.Point, number int) {
+	if p == attempt.Claimed && t.tooOld().Load() != 0 && (t.run == nil || !t.run.pauses.halted.Load()) {
+		t.tooOld().Store(0)
+	}
+	t.in.observe(ctx, Event{Kind: eventAt[p], Message: t.Message, Attempt: number})
+}
+
+func (t *task) failingFor() slog.Attr {
+	return slog.Duration("failing_for", t.Failures.Last.Sub(t.Failures.First).Round(time.Millisecond))
+}
+
+func (t *task) log() *slog.Logger {
+	return t.in.cfg.Logger.With(slog.String("consumer", t.in.consumer),
+		slog.String("message_id", result.Printable(t.Message.ID)), slog.String("message_type", result.Printable(t.Message.Type)))
+}
+
+func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("consumer", in.consumer)) }
+
+// throttle lets a log line through once in 10 seconds.
+type throttle struct{ last atomic.Int64 }
+
+func (th *throttle) due() bool {
+	last, now := th.last.Load(), time.Now().UnixNano()
+	return now-last > int64(10*time.Second) && th.last.CompareAndSwap(last, now)
+}

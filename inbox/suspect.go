@@ -1,0 +1,111 @@
+package inbox
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// A suspect is a message that may have been in progress when a process died. At first
+// suspects run concurrently, each with a mark in the journal: a Kafka consumer can leave
+// thousands. After a second death a marked one runs alone. After a third it is dead.
+
+// suspicion is the state of a suspect.
+type suspicion struct {
+	id      dedup.ID // in the journal
+	crashes int      // that the journal shows
+	marked  bool
+}
+
+// isSuspect reports whether user code must run under a mark.
+func (t *task) isSuspect() bool {
+	if t.Row != nil {
+		return t.Row.Abandoned
+	}
+	onlyStored := t.in.cfg.Ordering == ViaInbox && !t.needsUserCode()
+	return t.Message.Origin.Redelivered && !onlyStored
+}
+
+// identifyChecked sets the task's identity. For a suspect it reads the journal first.
+func (t *task) identifyChecked(ctx context.Context) (res result.Result) {
+	if t.suspect == nil && t.caller != policy.Store && t.isSuspect() {
+		if t.suspect, res = t.readJournal(ctx); res.Kind != 0 {
+			return res
+		}
+	}
+	if s := t.suspect; s != nil && s.crashes+1 >= policy.MaxCrashes { // the first death left no mark
+		t.Identity = t.identityWithoutUserCode()
+		return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: it was under way when %d died, the last time alone", result.ErrCrashed, s.crashes+1)}
+	}
+	return t.isolated(ctx, t.needsUserCode(), func() result.Result {
+		t.Identity, res = t.identify(ctx)
+		return res
+	})
+}
+
+// readJournal returns nil if the message has its outcome already, or with a failure.
+func (t *task) readJournal(ctx context.Context) (*suspicion, result.Result) {
+	id := surrogateID(t.Message)
+	if !t.needsUserCode() {
+		job := t.Job
+		job.Identity = t.identityWithoutUserCode()
+		if settled, res := t.in.runner.Settled(ctx, &job); settled || res.Kind != 0 {
+			return nil, res
+		}
+		id = job.ID
+	}
+	crashes, err := t.in.journal.Crashes(ctx, id)
+	if err != nil {
+		return nil, result.Failure(ctx, result.EngineFailed, err)
+	}
+	return &suspicion{id: id, crashes: crashes}, result.Result{}
+}
+
+// isolated runs f. If f runs user code for a suspect that the journal knows, it first
+// waits until no other such suspect runs in this process.
+func (t *task) isolated(ctx context.Context, userCode bool, f func() result.Result) result.Result {
+	if t.suspect == nil || !userCode {
+		return f()
+	}
+	if alone := &t.in.shared.alone; t.suspect.crashes > 0 {
+		for end := alone.take(dedup.ID{}, t); end != nil; end = alone.take(dedup.ID{}, t) {
+			if err := t.rest(ctx, nil, end.done); err != nil {
+				return stopped(err)
+			}
+		}
+		defer alone.leave(dedup.ID{}, 0)
+	}
+	// With one connection, the mark must come before the claim takes it.
+	return t.marked(ctx, t.in.pool.Config().MaxConns < 2, f)
+}
+
+// marked runs f, under a mark if that is needed. A waiting message has no mark, because
+// it cannot have crashed the process.
+func (t *task) marked(ctx context.Context, needed bool, f func() result.Result) result.Result {
+	if !needed || t.suspect.marked {
+		return f()
+	}
+	if err := t.in.journal.Begin(ctx, t.suspect.id); err != nil {
+		return result.Failure(ctx, result.EngineFailed, err)
+	}
+	t.suspect.marked = true
+	res := f()
+	t.suspect.marked = false
+	if err := t.in.journal.End(ctx, t.suspect.id); err != nil {
+		t.log().WarnContext(ctx, "end of an attempt is not journaled yet", slog.Any("error", err))
+	}
+	return res
+}
+
+// endSuspicion removes the marks of earlier deaths from a message that was admitted, and so had its chance.
+func (t *task) endSuspicion(ctx context.Context) {
+	if t.suspect != nil && t.suspect.crashes > 0 && t.admitted {
+		if err := t.in.journal.Forget(ctx, t.suspect.id); err != nil {
+			t.log().WarnContext(ctx, "the journal keeps an attempt that has ended: if the message is a suspect again, that counts as a death", slog.Any("error", err))
+		}
+	}
+}

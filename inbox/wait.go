@@ -1,0 +1,114 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/semel-go/semel/inbox/internal/policy"
+)
+
+// rest frees the task's slot until timer or wake fires, then waits for a slot again.
+func (t *task) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
+	if t.caller != policy.Store {
+		t.in.schedule.Rest(&t.entry)
+		return t.await(ctx, timer, wake, nil)
+	}
+	select { // Store uses no slot
+	case <-timer:
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+// yield is rest, but stored messages of the task's key may pass it and make room.
+func (t *task) yield(ctx context.Context, d time.Duration) error {
+	t.releaseCopies(0) // one of them may be its own copy
+	t.in.schedule.Yield(&t.entry)
+	return t.await(ctx, time.After(d), nil, nil)
+}
+
+// waitOut waits for the database or a dependency.
+func (t *task) waitOut(ctx context.Context, action policy.Action) error {
+	t.in.monitor.Hold(&t.entry, action.Breaker, action.Err, t.probed)
+	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
+		return t.await(ctx, nil, nil, t.run.drain.begun)
+	}
+	return t.await(ctx, nil, nil, nil)
+}
+
+// probe tests the database. If the task is cancelled or revoked first, it returns that cause.
+func (t *task) probe(ctx context.Context) (failure, cause error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if t.run != nil {
+		t.run.helpers.Go(func() {
+			select {
+			case <-t.delivery.Revoked:
+				cancel(ErrRevoked)
+			case <-ctx.Done():
+			}
+		})
+	}
+	t.probed = time.Now()
+	if failure = t.in.probe(ctx); failure != nil {
+		cause = context.Cause(ctx)
+	}
+	return failure, cause
+}
+
+// await waits until the task has a slot. Timer and wake resume a resting task, and stop
+// ends the wait. Each may be nil. After an error the task must leave the schedule.
+func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
+	var revoked <-chan struct{}
+	if t.run != nil {
+		revoked, stop = t.delivery.Revoked, cmp.Or(stop, t.run.drain.givenUp)
+	}
+	for {
+		select {
+		case <-t.entry.Granted():
+			return nil
+		case <-timer:
+			t.in.schedule.Resume(&t.entry)
+		case <-wake:
+			wake = nil
+			t.in.schedule.Resume(&t.entry)
+		case <-revoked:
+			if revoked = nil; !t.run.keepsRevoked() {
+				return cmp.Or(context.Cause(ctx), ErrRevoked)
+			}
+		case <-stop:
+			return ErrDraining
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// sleep waits for d. It returns false if done is closed first.
+func sleep(d time.Duration, done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// signal sends on a channel with one place, unless a signal is waiting there.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
