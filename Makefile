@@ -65,10 +65,16 @@ test: services-up ## run the tests against real services, with -race, without th
 	@scripts/compiler.sh
 	@scripts/pgbouncer.sh
 	@scripts/psycopg.sh
+	@scripts/tools.sh gotestsum
+	@$(MAKE) -j2 -k test-library test-modules
+
+# The library's tests often wait for brokers, so the other modules run beside them.
+.PHONY: test-library test-modules
+test-library:
 	@$(with_services) scripts/gotest.sh '$(PKG)' -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARALLEL) -run '$(RUN)'
-	@echo "examples"
-	@cd examples && packages=$$(go list -find ./... | grep -v '/blobstore$$') && ../scripts/gotest.sh "$$packages" -count=1 -timeout $(TIMEOUT)
-	@echo "bench"
+
+test-modules:
+	@cd examples && packages=$$(go list -find ./... | grep -v '/blobstore$$') && ../scripts/gotest.sh "$$packages" -p 1 -count=1 -timeout $(TIMEOUT)
 	@$(with_services) bash -c 'cd bench && ../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
 
 .PHONY: test-all
@@ -134,7 +140,7 @@ soak: export SEMEL_TEST_ALL := 1
 soak: services-up ## run under load and disturbances for an hour; fail if it loses, doubles or grows (SOAK_FOR=1h)
 	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m go test -count=1 -timeout 1h -run '^(TestOutage_|TestChurn_)' ./internal/systemtest
 	@$(with_services) SEMEL_TEST_PUBLISHED=5000000 go test -count=1 -timeout 1h -run '^TestPlans_' ./outbox
-	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 go test -count=1 -timeout 1h -run '^(TestPlans_BesideWaitingRows|TestWork_ManyWaitForTheirNextAttempt|TestStrict_ManyBehind)$$' ./inbox
+	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 go test -count=1 -timeout 1h -run '^(TestPlans_BesideWaitingRows|TestPlans_BlockedKeys|TestWork_ManyWaitForTheirNextAttempt|TestStrict_ManyBehind)$$' ./inbox ./inbox/internal/stored
 	@$(with_services) SEMEL_TEST_MODEL=300 go test -count=1 -timeout 1h -run '^TestModel$$' ./inbox
 	@$(with_services) go run ./internal/soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -plant '$(PLANT)'
 
