@@ -20,6 +20,9 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // names the place and never shows the payload. As always in encoding/json,
 // unknown fields are ignored and the payload null is the zero T.
 //
+// The payload must be UTF-8, with or without a byte order mark. For UTF-16,
+// UTF-32 and compressed payloads, the error names the encoding.
+//
 // It panics if h is nil.
 func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) error) Func {
 	if h == nil {
@@ -27,8 +30,13 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		var value T
-		if err := json.Unmarshal(msg.Payload, &value); err != nil {
-			return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), reflect.TypeFor[T](), ErrUndecodable, whereJSONFails(err)))
+		payload := withoutBOM(msg.Payload)
+		if err := json.Unmarshal(payload, &value); err != nil {
+			reason := whereJSONFails(err, int64(len(msg.Payload)-len(payload)))
+			if !json.Valid(payload) {
+				reason += encodingAdvice(msg)
+			}
+			return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), reflect.TypeFor[T](), ErrUndecodable, reason))
 		}
 		return h(ctx, tx, value, msg)
 	}
@@ -36,15 +44,15 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 
 // whereJSONFails says what is wrong and where, without the payload's own
 // words: the standard library's messages quote characters and numbers from it.
-func whereJSONFails(err error) string {
+func whereJSONFails(err error, skipped int64) string {
 	var syntax *json.SyntaxError
 	var mistyped *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
-		return fmt.Sprintf("not JSON at byte %d", syntax.Offset)
+		return fmt.Sprintf("not JSON at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &mistyped):
 		kind, _, _ := strings.Cut(mistyped.Value, " ") // "number 12.50": only the word
-		return fmt.Sprintf("a JSON %s where %s has a %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, mistyped.Offset)
+		return fmt.Sprintf("a JSON %s where %s has a %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
 	default:
 		return fmt.Sprintf("refused by %T", err) // a type's own UnmarshalJSON: its text may quote
 	}

@@ -1,6 +1,9 @@
 package handler
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Message is one thing that happened, as a producer told it. The same message
 // may arrive many times; [Message.ID] is how the copies are recognised.
@@ -43,13 +46,25 @@ type Message struct {
 	OccurredAt time.Time
 
 	// Payload is the body as it came. Nil is a tombstone where the source has
-	// such a thing (Kafka), and otherwise the same as empty.
+	// such a thing (Kafka), and otherwise the same as empty. For an unwrapped
+	// CloudEvent it is the event's data.
 	Payload []byte
 
 	// Stable is the part of Payload that is the same in every copy of the message,
 	// where the source knows that a producer changes the rest when it sends again.
 	// Copies are compared by it, and it is not stored. Nil: all of Payload.
 	Stable []byte
+
+	// Variant names the shape of Payload if a producer sends one message in several
+	// shapes, such as Stripe's API versions. A copy with a Variant is a mismatch only
+	// against a record of the same Variant. It is ignored if ID is a UUID, and it is
+	// empty in a message that is read from the inbox.
+	Variant string
+
+	// Envelope is the message as it arrived, if [Message.ReadHeaders] unwrapped a
+	// structured CloudEvent. An inbox with Config.ID or BadIDPosition handles
+	// Envelope instead of this message. The field is not stored.
+	Envelope *Message
 
 	// Headers are all headers as they came, also those that fill the fields above.
 	Headers Headers
@@ -131,6 +146,16 @@ func (h Headers) All(name string) [][]byte {
 func (h Headers) text(name string) string {
 	for i := range h {
 		if h[i].Name == name && len(h[i].Value) > 0 {
+			return string(h[i].Value)
+		}
+	}
+	return ""
+}
+
+// textFold is like text, but ignores the case of names, as HTTP does.
+func (h Headers) textFold(name string) string {
+	for i := range h {
+		if strings.EqualFold(h[i].Name, name) && len(h[i].Value) > 0 {
 			return string(h[i].Value)
 		}
 	}

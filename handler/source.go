@@ -1,6 +1,9 @@
 package handler
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Source is where messages come from: a Kafka group member, a RabbitMQ
 // consumer, a queue in memory.
@@ -130,4 +133,11 @@ type OrderedPublisher interface {
 type LimitedPublisher interface {
 	Publisher
 	AtOnce() int
+}
+
+// SlowPublisher is a [Publisher] that may need longer than a relay's default
+// attempt. AttemptTimeout returns the time that one call of Publish should get.
+type SlowPublisher interface {
+	Publisher
+	AttemptTimeout() time.Duration
 }

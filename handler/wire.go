@@ -2,22 +2,26 @@ package handler
 
 import (
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Names of the headers that Semel writes and reads.
 const (
-	HeaderID            = "message-id"
-	HeaderType          = "message-type"
-	HeaderKey           = "message-key"
-	HeaderVersion       = "message-version"
-	HeaderCorrelationID = "correlation-id"
-	HeaderCausationID   = "causation-id"
-	HeaderSource        = "source"
-	HeaderContentType   = "content-type"
-	HeaderOccurredAt    = "occurred-at"
-	HeaderTraceparent   = "traceparent"
-	HeaderTracestate    = "tracestate"
+	HeaderID              = "message-id"
+	HeaderType            = "message-type"
+	HeaderKey             = "message-key"
+	HeaderVersion         = "message-version"
+	HeaderCorrelationID   = "correlation-id"
+	HeaderCausationID     = "causation-id"
+	HeaderSource          = "source"
+	HeaderContentType     = "content-type"
+	HeaderContentEncoding = "content-encoding"
+	HeaderOccurredAt      = "occurred-at"
+	HeaderTraceparent     = "traceparent"
+	HeaderTracestate      = "tracestate"
 )
 
 // headerDebeziumID is where Debezium's outbox event router, and Wolverine, put
@@ -32,7 +36,20 @@ const headerDebeziumID = "id"
 // already; a CloudEvents id in binary mode (source, one space, id); Debezium's
 // id. A header that cannot be read leaves its field empty: headers are data
 // from outside and never fail a message.
+//
+// If none of these gives an id and m is a CloudEvent in structured mode
+// (application/cloudevents+json), m is converted to binary mode. Its data becomes
+// the payload, and its attributes become ce_ headers. See [Message.Envelope].
+//
+// The version is decimal text or a big-endian integer of up to 8 bytes.
 func (m *Message) ReadHeaders() {
+	m.readFields()
+	if m.ID == "" {
+		m.unwrapCloudEvent()
+	}
+}
+
+func (m *Message) readFields() {
 	h := m.Headers
 	if len(h) == 0 {
 		return
@@ -59,9 +76,7 @@ func (m *Message) ReadHeaders() {
 		}
 	}
 	if m.Version == 0 {
-		if v, err := strconv.ParseInt(h.text(HeaderVersion), 10, 64); err == nil {
-			m.Version = v
-		}
+		m.Version = number(h.text(HeaderVersion))
 	}
 	if m.OccurredAt.IsZero() {
 		m.OccurredAt = firstTime(h.text(HeaderOccurredAt), event.time)
@@ -101,29 +116,28 @@ func (m *Message) WriteHeaders() Headers {
 	return out
 }
 
-// cloudEvent is the identity of a CloudEvents message in binary mode.
-type cloudEvent struct{ id, source, kind, time string }
-
-// readCloudEvent reads the attributes of a CloudEvents message in binary mode:
-// "ce_" on Kafka, "cloudEvents_" or "cloudEvents:" on AMQP. It is one only when
-// all four required attributes are there. Its id is unique per source, so the
-// two together are the identity.
-func readCloudEvent(h Headers) (cloudEvent, bool) {
-	for _, prefix := range [...]string{"ce_", "cloudEvents_", "cloudEvents:"} {
-		if h.text(prefix+"specversion") == "" {
-			continue
-		}
-		e := cloudEvent{
-			id:     h.text(prefix + "id"),
-			source: h.text(prefix + "source"),
-			kind:   h.text(prefix + "type"),
-			time:   h.text(prefix + "time"),
-		}
-		if e.id != "" && e.source != "" && e.kind != "" {
-			return e, true
-		}
+// number reads a header as decimal text, or as a big-endian integer of up to
+// 8 bytes. It returns 0 for other text: as bytes, "v1.2" would be a huge version.
+func number(value string) int64 {
+	if value == "" {
+		return 0
 	}
-	return cloudEvent{}, false
+	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return n
+	}
+	text := strings.TrimRight(value, "\r\n")
+	isText := text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
+	if isText || len(value) > 8 {
+		return 0
+	}
+	n := int64(int8(value[0])) //nolint:gosec // two's complement
+	for i := 1; i < len(value); i++ {
+		n = n<<8 | int64(value[i])
+	}
+	if n < 0 && len(value)%4 != 0 { // only int32 and int64 are known to be signed
+		return 0
+	}
+	return n
 }
 
 // fill sets an empty field to the first value that is not empty.

@@ -194,6 +194,7 @@ func (q *Queue) notify() {
 func sent(msg *handler.Message) *handler.Message {
 	c := clone(msg)
 	c.Headers = cloneHeaders(msg.WriteHeaders())
+	c.Envelope = nil // a broker does not carry it
 	c.ReadHeaders()
 	if c.Origin.Time.IsZero() {
 		c.Origin.Time = time.Now()
