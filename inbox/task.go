@@ -45,6 +45,7 @@ type task struct {
 }
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
+	msg = in.cfg.formOf(msg)
 	t := &task{in: in, caller: caller}
 	t.Job = attempt.Job{
 		Message: withUsableID(msg), Ordered: in.cfg.Ordering != PerKey && len(msg.Key) > 0, ReadFirst: caller == policy.Store,

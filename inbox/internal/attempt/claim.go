@@ -128,7 +128,8 @@ func (j *Job) recorded(seen dedup.Seen) result.Result {
 	case !seen.Found:
 		return result.Result{Kind: result.EngineFailed, Err: fmt.Errorf("claim message: %w", dedup.ErrNoRecord)}
 	}
-	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: seen.Differs(j.Fingerprint)}
+	sameShape := j.Variant == "" || j.Variant == seen.Variant
+	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: sameShape && seen.Differs(j.Fingerprint)}
 }
 
 // Settled reports whether the message has its outcome, so that no user code will run.

@@ -1,0 +1,79 @@
+package inbox_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+// Case B13: one event arrives in two shapes, also at a process that knows no variants.
+// The other shape is a duplicate, and changed content in the same shape is a mismatch.
+func TestVariants(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{})
+	for name, accept := range map[string]func(context.Context, *handler.Message) (handler.Outcome, error){
+		"Process": in.Process,
+		"Store":   in.Store,
+		"StoreAll": func(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
+			outcomes, err := in.StoreAll(ctx, []*handler.Message{msg})
+			if err != nil {
+				return 0, err
+			}
+			return outcomes[0], nil
+		},
+		"StoreTx": func(ctx context.Context, msg *handler.Message) (outcome handler.Outcome, err error) {
+			err = pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error {
+				outcome, err = in.StoreTx(ctx, tx, msg)
+				return err
+			})
+			return outcome, err
+		},
+	} {
+		send := func(id, variant, payload string) handler.Outcome {
+			outcome, err := accept(t.Context(), &handler.Message{ID: name + id, Variant: variant, Payload: []byte(payload)})
+			require.NoError(t, err)
+			return outcome
+		}
+		send("new", "v1", "a")
+		require.Equal(t, handler.Duplicate, send("new", "v2", "b"), name)
+		require.Equal(t, handler.Duplicate, send("new", "", "a"), name)
+		require.Equal(t, handler.Mismatch, send("new", "v1", "c"), name)
+		send("old", "", "a")
+		require.Equal(t, handler.Duplicate, send("old", "v1", "a"), name)
+		require.Equal(t, handler.Duplicate, send("old", "v2", "b"), name)
+	}
+	require.Len(t, b.letters(t), 4)
+	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1`, dedup.Fingerprint("", []byte("a"))))
+}
+
+// Case B10: a consumer has recorded structured CloudEvents by Config.ID or by position.
+// A copy from a source that unwraps such events is still a duplicate.
+func TestEnvelope_KeepsRecordedIdentity(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, cfg := range []inbox.Config{
+		{BadID: inbox.BadIDPosition},
+		{ID: func(msg *handler.Message) (string, error) { return string(msg.Payload), nil }},
+	} {
+		in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, cfg)
+		msg := &handler.Message{
+			ContentType: "application/cloudevents+json", Origin: handler.Origin{Transport: "kafka", Position: "t/0/1"},
+			Payload: []byte(`{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":[1]}`),
+		}
+		for _, want := range []handler.Outcome{handler.Processed, handler.Duplicate} {
+			outcome, err := in.Process(t.Context(), msg)
+			require.NoError(t, err)
+			require.Equal(t, want, outcome)
+			msg.ReadHeaders()
+		}
+	}
+}
