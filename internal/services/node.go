@@ -189,6 +189,18 @@ func RabbitMQUser(tb testing.TB, password, configure, write, read string) string
 	return address.String()
 }
 
+// LimitRabbitMQUser sets limits, given as JSON, for the user in a URL from [RabbitMQUser].
+func LimitRabbitMQUser(tb testing.TB, userURL, limits string) {
+	tb.Helper()
+	address, err := url.Parse(userURL)
+	if err != nil {
+		tb.Fatal("limit a RabbitMQ user: not a URL")
+	}
+	if out, err := nodeScript(tb, "ctl", filepath.Join(root(tb), ".services"), "set_user_limits", address.User.Username(), limits); err != nil {
+		tb.Fatalf("run rabbitmqctl set_user_limits: %v\n%s", err, out)
+	}
+}
+
 func nodeScript(tb testing.TB, args ...string) (string, error) {
 	tb.Helper()
 	out, err := exec.Command(nodeScriptPath(tb), args...).CombinedOutput() //nolint:gosec // our own script

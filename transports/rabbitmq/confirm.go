@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// otherProperties is room for all properties of a message but its headers: six
+// otherProperties is room for all properties of a message but its headers: seven
 // short strings and some numbers.
 const otherProperties = 2_048
 

@@ -98,10 +98,12 @@
 // Until a source has consumed for the first time, an answer of the broker that
 // says no to its configuration ends Run: credentials, virtual host or
 // permission refused (403, 530), queue or exchange missing (404), declared
-// differently (406), not possible at all (503, 540). The broker drops the
+// differently (406), not possible at all (503, 540), a deprecated feature such as
+// a transient queue denied (541). The broker drops the
 // socket of a wrong password without a word, so that one is believed when it
 // happens twice in a row. After the source has consumed once, and for
 // everything else (no route to the host, a timeout, a broker that shuts down,
+// a limit on connections or channels that is reached,
 // an exclusive consumer that is already there), it waits, with backoff and
 // jitter, as long as its context lives, says so in the log and in
 // [Source.Stats], and goes on when the broker lets it.

@@ -54,11 +54,15 @@ func refused(err error) bool {
 	if !errors.As(err, &e) || (!e.Server && !guessed(err)) {
 		return false
 	}
+	// RabbitMQ uses 530 and 541 for both kinds of failure: only its text tells them apart.
 	switch e.Code {
+	case amqp.NotAllowed: // a missing or forbidden virtual host, unless it is a limit on connections or channels
+		return !strings.Contains(e.Reason, ") is reached") && !strings.Contains(e.Reason, "reached the maximum")
+	case amqp.InternalError: // a denied or removed feature, such as transient queues
+		return strings.Contains(e.Reason, "Feature `") || strings.Contains(e.Reason, " is deprecated")
 	case amqp.AccessRefused, // credentials, permission
 		amqp.NotFound,           // queue or exchange is not there
 		amqp.PreconditionFailed, // declared before with other properties
-		amqp.NotAllowed,         // virtual host missing or closed to the user
 		amqp.NotImplemented,     // a stream with this consumer, say
 		amqp.CommandInvalid:     // an exchange type that the broker lacks
 		return true

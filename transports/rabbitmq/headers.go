@@ -21,10 +21,11 @@ func tableHeaders(table amqp.Table) handler.Headers {
 	if len(table) == 0 {
 		return nil
 	}
+	table = withNestedTypes(table)
 	headers := make(handler.Headers, 0, len(table))
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		values := []any{table[name]}
-		if list, ok := table[name].([]any); ok && len(list) > 1 && !slices.ContainsFunc(list, nested) {
+		if list := repeats(table[name]); list != nil {
 			values = list
 		}
 		for _, value := range values {
@@ -33,6 +34,14 @@ func tableHeaders(table amqp.Table) handler.Headers {
 		}
 	}
 	return headers
+}
+
+// repeats returns the values of an array that stands for a repeated header, or nil.
+func repeats(value any) []any {
+	if list, ok := value.([]any); ok && len(list) > 1 && !slices.ContainsFunc(list, nested) {
+		return list
+	}
+	return nil
 }
 
 // headersTable returns headers as a table.
@@ -62,6 +71,7 @@ func headersTable(headers handler.Headers) (amqp.Table, error) {
 	for name, values := range repeated {
 		table[name] = values
 	}
+	restoreNestedTypes(table, headers)
 	return table, nil
 }
 

@@ -162,7 +162,8 @@ func TestMessage_Properties(t *testing.T) {
 	require.Equal(t, &handler.Message{
 		ID: "id", Type: "type", CorrelationID: "correlation", ContentType: "text/plain",
 		OccurredAt: time.Unix(1_700_000_000, 0).UTC(), Payload: []byte("body"),
-		Origin: handler.Origin{Transport: "rabbitmq", Topic: b.queue, RoutingKey: b.queue},
+		Headers: handler.Headers{{Name: "content-type", Value: []byte("text/plain"), Tag: 'S'}},
+		Origin:  handler.Origin{Transport: "rabbitmq", Topic: b.queue, RoutingKey: b.queue},
 	}, d.Message)
 	d.Settled()
 	r.stop(t)

@@ -1,6 +1,8 @@
 package rabbitmq
 
 import (
+	"cmp"
+
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
@@ -19,7 +21,7 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 		CorrelationID: d.CorrelationId,
 		ContentType:   d.ContentType,
 		Payload:       d.Body,
-		Headers:       tableHeaders(d.Headers),
+		Headers:       withProperties(tableHeaders(d.Headers), d),
 		Origin: handler.Origin{
 			Transport:   "rabbitmq",
 			Topic:       queue,
@@ -38,8 +40,10 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 			msg.OccurredAt = d.Timestamp.UTC()
 		}
 	}
-	if msg.OccurredAt.IsZero() && brokertime.Plausible(d.Timestamp) {
-		msg.OccurredAt = d.Timestamp.UTC() // last: it has whole seconds, the header has them exactly
+	for m := msg; m != nil; m = m.Envelope {
+		if m.OccurredAt.IsZero() && brokertime.Plausible(d.Timestamp) {
+			m.OccurredAt = d.Timestamp.UTC() // last: it has whole seconds, the header has them exactly
+		}
 	}
 	return msg
 }
@@ -54,13 +58,16 @@ func publishing(msg *handler.Message) (amqp.Publishing, error) {
 		return amqp.Publishing{}, err
 	}
 	p := amqp.Publishing{
-		MessageId:     property(msg.ID),
-		Type:          property(msg.Type),
-		CorrelationId: property(msg.CorrelationID),
-		ContentType:   property(msg.ContentType),
-		DeliveryMode:  amqp.Persistent,
-		Headers:       table,
-		Body:          msg.Payload,
+		MessageId:       property(msg.ID),
+		Type:            property(msg.Type),
+		CorrelationId:   property(msg.CorrelationID),
+		ContentType:     cmp.Or(property(msg.ContentType), takeProperty(table, handler.HeaderContentType)),
+		ContentEncoding: takeProperty(table, handler.HeaderContentEncoding),
+		AppId:           takeProperty(table, HeaderAppID),
+		ReplyTo:         takeProperty(table, HeaderReplyTo),
+		DeliveryMode:    amqp.Persistent,
+		Headers:         table,
+		Body:            msg.Payload,
 	}
 	if msg.OccurredAt.Unix() > 0 { // the property is unsigned
 		p.Timestamp = msg.OccurredAt

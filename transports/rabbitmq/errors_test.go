@@ -1,0 +1,70 @@
+package rabbitmq_test
+
+import (
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/services"
+	"github.com/semel-go/semel/transports/rabbitmq"
+	"github.com/semel-go/semel/transports/transporttest"
+)
+
+// Case B17: the old process of a rolling deploy holds the user's last connection or channel.
+// The new source waits, and consumes after the old process has ended.
+func TestSource_UserLimitReached(t *testing.T) {
+	t.Parallel()
+
+	services.Long(t)
+	for _, limit := range []string{"max-connections", "max-channels"} {
+		b := setup(t)
+		config := b.sourceConfig()
+		config.URL = services.RabbitMQUser(t, "s3cret", ".*", ".*", ".*")
+		services.LimitRabbitMQUser(t, config.URL, `{"`+limit+`":3}`)
+		var old []*amqp.Connection
+		for range 3 {
+			conn, err := amqp.Dial(config.URL)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = conn.Close() })
+			_, err = conn.Channel()
+			require.NoError(t, err)
+			old = append(old, conn)
+		}
+		r := run(t, config, transporttest.SinkConfig{})
+		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, patience, tick)
+		require.Empty(t, r.result, "Run ended: %v", r.source.Stats().LastError)
+
+		for _, conn := range old {
+			require.NoError(t, conn.Close())
+		}
+		r.await(t, rabbitmq.Consuming)
+		r.stop(t)
+	}
+}
+
+// Case B17: the broker answers 530 or 541 at the start, for a temporary or a lasting reason.
+// Only a lasting reason, such as a denied transient queue, ends Run.
+func TestSource_AmbiguousCodes(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, tt := range []struct {
+		code   int
+		reason string
+		final  bool
+	}{
+		{541, "INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated.\nBy default, this feature is not permitted anymore.", true},
+		{541, "INTERNAL_ERROR - access to vhost 'deprecated' refused for user 'u': vhost 'deprecated' is down", false},
+		{530, "NOT_ALLOWED - access to vhost '/' refused for user 'u': connection limit (1) is reached", false},
+		{530, "NOT_ALLOWED - vhost limit not found", true},
+	} {
+		answer := &amqp.Error{Code: tt.code, Reason: tt.reason, Server: true}
+		config := b.sourceConfig()
+		config.Declare = func(*amqp.Channel) error { return answer }
+		r := run(t, config, transporttest.SinkConfig{})
+		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, patience, tick)
+		r.cancel()
+		require.Equal(t, tt.final, r.ended(t) != nil, tt.reason)
+	}
+}

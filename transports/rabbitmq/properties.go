@@ -1,0 +1,48 @@
+package rabbitmq
+
+import (
+	"slices"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// Headers that stand for AMQP properties, as [handler.HeaderContentType] and
+// [handler.HeaderContentEncoding] do. A source fills them from the properties,
+// and a publisher fills the properties from them.
+const (
+	HeaderAppID   = "app-id"
+	HeaderReplyTo = "reply-to"
+)
+
+// withProperties adds the properties of d to sorted headers. A property precedes
+// a header that has its name and another value.
+func withProperties(headers handler.Headers, d *amqp.Delivery) handler.Headers {
+	for _, p := range [...]struct{ name, value string }{
+		{HeaderAppID, d.AppId},
+		{handler.HeaderContentEncoding, d.ContentEncoding},
+		{handler.HeaderContentType, d.ContentType},
+		{HeaderReplyTo, d.ReplyTo},
+	} {
+		at, found := slices.BinarySearchFunc(headers, p.name, func(h handler.Header, name string) int { return strings.Compare(h.Name, name) })
+		if p.value != "" && (!found || string(headers[at].Value) != p.value) {
+			headers = slices.Insert(headers, at, handler.Header{Name: p.name, Value: []byte(p.value), Tag: tagText})
+		}
+	}
+	return headers
+}
+
+// takeProperty returns the property that a header stands for. A single value also
+// stays in the table. Of two different values, the first moves to the property,
+// which reverses [withProperties].
+func takeProperty(table amqp.Table, name string) string {
+	text, _ := table[name].(string)
+	if values, ok := table[name].([]any); ok && len(values) > 1 {
+		if text, _ = values[0].(string); len(values) == 2 && property(text) != "" && values[1] != text {
+			table[name] = values[1]
+		}
+	}
+	return property(text)
+}
