@@ -69,7 +69,8 @@ type RelayConfig struct {
 	// alive: how long its events wait after it was killed. Defaults to 60 s.
 	Lease time.Duration
 
-	// AttemptTimeout bounds one attempt to publish. Defaults to 5 s.
+	// AttemptTimeout bounds one attempt to publish. Defaults to 5 s. For a
+	// [handler.SlowPublisher] (HTTP: 25 s), the default rises as far as Lease and MaxAge allow.
 	AttemptTimeout time.Duration
 
 	// RetryDelay and RetryMaxDelay shape the pause after a failed attempt: after
@@ -170,6 +171,15 @@ func (c RelayConfig) withDefaults() RelayConfig {
 		c.Logger = slog.Default()
 	}
 	return c
+}
+
+// withDefaultsFor also gives a slow publisher its time, within the bounds of validate.
+func (c RelayConfig) withDefaultsFor(publisher handler.Publisher) RelayConfig {
+	d := c.withDefaults()
+	if slow, ok := publisher.(handler.SlowPublisher); ok && c.AttemptTimeout == 0 {
+		d.AttemptTimeout = max(d.AttemptTimeout, min(slow.AttemptTimeout(), d.Lease/2, d.MaxAge-d.RetryMaxDelay))
+	}
+	return d
 }
 
 func (c RelayConfig) validate(maxConns int32) error {

@@ -47,7 +47,7 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	case publisher == nil:
 		return nil, errors.New("make relay: publisher is nil")
 	}
-	cfg = cfg.withDefaults()
+	cfg = cfg.withDefaultsFor(publisher)
 	if err := cfg.validate(pool.Config().MaxConns); err != nil {
 		return nil, fmt.Errorf("make relay: %w", err)
 	}

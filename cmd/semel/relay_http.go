@@ -27,7 +27,7 @@ type httpFlags struct {
 }
 
 const (
-	defaultHTTPTimeout = 4 * time.Second
+	defaultHTTPTimeout = 20 * time.Second
 	defaultHTTPAtOnce  = 100
 )
 

@@ -97,14 +97,20 @@ func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, endi
 			return nil, tooNew
 		}
 	}
-	e := h.scheme.read(r.Header, body)
+	arrived := callback{r.Header, body, h.scheme.read(r.Header, body)}
+	c, unwrapped := h.unwrap(arrived)
+	e := c.event
 	switch named := slices.Contains(h.cfg.Types, e.kind); {
 	case h.cfg.RequireLive && e.test:
 		return nil, notLive
 	case len(h.cfg.Types) > 0 && e.kind != "" && !named, e.greeting && !named:
 		return nil, ignored // what has no type that can be read is kept: a person must see it
 	}
-	return h.message(r.Header, body, e, signed), unknown
+	msg := h.message(c.header, c.body, e, signed)
+	if unwrapped {
+		msg.Envelope = h.message(arrived.header, arrived.body, arrived.event, signed)
+	}
+	return msg, unknown
 }
 
 // settle stores a message. A provider that hangs up does not stop that: it will come

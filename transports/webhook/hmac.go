@@ -54,6 +54,10 @@ type HMACConfig struct {
 	TimestampHeader string
 	TimestampUnit   time.Duration
 
+	// TimestampPrefix replaces TimestampHeader if the time is one of the parts of
+	// Header: "ts=" for "ts=...;h1=...". It needs Separator and Prefix.
+	TimestampPrefix string
+
 	// IDHeader holds the id of the message. It is signed only if {id} is in the
 	// template; if not, whoever has seen one delivery can send it again under
 	// another id.
@@ -67,7 +71,13 @@ type HMACConfig struct {
 	// TypeHeader holds the type. Like any header it is not signed.
 	TypeHeader string
 
-	// ContentTypes are those of the bodies. Defaults to application/json.
+	// CloudEvents reads id, type and time from a CloudEvent in binary or structured
+	// mode, instead of IDHeader or ID. The id is source, one space, id. In binary
+	// mode these attributes are headers, and the signature does not cover them.
+	CloudEvents bool
+
+	// ContentTypes are those of the bodies. Defaults to application/json and
+	// application/cloudevents+json.
 	ContentTypes []string
 }
 
@@ -88,7 +98,7 @@ func HMAC(cfg HMACConfig) Preset {
 			traits.headers = append(traits.headers, strings.ToLower(name))
 		}
 	}
-	if cfg.TimestampHeader != "" {
+	if cfg.hasTimestamp() {
 		traits.tolerance = 5 * time.Minute
 	}
 	err := errors.Join(cfg.validate(), checkSecrets(cfg.Secrets, s.add), s.compile())
@@ -118,7 +128,7 @@ func (c HMACConfig) withDefaults() HMACConfig {
 		}
 	}
 	if len(c.ContentTypes) == 0 {
-		c.ContentTypes = []string{"application/json"}
+		c.ContentTypes = []string{"application/json", cloudEventsJSON}
 	}
 	c.Secrets, c.ContentTypes = slices.Clone(c.Secrets), slices.Clone(c.ContentTypes)
 	for _, name := range []*string{&c.Header, &c.TimestampHeader, &c.IDHeader, &c.TypeHeader} {
@@ -126,6 +136,8 @@ func (c HMACConfig) withDefaults() HMACConfig {
 	}
 	return c
 }
+
+func (c HMACConfig) hasTimestamp() bool { return c.TimestampHeader != "" || c.TimestampPrefix != "" }
 
 func (c HMACConfig) validate() error {
 	var errs []error
@@ -145,15 +157,21 @@ func (c HMACConfig) validate() error {
 	if c.IDHeader != "" && c.ID != "" {
 		refuse("IDHeader is %q and ID %q; the id is in one of them", c.IDHeader, c.ID)
 	}
-	if c.IDHeader == "" && c.ID == "" {
+	if c.CloudEvents && (c.IDHeader != "" || c.ID != "") {
+		refuse("CloudEvents is set; IDHeader and ID must be empty")
+	}
+	if c.TimestampPrefix != "" && (c.TimestampHeader != "" || c.Separator == "" || c.Prefix == "") {
+		refuse("TimestampPrefix is %q; it needs Separator and Prefix, and no TimestampHeader", c.TimestampPrefix)
+	}
+	if c.IDHeader == "" && c.ID == "" && !c.CloudEvents {
 		refuse("IDHeader and ID are empty; one of them must say where the id is")
 	}
 	if c.TypeHeader != "" && c.Type != "" {
 		refuse("TypeHeader is %q and Type %q; the type is in one of them", c.TypeHeader, c.Type)
 	}
 	signsTime := strings.Contains(c.Template, "{timestamp}")
-	if (c.TimestampHeader != "") != signsTime {
-		refuse("TimestampHeader is %q and Template %q; a time that is not signed proves no age, and {timestamp} needs its header", c.TimestampHeader, c.Template)
+	if c.hasTimestamp() != signsTime {
+		refuse("TimestampHeader is %q and Template %q; a time that is not signed proves no age, and {timestamp} needs its header or TimestampPrefix", c.TimestampHeader, c.Template)
 	}
 	if signsTime && c.TimestampUnit != time.Second && c.TimestampUnit != time.Millisecond {
 		refuse("TimestampUnit is %s; it must be time.Second or time.Millisecond", c.TimestampUnit)
@@ -201,39 +219,63 @@ func (s *generic) verify(h http.Header, body []byte) (signed time.Time, err erro
 			signatures = append(signatures, s.cfg.Encoding.bytes(encoded))
 		}
 	}
-	if s.cfg.TimestampHeader != "" {
-		at, err := oneLine(h, s.cfg.TimestampHeader)
-		if err != nil {
+	var at string
+	if s.cfg.hasTimestamp() {
+		if at, err = s.timestamp(h, texts); err != nil {
 			return signed, err
 		}
 		if signed, err = unix(at, s.cfg.TimestampUnit); err != nil {
 			return signed, err
 		}
 	}
-	parts, err := s.fill(h, body)
+	parts, err := s.fill(h, at, body)
 	if err != nil {
 		return signed, err
 	}
 	return signed, anyOf(s.keys, signatures, parts...)
 }
 
-func (s *generic) sign(h http.Header, body []byte, at time.Time) error {
-	switch s.cfg.TimestampUnit {
-	case time.Second:
-		h.Set(s.cfg.TimestampHeader, strconv.FormatInt(at.Unix(), 10))
-	case time.Millisecond:
-		h.Set(s.cfg.TimestampHeader, strconv.FormatInt(at.UnixMilli(), 10))
+// timestamp returns the signed time, from its own header or from the parts of Header.
+func (s *generic) timestamp(h http.Header, parts []string) (string, error) {
+	if s.cfg.TimestampHeader != "" {
+		return oneLine(h, s.cfg.TimestampHeader)
 	}
-	parts, err := s.fill(h, body)
+	var found []string
+	for _, part := range parts {
+		if at, ok := strings.CutPrefix(part, s.cfg.TimestampPrefix); ok {
+			found = append(found, at)
+		}
+	}
+	if len(found) != 1 {
+		return "", errMalformed
+	}
+	return found[0], nil
+}
+
+func (s *generic) sign(h http.Header, body []byte, at time.Time) error {
+	stamp, prefix := strconv.FormatInt(at.Unix(), 10), s.cfg.Prefix
+	if s.cfg.TimestampUnit == time.Millisecond {
+		stamp = strconv.FormatInt(at.UnixMilli(), 10)
+	}
+	switch {
+	case s.cfg.TimestampHeader != "":
+		h.Set(s.cfg.TimestampHeader, stamp)
+	case s.cfg.TimestampPrefix != "":
+		prefix = s.cfg.TimestampPrefix + stamp + s.cfg.Separator + prefix
+	}
+	parts, err := s.fill(h, stamp, body)
 	if err != nil {
 		return fmt.Errorf("set its %s first, once: %w", s.cfg.IDHeader, err)
 	}
-	h.Set(s.cfg.Header, s.cfg.Prefix+s.cfg.Encoding.text(s.keys[0].sum(parts...)))
+	h.Set(s.cfg.Header, prefix+s.cfg.Encoding.text(s.keys[0].sum(parts...)))
 	return nil
 }
 
 func (s *generic) read(h http.Header, body []byte) event {
 	found := s.paths.read(body)
+	if s.cfg.CloudEvents {
+		found.readCloudEvent(h)
+	}
 	if s.cfg.IDHeader != "" {
 		found.id = h.Get(s.cfg.IDHeader)
 	}

@@ -21,6 +21,7 @@ func (h *Handler) message(header http.Header, body []byte, e event, signed time.
 	msg := &handler.Message{
 		ID:         h.id(e.id),
 		Type:       e.kind,
+		Variant:    e.variant,
 		Version:    e.version,
 		Source:     h.cfg.Endpoint,
 		OccurredAt: e.occurred.UTC(),

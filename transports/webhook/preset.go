@@ -12,7 +12,7 @@ import (
 )
 
 // Preset is what one provider signs, with which secrets, and where it puts what.
-// Make one with [Stripe], [GitHub], [StandardWebhooks] or [HMAC]. It is immutable and
+// Make one with [Stripe], [Paddle], [GitHub], [StandardWebhooks] or [HMAC]. It is immutable and
 // safe for concurrent use.
 //
 // A preset whose secrets cannot be right is made all the same: [NewHandler] and
@@ -55,6 +55,7 @@ type scheme interface {
 type event struct {
 	id, kind string
 	key      string
+	variant  string
 	version  int64
 	occurred time.Time
 	test     bool // it says that it is not about real money
@@ -65,7 +66,7 @@ type event struct {
 func (p Preset) Name() string { return p.traits.name }
 
 // Fingerprint returns the part of a message that is the same in every copy the
-// provider sends of it, which is all of it for all presets but [Stripe]. A [Handler]
+// provider sends of it, which is all of it for all presets but [Stripe] and [Paddle]. A [Handler]
 // gives it to the inbox with each message ([handler.Message.Stable]), so whoever
 // sets inbox.Config.Fingerprint is whoever wants to compare something else.
 func (p Preset) Fingerprint(msg *handler.Message) []byte {

@@ -33,7 +33,7 @@ type Publisher struct {
 }
 
 // NewPublisher returns a publisher to url: https, or http to this machine itself. Its
-// secret is whsec_ and 24 to 64 bytes in base64, which the receiver has too, or the
+// secret is at least 24 bytes in base64 (whsec_ is optional), which the receiver has too, or the
 // private key of a pair, whsk_. A user and password in url are sent as Authorization.
 // Nothing that is in url but scheme, host and path is in any error.
 func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
@@ -59,6 +59,9 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 
 // AtOnce implements [handler.LimitedPublisher].
 func (p *Publisher) AtOnce() int { return p.cfg.Concurrency }
+
+// AttemptTimeout implements [handler.SlowPublisher]: RequestTimeout and a quarter of it.
+func (p *Publisher) AttemptTimeout() time.Duration { return p.cfg.RequestTimeout * 5 / 4 }
 
 // CloseIdleConnections closes those that wait for the next request, if Transport can.
 func (p *Publisher) CloseIdleConnections() { p.http.CloseIdleConnections() }

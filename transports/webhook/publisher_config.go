@@ -34,7 +34,7 @@ type PublisherConfig struct {
 
 	// RequestTimeout bounds a request to the end of its answer. Nine tenths of what is
 	// left of an attempt are the most it takes, so that an endpoint that hangs is told
-	// from an attempt that ended. Defaults to 4 seconds.
+	// from an attempt that ended. Defaults to 20 seconds.
 	RequestTimeout time.Duration
 
 	// AllowPlain allows a URL without TLS to another machine: whoever is between reads
@@ -56,7 +56,7 @@ type PublisherConfig struct {
 func (c PublisherConfig) withDefaults() PublisherConfig {
 	setDefault(&c.Concurrency, 100)
 	setDefault(&c.ConnectTimeout, 3*time.Second)
-	setDefault(&c.RequestTimeout, 4*time.Second)
+	setDefault(&c.RequestTimeout, 20*time.Second)
 	if c.Clock == nil {
 		c.Clock = time.Now
 	}

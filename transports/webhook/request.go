@@ -72,6 +72,8 @@ func headersOf(msg *handler.Message) http.Header {
 		switch {
 		case !isToken(name), slices.Contains(notSent[:], name), slices.Contains(neverKept[:], name):
 			continue
+		case name == handler.HeaderContentEncoding && strings.EqualFold(value, "utf-8"):
+			continue // AMQP clients put the character set there, which is not an HTTP content coding
 		case name == handler.HeaderContentType:
 			if isPlain(value) && value != "" {
 				h.Set(name, value)

@@ -24,7 +24,8 @@ const (
 )
 
 // StandardWebhooks is the preset of all who follow the Standard Webhooks
-// specification, Svix among them. A secret is whsec_ and 24 to 64 bytes in base64, or
+// specification, Svix among them. A secret is at least 24 bytes in base64, with or
+// without the prefix whsec_. It may also be
 // the sender's public key, whpk_ and 32 bytes in base64 (ed25519). For
 // [Preset.Sign] it may also be a private key, whsk_; [NewHandler] refuses that,
 // which is not the receiver's to have.
@@ -42,7 +43,7 @@ func StandardWebhooks(secrets ...string) Preset {
 	return Preset{
 		scheme: &s,
 		traits: traits{
-			name: "standard", signature: standardSignature, types: []string{"application/json"},
+			name: "standard", signature: standardSignature, types: []string{"application/json", cloudEventsJSON},
 			headers: []string{"webhook-id", "webhook-timestamp", "svix-id", "svix-timestamp"},
 			maxBody: 1 << 20, tolerance: 5 * time.Minute,
 		},
@@ -59,17 +60,20 @@ type standard struct {
 // add takes a secret in. The kind of a key is in its name, so that nobody can make
 // us take a public key for a shared one.
 func (s *standard) add(secret string) error {
-	kind, encoded, _ := strings.Cut(secret, "_")
+	kind, encoded, prefixed := strings.Cut(secret, "_")
+	if !prefixed {
+		kind, encoded = "whsec", secret
+	}
 	raw := fromBase64(base64.StdEncoding, encoded)
 	switch {
-	case kind != "whsec" && kind != "whpk" && kind != "whsk":
-		return errors.New("must begin with whsec_, or with whpk_ for a public key")
+	case kind != "whsec" && kind != "whpk" && kind != "whsk", !prefixed && raw == nil:
+		return errors.New("must begin with whsec_, or with whpk_ for a public key, or be base64 without a prefix")
 	case raw == nil:
 		return errors.New("must be base64 behind its prefix")
-	case kind == "whsec" && len(raw) >= 24 && len(raw) <= 64:
+	case kind == "whsec" && len(raw) >= 24:
 		s.keys = append(s.keys, key{raw, sha256.New})
 	case kind == "whsec":
-		return errors.New("has " + strconv.Itoa(len(raw)) + " bytes behind its prefix; it must have 24 to 64")
+		return errors.New("is too short: it decodes to " + strconv.Itoa(len(raw)) + " bytes; it must have at least 24")
 	case kind == "whpk" && len(raw) == ed25519.PublicKeySize:
 		s.public = append(s.public, raw)
 	case kind == "whsk" && (len(raw) == ed25519.SeedSize || len(raw) == ed25519.PrivateKeySize):

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -24,7 +25,9 @@ const stripeHeader = "Stripe-Signature"
 // Version stays 0.
 //
 // Stable: everything but pending_webhooks, which counts the endpoints that have not
-// answered yet. See [Preset.Fingerprint].
+// answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
+// each event in two shapes. The first to arrive is handled, and the copy with another
+// api_version is a duplicate ([handler.Message.Variant]).
 //
 // Stripe sends an event again for 3 days, and when a person asks for it for 30: keep
 // records for longer than that (inbox.Config.Retention).
@@ -47,8 +50,11 @@ func Stripe(secrets ...string) Preset {
 			maxBody: 1 << 20, tolerance: 5 * time.Minute, live: true,
 		},
 		err: checkSecrets(secrets, func(secret string) error {
-			if !strings.HasPrefix(secret, "whsec_") || len(secret) < len("whsec_")+8 {
+			if !strings.HasPrefix(secret, "whsec_") {
 				return errors.New("is no signing secret of an endpoint: it must begin with whsec_")
+			}
+			if n := len(secret) - len("whsec_"); n < 8 {
+				return fmt.Errorf("is no signing secret: it is too short, with %d of at least 8 characters after its prefix", n)
 			}
 			return nil
 		}),
@@ -96,11 +102,12 @@ func (s stripe) sign(h http.Header, body []byte, at time.Time) error {
 
 func (stripe) read(_ http.Header, body []byte) event {
 	var e struct {
-		ID       text  `json:"id"`
-		Type     text  `json:"type"`
-		Created  text  `json:"created"`
-		Livemode *bool `json:"livemode"`
-		Data     struct {
+		ID         text  `json:"id"`
+		Type       text  `json:"type"`
+		Created    text  `json:"created"`
+		APIVersion text  `json:"api_version"`
+		Livemode   *bool `json:"livemode"`
+		Data       struct {
 			Object struct {
 				ID text `json:"id"`
 			} `json:"object"`
@@ -113,6 +120,7 @@ func (stripe) read(_ http.Header, body []byte) event {
 		return event{}
 	}
 	found := event{id: string(e.ID), kind: string(e.Type), key: string(e.Data.Object.ID), test: e.Livemode == nil || !*e.Livemode}
+	found.variant = string(e.APIVersion)
 	if found.key == "" {
 		found.key = string(e.RelatedObject.ID)
 	}

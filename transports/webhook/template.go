@@ -67,7 +67,7 @@ func parseTemplate(template string) ([]part, error) {
 }
 
 // fill returns what is signed, piece by piece.
-func (s *generic) fill(h http.Header, body []byte) ([][]byte, error) {
+func (s *generic) fill(h http.Header, timestamp string, body []byte) ([][]byte, error) {
 	filled := make([][]byte, 0, len(s.parts))
 	for _, p := range s.parts {
 		switch p.name {
@@ -76,7 +76,7 @@ func (s *generic) fill(h http.Header, body []byte) ([][]byte, error) {
 		case "url":
 			filled = append(filled, []byte(s.cfg.URL))
 		case "timestamp":
-			filled = append(filled, []byte(h.Get(s.cfg.TimestampHeader)))
+			filled = append(filled, []byte(timestamp))
 		case "id":
 			id, err := oneLine(h, s.cfg.IDHeader)
 			if err != nil {

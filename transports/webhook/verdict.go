@@ -32,6 +32,9 @@ func read(resp *http.Response) error {
 		return handler.Permanent(errors.New("it answered 101, to speak another protocol: see whether the URL is right"))
 	}
 	err := httpbreaker.Check(resp)
+	if said := (*httpbreaker.StatusError)(nil); isUnrouted(resp.StatusCode) && errors.As(err, &said) {
+		err = said // without the mark "permanent"
+	}
 	if resp.StatusCode/100 != 3 {
 		return err
 	}
@@ -39,6 +42,17 @@ func read(resp *http.Response) error {
 		return fmt.Errorf("%w: it leads to %q, and redirects are not followed: give that URL, if it is the right one", err, readable(to))
 	}
 	return fmt.Errorf("%w: redirects are not followed", err)
+}
+
+// isUnrouted reports whether a proxy or a maintenance page may answer with status
+// while the endpoint is deployed.
+func isUnrouted(status int) bool {
+	switch status {
+	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusMisdirectedRequest,
+		http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect:
+		return true
+	}
+	return false
 }
 
 // judge makes of an error what it means for the message: permanent, a failed attempt,
@@ -76,12 +90,16 @@ func (p *Publisher) judge(msg *handler.Message, err error) error {
 	delay, asked := handler.RetryDelay(err)
 	delay = min(delay, longestDelay)
 	away := false
-	if breaker.Of(err) == nil { // it does its part, and says not yet
+	unrouted := isUnrouted(said.StatusCode)
+	if breaker.Of(err) == nil && !unrouted { // it does its part, and says not yet
 		p.health.answered()
 	} else {
 		away = p.health.failed(msg.ID, delay, time.Now())
 	}
-	err = evidence.WithSymptom(said.StatusCode, said)
+	if !unrouted { // an unrouted error has no marks, and names the target of a redirect
+		err = said
+	}
+	err = evidence.WithSymptom(said.StatusCode, err)
 	if asked {
 		err = handler.RetryAfter(delay, err)
 	}

@@ -1,0 +1,63 @@
+package webhook
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+)
+
+const cloudEventsJSON = "application/cloudevents+json"
+
+// readCloudEvent takes id, type and time from the headers of binary mode, if all
+// required attributes are present.
+func (e *event) readCloudEvent(h http.Header) {
+	attribute := func(name string) string {
+		value := h.Get("Ce-" + name)
+		if decoded, err := url.PathUnescape(value); err == nil {
+			return decoded
+		}
+		return value
+	}
+	id, source, kind := attribute("id"), attribute("source"), attribute("type")
+	if id == "" || source == "" || kind == "" || attribute("specversion") == "" || isType(h.Get("Content-Type"), cloudEventsJSON) {
+		return
+	}
+	e.id, e.kind = source+" "+id, cmp.Or(e.kind, kind)
+	if at, err := time.Parse(time.RFC3339, attribute("time")); err == nil && e.occurred.IsZero() {
+		e.occurred = at
+	}
+}
+
+// callback is a verified request and the event that the preset found in it.
+type callback struct {
+	header http.Header
+	body   []byte
+	event  event
+}
+
+// unwrap converts a structured CloudEvent to binary mode, if the preset found no id
+// in it. The preset then reads both modes alike. Other callbacks return unchanged.
+func (h *Handler) unwrap(c callback) (_ callback, unwrapped bool) {
+	if c.event.id != "" {
+		return c, false
+	}
+	m := handler.Message{ContentType: c.header.Get("Content-Type"), Payload: c.body}
+	if m.ReadHeaders(); m.Envelope == nil {
+		return c, false
+	}
+	c.header, c.body = c.header.Clone(), whole(m.Payload)
+	c.header.Set("Content-Type", m.ContentType)
+	for _, attribute := range m.Headers {
+		if name, ok := strings.CutPrefix(attribute.Name, "ce_"); ok {
+			c.header.Set("Ce-"+name, percentEncoded(string(attribute.Value)))
+		}
+	}
+	if c.event = h.scheme.read(c.header, c.body); c.event.id == "" {
+		c.event.readCloudEvent(c.header)
+	}
+	return c, true
+}

@@ -1,0 +1,37 @@
+package webhook
+
+import (
+	"bytes"
+	"time"
+)
+
+// Paddle is the preset of Paddle Billing. A secret is the whole secret key of a
+// notification destination.
+//
+// Signed: the time, and every byte of the body.
+//
+// The message: id, type, key and time are event_id, event_type, data.id and occurred_at.
+//
+// Stable: everything but notification_id, because one event can have several notifications.
+func Paddle(secrets ...string) Preset {
+	p := HMAC(HMACConfig{
+		Name: "paddle", Secrets: secrets, Header: "Paddle-Signature", Separator: ";", Prefix: "h1=",
+		TimestampPrefix: "ts=", TimestampUnit: time.Second, Template: "{timestamp}:{body}",
+		ID: "/event_id", Type: "/event_type", Key: "/data/id", OccurredAt: "/occurred_at",
+		ContentTypes: []string{"application/json"},
+	})
+	p.scheme = paddle{p.scheme}
+	return p
+}
+
+type paddle struct{ scheme }
+
+func (paddle) stable(payload []byte) []byte {
+	var e struct {
+		NotificationID text `json:"notification_id"`
+	}
+	if !decode(payload, &e) || e.NotificationID == "" {
+		return whole(payload)
+	}
+	return bytes.Replace(payload, []byte(`"`+e.NotificationID+`"`), nil, 1)
+}
