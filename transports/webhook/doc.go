@@ -84,14 +84,13 @@
 //	2xx                      confirmed
 //	408, 409, 425, 429, 5xx  failed, not before Retry-After if there is one (an hour at most)
 //	404, 405, 421            failed: the route may be missing during a deploy
-//	302, 303, 307            failed, and not followed
-//	any other 3xx            permanent: redirects are not followed, nothing goes to the other host
+//	3xx                      permanent: redirects are not followed, nothing goes to the other host
 //	401, 403                 permanent; but five in a row, and all wait (see below)
 //	any other 4xx            permanent
 //	none, not connected      the endpoint is away
 //	none in time, or torn    failed
 //
-// A 429 or 5xx (but 501 and 505), a missing route, a temporary redirect,
+// A 429 or 5xx (but 501 and 505), a missing route,
 // or no answer, is the event's failure as long as
 // others are answered between: an event that the endpoint dies of holds up its own
 // aggregate, and comes in front of a person. Once three different ones failed in a row

@@ -47,12 +47,7 @@ func read(resp *http.Response) error {
 // isUnrouted reports whether a proxy or a maintenance page may answer with status
 // while the endpoint is deployed.
 func isUnrouted(status int) bool {
-	switch status {
-	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusMisdirectedRequest,
-		http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect:
-		return true
-	}
-	return false
+	return status == http.StatusNotFound || status == http.StatusMethodNotAllowed || status == http.StatusMisdirectedRequest
 }
 
 // judge makes of an error what it means for the message: permanent, a failed attempt,
@@ -90,16 +85,12 @@ func (p *Publisher) judge(msg *handler.Message, err error) error {
 	delay, asked := handler.RetryDelay(err)
 	delay = min(delay, longestDelay)
 	away := false
-	unrouted := isUnrouted(said.StatusCode)
-	if breaker.Of(err) == nil && !unrouted { // it does its part, and says not yet
+	if breaker.Of(err) == nil && !isUnrouted(said.StatusCode) { // it does its part, and says not yet
 		p.health.answered()
 	} else {
 		away = p.health.failed(msg.ID, delay, time.Now())
 	}
-	if !unrouted { // an unrouted error has no marks, and names the target of a redirect
-		err = said
-	}
-	err = evidence.WithSymptom(said.StatusCode, err)
+	err = evidence.WithSymptom(said.StatusCode, said)
 	if asked {
 		err = handler.RetryAfter(delay, err)
 	}

@@ -37,7 +37,7 @@ func TestPublisher_Status(t *testing.T) {
 		200: success, 201: success, 202: success, 204: success, 299: success,
 		408: retryable, 409: retryable, 425: retryable, 429: retryable,
 		500: retryable, 501: retryable, 502: retryable, 503: retryable, 504: retryable, 505: retryable, 599: retryable,
-		300: permanent, 301: permanent, 302: unrouted, 303: unrouted, 304: permanent, 307: unrouted, 308: permanent,
+		300: permanent, 301: permanent, 302: permanent, 303: permanent, 304: permanent, 307: permanent, 308: permanent,
 		400: permanent, 401: permanent, 403: permanent, 404: unrouted, 405: unrouted, 410: permanent, 413: permanent, 415: permanent, 422: permanent, 431: permanent, 499: permanent,
 	}
 	for code, want := range tests {
@@ -119,7 +119,7 @@ func TestPublisher_Redirect(t *testing.T) {
 
 			err := publish(t, sender(t, e.URL, webhook.PublisherConfig{}), numbered(1))
 
-			require.Equal(t, code == 301 || code == 308, handler.IsPermanent(err))
+			require.True(t, handler.IsPermanent(err))
 			require.ErrorContains(t, err, `it leads to "`+elsewhere.URL+`/login", and redirects are not followed`)
 			require.NotContains(t, err.Error(), "hunter2")
 			require.Empty(t, elsewhere.seen())
@@ -140,7 +140,7 @@ func TestPublisher_Redirect(t *testing.T) {
 		t.Parallel()
 
 		err := publish(t, sender(t, listen(t, status(http.StatusFound)).URL, webhook.PublisherConfig{}), numbered(1))
-		require.False(t, handler.IsPermanent(err))
+		require.True(t, handler.IsPermanent(err))
 		require.ErrorContains(t, err, "status 302 Found: redirects are not followed")
 	})
 }
