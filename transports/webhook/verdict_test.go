@@ -62,7 +62,7 @@ func TestPublisher_Status(t *testing.T) {
 			}
 			require.ErrorContains(t, err, fmt.Sprintf(`publish message "evt_1": POST %s/hook: status %d`, address.Host, code))
 			for _, secret := range []string{"hunter2", "1999", senderSecret, "hello"} {
-				require.NotContains(t, err.Error(), secret)
+				require.NotContains(t, strings.ReplaceAll(err.Error(), address.Host, ""), secret)
 			}
 			require.Equal(t, want == permanent, handler.IsPermanent(err))
 			require.False(t, handler.IsUnavailable(err), "one message says nothing about the endpoint")
