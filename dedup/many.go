@@ -54,10 +54,9 @@ func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []
 			outcome     int16
 			fingerprint pgtype.Int8
 			aliasOf     string
-			variant     string
 		)
-		_, err = pgx.ForEachRow(rows, []any{&id, &outcome, &fingerprint, &aliasOf, &variant}, func() error {
-			seen[id.Bytes] = Seen{Found: true, Outcome: handler.Outcome(outcome), Fingerprint: fingerprint, AliasOf: aliasOf, Variant: variant}
+		_, err = pgx.ForEachRow(rows, []any{&id, &outcome, &fingerprint, &aliasOf}, func() error {
+			seen[id.Bytes] = Seen{Found: true, Outcome: handler.Outcome(outcome), Fingerprint: fingerprint, AliasOf: aliasOf}
 			return nil
 		})
 	}

@@ -120,9 +120,6 @@ type Seen struct {
 	// AliasOf is the id of another message if this record only stands for that
 	// message's [handler.Message.AliasID].
 	AliasOf string
-
-	// Variant is the recorded [handler.Message.Variant], or empty.
-	Variant string
 }
 
 // Differs reports whether the message seen had another payload than one with
@@ -138,7 +135,7 @@ func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
 		for rows.Next() {
 			seen.Found = true
 			var outcome int16
-			if err := rows.Scan(&outcome, &seen.Fingerprint, &seen.AliasOf, &seen.Variant); err != nil {
+			if err := rows.Scan(&outcome, &seen.Fingerprint, &seen.AliasOf); err != nil {
 				return err
 			}
 			seen.Outcome = handler.Outcome(outcome)

@@ -56,9 +56,9 @@ type Message struct {
 	Stable []byte
 
 	// Variant names the shape of Payload if a producer sends one message in several
-	// shapes, such as Stripe's API versions. A copy with a Variant is a mismatch only
-	// against a record of the same Variant. It is ignored if ID is a UUID, and it is
-	// empty in a message that is read from the inbox.
+	// shapes, such as Stripe's API versions. If an inbox has recently seen both
+	// variants, a copy in the other one is a duplicate, not a mismatch. The field
+	// is not stored.
 	Variant string
 
 	// Envelope is the message as it arrived, if [Message.ReadHeaders] unwrapped a

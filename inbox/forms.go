@@ -15,12 +15,10 @@ func (c *Config) formOf(msg *handler.Message) *handler.Message {
 	return msg
 }
 
-// setVariant adds the message's variant to the text of its record, where
-// dedup.Seen reads it. The fingerprint cannot hold it: earlier releases compare
-// that number. A custom fingerprint is compared across variants.
-func setVariant(id *attempt.Identity, msg *handler.Message) {
-	if msg.Variant != "" && id.Text.Valid && id.Fingerprint == ownNames(msg).fingerprint {
-		id.Variant = result.Printable(msg.Variant)
-		id.Text.String += " in variant " + id.Variant
+// noteVariant limits comparisons to the message's variant. A custom fingerprint is
+// compared across variants.
+func (in *Inbox) noteVariant(id *attempt.Identity, msg *handler.Message) {
+	if msg.Variant != "" && (in.cfg.Fingerprint == nil || id.Fingerprint == ownNames(msg).fingerprint) {
+		in.shared.variants.Note(id, result.Printable(msg.Variant))
 	}
 }

@@ -19,6 +19,12 @@ func TestVariants(t *testing.T) {
 
 	b := setup(t)
 	in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{})
+	_, err := in.Process(t.Context(), &handler.Message{ID: "before"})
+	require.NoError(t, err)
+	outcome, err := in.Process(t.Context(), &handler.Message{ID: "before", Variant: "v1", Payload: []byte("x")})
+	require.NoError(t, err)
+	require.Equal(t, handler.Mismatch, outcome, "only one variant has arrived")
+
 	for name, accept := range map[string]func(context.Context, *handler.Message) (handler.Outcome, error){
 		"Process": in.Process,
 		"Store":   in.Store,
@@ -46,12 +52,14 @@ func TestVariants(t *testing.T) {
 		require.Equal(t, handler.Duplicate, send("new", "v2", "b"), name)
 		require.Equal(t, handler.Duplicate, send("new", "", "a"), name)
 		require.Equal(t, handler.Mismatch, send("new", "v1", "c"), name)
+		send("elsewhere", "", "d")
+		require.Equal(t, handler.Duplicate, send("elsewhere", "v2", "e"), name)
 		send("old", "", "a")
 		require.Equal(t, handler.Duplicate, send("old", "v1", "a"), name)
 		require.Equal(t, handler.Duplicate, send("old", "v2", "b"), name)
 	}
-	require.Len(t, b.letters(t), 4)
-	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1`, dedup.Fingerprint("", []byte("a"))))
+	require.Len(t, b.letters(t), 5)
+	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1 AND message_id = message_id(message_text)`, dedup.Fingerprint("", []byte("a"))))
 }
 
 // Case B10: a consumer has recorded structured CloudEvents by Config.ID or by position.

@@ -56,6 +56,7 @@ type shared struct {
 	probeFailed       atomic.Bool  // the result of the last probe
 	calls             sync.Pool    // of *call
 	warnedOfMissingID sync.Once
+	variants          attempt.Variants
 
 	working  chan struct{} // one place, held by the worker
 	rowReady chan struct{} // one place, wakes the worker

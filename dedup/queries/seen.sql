@@ -4,8 +4,7 @@
 SELECT
     outcome,
     fingerprint,
-    CASE WHEN outcome = 2 AND starts_with(message_text, 'alias of ') THEN substr(message_text, 10) ELSE '' END,
-    CASE WHEN message_text LIKE '% in variant %' THEN split_part(message_text, ' in variant ', -1) ELSE '' END
+    CASE WHEN outcome = 2 AND starts_with(message_text, 'alias of ') THEN substr(message_text, 10) ELSE '' END
 FROM semel.processed_messages
 WHERE consumer_id = $1
   AND message_id = $2

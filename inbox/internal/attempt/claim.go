@@ -128,8 +128,8 @@ func (j *Job) recorded(seen dedup.Seen) result.Result {
 	case !seen.Found:
 		return result.Result{Kind: result.EngineFailed, Err: fmt.Errorf("claim message: %w", dedup.ErrNoRecord)}
 	}
-	sameShape := j.Variant == "" || j.Variant == seen.Variant
-	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: sameShape && seen.Differs(j.Fingerprint)}
+	differs := seen.Differs(j.Fingerprint) && !j.otherShape(seen.Fingerprint.Int64)
+	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: differs}
 }
 
 // Settled reports whether the message has its outcome, so that no user code will run.

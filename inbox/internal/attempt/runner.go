@@ -98,9 +98,11 @@ type Identity struct {
 	ID          dedup.ID
 	Text        pgtype.Text
 	Fingerprint pgtype.Int8
-	Variant     string // if set, Fingerprint is compared only with a record of this variant
 	Alias       string // a second id, see alias.go
 	Surrogate   bool   // the message has no usable id, so only its dead letter is claimed
+
+	variant  string // see [Variants.Note]
+	variants *Variants
 }
 
 // Hooks connect an attempt with user code. No method may panic.
