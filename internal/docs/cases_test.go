@@ -53,6 +53,27 @@ func TestCases(t *testing.T) {
 	require.Equal(t, page, read(t, "docs/cases.md"), "run: go test ./internal/docs -update")
 }
 
+// Every fault found in real use has a named test. Regenerating docs/cases.md would
+// hide the loss of one.
+func TestCases_EveryFaultHasATest(t *testing.T) {
+	t.Parallel()
+
+	var rows []string
+	for _, file := range goFiles(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
+		rows = append(rows, casesOf(t, file)...)
+	}
+	table := strings.Join(rows, "\n")
+	var missing []string
+	for series, last := range map[string]int{"A": 16, "B": 20} {
+		for n := 1; n <= last; n++ {
+			if id := fmt.Sprint(series, n); !strings.Contains(table, "\x00| "+id+" |") {
+				missing = append(missing, id)
+			}
+		}
+	}
+	require.Empty(t, missing, "no test comment names these cases")
+}
+
 // casesOf returns the rows of a file, each behind what it is sorted by.
 func casesOf(t *testing.T, file string) []string {
 	t.Helper()
