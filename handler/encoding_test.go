@@ -51,6 +51,7 @@ func TestReadHeaders_BinaryVersion(t *testing.T) {
 	for value, want := range map[string]int64{
 		"\x00\x00\x00\x07": 7, "\x00\x00\x001": 49, "\x00\x00\x00\n": 10, "\xff\xff\xff\xfe": -2, "\x01\x00": 256, "\n": 10,
 		"\x00\x00\x01\x1f\x71\xfb\x04\xcb": 1234567890123, "\x01\x8b\xcf\xe5\x68\x00": 1700000000000,
+		"iABC": 1765884483, "7\x00": 0, "7\t": 0, "None": 0, `"12"`: 0,
 		"1234": 1234, "12345678": 12345678, "v1.2": 0, "null": 0, "123\n": 0, strings.Repeat("\x01", 9): 0,
 	} {
 		msg := handler.Message{Headers: texts("message-version", value)}

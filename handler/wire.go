@@ -125,9 +125,7 @@ func number(value string) int64 {
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return n
 	}
-	text := strings.TrimRight(value, "\r\n")
-	isText := text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
-	if isText || len(value) > 8 {
+	if isText(value) || len(value) > 8 {
 		return 0
 	}
 	n := int64(int8(value[0])) //nolint:gosec // two's complement
@@ -138,6 +136,21 @@ func number(value string) int64 {
 		return 0
 	}
 	return n
+}
+
+// isText reports whether a header looks like text. Many int32 values consist of printable
+// bytes, so four bytes must look like a word or a version.
+func isText(value string) bool {
+	only := func(text, set string) bool { return text != "" && strings.Trim(text, set) == "" }
+	text := strings.TrimRight(value, "\r\n")
+	switch {
+	case only(strings.TrimRight(text, "\t\x00"), "0123456789"):
+		return true
+	case len(value) == 4:
+		ordinaryCase := value == strings.ToUpper(value) || value[1:] == strings.ToLower(value[1:])
+		return ordinaryCase && only(strings.ToLower(text), `abcdefghijklmnopqrstuvwxyz0123456789 .,_+-/"'`)
+	}
+	return text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
 // fill sets an empty field to the first value that is not empty.
