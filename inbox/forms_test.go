@@ -2,6 +2,8 @@ package inbox_test
 
 import (
 	"context"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -18,12 +20,13 @@ func TestVariants(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{})
+	var logged strings.Builder
+	in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 	_, err := in.Process(t.Context(), &handler.Message{ID: "before"})
 	require.NoError(t, err)
 	outcome, err := in.Process(t.Context(), &handler.Message{ID: "before", Variant: "v1", Payload: []byte("x")})
 	require.NoError(t, err)
-	require.Equal(t, handler.Mismatch, outcome, "only one variant has arrived")
+	require.Equal(t, handler.Duplicate, outcome, "another process may serve the other variant")
 
 	for name, accept := range map[string]func(context.Context, *handler.Message) (handler.Outcome, error){
 		"Process": in.Process,
@@ -58,7 +61,8 @@ func TestVariants(t *testing.T) {
 		require.Equal(t, handler.Duplicate, send("old", "v1", "a"), name)
 		require.Equal(t, handler.Duplicate, send("old", "v2", "b"), name)
 	}
-	require.Len(t, b.letters(t), 5)
+	require.Len(t, b.letters(t), 4)
+	require.Equal(t, 5, strings.Count(logged.String(), "assumed to be another variant"), "one for each unremembered record")
 	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1 AND message_id = message_id(message_text)`, dedup.Fingerprint("", []byte("a"))))
 }
 
@@ -83,5 +87,43 @@ func TestEnvelope_KeepsRecordedIdentity(t *testing.T) {
 			require.Equal(t, want, outcome)
 			msg.ReadHeaders()
 		}
+	}
+}
+
+// Case B10: the previous release dead-letters a structured CloudEvent under a surrogate id.
+// Whichever release gets the record first, it has one effect, with the event's data.
+func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
+	t.Parallel()
+
+	record := func(unwrap bool) *handler.Message {
+		msg := &handler.Message{
+			ContentType: "application/cloudevents+json", Origin: handler.Origin{Transport: "kafka", Position: "t/0/1"},
+			Payload: []byte(`{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":[1]}`),
+		}
+		if unwrap {
+			msg.ReadHeaders()
+		}
+		return msg
+	}
+	for _, oldFirst := range []bool{true, false} {
+		b := setup(t)
+		var payloads []string
+		in := b.inbox(t, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
+			payloads = append(payloads, string(msg.Payload))
+			return nil
+		}, inbox.Config{})
+		if oldFirst {
+			requireOutcome(t, b.inbox(t, effect, inbox.Config{BadID: inbox.BadIDRequire}), record(false), handler.Dead)
+			requireOutcome(t, in, record(true), handler.Duplicate)
+			_, err := in.Replay(t.Context(), b.letters(t)[0].ID)
+			require.NoError(t, err)
+		} else {
+			requireOutcome(t, in, record(true), handler.Processed)
+		}
+
+		requireOutcome(t, in, record(true), handler.Duplicate)
+		require.Equal(t, []string{"[1]"}, payloads)
+		surrogate := dedup.HashID([]byte("surrogate"), []byte("kafka"), []byte("t/0/1"))
+		require.Equal(t, 1, b.count(t, `SELECT count(*) FROM processed_messages WHERE message_id = $1`, surrogate), "the previous release finds a record")
 	}
 }

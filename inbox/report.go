@@ -30,6 +30,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 			t.log().WarnContext(ctx, "a statement of the engine went wrong in a database that answers: it is tried again, no attempt is spent", slog.Any("error", a.Err))
 		}
 	}
+	t.warnOfVariant(ctx, res)
 	if a.Note != 0 {
 		t.reportNote(ctx, a)
 	}

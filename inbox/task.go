@@ -65,6 +65,9 @@ func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 
 // storedTask is the task of a leased row. Letter is nil unless the row replays it.
 func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.Letter, caller policy.Caller) *task {
+	if letter != nil {
+		msg = unwrapped(msg)
+	}
 	t := in.newTask(msg, caller)
 	t.Row, t.Replay, t.SentAt, t.entry.Passes = row, letter, time.Time{}, true
 	t.history = policy.History{}

@@ -32,8 +32,10 @@ func MismatchID(id dedup.ID, fingerprint int64) dedup.ID {
 	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint)))
 }
 
-// hasAliases reports whether the claim needs more than one statement.
-func (j *Job) hasAliases() bool { return j.Alias != "" || j.Plan.ReplaceAlias }
+// HasAliases reports whether the claim needs more than one statement.
+func (j *Job) HasAliases() bool {
+	return j.Alias != "" || j.FormerID != dedup.ID{} || j.Plan.ReplaceAlias
+}
 
 func (j *Job) aliasRecords() (records []*aliasRecord) {
 	addReplay := func(id dedup.ID, name string) {
@@ -48,11 +50,14 @@ func (j *Job) aliasRecords() (records []*aliasRecord) {
 	if j.Plan.ReplaceAlias { // the previous release saw a mismatch with the alias
 		addReplay(j.ID, j.Message.ID)
 	}
+	if j.FormerID != (dedup.ID{}) {
+		records = append(records, &aliasRecord{id: j.FormerID})
+	}
 	return records
 }
 
 func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result {
-	if !p.hasAliases() {
+	if !p.HasAliases() {
 		return result.Result{}
 	}
 	tx.limit(tx.runner.cfg.LockTimeout + tx.runner.cfg.StatementTimeout)
@@ -107,7 +112,7 @@ func either(first, second result.Result) result.Result {
 // findCalls rejects a message whose alias has a call in the ledger and no outcome.
 // A role that cannot read the ledger makes no calls.
 func (r *Runner) findCalls(ctx context.Context, db stored.DB, j *Job, a *aliasRecord) result.Result {
-	if a.replay || a.seen.Found && a.seen.AliasOf == "" {
+	if a.replay || a.id == j.FormerID || a.seen.Found && a.seen.AliasOf == "" {
 		return result.Result{}
 	}
 	timed, cancel := r.timed(ctx)
@@ -124,9 +129,15 @@ func (r *Runner) findCalls(ctx context.Context, db stored.DB, j *Job, a *aliasRe
 		"check that call first, because a replay calls again with a new key", result.ErrAmbiguousID, j.Message.ID, a.name)}
 }
 
-// findCopy rejects a message that may have been handled under one of its aliases.
+// findCopy has a result for a message that may have been handled under one of its aliases.
 func (j *Job) findCopy(records []*aliasRecord) result.Result {
 	for _, a := range records {
+		if a.id == j.FormerID {
+			if a.seen.Found && a.seen.AliasOf == "" { // its dead letter decides
+				return result.Result{Kind: result.Recorded, Outcome: a.seen.Outcome}
+			}
+			continue
+		}
 		notReplayed := a.replay && a.seen.AliasOf != ""
 		if err := j.mayCopy(a.name, a.seen); err != nil && !a.claimed && !notReplayed {
 			return result.Result{Kind: result.Rejected, Err: err}

@@ -128,8 +128,12 @@ func (j *Job) recorded(seen dedup.Seen) result.Result {
 	case !seen.Found:
 		return result.Result{Kind: result.EngineFailed, Err: fmt.Errorf("claim message: %w", dedup.ErrNoRecord)}
 	}
-	differs := seen.Differs(j.Fingerprint) && !j.otherShape(seen.Fingerprint.Int64)
-	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: differs}
+	res := result.Result{Kind: result.Recorded, Outcome: seen.Outcome}
+	if seen.Differs(j.Fingerprint) {
+		other, assumed := j.otherShape(seen.Fingerprint.Int64)
+		res.Differs, res.AssumedVariant = !other, assumed
+	}
+	return res
 }
 
 // Settled reports whether the message has its outcome, so that no user code will run.

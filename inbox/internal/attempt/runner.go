@@ -98,8 +98,9 @@ type Identity struct {
 	ID          dedup.ID
 	Text        pgtype.Text
 	Fingerprint pgtype.Int8
-	Alias       string // a second id, see alias.go
-	Surrogate   bool   // the message has no usable id, so only its dead letter is claimed
+	Alias       string   // a second id, see alias.go
+	FormerID    dedup.ID // if set, the previous release dead-letters this very delivery under it
+	Surrogate   bool     // the message has no usable id, so only its dead letter is claimed
 
 	variant  string // see [Variants.Note]
 	variants *Variants

@@ -27,7 +27,7 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 		ctx = context.WithoutCancel(ctx)
 		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, j.Row, r.delay(j))), storedAndReady())
 	}
-	atOnce := !j.Ordered && !j.hasAliases() // that statement reads the record itself
+	atOnce := !j.Ordered && !j.HasAliases() // that statement reads the record itself
 	if j.ReadFirst && !atOnce {
 		if seen, res := r.read(ctx, j, nil); res.Kind != 0 || j.settledBy(seen) {
 			return either(res, j.recorded(seen))

@@ -19,7 +19,7 @@ func (r *Runner) RunIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
 		res, err := r.writeFollowUp(ctx, tx, j)
 		return either(result.Failure(ctx, result.EngineFailed, err), res)
 	}
-	if !j.hasAliases() {
+	if !j.HasAliases() {
 		return r.claimAndWrite(ctx, tx, j)
 	}
 	savepoint, err := tx.Begin(ctx)
