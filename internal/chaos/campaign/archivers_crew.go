@@ -83,10 +83,10 @@ func (g *archivers) await(ctx context.Context, what string, done func() (bool, e
 		}
 		select {
 		case e := <-g.events:
-			g.moved = time.Now()
 			if err := g.apply(ctx, e); err != nil {
 				return err
 			}
+			g.moved = time.Now() // after apply, whose checks may be slow
 		case <-look.C:
 			if time.Since(g.moved) > g.config.Patience {
 				return fmt.Errorf("%s: %w (for %s; %s)", what, errStuck, g.config.Patience, g.stock)

@@ -253,10 +253,10 @@ func (g *clients) await(ctx context.Context, what string, done func() (bool, err
 		}
 		select {
 		case e := <-g.events:
-			g.moved = time.Now()
 			if err := g.apply(e); err != nil {
 				return err
 			}
+			g.moved = time.Now() // after apply, whose checks may be slow
 		case <-look.C:
 			if g.asleep != nil && !g.wakeAt.IsZero() && time.Now().After(g.wakeAt) {
 				g.wake()

@@ -192,10 +192,10 @@ func (g *group) await(ctx context.Context, what string, done func() (bool, error
 		}
 		select {
 		case e := <-g.events:
-			g.moved = time.Now()
 			if err := g.apply(e); err != nil {
 				return err
 			}
+			g.moved = time.Now() // after apply, whose checks may be slow
 		case <-look.C:
 			if time.Since(g.moved) > g.config.Patience {
 				return fmt.Errorf("%s: %w (for %s; %d copies were never settled, %d of killed processes did not come again, %d are in flight; %s)",
