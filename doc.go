@@ -50,6 +50,6 @@
 //   - poison: a message that fails every time
 //   - replay: handling a dead letter again
 //   - retention: how long it is remembered that a message was handled
-//   - gate: holds the intake while a dependency is away
+//   - gate: a dependency that all messages need; while it is unavailable, intake pauses
 //   - call: a request to the outside, in the ledger; one step of a message
 package semel
