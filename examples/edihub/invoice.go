@@ -28,7 +28,7 @@ type invoice struct {
 	Seller   party         `json:"seller"`
 	Currency string        `json:"currency,omitempty"`
 	Lines    []invoiceLine `json:"lines"`
-	Total    string        `json:"total,omitempty"`
+	Total    string        `json:"total"`
 }
 
 type party struct {
@@ -187,6 +187,8 @@ func (i *invoice) check(unh edifact.Segment) error {
 		return unh.Errorf(0, "the message has no invoice date (DTM+3 or DTM+137)")
 	case len(i.Lines) == 0:
 		return unh.Errorf(0, "the message has no lines (LIN)")
+	case i.Total == "":
+		return unh.Errorf(0, "the message has no total (MOA+77, 39, 86 or 128; MOA+9 counts only without a prepayment, MOA+113)")
 	}
 	for _, line := range i.Lines {
 		if line.Quantity == "" {

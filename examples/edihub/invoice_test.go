@@ -63,6 +63,8 @@ func TestCanonical_Refuses(t *testing.T) {
 		{name: "NoNumber", old: "BGM+380+342459+9", new: "BGM+380", says: "segment 2 (UNH), byte 73: the message has no invoice number"},
 		{name: "NothingInvoiced", old: "QTY+47:1020:", new: "QTY+46:1020:", says: `line "1" of the message has no invoiced quantity`},
 		{name: "NotAnInvoice", old: "INVOIC:D", new: "ORDERS:D", says: `segment 2 (UNH), element 2, byte 79: a message of type "ORDERS" is no invoice`},
+		{name: "NoTotal", old: "MOA+39", new: "MOA+79", says: "the message has no total"},
+		{name: "PrepaidWithoutTotal", old: "MOA+39:1612.58'\nUNT+20", new: "MOA+9:1'MOA+113:1611.58'UNT+21", says: "the message has no total"},
 		{name: "NoLines", old: "LIN+", new: "LOC+", says: "the message has no lines"},
 	}
 	for _, tt := range tests {
@@ -140,7 +142,7 @@ func TestCanonical_Qualifiers(t *testing.T) {
 		{"MessageTotal", "MOA+39", "MOA+86", same},
 		{"AmountDue", "MOA+39", "MOA+9", same},
 		{"SeveralTotals", "MOA+39:1612.58", "MOA+9:1'MOA+77:1612.58'MOA+128:2", same},
-		{"Prepaid", "MOA+39:1612.58", "MOA+9:1'MOA+113:1611.58", `"amount":"410"}]}`},
+		{"Prepaid", "MOA+39:1612.58", "MOA+9:1'MOA+113:1611.58'MOA+77:1612.58", same},
 		{"GrossPrice", "PRI+INV:20.5", "PRI+AAA:20.5'PRI+AAB:25", same},
 		{"SegmentsOfALine", "PRI+INV:20.5", "PRI+INV:20.5'IMD+C++CU'MOA+77:1'NAD+SE+1'DTM+3:20200101:102", same},
 		{"PriceBasis", "PRI+INV:20.5", "PRI+AAA:2050:::100:PCE", `"price":"2050","price_basis":"100","price_unit":"PCE"`},
