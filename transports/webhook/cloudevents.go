@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,8 @@ type callback struct {
 	header http.Header
 	body   []byte
 	event  event
+
+	attributes handler.Headers // of a structured CloudEvent, from the signed body
 }
 
 // unwrap converts a structured CloudEvent to binary mode, if the preset found no id
@@ -54,6 +57,9 @@ func (h *Handler) unwrap(c callback) (_ callback, unwrapped bool) {
 	for _, attribute := range m.Headers {
 		if name, ok := strings.CutPrefix(attribute.Name, "ce_"); ok {
 			c.header.Set("Ce-"+name, percentEncoded(string(attribute.Value)))
+			if !slices.Contains([]string{"specversion", "id", "type", "time"}, name) {
+				c.attributes = append(c.attributes, attribute)
+			}
 		}
 	}
 	if c.event = h.scheme.read(c.header, c.body); c.event.id == "" {

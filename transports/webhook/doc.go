@@ -56,7 +56,9 @@
 // cookie or an authorization. Origin.Time is the signed time.
 //
 // If the preset finds no id in a structured CloudEvent, the event is read as in binary
-// mode, and Payload holds its data. See [HMACConfig.CloudEvents].
+// mode, and Payload holds its data. See [HMACConfig.CloudEvents]. Its source, subject,
+// dataschema and extensions become headers with the same names as on Kafka, such as
+// ce_subject. A request's ce-* headers are unsigned: list them in [Config.Headers] to keep them.
 //
 // # What is not guaranteed
 //

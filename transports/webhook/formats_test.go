@@ -104,3 +104,19 @@ func TestStripe_APIVersion(t *testing.T) {
 	require.Equal(t, "2024-06-20", msg.Variant)
 	require.Equal(t, `{"id":"evt_1","api_version":"2024-06-20","pending_webhooks":}`, string(msg.Stable))
 }
+
+func TestHandler_CloudEventsKeepSignedAttributes(t *testing.T) {
+	t.Parallel()
+
+	preset := webhook.HMAC(webhook.HMACConfig{Secrets: []string{"secret"}, Header: "X-Signature", CloudEvents: true})
+	unsigned := map[string]string{"Content-Type": "application/cloudevents+json", "ce-subject": "other", "ce-role": "admin", "ce_role": "admin"}
+
+	msg := received(t, preset, unsigned, `{"specversion":"1.0","id":"7","source":"/shop","type":"paid","subject":"Zoë 5%","tenant":42,"data":[1]}`)
+
+	require.Equal(t, handler.Headers{
+		{Name: "ce_source", Value: []byte("/shop")},
+		{Name: "ce_subject", Value: []byte("Zoë 5%")},
+		{Name: "ce_tenant", Value: []byte("42")},
+	}, msg.Headers)
+	require.Equal(t, []string{"hmac:/shop 7", "paid", "[1]"}, []string{msg.ID, msg.Type, string(msg.Payload)})
+}

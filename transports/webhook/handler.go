@@ -97,7 +97,7 @@ func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, endi
 			return nil, tooNew
 		}
 	}
-	arrived := callback{r.Header, body, h.scheme.read(r.Header, body)}
+	arrived := callback{header: r.Header, body: body, event: h.scheme.read(r.Header, body)}
 	c, unwrapped := h.unwrap(arrived)
 	e := c.event
 	switch named := slices.Contains(h.cfg.Types, e.kind); {
@@ -106,9 +106,9 @@ func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, endi
 	case len(h.cfg.Types) > 0 && e.kind != "" && !named, e.greeting && !named:
 		return nil, ignored // what has no type that can be read is kept: a person must see it
 	}
-	msg := h.message(c.header, c.body, e, signed)
+	msg := h.message(c, signed)
 	if unwrapped {
-		msg.Envelope = h.message(arrived.header, arrived.body, arrived.event, signed)
+		msg.Envelope = h.message(arrived, signed)
 	}
 	return msg, unknown
 }

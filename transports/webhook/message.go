@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"net/http"
 	"strings"
 	"time"
 
@@ -17,7 +16,8 @@ const (
 )
 
 // message is what the engine is given.
-func (h *Handler) message(header http.Header, body []byte, e event, signed time.Time) *handler.Message {
+func (h *Handler) message(c callback, signed time.Time) *handler.Message {
+	header, body, e := c.header, c.body, c.event
 	msg := &handler.Message{
 		ID:         h.id(e.id),
 		Type:       e.kind,
@@ -25,6 +25,7 @@ func (h *Handler) message(header http.Header, body []byte, e event, signed time.
 		Version:    e.version,
 		Source:     h.cfg.Endpoint,
 		OccurredAt: e.occurred.UTC(),
+		Headers:    c.attributes,
 		Payload:    body,
 		Origin:     handler.Origin{Transport: "webhook", Topic: h.cfg.Endpoint, Time: signed.UTC()},
 	}
