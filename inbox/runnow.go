@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
@@ -43,7 +42,7 @@ type RunNowResult struct {
 func (s Store) RunNow(ctx context.Context, q querier, consumer string, ids ...string) ([]RunNowResult, error) {
 	results := make([]RunNowResult, 0, len(ids))
 	for _, id := range ids { // one at a time: nobody waits for two of its rows
-		r, err := s.runNow(ctx, q, consumer, id)
+		r, err := s.runNow(ctx, q, id, searchFor(consumer, id))
 		if err != nil {
 			return results, fmt.Errorf("run message %.255q of consumer %q now: %w", result.Printable(id), consumer, err)
 		}
@@ -52,9 +51,22 @@ func (s Store) RunNow(ctx context.Context, q querier, consumer string, ids ...st
 	return results, nil
 }
 
-func (s Store) runNow(ctx context.Context, q querier, consumer, id string) (RunNowResult, error) {
+// RunRecordNow is [Store.RunNow] for a record from [Store.List], [Store.Load] or
+// [Store.LoadSeq]. It also works for a message without an id. The result's ID is empty.
+func (s Store) RunRecordNow(ctx context.Context, q querier, record *Record) (RunNowResult, error) {
+	r, err := s.runNow(ctx, q, "", search{
+		consumer: pgtype.Int4{Int32: record.ConsumerID, Valid: true},
+		id:       pgtype.UUID{Bytes: record.MessageID, Valid: true},
+	})
+	if err != nil {
+		return r, fmt.Errorf("run message at seq %d now: %w", record.Seq, err)
+	}
+	return r, nil
+}
+
+func (s Store) runNow(ctx context.Context, q querier, id string, one search) (RunNowResult, error) {
 	r := RunNowResult{ID: id}
-	rows, err := q.Query(ctx, s.tables().sql("run_now"), dedup.ConsumerID(consumer), dedup.MessageID(id))
+	rows, err := q.Query(ctx, s.tables().sql("run_now"), one.consumer, one.id)
 	if err != nil {
 		return r, err
 	}
@@ -62,7 +74,6 @@ func (s Store) runNow(ctx context.Context, q querier, consumer, id string) (RunN
 	if err != nil {
 		return r, err
 	}
-	one := searchFor(consumer, id)
 	one.limit = 1
 	found, err := s.search(ctx, q, one)
 	if err != nil {

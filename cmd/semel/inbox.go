@@ -18,8 +18,8 @@ func inboxCommands() []command {
 		{name: "status", synopsis: " [flags]", summary: "Show how much waits to be handled, and for what.", do: inboxStatus},
 		{name: "list", synopsis: " [flags]", summary: "List the messages that wait, in the order stored.", do: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one message that waits, with its payload.", do: inboxShow},
-		{name: "run-now", synopsis: " -consumer NAME ID... -yes [flags]", summary: "Make messages ready that wait for their next attempt.", note: asApplication, do: inboxRunNow},
-		{name: "remove", synopsis: " -consumer NAME (ID... | -type TYPE | -key KEY | -all) -yes [flags]", summary: "Take out waiting messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
+		{name: "run-now", synopsis: " (-consumer NAME ID... | -seq N) -yes [flags]", summary: "Make messages ready that wait for their next attempt.", note: asApplication, do: inboxRunNow},
+		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Take out waiting messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
 		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete the records of messages that were handled long ago.", note: asApplication, do: inboxPurge},
 	}
 }
@@ -128,6 +128,9 @@ func inboxList(ctx context.Context, c *call) error {
 		}
 		if err := c.printStored(records); err != nil {
 			return err
+		}
+		if slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Message.ID == "" }) {
+			fmt.Fprintln(c.stdout, "\nfor a message without an id, use -seq SEQ with show, run-now or remove")
 		}
 		if len(records) == f.Limit {
 			fmt.Fprintf(c.stdout, "\nthere may be more: go on with -after %d\n", records[len(records)-1].Seq)

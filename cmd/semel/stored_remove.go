@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,15 +23,17 @@ func inboxRemove(ctx context.Context, c *call) error {
 	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
 	all := c.flags.Bool("all", false, "all its messages, instead of ids")
-	by, confirmed := c.byFlag(), c.confirmFlags("messages")
+	seqs, by, confirmed := c.seqFlag(), c.byFlag(), c.confirmFlags("messages")
 	ids, err := c.parse()
 	if err != nil {
 		return err
 	}
 	f.Key = []byte(*key)
 	switch filtered := f.Type != "" || *key != "" || *all; {
-	case f.Consumer == "" || len(ids) == 0 && !filtered:
-		return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all: see \"semel inbox list\"", c.path)
+	case len(*seqs) > 0 && (f.Consumer != "" || len(ids) > 0 || filtered):
+		return c.usage("choose messages by -seq or by -consumer with ids or flags, not both")
+	case len(*seqs) == 0 && (f.Consumer == "" || len(ids) == 0 && !filtered):
+		return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all; or only -seq: see \"semel inbox list\"", c.path)
 	case len(ids) > 0 && filtered:
 		return c.usage("name messages by their ids or choose them by flags, not both")
 	}
@@ -39,7 +42,7 @@ func inboxRemove(ctx context.Context, c *call) error {
 		return err
 	}
 	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
-		records, err := chooseStored(ctx, conn, store, f, ids)
+		records, err := chooseStored(ctx, conn, store, f, ids, *seqs)
 		if err != nil {
 			return err
 		}
@@ -58,19 +61,16 @@ func inboxRemove(ctx context.Context, c *call) error {
 	})
 }
 
-// chooseStored returns the messages of these ids or, without ids, all that match f.
-func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string) (records []inbox.Record, err error) {
-	for _, id := range ids {
-		w, err := store.Load(ctx, conn, f.Consumer, id)
-		if err != nil {
-			return nil, err
+// chooseStored returns the messages of these ids and seqs or, without any, all that match f.
+func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64) (records []inbox.Record, err error) {
+	if len(ids)+len(seqs) > 0 {
+		named, err := loadStored(ctx, conn, store, f.Consumer, ids, seqs)
+		for i := range named {
+			if !slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Seq == named[i].Seq }) {
+				records = append(records, named[i])
+			}
 		}
-		if !slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Seq == w.Seq }) {
-			records = append(records, w.Record)
-		}
-	}
-	if len(ids) > 0 {
-		return records, nil
+		return records, err
 	}
 	for {
 		page, err := store.List(ctx, conn, f)
@@ -109,7 +109,7 @@ func (c *call) reportRemoval(records []inbox.Record, letters map[int64]int64, f 
 		if removed {
 			objects[i]["dead_letter_id"] = letter
 		} else if !f.asJSON {
-			fmt.Fprintf(c.stdout, "%s was not removed\n", oneLine(r.Message.ID, screenWidth))
+			fmt.Fprintf(c.stdout, "%s was not removed\n", oneLine(cmp.Or(r.Message.ID, fmt.Sprint("seq ", r.Seq)), screenWidth))
 		}
 	}
 	if f.asJSON {

@@ -100,3 +100,33 @@ func TestInbox_RemoveBesideAWorker(t *testing.T) {
 	require.Empty(t, s.stored(t))
 	require.Equal(t, ids[:len(ids)-len(letters)], s.effects(t))
 }
+
+func TestInbox_MessagesWithoutAnID(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	in := s.consumer(t, s.db.Pool)
+	for _, position := range []string{"orders/0/7", "orders/0/8"} {
+		_, err := in.Store(t.Context(), &handler.Message{Key: []byte("k"), Payload: []byte(`{}`), Origin: handler.Origin{Transport: "kafka", Position: position}})
+		require.NoError(t, err)
+	}
+	s.exec(t, `UPDATE inbox_messages SET ready_at = now() + interval '1 hour' WHERE seq = 1`)
+	for _, command := range []string{"run-now", "remove"} {
+		require.Contains(t, s.semel(t, "inbox", command, "-seq", "1").stderr, "add -yes")
+		require.Contains(t, s.semel(t, "inbox", command, "-seq", "9", "-yes").stderr, "no such message")
+		require.Contains(t, s.semel(t, "inbox", command, "-seq", "0", "-yes").stderr, "at least 1")
+		require.Contains(t, s.semel(t, "inbox", command, "-seq", "1", "-consumer", "shipping", "-yes").stderr, "not both")
+	}
+	require.Contains(t, s.semel(t, "inbox", "remove", "-seq", "1", "-all", "-yes").stderr, "not both")
+	require.Contains(t, works(t, s.db, "inbox", "list"), "-seq SEQ")
+
+	out := s.semel(t, "inbox", "run-now", "-seq", "1", "-seq", "2", "-seq", "1", "-yes").stdout
+
+	require.Contains(t, out, "1 of 2 made ready\nseq 2 is behind")
+	require.Equal(t, inbox.StateReady, s.stored(t)[0].State)
+
+	require.Contains(t, works(t, s.db, "inbox", "remove", "-seq", "2", "-yes"), "1 of 1 removed")
+
+	require.Len(t, s.stored(t), 1)
+	require.Equal(t, "orders/0/8", s.letter(t, 1).Message.Origin.Position)
+}
