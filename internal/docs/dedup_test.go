@@ -44,5 +44,5 @@ func TestDedup_CompilesLittle(t *testing.T) {
 		append([]string{"example.com/shop", ours + "dedup", ours + "internal/heapwalk", ours + "internal/pgscan", ours + "internal/purgeable", ours + "internal/sqlfiles", ours + "internal/sqlstate", ours + "handler", ours + "schema"}, pgx...),
 		list(foreign, "."))
 	require.Contains(t, strings.Join(strings.Fields(read(t, "README.md")), " "),
-		fmt.Sprintf("Outside the standard library that compiles %d packages: pgx with what it needs (%d), `dedup` with three helpers, `handler` and `schema`.", len(pgx)+6, len(pgx)))
+		fmt.Sprintf("Outside the standard library that compiles %d packages: pgx with what it needs (%d), `dedup` with five helpers, `handler` and `schema`.", len(pgx)+8, len(pgx)))
 }
