@@ -75,7 +75,7 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			})
 			r := b.run(t, in, kafka.NewSource(kafka.SourceConfig{Group: good.group, Topics: topics, Logger: slog.New(slog.DiscardHandler)},
 				kgo.SeedBrokers(good.brokers...)))
-			await(t, "all that fail are in the inbox", func() bool { return b.waiting(t) == failing })
+			awaitCount(t, "all that fail are in the inbox", failing, func() int { return b.waiting(t) })
 
 			for _, msg := range all[failing+healthy:] {
 				outcome, err := in.Store(t.Context(), msg)
@@ -84,13 +84,13 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			}
 			before := failures.Load()
 			send(t, good, all[failing:failing+healthy]...)
-			b.awaitEffects(t, healthy+stored)
+			awaitCount(t, "the others are handled", healthy+stored, func() int { return b.count(t) })
 			await(t, "the others fail meanwhile", func() bool { return failures.Load() > before })
 			b.requireOneEffectEach(t, ids(all[failing:]))
 			require.Equal(t, failing, b.waiting(t), "none is given up")
 
 			mended.Store(true)
-			await(t, "all are handled", func() bool { return b.waiting(t) == 0 })
+			awaitCount(t, "all are handled", failing, func() int { return failing - b.waiting(t) })
 			r.finish(t)
 			b.requireOneEffectEach(t, ids(all))
 			require.Empty(t, b.letters(t))
@@ -105,6 +105,15 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// awaitCount waits until count reaches n. Each 200 get their own deadline, so a large n
+// needs no faster machine.
+func awaitCount(t *testing.T, what string, n int, count func() int) {
+	t.Helper()
+	for reached := 0; reached < n; reached += 200 {
+		await(t, what, func() bool { return count() >= min(reached+200, n) })
 	}
 }
 

@@ -76,10 +76,10 @@ func TestSource_DeathLosesNothing(t *testing.T) {
 			}
 			return !slices.ContainsFunc(unsettled, func(p string) bool { return !got[p] })
 		}, deadline, tick)
-		heir.stop(t)
 		for p := range int32(2) {
-			require.EqualValues(t, 100, b.committed(t, p))
+			b.awaitCommitted(t, p, 100)
 		}
+		heir.stop(t)
 	})
 }
 
