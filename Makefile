@@ -14,7 +14,8 @@ TIMEOUT     ?= 10m
 TIMEOUT_ALL ?= 1h
 
 # RUN and PKG narrow make test: make test PKG=./inbox/... RUN=TestRun_Drain
-PKG ?= ./...
+# The packages that wait most come first, while the other modules need the cores.
+PKG ?= ./internal/systemtest ./transports/... ./outbox ./inbox ./...
 RUN ?=
 
 # What narrows make test-versions.

@@ -115,6 +115,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 // effect. What waits behind it goes on once and in order, whichever it was.
 func TestDiscard_RacesReplay(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
 		t.Run(ordering.String(), func(t *testing.T) {

@@ -16,6 +16,10 @@ trap 'rm -rf "$work"' EXIT
 # By default, a program built with -race sleeps for a second when it exits.
 export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 
+# Tests build programs. Without debug information they link much faster.
+GOFLAGS="-ldflags=-w $(go env GOFLAGS)"
+export GOFLAGS
+
 # "make lint" runs vet.
 status=0
 "$root/bin/gotestsum" --format pkgname-and-test-fails --hide-summary skipped --no-color \

@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/faultproxy"
+	"github.com/semel-go/semel/internal/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -112,6 +113,7 @@ func TestBlackHole_GoesOn(t *testing.T) {
 // acknowledge comes again, and is recognised.
 func TestBlackHole_Ends(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		h := setupBlackHole(t, p)

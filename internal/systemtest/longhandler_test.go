@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/faultproxy"
+	"github.com/semel-go/semel/internal/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -149,6 +150,7 @@ func (l *longHandler) requireHarmless(t *testing.T, members ...*running) {
 // member stays.
 func TestLongHandler_MemberStays(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		l := setupLong(t, p, directly)
@@ -191,6 +193,7 @@ func TestLongHandler_RebalanceGoesOn(t *testing.T) {
 // got their messages.
 func TestLongHandler_EvictionIsHarmless(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		var proxy *faultproxy.Proxy

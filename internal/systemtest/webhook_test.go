@@ -392,6 +392,7 @@ func TestWebhook_SettledInOtherWays(t *testing.T) {
 // each arrives once, byte for byte.
 func TestWebhook_RealPayloads(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	t.Run("GitHub", func(t *testing.T) {
 		t.Parallel()

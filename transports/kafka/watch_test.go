@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -56,6 +57,7 @@ func TestSource_TopicDeleted(t *testing.T) {
 // on to what it knew, and a new Run consumes the new topic from its start.
 func TestSource_TopicDeletedServerSide(t *testing.T) {
 	t.Parallel()
+	services.Long(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 2)...)
