@@ -56,8 +56,9 @@ type Message struct {
 	Stable []byte
 
 	// Variant names the shape of Payload if a producer sends one message in several
-	// shapes, such as Stripe's API versions. A copy with other content is a mismatch only
-	// if the inbox remembers the first copy in the same variant. The field is not stored.
+	// shapes, such as Stripe's API versions. If an inbox has recently seen both
+	// variants, a copy in the other one is a duplicate, not a mismatch. The field
+	// is not stored.
 	Variant string
 
 	// Envelope is the message as it arrived, if [Message.ReadHeaders] unwrapped a

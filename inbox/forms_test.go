@@ -26,7 +26,7 @@ func TestVariants(t *testing.T) {
 	require.NoError(t, err)
 	outcome, err := in.Process(t.Context(), &handler.Message{ID: "before", Variant: "v1", Payload: []byte("x")})
 	require.NoError(t, err)
-	require.Equal(t, handler.Duplicate, outcome, "another process may serve the other variant")
+	require.Equal(t, handler.Mismatch, outcome, "only one variant has arrived")
 
 	for name, accept := range map[string]func(context.Context, *handler.Message) (handler.Outcome, error){
 		"Process": in.Process,
@@ -61,8 +61,8 @@ func TestVariants(t *testing.T) {
 		require.Equal(t, handler.Duplicate, send("old", "v1", "a"), name)
 		require.Equal(t, handler.Duplicate, send("old", "v2", "b"), name)
 	}
-	require.Len(t, b.letters(t), 4)
-	require.Equal(t, 5, strings.Count(logged.String(), "assumed to be another variant"), "one for each unremembered record")
+	require.Len(t, b.letters(t), 5)
+	require.Equal(t, 4, strings.Count(logged.String(), "assumed to be another variant"), "one for each unremembered record")
 	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1 AND message_id = message_id(message_text)`, dedup.Fingerprint("", []byte("a"))))
 }
 
