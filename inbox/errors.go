@@ -49,8 +49,8 @@ var (
 	ErrFull = result.ErrFull
 
 	// ErrTooOld is wrapped by the error of a dead letter with the reason too_old:
-	// the message's broker time is before the purge of what was handled, so nobody
-	// can tell any more whether it was. Replaying it handles it.
+	// the message's broker time is before the last purge, so the engine
+	// cannot tell whether it was handled. Replaying it handles it.
 	//
 	// [Inbox.Process] returns it when many messages in a row are: it settles no more
 	// of them.

@@ -40,7 +40,7 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // waited for, as long as tx's lock_timeout allows; no setting of tx is changed.
 // After an error tx must be rolled back, if the database has not done so.
 //
-// A dead letter that this writes is told to nobody, neither to
+// StoreTx does not report its dead letters, neither to
 // [Config.OnDeadLetter] nor in the log: only the caller knows whether it commits.
 func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
@@ -56,7 +56,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 		t.warnOfVariant(ctx, res)
 		var action policy.Action
 		action, t.history = policy.Decide(t.history, res, policy.Situation{Caller: policy.Store, Surrogate: t.Surrogate, Available: policy.Yes}, &in.policy)
-		if action.Kind == policy.Acknowledge || action.Stalled {
+		if action.Kind == policy.Acknowledge || action.Kind == policy.GiveBack {
 			return action.Outcome, in.wrap("store", msg, action.Err)
 		}
 	}

@@ -75,7 +75,7 @@ func (l Loop) Run(ctx context.Context) {
 func (l Loop) once(ctx context.Context) (mine bool, deleted int64, err error) {
 	mine, err = l.Turn(ctx, l.Every)
 	switch {
-	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: somebody else has just taken it
+	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the turn
 		return false, 0, nil
 	case err != nil || !mine:
 		return false, 0, err

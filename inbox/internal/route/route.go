@@ -44,7 +44,7 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, refused
 	if r.Name == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout) // whoever called Process is not the cause
+	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout) // the caller of Process is not the cause
 	defer cancel()
 	event := letterEvent(r.Name, letter, refused)
 	if len(letter.Message.Key) > 0 { // other processes may have letters of this key: their commits decide the order

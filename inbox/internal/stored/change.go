@@ -42,8 +42,8 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 	b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner)
 }
 
-// QueueRemoveTaken queues the removal of a row that is still as it was taken, whoever
-// holds its lease.
+// QueueRemoveTaken queues the removal of a row that is still as it was taken, even if
+// another worker holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
 	hit(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID), removed)
 }
