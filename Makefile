@@ -105,7 +105,8 @@ test-released: services-up ## check that the API, the CLI and the stored data of
 	@$(with_services) scripts/released.sh
 
 .PHONY: lint
-lint: tools ## check style, the floors of the house, and go.mod
+lint: tools ## check style, wording, package layers and go.mod
+	@go test -count=1 ./internal/words
 	@bin/golangci-lint run --allow-parallel-runners ./...
 	@cd examples && ../bin/golangci-lint run --allow-parallel-runners ./...
 	@cd bench && ../bin/golangci-lint run --allow-parallel-runners ./...
