@@ -25,7 +25,8 @@ func TestPlans_BlockedKeys(t *testing.T) {
 	}
 	db := pgtest.New(t)
 	for _, statement := range []string{
-		// Of two consumers; keys of a hundred and no keys; behind, delayed, and a few ready.
+		// Two consumers. Half of the rows have a key, one key per 100 rows. A few
+		// rows are ready; the others are behind or delayed.
 		`INSERT INTO inbox_messages (consumer_id, message_id, key_hash, place, ready_at, payload)
 		SELECT n % 2, lpad(to_hex(n), 32, '0')::uuid, CASE WHEN n % 10 < 5 THEN n / 100 END, n,
 			CASE WHEN n % 10 >= 5 OR n % 100 = 0 THEN clock_timestamp() + make_interval(secs => n - 100) END, '\x00'

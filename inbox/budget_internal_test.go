@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// While a consumer catches up, small messages of other partitions took each
-// byte that came free, and a large one was not let in until they were through.
-func TestBudget_NobodyPassesOneThatWaits(t *testing.T) {
+// While a consumer caught up, small messages of other partitions took every
+// freed byte and starved a large message.
+func TestBudget_AdmitsWaitersInOrder(t *testing.T) {
 	t.Parallel()
 
 	b := newBudget(100, 10)
@@ -21,11 +21,11 @@ func TestBudget_NobodyPassesOneThatWaits(t *testing.T) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		return b.room != nil
-	}, 10*time.Second, time.Millisecond, "the large one waits")
+	}, 10*time.Second, time.Millisecond, "the large message waits")
 
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.ErrorIs(t, b.take(gone, nil, 2), context.Canceled, "there is room for it, but it is not its turn")
+	require.ErrorIs(t, b.take(gone, nil, 2), context.Canceled, "the small message fits, but must not overtake")
 	drains := make(chan struct{})
 	close(drains)
 	require.ErrorIs(t, b.take(t.Context(), drains, 2), ErrDraining)

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// testBundle is a database with tables for effects: plain inserts and a
-// balance, nothing unique that would hide a message that took effect twice.
+// testBundle is a database with tables for effects. Effects are plain inserts
+// and a sum, so no unique constraint can hide a doubled effect.
 type testBundle struct {
 	*pgtest.DB
 	events *recorder
@@ -45,7 +45,7 @@ func setup(t *testing.T) *testBundle {
 	return b
 }
 
-// inbox makes an inbox with short pauses; what cfg sets stands.
+// inbox returns an inbox whose unset Config fields default to short delays.
 func (b *testBundle) inbox(t *testing.T, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	return b.inboxOn(t, b.Pool, "shipping", h, cfg)
@@ -57,7 +57,7 @@ func (b *testBundle) inboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, 
 	if cfg.QuickDelay == 0 {
 		cfg.QuickDelay, cfg.QuickMaxDelay = time.Millisecond, 20*time.Millisecond
 	}
-	if cfg.Retry.Attempts == 0 { // what fails is dead after its quick attempts
+	if cfg.Retry.Attempts == 0 { // dead-letter after the quick attempts
 		cfg.Retry.Attempts = cmp.Or(cfg.QuickAttempts, 3)
 	}
 	if cfg.OutageMaxDelay == 0 {
@@ -87,13 +87,13 @@ func (b *testBundle) count(t *testing.T, sql string, args ...any) int {
 	return n
 }
 
-// effects is how often a message took effect.
+// effects returns how often a message took effect.
 func (b *testBundle) effects(t *testing.T, id string) int {
 	t.Helper()
 	return b.count(t, `SELECT count(*) FROM effects WHERE message_id = $1`, id)
 }
 
-// letters are the dead letters, oldest first.
+// letters returns the dead letters, oldest first.
 func (b *testBundle) letters(t *testing.T) []dlq.Letter {
 	t.Helper()
 	store := dlq.NewStore(b.Schema)
@@ -108,7 +108,7 @@ func (b *testBundle) letters(t *testing.T) []dlq.Letter {
 	return letters
 }
 
-// effect is the handler of most tests: it leaves one row.
+// effect is the handler of most tests. It inserts one row.
 func effect(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	_, err := tx.Exec(ctx, `INSERT INTO effects (message_id) VALUES ($1)`, msg.ID)
 	return err

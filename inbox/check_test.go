@@ -36,13 +36,12 @@ func (b *testBundle) with(t *testing.T, settings map[string]string) *pgxpool.Poo
 	return pool
 }
 
-// What can be known at start is an error at start, from Process and from Run,
-// and names what to do.
+// Process and Run report a bad setup at start, and the error names the remedy.
 func TestStart_Refused(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	unreachable, err := pgxpool.New(t.Context(), "postgres://app:hunter2@127.0.0.1:1/app?connect_timeout=1") //nolint:gosec // made up
+	unreachable, err := pgxpool.New(t.Context(), "postgres://app:hunter2@127.0.0.1:1/app?connect_timeout=1") //nolint:gosec // not a real password
 	require.NoError(t, err)
 	t.Cleanup(unreachable.Close)
 
@@ -55,7 +54,7 @@ func TestStart_Refused(t *testing.T) {
 	}{
 		{name: "SynchronousCommitOff", pool: b.with(t, map[string]string{"synchronous_commit": "off"}), want: inbox.ErrSynchronousCommit, says: "set it to on"},
 		{name: "ReadOnly", pool: b.with(t, map[string]string{"default_transaction_read_only": "on"}), want: inbox.ErrReadOnlyDatabase, says: "primary"},
-		{name: "NoTables", pool: b.Pool, cfg: inbox.Config{Schema: "nobody_made_this"}, want: schema.ErrOutdated, says: "semel migrate up"},
+		{name: "NoTables", pool: b.Pool, cfg: inbox.Config{Schema: "missing_schema"}, want: schema.ErrOutdated, says: "semel migrate up"},
 		{name: "Unreachable", pool: unreachable, want: inbox.ErrOutage, says: "127.0.0.1"},
 	}
 	for _, tt := range tests {
@@ -82,7 +81,7 @@ func TestStart_Refused(t *testing.T) {
 	}
 }
 
-// The checks run again after they failed: mending the database is enough.
+// Failed start checks run again, so fixing the database needs no restart.
 func TestStart_AgainAfterFailing(t *testing.T) {
 	t.Parallel()
 
@@ -100,9 +99,8 @@ func TestStart_AgainAfterFailing(t *testing.T) {
 	require.Equal(t, handler.Processed, outcome)
 }
 
-// The tables are migrated before the programs are replaced, and a program may
-// be rolled back without them: a newer schema is fine unless one of its
-// migrations says otherwise.
+// Migrations run before a deploy and may outlast its rollback. A newer schema
+// is therefore accepted, unless a migration requires a newer binary.
 func TestStart_NewerSchema(t *testing.T) {
 	t.Parallel()
 
@@ -162,9 +160,8 @@ func TestStart_MissingPermission(t *testing.T) {
 	require.ErrorContains(t, err, "processed_messages")
 }
 
-// A right that is taken away while the consumer works is an outage, loud, and
-// no fault of the message.
-func TestFault_RightGoneWhileRunning(t *testing.T) {
+// A privilege revoked at run time is logged as an outage and spends no attempt.
+func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -192,7 +189,7 @@ func TestFault_RightGoneWhileRunning(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// lines are what was logged.
+// lines collects log output.
 type lines struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -222,8 +219,8 @@ func (l *lines) has(parts ...string) bool {
 	return false
 }
 
-// All settings of synchronous_commit but off leave a commit on the disk before
-// it is answered.
+// Every value of synchronous_commit except off flushes a commit to disk before
+// confirming it.
 func TestStart_SynchronousCommit(t *testing.T) {
 	t.Parallel()
 
@@ -235,14 +232,14 @@ func TestStart_SynchronousCommit(t *testing.T) {
 		require.Equal(t, handler.Processed, outcome)
 	}
 
-	// A DBA can set it for the role, where no program sees it in its own settings.
+	// A setting on the role does not appear in the pool's configuration.
 	pool := b.asApplication(t)
 	b.exec(t, `ALTER ROLE `+pool.Config().ConnConfig.User+` SET synchronous_commit = off`)
 	_, err := b.inboxOn(t, pool, "shipping", effect, inbox.Config{}).Process(t.Context(), message("off"))
 	require.ErrorIs(t, err, inbox.ErrSynchronousCommit)
 }
 
-// Ids and texts are UTF-8: a database that stores other bytes is refused.
+// Ids and texts are UTF-8, so a database with another encoding is rejected.
 func TestStart_Encoding(t *testing.T) {
 	t.Parallel()
 
@@ -264,7 +261,8 @@ func TestStart_Encoding(t *testing.T) {
 	require.ErrorContains(t, err, "SQL_ASCII")
 }
 
-// Two names with one number would take each other's messages for duplicates.
+// Two consumers with the same id would treat each other's messages as
+// duplicates.
 func TestStart_ConsumerCollision(t *testing.T) {
 	t.Parallel()
 

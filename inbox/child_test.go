@@ -24,20 +24,19 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// childWorks is a second process that works the inbox until SIGTERM. What some
-// messages do to it, their type says.
+// childWorks selects a child process that runs Work until SIGTERM.
 const childWorks = "works"
 
-// Types of messages that do not end as others do.
+// Message types that crash or block the child process.
 const (
 	typeExit  = "kill.exit"  // os.Exit
-	typeStack = "kill.stack" // a stack that overflows
-	typeMap   = "kill.map"   // concurrent writes to a map, which no recover catches
-	typeBlock = "block"      // until the process is killed
+	typeStack = "kill.stack" // stack overflow
+	typeMap   = "kill.map"   // concurrent map writes, which recover cannot catch
+	typeBlock = "block"      // blocks until the process is killed
 )
 
-// deadly does to its process what the type of a message says.
-func deadly(msg *handler.Message) {
+// crashOrBlock crashes or blocks the process if the message type asks for it.
+func crashOrBlock(msg *handler.Message) {
 	switch msg.Type {
 	case typeExit:
 		os.Exit(3)
@@ -70,7 +69,7 @@ func overflow(depth *int) {
 func childWorking() int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	go func() { // its parent has gone: nobody should be left behind
+	go func() { // exit when the parent is gone
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(2)
 	}()
@@ -100,7 +99,7 @@ func childWorking() int {
 		if err := effect(ctx, tx, msg); err != nil {
 			return err
 		}
-		deadly(msg)
+		crashOrBlock(msg)
 		return nil
 	}, cfg)
 	if err != nil {
@@ -115,15 +114,15 @@ func childWorking() int {
 	return 0
 }
 
-// worker is a process that works the inbox.
+// worker is a child process that runs Work.
 type worker struct {
 	*exec.Cmd
 	output *bytes.Buffer // may be read once ended is closed
 	ended  chan struct{}
-	err    error // of its end; may be read once ended is closed
+	err    error // from Wait; may be read once ended is closed
 }
 
-// worker starts one. It does not survive the test.
+// worker starts a worker process, which is killed when the test ends.
 func (b *testBundle) worker(t *testing.T, env ...string) *worker {
 	t.Helper()
 	w := &worker{Cmd: exec.Command(os.Args[0]), output: &bytes.Buffer{}, ended: make(chan struct{})} //nolint:gosec // this binary
@@ -147,13 +146,13 @@ func (b *testBundle) worker(t *testing.T, env ...string) *worker {
 	return w
 }
 
-// kill ends the process as a power cut would.
+// kill sends SIGKILL and waits for the process.
 func (w *worker) kill() {
 	_ = w.Process.Kill()
 	<-w.ended
 }
 
-// finish asks the process to end and requires that it ended well.
+// finish sends SIGTERM and requires a clean exit.
 func (w *worker) finish(t *testing.T) (output string) {
 	t.Helper()
 	require.NoError(t, w.Process.Signal(syscall.SIGTERM))
@@ -164,19 +163,19 @@ func (w *worker) finish(t *testing.T) (output string) {
 	}
 	var exit *exec.ExitError
 	if errors.As(w.err, &exit) && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGTERM {
-		return w.output.String() // it was told before it listened, on a busy machine
+		return w.output.String() // the signal arrived before its handler was installed
 	}
 	require.NoError(t, w.err, "%.5000s", w.output)
 	return w.output.String()
 }
 
-// childDeadline is longer than deadline: processes start slowly on a busy machine,
-// and leases must run out.
+// childDeadline is longer than deadline: processes start slowly on a busy
+// machine, and leases must expire.
 const childDeadline = 2 * time.Minute
 
-// outlive starts one process after the other, each when the one before has died,
-// until done. It returns how many died, and the one that lives.
-func (b *testBundle) outlive(t *testing.T, done func() bool, env ...string) (deaths int, alive *worker) {
+// restartUntil starts a worker and restarts it after every crash until done
+// returns true. It returns the number of crashes and the running worker.
+func (b *testBundle) restartUntil(t *testing.T, done func() bool, env ...string) (crashes int, alive *worker) {
 	t.Helper()
 	timeout := time.After(childDeadline)
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -185,19 +184,18 @@ func (b *testBundle) outlive(t *testing.T, done func() bool, env ...string) (dea
 	for !done() {
 		select {
 		case <-w.ended:
-			require.Error(t, w.err, "it ended as if it had been asked to")
-			deaths++
+			require.Error(t, w.err, "the process exited cleanly instead of crashing")
+			crashes++
 			w = b.worker(t, env...)
 		case <-ticker.C:
 		case <-timeout:
-			require.FailNowf(t, "not done", "after %d deaths", deaths)
+			require.FailNowf(t, "not done", "after %d crashes", crashes)
 		}
 	}
-	return deaths, w
+	return crashes, w
 }
 
-// report prints what the parent wants to know of its memory: the most that it
-// had, in kB.
+// report prints the peak memory of the process in kB.
 func report() {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {

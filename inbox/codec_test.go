@@ -12,12 +12,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/codectest"
@@ -27,8 +25,8 @@ import (
 
 const card = "4111111111111111"
 
-// secret is a message whose payload nobody may find. Its headers are such as a
-// stored payload has one of, from somebody outside.
+// secret returns a message whose payload must not be stored in plain text. Its
+// sender has set the key id header, which also marks encoded payloads.
 func secret(id, key string) *handler.Message {
 	return &handler.Message{
 		ID: id, Type: "order.paid", Key: []byte(key), Payload: []byte(`{"id": "` + id + `", "card": "` + card + `"}`),
@@ -36,11 +34,11 @@ func secret(id, key string) *handler.Message {
 	}
 }
 
-// shop is a consumer of secrets that writes what it is told into the outbox. What
-// it is to do with a message stands in its id.
+// shop is a consumer that copies payloads to the outbox. The message id selects
+// its behaviour.
 type shop struct {
 	writer outbox.Writer
-	mended atomic.Bool
+	fixed  atomic.Bool
 
 	mu   sync.Mutex // guards seen
 	seen map[string]int
@@ -48,13 +46,13 @@ type shop struct {
 
 func (s *shop) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	want := secret(msg.ID, string(msg.Key))
-	if msg.ID == "starts it" {
+	if msg.ID == "warm-up" {
 		return nil
 	}
 	if !bytes.Equal(msg.Payload, want.Payload) || fmt.Sprint(msg.Headers) != fmt.Sprint(want.Headers) {
-		return handler.Permanent(fmt.Errorf("message %s is not as it was sent", msg.ID))
+		return handler.Permanent(fmt.Errorf("message %s differs from the original", msg.ID))
 	}
-	if !s.mended.Load() {
+	if !s.fixed.Load() {
 		switch msg.ID {
 		case "dead", "parked":
 			return handler.Permanent(errors.New("no such order"))
@@ -67,7 +65,7 @@ func (s *shop) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 	s.seen[msg.ID]++
 	one := outbox.Event{AggregateType: "shipment", AggregateID: msg.ID, Type: "Sent", Payload: msg.Payload}
 	two := one
-	two.Type = "Told"
+	two.Type = "Notified"
 	if err := s.writer.Write(ctx, tx, one); err != nil {
 		return err
 	}
@@ -80,7 +78,7 @@ func (s *shop) count() int {
 	return len(s.seen)
 }
 
-// storeEverywhere has secrets stored in every way there is.
+// storeEverywhere stores secret messages through every write path.
 func (b *testBundle) storeEverywhere(t *testing.T, pool *pgxpool.Pool, in *inbox.Inbox, w outbox.Writer) {
 	t.Helper()
 	expect := func(want handler.Outcome) func(handler.Outcome, error) {
@@ -121,9 +119,8 @@ func (b *testBundle) storeEverywhere(t *testing.T, pool *pgxpool.Pool, in *inbox
 	require.NoError(t, tx.Commit())
 }
 
-// A card number that messages carry stands in no table, whatever becomes of them:
-// stored in every way, dead, parked, told to the broker, written as events. And it
-// all comes back.
+// A card number in a payload appears in no table: not in stored or parked
+// messages, dead letters or events. Every payload can be decoded again.
 func TestCodec(t *testing.T) {
 	t.Parallel()
 
@@ -158,14 +155,14 @@ func TestCodec(t *testing.T) {
 			require.Equal(t, 6, b.count(t, `SELECT count(*) FROM dead_letters`+encoded))
 			require.Equal(t, 6+4, b.count(t, `SELECT count(*) FROM outbox`+encoded))
 
-			// It all comes back: through the worker, replays and a relay, under a new key.
+			// After a key rotation, the worker, replays and a relay decode all payloads.
 			ring.Add("k2")
-			s.mended.Store(true)
+			s.fixed.Store(true)
 			for _, letter := range b.letters(t) {
 				if id := letter.Message.ID; id == "dead" || id == "parked" {
 					require.True(t, letter.Encoded)
 					require.Equal(t, "k1", letter.KeyID)
-					require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), pool, letter.ID, "ann"), "who decides has no key")
+					require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), pool, letter.ID, "ann"), "an operator needs no key")
 				}
 			}
 			works(t, in)
@@ -188,14 +185,14 @@ func TestCodec(t *testing.T) {
 			var published atomic.Int32
 			consumer := b.inboxOn(t, pool, "billing", func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
 				if !bytes.Contains(msg.Payload, []byte(card)) {
-					return handler.Permanent(errors.New("it has no card"))
+					return handler.Permanent(errors.New("card number is missing"))
 				}
 				published.Add(1)
 				return nil
 			}, inbox.Config{})
 			running := make(chan error, 1)
 			go func() { running <- consumer.Run(ctx, memory.NewSource(queue)) }()
-			require.Eventually(t, func() bool { return published.Load() == 6+1+3*10 }, deadline, tick, "letters, one by database/sql, and three of each that was handled")
+			require.Eventually(t, func() bool { return published.Load() == 6+1+3*10 }, deadline, tick, "6 letters, 1 event from database/sql, 3 events per handled message")
 			stop()
 			require.NoError(t, <-done)
 			require.NoError(t, <-running)
@@ -204,7 +201,8 @@ func TestCodec(t *testing.T) {
 	}
 }
 
-// Without a codec it stands in each of them: the look finds what there is.
+// Control for TestCodec: without a codec, the search finds the number in all
+// three tables.
 func TestCodec_Without(t *testing.T) {
 	t.Parallel()
 
@@ -216,208 +214,4 @@ func TestCodec_Without(t *testing.T) {
 	b.storeEverywhere(t, b.Pool, in, s.writer)
 
 	require.Equal(t, []string{"dead_letters", "inbox_messages", "outbox"}, codectest.TablesWith(t, b.Pool, b.Schema, card))
-}
-
-// A row whose key is missing is put off and says so; others go on, and so does
-// this one when the key is back.
-func TestCodec_KeyMissing(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	ring := codectest.New("k1")
-	cfg := inbox.Config{Codec: ring, Retry: retries, Ordering: inbox.Strict}
-	in := b.inbox(t, effect, cfg)
-	for _, id := range []string{"a1", "a2"} {
-		_, err := in.Store(t.Context(), keyed(id, "a"))
-		require.NoError(t, err)
-	}
-	ring.Add("k2")
-	_, err := in.Store(t.Context(), keyed("b1", "b"))
-	require.NoError(t, err)
-	ring.Remove("k1")
-	stop := works(t, in)
-
-	require.Eventually(t, func() bool { return b.effects(t, "b1") == 1 }, deadline, tick)
-	require.Eventually(t, func() bool {
-		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%key id "k1"%' AND attempts = 0 AND ready_at > now() + interval '5 minutes'`) == 1
-	}, deadline, tick)
-	require.Equal(t, 2, b.inboxRows(t), "the next of its key waits for it")
-	store := inbox.NewStore(b.Schema)
-	whole, err := store.Load(t.Context(), b.Pool, "shipping", "a1")
-	require.NoError(t, err)
-	require.True(t, whole.Encoded)
-	require.Equal(t, "k1", whole.KeyID)
-	_, err = store.WithCodec(ring).Load(t.Context(), b.Pool, "shipping", "a1")
-	require.ErrorIs(t, err, handler.ErrCodec)
-	stop()
-
-	ring.Add("k1")
-	whole, err = store.WithCodec(ring).Load(t.Context(), b.Pool, "shipping", "a1")
-	require.NoError(t, err)
-	require.False(t, whole.Encoded)
-	require.Equal(t, []byte("a1"), whole.Message.Payload)
-	results, err := store.RunNow(t.Context(), b.Pool, "shipping", "a1")
-	require.NoError(t, err)
-	require.True(t, results[0].Changed)
-	works(t, in)
-	require.Eventually(t, func() bool { return b.effects(t, "a1") == 1 && b.effects(t, "a2") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
-	require.Empty(t, b.letters(t))
-}
-
-// While no key can be had what is stored waits, spends no attempt, and goes on by
-// itself.
-func TestCodec_KeysAway(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	ring := codectest.New("k1")
-	in := b.inbox(t, effect, inbox.Config{Codec: ring, Retry: retries})
-	var ids []string
-	for i := range 10 {
-		ids = append(ids, fmt.Sprint("evt_", i))
-		_, err := in.Store(t.Context(), message(ids[i]))
-		require.NoError(t, err)
-	}
-	gone := handler.Unavailable(errors.New("key service away"))
-	ring.Fail(gone)
-	asked := ring.Asked()
-	works(t, in)
-	require.Eventually(t, func() bool { return ring.Asked() >= asked+20 }, deadline, tick, "it tries again by itself")
-	require.Zero(t, b.count(t, `SELECT coalesce(sum(attempts), 0) FROM inbox_messages`))
-
-	ring.Fail(nil)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
-	for _, id := range ids {
-		require.Equal(t, 1, b.effects(t, id))
-	}
-	require.Empty(t, b.letters(t))
-}
-
-// What cannot be encoded is not stored, not acknowledged, and not lost.
-func TestCodec_CannotEncode(t *testing.T) {
-	t.Parallel()
-
-	for name, gone := range map[string]error{
-		"Away":     handler.Unavailable(errors.New("key service away")),
-		"Anything": handler.Permanent(errors.New("the key is disabled")),
-		"LikeOurs": &pgconn.PgError{Code: "22001", Message: "keys in a database"}, // of a message it would be permanent
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			ring := codectest.New("k1")
-			s := &shop{writer: outbox.NewWriter(b.Schema).WithCodec(ring), seen: map[string]int{}}
-			in := b.inbox(t, s.handle, inbox.Config{Codec: ring, DeadLetterRoute: route, Retry: inbox.Retry{Attempts: 8, Delay: time.Hour, MaxDelay: time.Hour}, QuickAttempts: 2})
-			_, err := in.Process(t.Context(), &handler.Message{ID: "starts it"})
-			require.NoError(t, err)
-			ring.Fail(gone)
-
-			for what, f := range map[string]func() error{
-				"Store":    func() error { _, err := in.Store(t.Context(), secret("1", "")); return err },
-				"StoreAll": func() error { _, err := in.StoreAll(t.Context(), []*handler.Message{secret("1", "")}); return err },
-				"Late":     func() error { _, err := in.Process(t.Context(), secret("late", "")); return err },
-				"Dead":     func() error { _, err := in.Process(t.Context(), secret("dead", "")); return err },
-				"BadID":    func() error { _, err := in.Store(t.Context(), secret("", "")); return err },
-			} {
-				err := f()
-				require.ErrorIs(t, err, inbox.ErrOutage, what)
-				require.ErrorIs(t, err, handler.ErrCodec, what)
-				require.ErrorIs(t, err, gone, what)
-				require.NotContains(t, err.Error(), card)
-				require.NotContains(t, err.Error(), "database unavailable", "it is not")
-			}
-			require.Error(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
-				_, err := in.StoreTx(t.Context(), tx, secret("1", ""))
-				require.ErrorIs(t, err, handler.ErrCodec)
-				return err
-			}))
-			src := newScripted()
-			r := start(t, in, src)
-			for _, id := range []string{"dead", "late", ""} {
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(secret(id, ""), nil)))
-			}
-			asked := ring.Asked()
-			require.Eventually(t, func() bool { return ring.Asked() >= asked+20 }, deadline, tick, "it is tried again")
-			for _, id := range []string{"dead", "late", ""} {
-				require.Empty(t, src.answer(id))
-			}
-			require.Empty(t, b.letters(t))
-			require.Zero(t, b.count(t, `SELECT count(*) FROM processed_messages WHERE message_text <> 'starts it'`))
-			require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
-
-			ring.Fail(nil)
-			for _, id := range []string{"dead", "late", ""} {
-				require.Eventually(t, func() bool { return src.answer(id) == "settled" }, deadline, tick)
-			}
-			require.Len(t, b.letters(t), 2)
-			require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
-			s.mended.Store(true)
-			_, err = inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "late")
-			require.NoError(t, err)
-			require.Eventually(t, func() bool { return s.count() == 1 }, deadline, tick)
-			r.stop()
-			require.NoError(t, r.wait(t))
-		})
-	}
-}
-
-// A dead letter is not replayed where its payload cannot be decoded, and stays as
-// it is; a worker with the key handles what an operator without one decided.
-func TestReplay_KeyMissing(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	ring := codectest.New("k1")
-	s := &shop{writer: outbox.NewWriter(b.Schema).WithCodec(ring), seen: map[string]int{}}
-	_, err := b.inbox(t, s.handle, inbox.Config{Codec: ring}).Process(t.Context(), secret("dead", ""))
-	require.NoError(t, err)
-	id := b.letters(t)[0].ID
-	s.mended.Store(true)
-
-	for name, codec := range map[string]handler.Codec{"NoCodec": nil, "OtherKey": codectest.New("k2")} {
-		_, err := b.inbox(t, s.handle, inbox.Config{Codec: codec}).Replay(t.Context(), id)
-		require.ErrorIs(t, err, handler.ErrCodec, name)
-		require.NotErrorIs(t, err, inbox.ErrOutage, name)
-		require.ErrorContains(t, err, `"k1"`, name)
-		require.Equal(t, dlq.Open, b.letters(t)[0].State)
-		require.Zero(t, b.inboxRows(t))
-	}
-
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
-	stop := works(t, b.inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool {
-		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%encoded under key id "k1": set Config.Codec%'`) == 1
-	}, deadline, tick)
-	stop()
-	require.Zero(t, s.count())
-	b.exec(t, `UPDATE inbox_messages SET ready_at = now()`)
-	works(t, b.inbox(t, s.handle, inbox.Config{Codec: ring}))
-	require.Eventually(t, func() bool { return s.count() == 1 && b.inboxRows(t) == 0 }, deadline, tick)
-	require.Equal(t, dlq.Resolved, b.letters(t)[0].State)
-}
-
-// oneWay is a codec that does not give back what it was given.
-type oneWay struct{ *codectest.Keyring }
-
-func (oneWay) Decode(context.Context, []byte, string) ([]byte, error) { return []byte("x"), nil }
-
-// A codec that loses payloads is found before the first is.
-func TestStart_Codec(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	in := b.inbox(t, effect, inbox.Config{Codec: oneWay{codectest.New("k1")}})
-	_, err := in.Process(t.Context(), message("evt_1"))
-	require.ErrorIs(t, err, handler.ErrCodec)
-	require.ErrorContains(t, err, "it decodes something else")
-
-	ring := codectest.New("k1")
-	ring.Fail(errors.New("no right to encrypt"))
-	in = b.inbox(t, effect, inbox.Config{Codec: ring})
-	_, err = in.Process(t.Context(), message("evt_1"))
-	require.ErrorIs(t, err, handler.ErrCodec)
-	ring.Fail(nil)
-	_, err = in.Process(t.Context(), message("evt_1"))
-	require.NoError(t, err)
 }

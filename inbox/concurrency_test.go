@@ -25,13 +25,13 @@ import (
 // childEnv makes the test binary a second process of a consumer.
 const childEnv = "SEMEL_INBOX_TEST_CHILD"
 
-// What the second process does.
+// Modes of the child process.
 const (
 	childCopies = "copies" // handles 25 copies of one message at once
 	childFrozen = "frozen" // is stopped in the middle of a handler
 )
 
-// childMain is the second process. It prints the outcomes.
+// childMain runs the child process and prints its outcomes.
 func childMain() int {
 	if os.Getenv(childEnv) == childWorks {
 		return childWorking()
@@ -84,10 +84,10 @@ type child struct {
 	lines *bufio.Scanner
 }
 
-func (b *testBundle) child(t *testing.T, does string) *child {
+func (b *testBundle) child(t *testing.T, mode string) *child {
 	t.Helper()
 	c := &child{Cmd: exec.CommandContext(t.Context(), os.Args[0])}
-	c.Env = append(os.Environ(), childEnv+"="+does, "SEMEL_INBOX_TEST_URL="+b.URL, "SEMEL_INBOX_TEST_SCHEMA="+b.Schema)
+	c.Env = append(os.Environ(), childEnv+"="+mode, "SEMEL_INBOX_TEST_URL="+b.URL, "SEMEL_INBOX_TEST_SCHEMA="+b.Schema)
 	var err error
 	c.stdin, err = c.StdinPipe()
 	require.NoError(t, err)
@@ -99,89 +99,88 @@ func (b *testBundle) child(t *testing.T, does string) *child {
 	return c
 }
 
-// await reads the next line, which must be this one.
+// await requires that the next line of output equals line.
 func (c *child) await(t *testing.T, line string) {
 	t.Helper()
 	require.True(t, c.lines.Scan())
 	require.Equal(t, line, c.lines.Text())
 }
 
-func (c *child) goOn(t *testing.T) {
+func (c *child) proceed(t *testing.T) {
 	t.Helper()
 	_, err := fmt.Fprintln(c.stdin)
 	require.NoError(t, err)
 }
 
-// processCopies handles n copies of one message at once and returns what each
-// caller was told.
+// processCopies handles n copies of one message concurrently and returns the
+// result of each call.
 func processCopies(ctx context.Context, in *inbox.Inbox, n int) []string {
-	told := make([]string, n)
+	results := make([]string, n)
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() {
 			outcome, err := in.Process(ctx, message("evt_1"))
-			told[i] = outcome.String()
+			results[i] = outcome.String()
 			if err != nil {
-				told[i] = "error: " + err.Error()
+				results[i] = "error: " + err.Error()
 			}
 		})
 	}
 	wg.Wait()
-	return told
+	return results
 }
 
-// Case D5: copies that came at the same moment were handled twice, or all but
-// one failed with a unique violation (grape-idempotency#10;
-// laravel-cashier-mollie#321).
+// Case D5: concurrent copies were handled twice, or all but one failed with a
+// unique violation (grape-idempotency#10; laravel-cashier-mollie#321).
 func TestConcurrency_FiftyCopiesInTwoProcesses(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	second := b.child(t, childCopies)
 	in := b.inbox(t, effect, inbox.Config{})
-	second.goOn(t)
-	told := processCopies(t.Context(), in, 25)
+	second.proceed(t)
+	results := processCopies(t.Context(), in, 25)
 	for second.lines.Scan() {
-		told = append(told, second.lines.Text())
+		results = append(results, second.lines.Text())
 	}
 	require.NoError(t, second.Wait())
 
 	counts := map[string]int{}
-	for _, outcome := range told {
+	for _, outcome := range results {
 		counts[outcome]++
 	}
 	require.Equal(t, map[string]int{"processed": 1, "duplicate": 49}, counts)
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Case D6: a process froze in the middle of a handler (a stopped machine, a long
-// pause) past every timeout; another one handled the message; then the first
-// woke up and committed too (River JobCompleteTx; wolverine#585).
+// Case D6: a process froze in a handler past every timeout, and another process
+// handled the message. The first then resumed and also committed (River
+// JobCompleteTx; wolverine#585).
 func TestConcurrency_FrozenProcessWakesUp(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	frozen := b.child(t, childFrozen)
-	frozen.goOn(t)
+	frozen.proceed(t)
 	frozen.await(t, "running")
 	require.NoError(t, frozen.Process.Signal(syscall.SIGSTOP))
 
 	in := b.inbox(t, effect, inbox.Config{LockTimeout: 100 * time.Millisecond})
 	outcome, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
-	require.Equal(t, handler.Processed, outcome, "the server has freed the claim of the frozen one")
-	require.Zero(t, in.Stats().FailedAttempts, "waiting for a copy elsewhere is no failure")
+	require.Equal(t, handler.Processed, outcome, "the server released the frozen process's claim")
+	require.Zero(t, in.Stats().FailedAttempts, "waiting for another process is not a failure")
 
 	require.NoError(t, frozen.Process.Signal(syscall.SIGCONT))
-	frozen.goOn(t)
+	frozen.proceed(t)
 	frozen.await(t, "duplicate")
 	require.NoError(t, frozen.Wait())
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 	require.Empty(t, b.letters(t))
 }
 
-// Copies in one process wait for the first without a connection: fifty of them
-// do not empty a small pool.
+// Copies in one process wait without a connection, so 50 of them do not exhaust
+// a small pool.
 func TestConcurrency_CopiesHoldNoConnection(t *testing.T) {
 	t.Parallel()
 
@@ -196,24 +195,24 @@ func TestConcurrency_CopiesHoldNoConnection(t *testing.T) {
 	}, inbox.Config{Workers: 2})
 
 	var wg sync.WaitGroup
-	told := make(chan []string, 1)
-	wg.Go(func() { told <- processCopies(t.Context(), in, 50) })
+	results := make(chan []string, 1)
+	wg.Go(func() { results <- processCopies(t.Context(), in, 50) })
 	<-running
 	require.Eventually(t, func() bool { return in.Stats().Waiting == 49 }, deadline, tick)
 	require.EqualValues(t, 1, b.Pool.Stat().AcquiredConns())
 
 	outcome, err := in.Process(t.Context(), message("evt_2"))
 	require.NoError(t, err)
-	require.Equal(t, handler.Processed, outcome, "another message is not held up by the copies")
+	require.Equal(t, handler.Processed, outcome, "the copies do not block another message")
 
 	close(release)
 	wg.Wait()
-	require.Equal(t, 49, strings.Count(strings.Join(<-told, ","), "duplicate"))
+	require.Equal(t, 49, strings.Count(strings.Join(<-results, ","), "duplicate"))
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// When the first copy fails for good, the copies that waited are told the
-// truth by the database, not by hope.
+// If the first copy is not settled, a waiting copy makes its own claim and is
+// handled.
 func TestConcurrency_FirstCopyNotSettled(t *testing.T) {
 	t.Parallel()
 
@@ -249,8 +248,8 @@ func TestConcurrency_FirstCopyNotSettled(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Case D9: under SERIALIZABLE and REPEATABLE READ every collision raises
-// 40001; taken for a failure it spent the attempts of healthy messages
+// Case D9: under SERIALIZABLE and REPEATABLE READ every conflict raises 40001.
+// Counted as a failure, it spent the attempts of healthy messages
 // (MassTransit#5114; Altinn/dialogporten#1763).
 func TestConcurrency_StrictIsolation(t *testing.T) {
 	t.Parallel()
@@ -284,14 +283,14 @@ func TestConcurrency_StrictIsolation(t *testing.T) {
 			require.Equal(t, messages, b.count(t, `SELECT amount FROM balances WHERE id = 1`))
 			require.Equal(t, messages, b.count(t, `SELECT count(*) FROM effects`))
 			stats := in.Stats()
-			require.Positive(t, stats.Reruns, "the test made them collide")
-			require.Zero(t, stats.FailedAttempts, "a collision is no failure")
+			require.Positive(t, stats.Reruns, "the test caused conflicts")
+			require.Zero(t, stats.FailedAttempts, "a conflict is not a failure")
 			require.Empty(t, b.letters(t))
 		})
 	}
 }
 
-// A deadlock reruns one of the two at no cost.
+// The victim of a deadlock reruns without spending an attempt.
 func TestConcurrency_Deadlock(t *testing.T) {
 	t.Parallel()
 
@@ -313,7 +312,7 @@ func TestConcurrency_Deadlock(t *testing.T) {
 			}
 			if _, again := firstRuns.LoadOrStore(msg.ID, true); i == 0 && !again {
 				arrived.Done()
-				<-meet // each holds one row and wants the other's
+				<-meet // each handler holds one row and needs the other
 			}
 		}
 		return nil

@@ -16,7 +16,7 @@ import (
 // lazyPool is a pool that never connects: New does no I/O.
 func lazyPool(t *testing.T, maxConns string) *pgxpool.Pool {
 	t.Helper()
-	pool, err := pgxpool.New(t.Context(), "postgres://nobody@127.0.0.1:1/none?pool_max_conns="+maxConns)
+	pool, err := pgxpool.New(t.Context(), "postgres://app@127.0.0.1:1/none?pool_max_conns="+maxConns)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	return pool
@@ -77,8 +77,8 @@ func TestNew_Defaults(t *testing.T) {
 	}
 }
 
-// How many attempts are quick and how many there are in all follow from each
-// other where only one is given.
+// If only one of QuickAttempts and Retry.Attempts is set, the other is derived
+// from it.
 func TestNew_Attempts(t *testing.T) {
 	t.Parallel()
 
@@ -89,8 +89,8 @@ func TestNew_Attempts(t *testing.T) {
 		maxStored, wantMaxStored  int
 		workAhead, wantsWorkAhead int
 	}{
-		{name: "FewInAll", all: 2, wantQuick: 2, wantAll: 2, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
-		{name: "ManyInAll", all: 100, wantQuick: 3, wantAll: 100, maxStored: -1, wantMaxStored: -1, wantsWorkAhead: 32},
+		{name: "FewInTotal", all: 2, wantQuick: 2, wantAll: 2, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
+		{name: "ManyInTotal", all: 100, wantQuick: 3, wantAll: 100, maxStored: -1, wantMaxStored: -1, wantsWorkAhead: 32},
 		{name: "ManyQuick", quick: 10, wantQuick: 10, wantAll: 67, wantMaxStored: 10_000_000, wantsWorkAhead: 32},
 		{name: "FewQuick", quick: 1, wantQuick: 1, wantAll: 58, wantMaxStored: 10_000_000, workAhead: 1, wantsWorkAhead: 1},
 	}
@@ -112,8 +112,8 @@ func TestNew_Attempts(t *testing.T) {
 	}
 }
 
-// A lease that is over before an attempt is lets another worker have the message
-// while it fails.
+// If the lease expired during an attempt, another worker could take the
+// message.
 func TestNew_LeaseOutlastsAnAttempt(t *testing.T) {
 	t.Parallel()
 

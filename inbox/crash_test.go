@@ -14,24 +14,24 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case P1: a message made its process exit, was delivered again to the next one,
-// and so on for ever; those beside it were punished with it
-// (pg-transactional-outbox; DBOS). Of the stored inbox: at the third death it is
-// dead, all others take effect once, and the process lives on.
+// Case P1: a message crashed every process that received it, and other messages
+// were blamed too (pg-transactional-outbox; DBOS). A stored message becomes a
+// dead letter after the third crash. All others take effect once, and the
+// process keeps running.
 func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name   string
-		deadly string
-		strict bool
-		single bool // the pool has one connection
+		name      string
+		crashType string
+		strict    bool
+		single    bool // the pool has one connection
 	}{
-		{name: "Exit", deadly: typeExit},
-		{name: "StackOverflow", deadly: typeStack},
-		{name: "ConcurrentMapWrites", deadly: typeMap},
-		{name: "ExitInOrder", deadly: typeExit, strict: true},
-		{name: "ExitOnOneConnection", deadly: typeExit, single: true},
+		{name: "Exit", crashType: typeExit},
+		{name: "StackOverflow", crashType: typeStack},
+		{name: "ConcurrentMapWrites", crashType: typeMap},
+		{name: "ExitInOrder", crashType: typeExit, strict: true},
+		{name: "ExitOnOneConnection", crashType: typeExit, single: true},
 	}
 	for _, tt := range services.Sample(tests, 1) {
 		t.Run(tt.name, func(t *testing.T) {
@@ -48,11 +48,11 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 				env = append(env, "SEMEL_INBOX_TEST_SINGLE=true")
 			}
 			in := b.inbox(t, effect, cfg)
-			behind := 0 // the killer in its key
+			behind := 0 // messages behind the killer in its key
 			for i := range n {
 				msg := keyed(fmt.Sprint("evt_", i), fmt.Sprint(i%keys))
 				if i == killer {
-					msg.Type = tt.deadly
+					msg.Type = tt.crashType
 				} else if tt.strict && i > killer && i%keys == killer%keys {
 					behind++
 				}
@@ -60,17 +60,17 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 				require.NoError(t, err)
 			}
 
-			deaths, alive := b.outlive(t, func() bool {
+			crashes, alive := b.restartUntil(t, func() bool {
 				return b.count(t, `SELECT count(*) FROM effects`) >= n-1-behind && b.count(t, `SELECT count(*) FROM dead_letters`) > 0
 			}, env...)
 
-			require.Equal(t, 3, deaths)
+			require.Equal(t, 3, crashes)
 			letters := b.letters(t)
 			require.Len(t, letters, 1)
 			require.Equal(t, dlq.Crashed, letters[0].Reason)
 			require.Equal(t, fmt.Sprint("evt_", killer), letters[0].Message.ID)
 			require.Contains(t, letters[0].Errors[0], "3 died")
-			if tt.strict { // what waits for it goes on when a person has decided
+			if tt.strict { // the key continues after an operator's decision
 				require.Equal(t, behind+1, b.inboxRows(t))
 				require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
 			}
@@ -84,16 +84,15 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			require.NoError(t, err)
 			require.Empty(t, wrong)
 			require.Equal(t, n, b.count(t, `SELECT count(*) FROM effects`))
-			require.Zero(t, b.count(t, `SELECT count(*) FROM attempt_journal`), "nothing is left of it")
+			require.Zero(t, b.count(t, `SELECT count(*) FROM attempt_journal`), "the journal is empty")
 			require.Len(t, b.letters(t), 1)
 		})
 	}
 }
 
-// Case P1: messages that had only waited when their process died were taken for
-// killers. Those that wait behind another of their key, for the suspect before
-// them, or for a lock that another process holds, run none of the user's code:
-// however often they are killed, they are handled.
+// Case P1: messages that were only waiting when their process died were blamed
+// for the crash. A message that waits for its key, a suspect or a lock runs no
+// user code. It is handled after any number of kills.
 func TestCrash_KilledWhileWaiting(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -102,10 +101,10 @@ func TestCrash_KilledWhileWaiting(t *testing.T) {
 	tests := []struct {
 		name     string
 		store    []*handler.Message
-		locked   string   // its record is locked by somebody else meanwhile
-		crashed  int      // of them, as they were under way each time
-		handled  []string // at last
-		waitsFor string   // a query: how many are where they should be when the process is killed
+		locked   string   // id whose record another session locks
+		crashed  int      // messages that were running at every kill
+		handled  []string // ids that are eventually handled
+		waitsFor string   // query; the process is killed once it counts a row
 	}{
 		{
 			name: "BehindASuspect", crashed: 1, handled: []string{"behind"},
@@ -137,7 +136,7 @@ func TestCrash_KilledWhileWaiting(t *testing.T) {
 
 			letters := func() int { return b.count(t, `SELECT count(*) FROM dead_letters`) }
 			for range kills {
-				var now time.Time // the database's
+				var now time.Time // by the database's clock
 				require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT clock_timestamp()`).Scan(&now))
 				w := b.worker(t)
 				require.Eventually(t, func() bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A goroutine that is free runs the next function, with the stack it has.
+// An idle goroutine runs the next function and reuses its stack.
 func TestCrew_UsesGoroutinesAgain(t *testing.T) {
 	t.Parallel()
 
@@ -21,15 +21,16 @@ func TestCrew_UsesGoroutinesAgain(t *testing.T) {
 	<-ran
 	for range 100 {
 		select {
-		case c.work <- func() { ran <- struct{}{} }: // nobody else receives from work
+		case c.work <- func() { ran <- struct{}{} }: // only an idle goroutine receives here
 			<-ran
 		case <-time.After(time.Minute):
-			require.Fail(t, "the goroutine has gone")
+			require.Fail(t, "the goroutine has exited")
 		}
 	}
 }
 
-// A function that ends its goroutine, or never returns, keeps no other waiting.
+// A function that exits its goroutine or never returns blocks no other
+// function.
 func TestCrew_LosesGoroutines(t *testing.T) {
 	t.Parallel()
 

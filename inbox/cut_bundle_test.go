@@ -20,20 +20,20 @@ import (
 	"github.com/semel-go/semel/internal/faultproxy"
 )
 
-// cutBundle is an inbox whose connections go through a proxy that can cut them
-// at any message of the protocol. It does one thing at a time, so that what it
-// sends can be numbered.
+// cutBundle is an inbox behind a proxy that can cut a connection at any
+// protocol message. The inbox runs one operation at a time, so the protocol
+// messages can be numbered.
 type cutBundle struct {
 	*testBundle
 	proxy    *faultproxy.Proxy
-	app      string // what its sessions are called
-	conns    int32  // of its pool
+	app      string // application_name of its sessions
+	conns    int32  // pool size
 	pool     *pgxpool.Pool
 	in       *inbox.Inbox
-	handling atomic.Bool // user code runs: what is sent now is its own
+	handling atomic.Bool // the handler is running and sends the current statements
 
 	mu     sync.Mutex      // guards failed
-	failed map[string]bool // messages that were handled to the end once
+	failed map[string]bool // messages whose handler has run to its end
 }
 
 func setupCuts(t *testing.T) *cutBundle {
@@ -45,7 +45,7 @@ func setupCuts(t *testing.T) *cutBundle {
 	return b
 }
 
-// open gives the bundle a pool and an inbox that have done nothing yet.
+// open creates a new pool and inbox.
 func (b *cutBundle) open(t *testing.T, consumer string, cfg inbox.Config) {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(b.URL)
@@ -58,20 +58,21 @@ func (b *cutBundle) open(t *testing.T, consumer string, cfg inbox.Config) {
 	to.Host, to.Port, to.Fallbacks = host, uint16(number), nil
 	to.RuntimeParams["application_name"] = b.app
 	config.MaxConns = b.conns
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // one on a slow machine would be a message more
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a ping would change the numbering
 	b.pool, err = pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(b.pool.Close)
 	b.in = b.inboxOn(t, b.pool, consumer, b.handle, cfg)
 }
 
-// What becomes of a message is its type. All of them leave an effect first.
+// Message types, which select the handler's result. The handler always writes
+// its effect first.
 const (
-	succeeds    = "succeeds"
-	failsOnce   = "fails-once"
-	failsAlways = "fails-always"
-	isHopeless  = "is-hopeless"
-	untilMended = "is-hopeless-until-mended" // fails once, for good
+	succeeds         = "succeeds"
+	failsOnce        = "fails-once"
+	failsAlways      = "fails-always"
+	failsPermanently = "fails-permanently"
+	failsUntilFixed  = "fails-until-fixed" // returns a permanent error once
 )
 
 func (b *cutBundle) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -87,30 +88,30 @@ func (b *cutBundle) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message)
 	switch {
 	case msg.Type == failsAlways, msg.Type == failsOnce && !before:
 		return errors.New("no")
-	case msg.Type == isHopeless, msg.Type == untilMended && !before:
+	case msg.Type == failsPermanently, msg.Type == failsUntilFixed && !before:
 		return handler.Permanent(errors.New("never"))
 	default:
 		return nil
 	}
 }
 
-// recording is the messages of the protocol that an ambush saw.
+// recording holds the protocol messages that the proxy saw.
 type recording struct {
 	*faultproxy.Ambush
-	kinds    string // a letter each; the first one of a session has none and is ^
+	kinds    string // one type byte per message; ^ is the untyped startup message
 	handling []bool // whether user code was running
 }
 
-// lie lies in wait for a message, and records all.
-func (b *cutBundle) lie(p cutPoint) *recording {
+// armCut schedules a cut at p and records all protocol messages.
+func (b *cutBundle) armCut(p cutPoint) *recording {
 	r := &recording{}
 	r.Ambush = b.proxy.Ambush(p.side, p.at, p.moment, func(frame []byte) bool {
 		kind := frame[0]
 		switch {
 		case kind == 0 && slices.Equal(frame[4:8], cancelRequest):
-			return false // the driver's, after a cut and at a time of its own
+			return false // the driver sends it asynchronously after a cut
 		case kind == 'X' && p.side == faultproxy.FromClient:
-			return false // so is its goodbye, when the pool closes
+			return false // Terminate is also asynchronous
 		case kind == 0:
 			kind = '^'
 		}
@@ -121,15 +122,16 @@ func (b *cutBundle) lie(p cutPoint) *recording {
 	return r
 }
 
-// cancelRequest is the code that stands where others have the version.
+// cancelRequest is the code that a CancelRequest has in place of the protocol
+// version.
 var cancelRequest = []byte{0x04, 0xd2, 0x16, 0x2e}
 
-// left is what the database holds of a message.
-type left struct{ effects, letters, copies, attempts, events int }
+// rowCounts summarizes the rows of a message in the database.
+type rowCounts struct{ effects, letters, copies, attempts, events int }
 
-func (b *cutBundle) left(t *testing.T, id string) left {
+func (b *cutBundle) rowCounts(t *testing.T, id string) rowCounts {
 	t.Helper()
-	var l left
+	var l rowCounts
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `
 		SELECT (SELECT count(*) FROM effects WHERE message_id = $1), (SELECT count(*) FROM outbox WHERE correlation_id = $1),
 			count(*), coalesce(sum(count), 0), coalesce(sum(attempts), 0)
@@ -137,17 +139,17 @@ func (b *cutBundle) left(t *testing.T, id string) left {
 	return l
 }
 
-// whyDead is what the dead letters of a message say.
+// whyDead returns the reasons and errors in a message's dead letters.
 func (b *cutBundle) whyDead(t *testing.T, id string) (why string) {
 	t.Helper()
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `
-		SELECT coalesce(string_agg(reason || ' after ' || attempts || ' attempts: ' || array_to_string(errors, ': '), '; '), 'it is not')
+		SELECT coalesce(string_agg(reason || ' after ' || attempts || ' attempts: ' || array_to_string(errors, ': '), '; '), 'no dead letter')
 		FROM dead_letters WHERE message_text = $1`, id).Scan(&why))
 	return why
 }
 
-// requireNothingLeaked waits until the pool has all its connections back and
-// the server has no session but theirs, none with a transaction open.
+// requireNothingLeaked waits until all connections are back in the pool. The
+// server must have only their sessions, all idle.
 func (b *cutBundle) requireNothingLeaked(t *testing.T, when string) {
 	t.Helper()
 	var acquired, total, sessions, open int32
@@ -161,8 +163,8 @@ func (b *cutBundle) requireNothingLeaked(t *testing.T, when string) {
 	}, time.Minute, tick, "%s: connections leaked", when)
 }
 
-// told is how often a person was told that the message is dead.
-func (b *cutBundle) told(id string) int {
+// notified returns the number of DeadLettered events for a message.
+func (b *cutBundle) notified(id string) int {
 	n := 0
 	for _, e := range b.events.kinds(inbox.DeadLettered) {
 		if e.Message.ID == id {

@@ -17,26 +17,26 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// Case D7: the same for a whole source with several workers, where a cut meets
-// several messages at once: a connection breaks every few messages, at a place
-// drawn by chance, and now and then the service is stopped and started.
+// Case D7: like TestCut, but for a source with several workers and concurrent
+// messages. Connections break at random points, and the service restarts
+// periodically.
 func TestCut_Run(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	const total = 100
-	types := []string{succeeds, succeeds, succeeds, failsOnce, isHopeless}
+	types := []string{succeeds, succeeds, succeeds, failsOnce, failsPermanently}
 	b := setupCuts(t)
 	b.conns = 6
-	b.open(t, "shipping", inbox.Config{QuickAttempts: 100}) // or bad luck could make a healthy message a dead one
-	_, err := b.in.Process(t.Context(), message("evt"))     // the start checks
+	b.open(t, "shipping", inbox.Config{QuickAttempts: 100}) // so that cuts cannot exhaust a healthy message
+	_, err := b.in.Process(t.Context(), message("evt"))     // runs the start checks
 	require.NoError(t, err)
 	queue := memory.NewQueue("payments")
 	id := func(i int) string { return fmt.Sprintf("evt_%d", i) }
 	for i := range total {
 		msg := message(id(i))
 		msg.Type = types[i%len(types)]
-		for range 1 + i%2 { // every other one comes twice
+		for range 1 + i%2 { // every second message is delivered twice
 			require.NoError(t, queue.Publish(t.Context(), []*handler.Message{msg})[0])
 		}
 	}
@@ -62,23 +62,23 @@ func TestCut_Run(t *testing.T) {
 			stop()
 		}
 	})
-	patience, giveUp := context.WithTimeout(ctx, 2*time.Minute)
-	defer giveUp()
-	settled := queue.Wait(patience)
+	waitCtx, cancelWait := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancelWait()
+	settled := queue.Wait(waitCtx)
 	cancel()
 	running.Wait()
 	b.proxy.Lift()
 	require.NoError(t, settled, "seed %d", seed)
 	require.NoError(t, ended, "seed %d", seed)
 
-	require.Greater(t, cuts, 10, "it proves little, seed %d", seed)
+	require.Greater(t, cuts, 10, "too few cuts, seed %d", seed)
 	for i := range total {
-		want := left{effects: 1}
-		if types[i%len(types)] == isHopeless {
-			want = left{letters: 1, copies: 1}
+		want := rowCounts{effects: 1}
+		if types[i%len(types)] == failsPermanently {
+			want = rowCounts{letters: 1, copies: 1}
 		}
-		got := b.left(t, id(i))
-		got.attempts = 0 // the sum is below
+		got := b.rowCounts(t, id(i))
+		got.attempts = 0 // the total is checked below
 		require.Equal(t, want, got, "%s, seed %d; dead because: %s", id(i), seed, b.whyDead(t, id(i)))
 	}
 	failing := total / len(types) * 2
@@ -88,10 +88,10 @@ func TestCut_Run(t *testing.T) {
 	t.Logf("CUT scenario=Run messages=%d cuts=%d lost=0 doubled=0", total, cuts)
 }
 
-// cutAtRandom cuts one connection after the other until ctx ends. Each tenth
-// time it asks for a deploy.
+// cutAtRandom cuts connections until ctx ends. After every tenth cut it
+// requests a restart on deploys.
 func (b *cutBundle) cutAtRandom(ctx context.Context, seed uint64, deploys chan<- struct{}) (cuts int) {
-	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // chance, not secrets
+	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // not used for security
 	ways := []cutPoint{
 		{side: faultproxy.FromClient, moment: faultproxy.Before},
 		{side: faultproxy.FromClient, moment: faultproxy.Amid},
@@ -102,7 +102,7 @@ func (b *cutBundle) cutAtRandom(ctx context.Context, seed uint64, deploys chan<-
 		way := ways[random.IntN(len(ways))]
 		way.at = 1 + random.IntN(150)
 		select {
-		case <-b.lie(way).Sprung():
+		case <-b.armCut(way).Sprung():
 			if cuts++; cuts%10 == 0 {
 				select {
 				case deploys <- struct{}{}:

@@ -14,32 +14,32 @@ import (
 	"github.com/semel-go/semel/internal/faultproxy"
 )
 
-// cutScenario is one thing that the engine does, and what comes of it with no
-// cut. What cuts change is written in run.
+// cutScenario is one operation of the engine and its result without a cut. The
+// method run adjusts the expected result for a cut.
 type cutScenario struct {
-	name     string
-	typ      string // of the message: see handle
-	cfg      inbox.Config
-	cold     bool                                                                                      // no connection, no checks done, consumer unknown
-	prepare  func(t *testing.T, b *cutBundle, id string)                                               // before; not cut
-	act      func(ctx context.Context, t *testing.T, b *cutBundle, id string) (handler.Outcome, error) // what is cut; nil: Process
-	outcome  handler.Outcome
-	attempts int // failed ones
-	left     left
-	// inDoubt is left where the COMMIT of a mere note in a dead letter was done
-	// and its answer lost. The note is written again: its sums say at least how
-	// often something happened. The zero value: no different.
-	inDoubt left
+	name      string
+	typ       string // message type; see handle
+	cfg       inbox.Config
+	cold      bool                                                                                      // start without connections, start checks or a registered consumer
+	prepare   func(t *testing.T, b *cutBundle, id string)                                               // runs first, without cuts
+	act       func(ctx context.Context, t *testing.T, b *cutBundle, id string) (handler.Outcome, error) // the operation to cut; nil means Process
+	outcome   handler.Outcome
+	attempts  int // failed attempts
+	rowCounts rowCounts
+	// inDoubt, if set, replaces rowCounts when the reply to a successful COMMIT is
+	// lost. An update of a dead letter is then repeated, so its counters can be
+	// too high.
+	inDoubt rowCounts
 }
 
-// cutPoint is where a connection is cut; at 0 it is not.
+// cutPoint says where a connection is cut. If at is 0, there is no cut.
 type cutPoint struct {
 	side   faultproxy.Side
 	moment faultproxy.Moment
 	at     int
 }
 
-// count runs the scenario with no cut and returns the kinds of the messages.
+// count runs the scenario without a cut and returns the protocol message types.
 func (s *cutScenario) count(t *testing.T, b *cutBundle, side faultproxy.Side) string {
 	t.Helper()
 	var kinds [3]string
@@ -47,12 +47,13 @@ func (s *cutScenario) count(t *testing.T, b *cutBundle, side faultproxy.Side) st
 		kinds[i] = s.run(t, b, fmt.Sprintf("count %d.%d", side, i), cutPoint{side: side}, false).kinds
 	}
 	require.NotEmpty(t, kinds[1])
-	require.Equal(t, kinds[1], kinds[2], "the scenario is not the same each time")
+	require.Equal(t, kinds[1], kinds[2], "the scenario is not deterministic")
 	return kinds[1]
 }
 
-// sweep runs the scenario with a cut at each of the messages in turn. After one
-// that others follow in the same trip is the same as before the next.
+// sweep runs the scenario once per protocol message and cuts there. Within a
+// round trip, a cut after a message equals a cut before the next and is
+// skipped.
 func (s *cutScenario) sweep(t *testing.T, b *cutBundle, side faultproxy.Side, moment faultproxy.Moment, kinds string) (cuts int) {
 	t.Helper()
 	for at := 1; at <= len(kinds); at++ {
@@ -61,7 +62,7 @@ func (s *cutScenario) sweep(t *testing.T, b *cutBundle, side faultproxy.Side, mo
 		}
 		p := cutPoint{side, moment, at}
 		id := fmt.Sprintf("%d.%s.%d", side, moment, at)
-		if !s.cold { // a new connection has its statements to prepare
+		if !s.cold { // a new connection must prepare its statements
 			s.run(t, b, "warm "+id, cutPoint{side: side}, false)
 		}
 		inDoubt := moment == faultproxy.After && at == len(kinds) || side == faultproxy.FromServer && at > len(kinds)-len("CZ")
@@ -72,13 +73,13 @@ func (s *cutScenario) sweep(t *testing.T, b *cutBundle, side faultproxy.Side, mo
 		case <-time.After(deadline): // the proxy reports a cut after the client has seen it
 			require.FailNow(t, "nothing was cut: the test proves nothing", "%s, message %d of %s", moment, at, kinds)
 		}
-		require.Equal(t, kinds[:at], r.kinds[:at], "another message was cut than was meant")
+		require.Equal(t, kinds[:at], r.kinds[:at], "the wrong message was cut")
 	}
 	return cuts
 }
 
-// run runs the scenario with a message of its own and requires what must come
-// of it. In doubt is a cut that loses nothing but the answer to the last COMMIT.
+// run runs the scenario with a new message and checks the result. inDoubt means
+// that the cut loses only the reply to the last COMMIT.
 func (s *cutScenario) run(t *testing.T, b *cutBundle, id string, p cutPoint, inDoubt bool) *recording {
 	t.Helper()
 	if s.cold {
@@ -88,13 +89,13 @@ func (s *cutScenario) run(t *testing.T, b *cutBundle, id string, p cutPoint, inD
 	if s.prepare != nil {
 		s.prepare(t, b, id)
 	}
-	told, failed := b.told(id), b.in.Stats().FailedAttempts
+	notified, failed := b.notified(id), b.in.Stats().FailedAttempts
 
-	r := b.lie(p)
+	r := b.armCut(p)
 	outcome, err := s.act(t.Context(), t, b, id)
-	if err != nil { // not settled: it comes again
+	if err != nil { // not settled: redeliver
 		require.ErrorIs(t, err, inbox.ErrOutage)
-		require.NotZero(t, p.at, "an outage with no cut: %s", err)
+		require.NotZero(t, p.at, "outage without a cut: %s", err)
 		outcome, err = s.act(t.Context(), t, b, id)
 	}
 	b.proxy.Lift()
@@ -102,19 +103,19 @@ func (s *cutScenario) run(t *testing.T, b *cutBundle, id string, p cutPoint, inD
 	where := fmt.Sprintf("cut at %d of %s, %s", p.at, r.kinds, p.moment)
 	require.NoError(t, err, where)
 	require.Equal(t, s.outcome, outcome, where)
-	want, attempts := s.left, s.attempts
-	if inDoubt && s.inDoubt != (left{}) {
+	want, attempts := s.rowCounts, s.attempts
+	if inDoubt && s.inDoubt != (rowCounts{}) {
 		want = s.inDoubt
 	}
-	if p.at > 0 && r.handling[p.at-1] && s.typ != failsAlways { // whose attempts were all to fail anyway
+	if p.at > 0 && r.handling[p.at-1] && s.typ != failsAlways { // failsAlways spends all attempts anyway
 		attempts++
-		if s.left.letters > 0 {
+		if s.rowCounts.letters > 0 {
 			want.attempts++
 		}
 	}
-	require.Equal(t, want, b.left(t, id), where)
+	require.Equal(t, want, b.rowCounts(t, id), where)
 	require.Equal(t, int64(attempts), b.in.Stats().FailedAttempts-failed, where)
-	require.Equal(t, want.letters, b.told(id)-told, where)
+	require.Equal(t, want.letters, b.notified(id)-notified, where)
 	if p.at > 0 {
 		b.requireNothingLeaked(t, where)
 	}

@@ -12,13 +12,11 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case D7: the connection breaks, at any place whatever (pgx#1223). All that the
-// engine sends is numbered, by the messages of the protocol, of which a
-// statement has several. Each in turn is the one that the server does not get
-// any more, then the last that it gets, and each answer is the one that we do
-// not get. Nothing is lost, nothing doubled, an attempt is spent only if the
-// handler's own statement was hit, a dead letter and its event are both there or
-// neither is, and no connection leaks.
+// Case D7: the connection breaks at an arbitrary point (pgx#1223). The test
+// cuts before and after each protocol message of the client, and before each
+// reply. No effect is lost or doubled, and no connection leaks. Only a cut in
+// the handler's own statement spends an attempt. A dead letter and its event
+// commit atomically.
 func TestCut(t *testing.T) {
 	t.Parallel()
 
@@ -37,65 +35,65 @@ func TestCut(t *testing.T) {
 		return b.in.Replay(ctx, letter)
 	}
 	tests := []cutScenario{
-		{name: "Handled", typ: succeeds, outcome: handler.Processed, left: left{effects: 1}},
+		{name: "Handled", typ: succeeds, outcome: handler.Processed, rowCounts: rowCounts{effects: 1}},
 		{
-			name: "HandledCold", typ: succeeds, cold: true, outcome: handler.Processed, left: left{effects: 1},
+			name: "HandledCold", typ: succeeds, cold: true, outcome: handler.Processed, rowCounts: rowCounts{effects: 1},
 		},
 		{
-			name: "HandledWithPrepare", typ: succeeds, outcome: handler.Processed, left: left{effects: 1},
+			name: "HandledWithPrepare", typ: succeeds, outcome: handler.Processed, rowCounts: rowCounts{effects: 1},
 			cfg: inbox.Config{Prepare: func(context.Context, *handler.Message) error { return nil }},
 		},
 		{
-			name: "Duplicate", typ: succeeds, outcome: handler.Duplicate, left: left{effects: 1},
+			name: "Duplicate", typ: succeeds, outcome: handler.Duplicate, rowCounts: rowCounts{effects: 1},
 			prepare: func(t *testing.T, b *cutBundle, id string) {
 				process(t, b, typed(id, succeeds), handler.Processed)
 			},
 		},
 		{
-			name: "Mismatch", typ: succeeds, outcome: handler.Mismatch, left: left{effects: 1, letters: 1, copies: 1},
-			inDoubt: left{effects: 1, letters: 1, copies: 2},
+			name: "Mismatch", typ: succeeds, outcome: handler.Mismatch, rowCounts: rowCounts{effects: 1, letters: 1, copies: 1},
+			inDoubt: rowCounts{effects: 1, letters: 1, copies: 2},
 			prepare: func(t *testing.T, b *cutBundle, id string) {
 				process(t, b, &handler.Message{ID: id, Type: succeeds, Payload: []byte("another")}, handler.Processed)
 			},
 		},
-		{name: "RetriedInPlace", typ: failsOnce, outcome: handler.Processed, attempts: 1, left: left{effects: 1}},
-		{name: "Permanent", typ: isHopeless, outcome: handler.Dead, attempts: 1, left: left{letters: 1, copies: 1, attempts: 1}},
+		{name: "RetriedInPlace", typ: failsOnce, outcome: handler.Processed, attempts: 1, rowCounts: rowCounts{effects: 1}},
+		{name: "Permanent", typ: failsPermanently, outcome: handler.Dead, attempts: 1, rowCounts: rowCounts{letters: 1, copies: 1, attempts: 1}},
 		{
 			name: "Exhausted", typ: failsAlways, cfg: inbox.Config{QuickAttempts: 2},
-			outcome: handler.Dead, attempts: 2, left: left{letters: 1, copies: 1, attempts: 2},
+			outcome: handler.Dead, attempts: 2, rowCounts: rowCounts{letters: 1, copies: 1, attempts: 2},
 		},
 		{
-			name: "HandledColdWithRoute", typ: succeeds, cold: true, cfg: routed, outcome: handler.Processed, left: left{effects: 1},
+			name: "HandledColdWithRoute", typ: succeeds, cold: true, cfg: routed, outcome: handler.Processed, rowCounts: rowCounts{effects: 1},
 		},
 		{
-			name: "PermanentWithRoute", typ: isHopeless, cfg: routed,
-			outcome: handler.Dead, attempts: 1, left: left{letters: 1, copies: 1, attempts: 1, events: 1},
+			name: "PermanentWithRoute", typ: failsPermanently, cfg: routed,
+			outcome: handler.Dead, attempts: 1, rowCounts: rowCounts{letters: 1, copies: 1, attempts: 1, events: 1},
 		},
 		{
 			name: "MismatchWithRoute", typ: succeeds, cfg: routed, outcome: handler.Mismatch,
-			left: left{effects: 1, letters: 1, copies: 1, events: 1}, inDoubt: left{effects: 1, letters: 1, copies: 2, events: 1},
+			rowCounts: rowCounts{effects: 1, letters: 1, copies: 1, events: 1}, inDoubt: rowCounts{effects: 1, letters: 1, copies: 2, events: 1},
 			prepare: func(t *testing.T, b *cutBundle, id string) {
 				process(t, b, &handler.Message{ID: id, Type: succeeds, Payload: []byte("another")}, handler.Processed)
 			},
 		},
 		{
-			name: "ReplayInVainWithRoute", typ: isHopeless, cfg: routed, outcome: handler.Dead, attempts: 1, act: replay,
-			left: left{letters: 1, copies: 1, attempts: 2, events: 2},
+			name: "FailedReplayWithRoute", typ: failsPermanently, cfg: routed, outcome: handler.Dead, attempts: 1, act: replay,
+			rowCounts: rowCounts{letters: 1, copies: 1, attempts: 2, events: 2},
 			prepare: func(t *testing.T, b *cutBundle, id string) {
-				process(t, b, typed(id, isHopeless), handler.Dead)
+				process(t, b, typed(id, failsPermanently), handler.Dead)
 			},
 		},
 		{
-			name: "Replay", typ: untilMended, outcome: handler.Processed, left: left{effects: 1}, act: replay,
+			name: "Replay", typ: failsUntilFixed, outcome: handler.Processed, rowCounts: rowCounts{effects: 1}, act: replay,
 			prepare: func(t *testing.T, b *cutBundle, id string) {
-				process(t, b, typed(id, untilMended), handler.Dead)
+				process(t, b, typed(id, failsUntilFixed), handler.Dead)
 			},
 		},
 		{
-			name: "ReplayInVain", typ: isHopeless, outcome: handler.Dead, attempts: 1, act: replay,
-			left: left{letters: 1, copies: 1, attempts: 2},
+			name: "FailedReplay", typ: failsPermanently, outcome: handler.Dead, attempts: 1, act: replay,
+			rowCounts: rowCounts{letters: 1, copies: 1, attempts: 2},
 			prepare: func(t *testing.T, b *cutBundle, id string) {
-				process(t, b, typed(id, isHopeless), handler.Dead)
+				process(t, b, typed(id, failsPermanently), handler.Dead)
 			},
 		},
 	}

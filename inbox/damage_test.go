@@ -14,18 +14,18 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Somebody has changed rows by hand. What can be handled is; what cannot is left
-// alone for a while, says why, and keeps nothing else from being handled; nothing
-// is lost and nobody looks at it all the time.
+// An operator edited rows manually. Usable rows are handled. The others are
+// postponed with a reason: they are kept, block no other row, and cause no busy
+// loop.
 func TestWork_DamagedRows(t *testing.T) {
 	t.Parallel()
 
-	const handled, left, never = "handled", "left alone", "never due"
+	const handled, left, never = "handled", "postponed", "never due"
 	tests := []struct {
 		name   string
-		damage string // of the row
+		damage string // SET clause
 		want   string
-		says   string // what a person reads who lists the inbox before and, if it is left alone, after
+		says   string // Damage in List, also after the run if the row remains
 	}{
 		{name: "attempts", damage: `attempts = -5`, want: handled, says: "attempts is -5"},
 		{name: "payload", damage: `payload = NULL`, want: handled}, // a tombstone
@@ -62,7 +62,7 @@ func TestWork_DamagedRows(t *testing.T) {
 	}
 	put("last")
 	store := inbox.NewStore(b.Schema)
-	said := func(id string) string {
+	damageOf := func(id string) string {
 		w, err := store.Load(t.Context(), b.Pool, "shipping", id)
 		require.NoError(t, err)
 		records, err := store.List(t.Context(), b.Pool, inbox.Filter{Key: []byte(id)})
@@ -73,7 +73,7 @@ func TestWork_DamagedRows(t *testing.T) {
 	}
 	stays := 0
 	for _, tt := range tests {
-		require.Equal(t, tt.says, said(tt.name), tt.name)
+		require.Equal(t, tt.says, damageOf(tt.name), tt.name)
 		if tt.want != handled {
 			stays++
 		}
@@ -83,7 +83,7 @@ func TestWork_DamagedRows(t *testing.T) {
 
 	works(t, in)
 	works(t, process())
-	require.Eventually(t, func() bool { return b.inboxRows(t) == stays }, deadline, tick, "one row keeps others from being handled")
+	require.Eventually(t, func() bool { return b.inboxRows(t) == stays }, deadline, tick, "a damaged row blocks other rows")
 	require.Equal(t, 1, b.effects(t, "last"))
 	for _, tt := range tests {
 		require.Equal(t, 1, b.effects(t, "before-"+tt.name), tt.name)
@@ -92,18 +92,18 @@ func TestWork_DamagedRows(t *testing.T) {
 			continue
 		}
 		require.Zero(t, b.effects(t, tt.name), tt.name)
-		require.Equal(t, tt.says, said(tt.name), tt.name)
+		require.Equal(t, tt.says, damageOf(tt.name), tt.name)
 		if tt.want == left {
 			require.Eventually(t, func() bool {
 				return b.count(t, `SELECT count(*) FROM inbox_messages WHERE message_id = message_id($1)
 					AND ready_at > clock_timestamp() + interval '5 minutes' AND lease_owner IS NULL AND cardinality(errors) > 0`, tt.name) == 1
-			}, deadline, tick, "it is not looked at all the time: %s", tt.name)
+			}, deadline, tick, "the row is postponed: %s", tt.name)
 		}
 	}
 	require.Equal(t, len(tests)+1+len(tests)-stays, b.count(t, `SELECT count(*) FROM effects`))
 	require.Zero(t, log.count("looking into the inbox went wrong"))
 
-	// What is mended is handled.
+	// Repaired rows are handled.
 	b.exec(t, `UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'], dead_letter_id = NULL, parked_at = NULL`)
 	for _, tt := range tests {
 		if tt.want != handled {
@@ -118,8 +118,7 @@ func TestWork_DamagedRows(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// Nothing waits but what is always or never due: that is nothing to wait for, and
-// no trouble.
+// The query for the next due time ignores infinite timestamps.
 func TestWork_NeverDue(t *testing.T) {
 	t.Parallel()
 

@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// heads fills keys with a dead message each, k000-1, and those behind it: k000-2
-// and so on. It returns the ids of the dead letters.
+// heads creates n keys, each with a dead message (k000-1) and its successors
+// (k000-2 and so on). It returns the ids of the dead letters.
 func (b *testBundle) heads(t *testing.T, in *inbox.Inbox, n, behind int) (letters []int64) {
 	t.Helper()
 	for i := range n {
@@ -40,7 +40,7 @@ func (b *testBundle) heads(t *testing.T, in *inbox.Inbox, n, behind int) (letter
 	return letters
 }
 
-// ofKeys are the effects, by key, in their order.
+// ofKeys returns the effects in order, grouped by key.
 func (s *sequence) ofKeys(t *testing.T) map[string][]string {
 	t.Helper()
 	seen := make(map[string][]string)
@@ -50,17 +50,17 @@ func (s *sequence) ofKeys(t *testing.T) map[string][]string {
 	return seen
 }
 
-// Case U1: the same dead letter replayed from two tabs, and in a bulk at the same
-// time: one effect (ServiceControl#4797). Two processes work the inbox, and a
-// third person asks the service itself.
+// Case U1: a dead letter replayed concurrently from two tabs and in bulk has
+// one effect (ServiceControl#4797). Two workers run, and another operator calls
+// Inbox.Replay.
 func TestReplay_FromTwoTabs(t *testing.T) {
 	t.Parallel()
 
 	n := services.Size(20, 100)
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	h := b.sequence(t, func(msg *handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return handler.Permanent(errors.New("no such order"))
 		}
 		return nil
@@ -68,7 +68,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 	cfg := inbox.Config{Ordering: inbox.Strict, Retry: retries}
 	one, two := b.inboxOn(t, b.NewPool(t, 6), "shipping", h.handle, cfg), b.inboxOn(t, b.NewPool(t, 6), "shipping", h.handle, cfg)
 	letters := b.heads(t, one, n, 2)
-	mended.Store(true)
+	fixed.Store(true)
 	works(t, one)
 	works(t, two)
 
@@ -78,7 +78,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 		wg.Go(func() {
 			for _, id := range letters {
 				err := replay(id)
-				if !errors.Is(err, inbox.ErrNoDeadLetter) { // the others were faster
+				if !errors.Is(err, inbox.ErrNoDeadLetter) { // already resolved by another replay
 					require.NoError(t, err)
 				}
 			}
@@ -110,9 +110,9 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 	}
 }
 
-// A dead message is discarded while it is replayed: it takes effect once, and who
-// discards is told that a replay was faster; or it is discarded, and never takes
-// effect. What waits behind it goes on once and in order, whichever it was.
+// Discard races with a replay. Either the message takes effect once and Discard
+// fails, or it is discarded and has no effect. In both cases its successors are
+// handled once, in order.
 func TestDiscard_RacesReplay(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -134,14 +134,14 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 		behind = 2
 	}
 	b := setup(t)
-	// When the discarding begins: at once, or at a point of the replay.
+	// The event of the replay at which Discard starts; 0 means immediately.
 	points := []inbox.EventKind{0, inbox.Claimed, inbox.Handled, inbox.Leaving, inbox.Committing, inbox.Committed}
 	began := make(map[string]chan struct{}, n)
-	var mended atomic.Bool
-	var mu sync.Mutex // guards what follows
+	var fixed atomic.Bool
+	var mu sync.Mutex // guards reached
 	reached := make(map[string]bool)
 	observer := inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
-		if !mended.Load() || e.Message == nil || began[e.Message.ID] == nil {
+		if !fixed.Load() || e.Message == nil || began[e.Message.ID] == nil {
 			return
 		}
 		var i int
@@ -155,7 +155,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 		}
 	})
 	h := b.sequence(t, func(*handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return handler.Permanent(errors.New("no such order"))
 		}
 		return nil
@@ -171,16 +171,16 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 			reached[id] = true
 		}
 	}
-	mended.Store(true)
+	fixed.Store(true)
 	works(t, one)
 	works(t, two)
 
 	store := inbox.NewStore(b.Schema)
 	discarded := make([]error, n)
 	queue := make(chan int)
-	var people sync.WaitGroup
+	var operators sync.WaitGroup
 	for range 8 {
-		people.Go(func() {
+		operators.Go(func() {
 			for i := range queue {
 				var pair sync.WaitGroup
 				pair.Go(func() {
@@ -190,7 +190,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 					} else {
 						err = store.Replay(t.Context(), b.Pool, letters[i], "ann")
 					}
-					if !errors.Is(err, inbox.ErrNoDeadLetter) { // discarded before it had begun
+					if !errors.Is(err, inbox.ErrNoDeadLetter) { // discarded before the replay began
 						require.NoError(t, err)
 					}
 				})
@@ -206,7 +206,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 		queue <- i
 	}
 	close(queue)
-	people.Wait()
+	operators.Wait()
 
 	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
 	seen, wins := h.ofKeys(t), 0

@@ -13,8 +13,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// What cannot be decided any more, or not so, says why and changes nothing.
-func TestStore_DecidesRefused(t *testing.T) {
+// A decision that the letter's state forbids returns the reason and changes
+// nothing.
+func TestStore_InvalidDecisions(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -26,7 +27,7 @@ func TestStore_DecidesRefused(t *testing.T) {
 	}
 	store := inbox.NewStore(b.Schema)
 	letters := b.letters(t)
-	r.mended.Store(true)
+	r.fixed.Store(true)
 	_, err := in.Replay(t.Context(), letters[0].ID)
 	require.NoError(t, err)
 	for _, l := range letters[1:3] {
@@ -64,8 +65,8 @@ func TestStore_DecidesRefused(t *testing.T) {
 	require.Zero(t, b.inboxRows(t))
 }
 
-// A program of before there was an inbox, or a person in psql, settles a dead letter
-// and knows nothing of the place that its message holds.
+// A release without the stored inbox, or an operator in psql, resolves a dead
+// letter but leaves its parked row. The key still continues.
 func TestStrict_ParkedForASettledLetter(t *testing.T) {
 	t.Parallel()
 

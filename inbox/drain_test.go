@@ -15,7 +15,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Drain, first stage: what runs may finish, what was not started goes back.
+// Drain, first stage: running messages finish, and unstarted messages are
+// returned.
 func TestRun_DrainLetsRunningFinish(t *testing.T) {
 	t.Parallel()
 
@@ -32,7 +33,8 @@ func TestRun_DrainLetsRunningFinish(t *testing.T) {
 	require.Eventually(t, func() bool { return h.running.Load() == 2 }, deadline, tick)
 
 	r.stop()
-	// evt_5 and evt_6 wait behind the two that run, and go back after them.
+	// evt_5 and evt_6 wait behind the running messages and are returned after
+	// them.
 	require.Eventually(t, func() bool { return in.Stats().Waiting == 2 }, deadline, tick)
 	require.ErrorIs(t, r.sink.Deliver(t.Context(), &handler.Delivery{Message: message("late")}), inbox.ErrDraining)
 	close(h.release)
@@ -47,8 +49,9 @@ func TestRun_DrainLetsRunningFinish(t *testing.T) {
 	require.Zero(t, in.Stats().FailedAttempts)
 }
 
-// Drain, second stage: after the drain time handlers are cancelled, which is no
-// failed attempt. Third: one that ignores that is left behind.
+// Drain, second stage: after DrainTimeout, handlers are cancelled without
+// spending an attempt. Third stage: a handler that ignores the cancellation is
+// abandoned.
 func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 	t.Parallel()
 
@@ -84,8 +87,7 @@ func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 	require.Eventually(t, func() bool { return in.Stats().Stuck == 0 }, deadline, tick)
 }
 
-// A message that waits for its next attempt has the drain time, and goes back
-// at its end.
+// A message that waits for its next attempt is returned after DrainTimeout.
 func TestRun_DrainDuringPause(t *testing.T) {
 	t.Parallel()
 
@@ -104,9 +106,9 @@ func TestRun_DrainDuringPause(t *testing.T) {
 	require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"))
 }
 
-// Case K6: a message that waited behind its key at the end of a process left a
-// hole before finished ones, and Kafka, which knows only a prefix, delivered
-// all of them again.
+// Case K6: at shutdown, a message waiting for its key left a gap before
+// finished messages. Kafka commits only a prefix, so it redelivered all of
+// them.
 func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	t.Parallel()
 
@@ -129,7 +131,7 @@ func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	deliver("a2", "a") // waits behind a1
 	deliver("b1", "b")
 	require.Eventually(t, func() bool { return src.answer("b1") == "settled" }, deadline, tick)
-	deliver("a3", "a") // waits too, and nothing after it was started
+	deliver("a3", "a") // also waits, but no later message has started
 
 	r.stop()
 	close(release)
@@ -138,10 +140,10 @@ func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	require.Equal(t, inbox.ErrDraining.Error(), src.answer("a3"))
 
 	require.Equal(t, "settled", src.answer("a1"))
-	require.Equal(t, "settled", src.answer("a2"), "it came before b1, which is settled")
+	require.Equal(t, "settled", src.answer("a2"), "a2 arrived before b1, which is settled")
 }
 
-// A drain does not wait for a database that is away.
+// A drain does not wait for an unavailable database.
 func TestRun_DrainDuringOutage(t *testing.T) {
 	t.Parallel()
 
@@ -170,8 +172,8 @@ func TestRun_DrainDuringOutage(t *testing.T) {
 	require.Zero(t, in.Stats().FailedAttempts)
 }
 
-// A drain in an outage left the source paused, and the next Run of it took
-// nothing, without a word.
+// A drain during an outage left the source paused, so its next Run silently
+// received nothing.
 func TestRun_DrainWhilePaused(t *testing.T) {
 	t.Parallel()
 
@@ -199,8 +201,8 @@ type pausing struct {
 func (p *pausing) Pause()  { p.paused.Store(true) }
 func (p *pausing) Resume() { p.paused.Store(false) }
 
-// A rebalance during a drain: what was to be handled yet, because it came
-// before a started message, goes back at once and not when a worker is free.
+// A drain keeps messages that precede a started message. If a rebalance revokes
+// one, it is returned without waiting for a free worker.
 func TestRun_RevokedWhileDraining(t *testing.T) {
 	t.Parallel()
 

@@ -19,10 +19,10 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A message that has a payment captured at a provider, once.
+// This example captures a payment at a provider once per message.
 func ExampleConfig_prepare() {
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Println("the provider is asked for a capture, under a key:", r.Header.Get("Idempotency-Key") != "")
+		fmt.Println("capture requested with an idempotency key:", r.Header.Get("Idempotency-Key") != "")
 		fmt.Fprint(w, "PAID")
 	}))
 	defer provider.Close()
@@ -48,9 +48,9 @@ func ExampleConfig_prepare() {
 				return nil, err
 			}
 			if err := httpbreaker.Check(resp); err != nil {
-				return nil, err // the message's fault, or theirs, or later
+				return nil, err // Check has classified the error
 			}
-			defer resp.Body.Close() //nolint:errcheck // it was only read
+			defer resp.Body.Close() //nolint:errcheck // the body is only read
 			return io.ReadAll(resp.Body)
 		}
 	}
@@ -81,7 +81,7 @@ func ExampleConfig_prepare() {
 		fmt.Println(outcome, exampledb.Status(pool, 42))
 	}
 	// Output:
-	// the provider is asked for a capture, under a key: true
+	// capture requested with an idempotency key: true
 	// processed PAID
 	// duplicate PAID
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// Producers without usable ids: a natural key takes their place. A resend that
-// carries a new delivery time is still the same message.
+// If producers send no usable id, a natural key can replace it. A resend with a
+// new delivery time is still a duplicate.
 func ExampleConfig() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -23,7 +23,7 @@ func ExampleConfig() {
 	config := inbox.Config{
 		ID: func(msg *handler.Message) (string, error) {
 			number, _ := msg.Headers.First("invoice-number")
-			return string(number), nil // empty is a bad id: the message goes to the dead letters
+			return string(number), nil // an empty id makes the message a dead letter
 		},
 		Fingerprint: func(msg *handler.Message) []byte {
 			number, _ := msg.Headers.First("invoice-number")

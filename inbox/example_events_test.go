@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// In a handler the events commit with the message too, and say by themselves
-// what caused them.
+// Events written in a handler commit with the message and record it as their
+// cause.
 func ExampleInbox_Process_events() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

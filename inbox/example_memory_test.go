@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// A queue in memory, for a test of one's own handler: here a message comes
-// twice and takes effect once.
+// Use an in-memory queue to test a handler. Here a message arrives twice and
+// takes effect once.
 func ExampleInbox_Run_memory() {
 	ctx, stop := context.WithCancel(context.Background())
 	pool, done := exampledb.Open()

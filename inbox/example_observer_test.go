@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// What the engine does, told as it does it.
+// An observer receives the engine's events as they happen.
 func ExampleObserverFunc() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

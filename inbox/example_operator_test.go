@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A message is dead, and others of its key wait behind it. A person looks, and
-// decides, without the handler. semel inbox and semel dlq do the same.
+// A dead letter blocks its key. An operator inspects and discards it without
+// needing the handler. The commands semel inbox and semel dlq do the same.
 func ExampleStore() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -46,7 +46,7 @@ func ExampleStore() {
 	first := waiting.Before[0]
 	fmt.Printf("%s waits for %s: %s\n", waiting.Message.ID, first.Message.ID, first.Errors[0])
 
-	if err := store.Discard(ctx, pool, first.DeadLetterID, "ann"); err != nil { // or Replay, once that is mended
+	if err := store.Discard(ctx, pool, first.DeadLetterID, "ann"); err != nil { // or Replay, after fixing the cause
 		log.Fatal(err)
 	}
 	waiting, err = store.Load(ctx, pool, "ledger", "evt_2")

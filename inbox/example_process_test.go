@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// arrival is a message of anybody's client.
+// arrival represents a message from any broker client.
 type arrival struct {
 	ID, Type string
 	Body     []byte
@@ -22,7 +22,7 @@ type arrival struct {
 func (a arrival) Ack()  { fmt.Println("ack", a.ID) }
 func (a arrival) Nack() { fmt.Println("nack", a.ID) }
 
-// In a consumer loop of one's own, without our transports.
+// Process works in your own consumer loop, without Semel's transports.
 func ExampleInbox_Process() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -42,7 +42,7 @@ func ExampleInbox_Process() {
 	for a := range arrivals {
 		_, err := in.Process(ctx, &handler.Message{ID: a.ID, Type: a.Type, Payload: a.Body})
 		if err != nil {
-			a.Nack() // not settled: it must come again
+			a.Nack() // not settled: request a redelivery
 			continue
 		}
 		a.Ack() // settled: its outcome is committed

@@ -11,7 +11,7 @@ import (
 
 // RabbitMQ instead of Kafka: only the source differs.
 func ExampleInbox_Run_rabbitmq() {
-	var in *inbox.Inbox // see the example of the package
+	var in *inbox.Inbox // see the package example
 	ctx := context.Background()
 
 	source := rabbitmq.NewSource(rabbitmq.SourceConfig{URL: os.Getenv("AMQP_URL"), Queue: "payments"})

@@ -14,14 +14,14 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A dead letter, after its cause was mended.
+// Replay a dead letter after fixing its cause.
 func ExampleInbox_Replay() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
 	defer done()
-	mended := false
+	fixed := false
 	in, err := inbox.New(pool, "shipping", func(context.Context, pgx.Tx, *handler.Message) error {
-		if !mended {
+		if !fixed {
 			return handler.Permanent(errors.New("no such warehouse"))
 		}
 		return nil
@@ -35,12 +35,12 @@ func ExampleInbox_Replay() {
 	}
 	fmt.Println(first)
 
-	letters, err := dlq.Store{}.List(ctx, pool, dlq.Filter{Consumer: "shipping"}) // as semel dlq list
+	letters, err := dlq.Store{}.List(ctx, pool, dlq.Filter{Consumer: "shipping"}) // like semel dlq list
 	if err != nil {
 		log.Fatal(err)
 	}
 	deadLetterID := letters[0].ID
-	mended = true
+	fixed = true
 
 	outcome, err := in.Replay(ctx, deadLetterID)
 	if err != nil {

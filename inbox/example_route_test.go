@@ -19,8 +19,8 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// A dead letter is told to a topic too. The event commits with it; a relay
-// publishes it.
+// This example also sends dead letters to a topic. An event commits with each
+// letter, and a relay publishes it.
 func ExampleConfig_deadLetterRoute() {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()

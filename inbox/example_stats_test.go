@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// Counts since the inbox was made. The third message has the id of the first
-// and another payload: it is not skipped, somebody must look.
+// The counters start when the inbox is created. The third message reuses an id
+// with a different payload, so it becomes a dead letter for review.
 func ExampleInbox_Stats() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

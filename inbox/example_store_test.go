@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A provider that wants its answer at once: the message is stored now, and handled
-// by whatever process works the inbox.
+// If a provider needs an immediate response, store the message. Any process
+// that runs Work handles it later.
 func ExampleInbox_Store() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -21,7 +21,7 @@ func ExampleInbox_Store() {
 	defer done()
 	in, err := inbox.New(pool, "billing", func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
 		fmt.Println("handled", msg.ID)
-		stop() // a service works until it gets a signal
+		stop() // a service runs until it gets a signal
 		return nil
 	}, inbox.Config{})
 	if err != nil {
@@ -29,7 +29,7 @@ func ExampleInbox_Store() {
 	}
 
 	msg := &handler.Message{ID: "evt_1", Type: "invoice.paid"}
-	for range 2 { // it came twice
+	for range 2 { // delivered twice
 		outcome, err := in.Store(ctx, msg)
 		if err != nil {
 			log.Fatal(err) // the provider must send it again

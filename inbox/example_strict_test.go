@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// What follows a message that failed waits for it; other keys go on.
+// A failed message blocks the later messages of its key. Other keys continue.
 func ExampleConfig_strict() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -27,7 +27,7 @@ func ExampleConfig_strict() {
 		}
 		fmt.Println("posted", msg.ID)
 		if msg.ID == "a-3" {
-			stop() // a service works until it gets a signal
+			stop() // a service runs until it gets a signal
 		}
 		return nil
 	}
@@ -52,7 +52,7 @@ func ExampleConfig_strict() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// as semel dlq discard
+	// Like semel dlq discard.
 	if err := (inbox.Store{}).Discard(ctx, pool, letters[0].ID, "ann"); err != nil {
 		log.Fatal(err)
 	}

@@ -18,13 +18,13 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Order is what the payloads hold.
+// Order is the payload of a message.
 type Order struct {
 	ID int64 `json:"id"`
 }
 
-// A whole consumer: the handler's writes and the record that the message was
-// handled commit together.
+// This is a complete consumer. The handler's writes commit together with the
+// record of the message.
 func Example() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -55,7 +55,7 @@ func Example() {
 	// order 42 is PAID
 }
 
-// payments starts a broker in this process, whose topic has one message.
+// payments starts an in-process broker and publishes one message.
 func payments(payload string) (brokers []string, done func()) {
 	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "payments"))
 	if err != nil {

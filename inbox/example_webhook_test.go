@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// A provider calls back, twice. Each time it has its answer as soon as the callback
-// is stored, and the order is paid once.
+// A provider sends a webhook twice. It gets each response as soon as the
+// message is stored, and the order is paid once.
 func ExampleInbox_Work_webhook() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -7,16 +7,17 @@ import (
 	"github.com/semel-go/semel/internal/purging"
 )
 
-// ConfigOf shows an inbox's configuration with its defaults.
+// ConfigOf returns an inbox's configuration with defaults applied.
 func ConfigOf(in *Inbox) Config { return in.cfg }
 
-// PurgeEvery makes an inbox purge, and look whether it is time, so often.
+// PurgeEvery sets how often an inbox purges, and how often it checks whether a
+// purge is due.
 func PurgeEvery(in *Inbox, every, look time.Duration) {
 	in.purges = purging.Rhythm{Every: every, Look: look}
 }
 
-// Purges is the loop in which an inbox purges, alone.
+// Purges runs only the purge loop.
 func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }
 
-// StallAge replaces the two minutes over which a message may stall.
+// StallAge overrides the two minutes for which a message may stall.
 func StallAge(in *Inbox, age time.Duration) { in.policy.StallAge = age }

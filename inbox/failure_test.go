@@ -20,8 +20,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case P2: the dead letter was written under the context whose end had failed
-// the handler, so it was never written (watermill#636).
+// Case P2: the dead letter used the handler's expired context, so it was never
+// written (watermill#636).
 func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 	t.Parallel()
 
@@ -41,8 +41,8 @@ func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 	require.Contains(t, strings.Join(letters[0].Errors, "\n"), "handler timeout after 20ms")
 }
 
-// Case P3: all attempts shared one deadline, so those after the first had no
-// time at all (watermill#467).
+// Case P3: all attempts shared one deadline, so retries had no time left
+// (watermill#467).
 func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 	t.Parallel()
 
@@ -68,8 +68,8 @@ func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Case P9: a panic killed the worker, or its stack was lost; runtime.Goexit (a
-// test helper's FailNow in a handler) ended the goroutine that had the message.
+// Case P9: a panic killed the worker, or its stack was lost. A call of
+// runtime.Goexit, such as FailNow in a handler, ended the message's goroutine.
 func TestFailure_PanicAndGoexit(t *testing.T) {
 	t.Parallel()
 
@@ -83,7 +83,7 @@ func TestFailure_PanicAndGoexit(t *testing.T) {
 		{name: "NilError", do: func() { panic(nilError) }, want: "panic called with nil argument"},
 		{name: "Text", do: func() { panic("no stock") }, want: "handler panicked: no stock"},
 		{name: "CustomType", do: func() { panic(custom{code: 7}) }, want: "{7}"},
-		{name: "RuntimeError", do: func() { var m map[string]int; m["a"] = 1 }, want: "nil map"}, //nolint:staticcheck // what the case is about
+		{name: "RuntimeError", do: func() { var m map[string]int; m["a"] = 1 }, want: "nil map"}, //nolint:staticcheck // the panic is intended
 		{name: "Goexit", do: runtime.Goexit, want: "runtime.Goexit"},
 	}
 	for _, tt := range tests {
@@ -111,9 +111,9 @@ func TestFailure_PanicAndGoexit(t *testing.T) {
 			require.Zero(t, b.effects(t, "evt_1"))
 			letters := b.letters(t)
 			require.Len(t, letters, 1)
-			told := strings.Join(letters[0].Errors, "\n")
-			require.Contains(t, told, tt.want)
-			require.Contains(t, told, "failure_test.go", "the stack is kept")
+			errorText := strings.Join(letters[0].Errors, "\n")
+			require.Contains(t, errorText, tt.want)
+			require.Contains(t, errorText, "failure_test.go", "the stack is kept")
 
 			outcome, err = in.Process(t.Context(), message("evt_2"))
 			require.NoError(t, err)
@@ -122,8 +122,8 @@ func TestFailure_PanicAndGoexit(t *testing.T) {
 	}
 }
 
-// A handler that ignores its deadline loses its connection: the attempt has
-// failed, its slot and its claim are free, and the goroutine is counted.
+// A handler that ignores its deadline loses its connection. The attempt fails,
+// its slot and claim are released, and Stats counts the goroutine.
 func TestFailure_StuckHandler(t *testing.T) {
 	t.Parallel()
 
@@ -135,7 +135,7 @@ func TestFailure_StuckHandler(t *testing.T) {
 			if err := effect(ctx, tx, msg); err != nil {
 				return err
 			}
-			<-release // whatever ctx says
+			<-release // ignores ctx
 			return effect(context.WithoutCancel(ctx), tx, msg)
 		}
 		return effect(ctx, tx, msg)
@@ -177,7 +177,7 @@ func TestFailure_Permanent(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
-	require.Equal(t, 1, attempts, "no further attempt can help")
+	require.Equal(t, 1, attempts, "a permanent error is not retried")
 	require.Zero(t, b.effects(t, "evt_1"))
 	letters := b.letters(t)
 	require.Len(t, letters, 1)
@@ -188,7 +188,7 @@ func TestFailure_Permanent(t *testing.T) {
 	require.Equal(t, 1, letter.Attempts)
 	require.Contains(t, strings.Join(letter.Errors, "\n"), "tax number is invalid")
 	require.WithinDuration(t, time.Now(), letter.LastFailedAt, time.Minute)
-	require.Equal(t, msg, letter.Message, "the message as it came")
+	require.Equal(t, msg, letter.Message, "the message is unchanged")
 
 	deadEvents := b.events.kinds(inbox.DeadLettered)
 	require.Len(t, deadEvents, 1)
@@ -201,7 +201,7 @@ func TestFailure_Permanent(t *testing.T) {
 	require.Len(t, b.letters(t), 1)
 }
 
-// A wait that is longer than a quick one is no reason to hold the key up.
+// A delay above QuickMaxDelay stores the message instead of blocking its key.
 func TestFailure_RetryAfterIsStored(t *testing.T) {
 	t.Parallel()
 
@@ -217,8 +217,8 @@ func TestFailure_RetryAfterIsStored(t *testing.T) {
 	require.Equal(t, 1, b.count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = 1 AND ready_at BETWEEN now() + interval '59 minutes' AND now() + interval '61 minutes'`))
 }
 
-// What a message holds never makes the engine lose or loop it.
-func TestFailure_PayloadsAtTheEdges(t *testing.T) {
+// No payload size makes the engine lose a message or retry it forever.
+func TestFailure_PayloadSizes(t *testing.T) {
 	t.Parallel()
 
 	unit := services.Size(64<<10, 1<<20)
@@ -235,7 +235,7 @@ func TestFailure_PayloadsAtTheEdges(t *testing.T) {
 		{name: "Large", payload: bytes.Repeat([]byte("x"), 10*unit), want: handler.Processed},
 		{name: "AtTheLimit", payload: bytes.Repeat([]byte("x"), 16*unit), cfg: limit, want: handler.Processed},
 		{name: "OverTheLimit", payload: bytes.Repeat([]byte("x"), 16*unit+1), cfg: limit, want: handler.Dead, reason: dlq.TooLarge},
-		{name: "OverAnOwnLimit", payload: []byte("12345"), cfg: inbox.Config{MaxPayload: 4}, want: handler.Dead, reason: dlq.TooLarge},
+		{name: "OverCustomLimit", payload: []byte("12345"), cfg: inbox.Config{MaxPayload: 4}, want: handler.Dead, reason: dlq.TooLarge},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -297,10 +297,9 @@ func TestProcess_NilMessage(t *testing.T) {
 	require.ErrorContains(t, err, "message is nil")
 }
 
-// A dead letter that the database refuses whatever is left of it (a trigger, a
-// domain of somebody's) was written again and again without a pause, by a loop
-// that noticed neither its caller's end nor a drain.
-func TestFailure_DeadLetterRefusedForGood(t *testing.T) {
+// A trigger or domain rejected even the reduced form of a dead letter. The
+// engine retried in a busy loop that ignored cancellation and drains.
+func TestFailure_DeadLetterAlwaysRefused(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -328,8 +327,8 @@ func TestFailure_DeadLetterRefusedForGood(t *testing.T) {
 	require.Len(t, b.letters(t), 1)
 }
 
-// A value that the database refuses is the message's fault: what is left of it
-// is in front of a person, and the letter says what is missing.
+// If the database rejects part of a message, the dead letter keeps the rest and
+// names the missing part.
 func TestFailure_DeadLetterRefusedInPart(t *testing.T) {
 	t.Parallel()
 
@@ -352,10 +351,10 @@ func TestFailure_DeadLetterRefusedInPart(t *testing.T) {
 	require.Contains(t, letters[0].Errors[0], "stored without its 1 headers")
 }
 
-// A server that protects itself against the wraparound of its transaction ids
-// refuses every write with the code of a limit that a message can exceed. That
-// is an outage: the messages that met it are healthy.
-func TestFailure_ServerThatTakesNoWritesIsAnOutage(t *testing.T) {
+// Near transaction id wraparound, the server rejects all writes with the same
+// SQLSTATE as an oversized message. This is an outage, and the messages are
+// healthy.
+func TestFailure_WraparoundIsAnOutage(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

@@ -22,7 +22,7 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// through returns a pool whose connections can be disturbed.
+// through returns a fault proxy and a pool that connects through it.
 func (b *testBundle) through(t *testing.T, params string) (*faultproxy.Proxy, *pgxpool.Pool) {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
@@ -42,9 +42,8 @@ func (b *testBundle) through(t *testing.T, params string) (*faultproxy.Proxy, *p
 	return proxy, pool
 }
 
-// Case D7: COMMIT reached the server and its answer was lost. Taken for a
-// failure the message was handled twice; taken for a success it could be lost
-// (pgx#1223).
+// Case D7: COMMIT reached the server, but its reply was lost. Assuming failure
+// doubled the effect; assuming success could lose it (pgx#1223).
 func TestFault_CommitAnswerLost(t *testing.T) {
 	t.Parallel()
 
@@ -70,12 +69,11 @@ func TestFault_CommitAnswerLost(t *testing.T) {
 				calls++
 				return tt.h(ctx, tx, msg)
 			}, inbox.Config{})
-			_, err := in.Process(t.Context(), message("evt_0")) // statements are prepared, the checks done
+			_, err := in.Process(t.Context(), message("evt_0")) // prepares the statements and runs the start checks
 			require.NoError(t, err)
 			calls = 0
 
-			// The prepared COMMIT carries no text: it is the first thing sent
-			// after the engine says it is about to commit.
+			// Drop the reply to the next request that contains "commit".
 			cut := proxy.CutReply(func(sent []byte) bool { return bytes.Contains(sent, []byte("commit")) })
 			outcome, err := in.Process(t.Context(), message("evt_1"))
 			require.NoError(t, err, "no false failure")
@@ -86,7 +84,7 @@ func TestFault_CommitAnswerLost(t *testing.T) {
 				t.Fatal("the COMMIT was never cut: the test proves nothing")
 			}
 
-			require.Equal(t, 1, calls, "the claim of the second run knew")
+			require.Equal(t, 1, calls, "the second claim found the record")
 			if tt.want != handler.Dead {
 				require.Equal(t, 1, b.effects(t, "evt_1"))
 				require.Empty(t, b.letters(t))
@@ -95,7 +93,7 @@ func TestFault_CommitAnswerLost(t *testing.T) {
 				require.Len(t, letters, 2)
 				require.EqualValues(t, 1, letters[1].Count)
 				require.Equal(t, 1, letters[1].Attempts)
-				require.Len(t, b.events.kinds(inbox.DeadLettered), 2, "a person is told of each")
+				require.Len(t, b.events.kinds(inbox.DeadLettered), 2, "each dead letter is reported")
 			}
 			outcome, err = in.Process(t.Context(), message("evt_1"))
 			require.NoError(t, err)
@@ -104,8 +102,8 @@ func TestFault_CommitAnswerLost(t *testing.T) {
 	}
 }
 
-// A connection lost under a handler costs an attempt when the database is
-// well, and none when it is away.
+// A connection lost in a handler spends an attempt only if the database is
+// available.
 func TestFault_ConnectionLostInTheHandler(t *testing.T) {
 	t.Parallel()
 
@@ -127,7 +125,8 @@ func TestFault_ConnectionLostInTheHandler(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// While the database is away Process tells its caller, and nothing is spent.
+// While the database is unavailable, Process returns ErrOutage and spends no
+// attempt.
 func TestFault_ProcessDuringOutage(t *testing.T) {
 	t.Parallel()
 
@@ -148,7 +147,7 @@ func TestFault_ProcessDuringOutage(t *testing.T) {
 				proxy.Cut()
 			} else {
 				proxy.BlackHole(true) // for new connections
-				proxy.Pause()         // for those there are
+				proxy.Pause()         // for existing connections
 			}
 			_, err = in.Process(ctx, message("evt_1"))
 			require.ErrorIs(t, err, inbox.ErrOutage)
@@ -169,8 +168,8 @@ func TestFault_ProcessDuringOutage(t *testing.T) {
 	}
 }
 
-// A whole source waits an outage out: nothing acknowledged, nothing dead, no
-// attempt spent, everything handled after.
+// During an outage, Run acknowledges nothing, writes no dead letter and spends
+// no attempt. It handles all messages afterwards.
 func TestFault_RunDuringOutage(t *testing.T) {
 	t.Parallel()
 
@@ -209,9 +208,9 @@ func TestFault_RunDuringOutage(t *testing.T) {
 	require.Len(t, b.events.kinds(inbox.Resumed), 1)
 }
 
-// The engine's own statement that fails for another reason than the message
-// (somebody dropped a table) is an outage too: it is waited out, loudly, and
-// does not spin.
+// An engine statement that fails independently of the message, here on a
+// missing table, is also an outage. The engine logs it and retries with
+// backoff.
 func TestFault_TableGoneWhileRunning(t *testing.T) {
 	t.Parallel()
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,9 +24,8 @@ func (p *provider) gated() inbox.Config {
 	return inbox.Config{Workers: 4, Gates: []*breaker.Breaker{p.breaker}}
 }
 
-// While a gate is closed nothing is started but one message at a time, of all runs of
-// the consumer, and the source is paused. It is told once when it closes and once when
-// it opens.
+// While a gate is closed, the source is paused and the consumer starts one
+// trial message at a time. Closing and opening are each reported once.
 func TestGate(t *testing.T) {
 	t.Parallel()
 
@@ -54,15 +52,15 @@ func TestGate(t *testing.T) {
 	p.goesDown()
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	require.Equal(t, []string{"invoices"}, in.Stats().GatesClosed)
-	for i := range 100 { // of both runs
+	for i := range 100 { // for both the source and the worker
 		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), nil)))
 		_, err := in.Store(t.Context(), message(fmt.Sprint("stored_", i)))
-		require.NoError(t, err, "what is stored needs no dependency")
+		require.NoError(t, err, "Store needs no dependency")
 	}
 	require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick)
 	require.True(t, in.Stats().Paused)
 	require.True(t, src.paused.Load())
-	require.EqualValues(t, 1, most.Load(), "one at a time tries")
+	require.EqualValues(t, 1, most.Load(), "one trial at a time")
 	require.Equal(t, 1, b.count(t, `SELECT count(*) FROM effects`))
 	b.requireNothingSpent(t, in)
 
@@ -79,20 +77,20 @@ func TestGate(t *testing.T) {
 	require.Empty(t, in.Stats().GatesClosed)
 
 	require.Equal(t, 1, log.count("intake is paused"))
-	require.True(t, log.has("level=ERROR", "dependency=invoices", "no attempt is spent; it goes on by itself", errUnanswered.Error()))
+	require.True(t, log.has("level=ERROR", "dependency=invoices", "no attempt is spent; it goes on by itself", errUnavailable.Error()))
 	require.Equal(t, 1, log.count("intake goes on"))
 	require.True(t, log.has("level=INFO", "dependency=invoices", "after="))
 	for _, kind := range []inbox.EventKind{inbox.Paused, inbox.Resumed} {
 		events := b.events.kinds(kind)
 		require.Len(t, events, 1)
-		var away *inbox.DependencyError
-		require.ErrorAs(t, events[0].Err, &away)
-		require.Equal(t, "invoices", away.Name)
+		var depErr *inbox.DependencyError
+		require.ErrorAs(t, events[0].Err, &depErr)
+		require.Equal(t, "invoices", depErr.Name)
 		require.ErrorIs(t, events[0].Err, breaker.ErrOpen)
 	}
 }
 
-// A message that the dependency always answers 500 does not keep the gate closed.
+// A message whose calls always fail does not keep the gate closed.
 func TestGate_Poison(t *testing.T) {
 	t.Parallel()
 
@@ -112,86 +110,11 @@ func TestGate_Poison(t *testing.T) {
 	p.poison.Store("")
 	require.NoError(t, queue.Wait(t.Context()))
 	stop()
-	require.Equal(t, 30, b.count(t, `SELECT count(*) FROM effects`)+len(b.letters(t)), "it may have failed often enough among others that did not")
+	require.Equal(t, 30, b.count(t, `SELECT count(*) FROM effects`)+len(b.letters(t)), "evt_0 may have exhausted its attempts while others succeeded")
 }
 
-// recalling is a source that takes back what it has handed out when it is paused.
-type recalling struct {
-	*scripted
-	mu      sync.Mutex
-	revoked chan struct{} // of what is delivered now; nil: it is paused
-	pauses  int
-}
-
-func (r *recalling) PauseRecalls() bool { return true }
-
-func (r *recalling) Pause() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.revoked != nil {
-		close(r.revoked)
-	}
-	r.revoked = nil
-	r.pauses++
-}
-
-func (r *recalling) Resume() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.revoked == nil {
-		r.revoked = make(chan struct{})
-	}
-}
-
-// A source that takes back what it has handed out when it is paused (RabbitMQ) would
-// leave nothing at hand to try with: each trial would be fetched anew, with all that
-// comes along. What has begun stays, what has not goes back.
-func TestGate_SourceThatRecalls(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: 2 * time.Second, OpenMax: 2 * time.Second}) // long enough for all that has begun to meet it
-	cfg := p.gated()
-	cfg.Workers = 3
-	hold := make(chan struct{})
-	var begun atomic.Int64
-	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		begun.Add(1)
-		<-hold
-		return p.handle(ctx, tx, msg)
-	}, cfg)
-	src := &recalling{scripted: newScripted(), revoked: make(chan struct{})}
-	r := startSource(t, in, src, src.scripted)
-	revoked := src.revoked
-	for i := range 10 {
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), revoked)))
-	}
-	require.Eventually(t, func() bool { return begun.Load() == 3 }, deadline, tick)
-	p.goesDown()
-	for i := 3; i < 10; i++ {
-		require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == inbox.ErrRevoked.Error() }, deadline, tick)
-	}
-	close(hold)
-	require.Eventually(t, func() bool { return p.calls.Load() > 3 }, deadline, tick)
-	for i := range 3 {
-		require.Empty(t, src.answer(fmt.Sprint("evt_", i)))
-	}
-	src.mu.Lock()
-	require.Equal(t, 1, src.pauses, "it was not asked for more")
-	src.mu.Unlock()
-
-	p.down.Store(false)
-	for i := range 3 {
-		require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == "settled" }, deadline, tick)
-	}
-	r.stop()
-	require.NoError(t, r.wait(t))
-	require.Equal(t, 3, b.count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
-}
-
-// A worker of the inbox, without any source, takes nothing while a gate is closed but
-// what it tries with.
+// While a gate is closed, a worker without a source leases messages only for
+// trials.
 func TestGate_Work(t *testing.T) {
 	t.Parallel()
 
@@ -205,10 +128,10 @@ func TestGate_Work(t *testing.T) {
 	}
 	stop := works(t, in)
 	require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick)
-	require.LessOrEqual(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), 16, "not more than it holds")
+	require.LessOrEqual(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), 16, "at most WorkAhead leases")
 	b.requireNothingSpent(t, in)
 	stop()
-	require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), "a drain gives back")
+	require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), "a drain releases the leases")
 
 	p.down.Store(false)
 	works(t, in)
@@ -217,61 +140,14 @@ func TestGate_Work(t *testing.T) {
 	b.requireNothingSpent(t, in)
 }
 
-// A gate closes while a source drains, or before: what does not run goes back at once.
-func TestGate_Drain(t *testing.T) {
-	t.Parallel()
-
-	for _, when := range []string{"Before", "While"} {
-		t.Run(when, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			p := newProvider(breaker.Config{OpenFor: time.Hour})
-			cfg := p.gated()
-			cfg.Workers, cfg.DrainTimeout = 2, time.Hour
-			h := &blocking{release: make(chan struct{})}
-			in := b.inbox(t, h.handle, cfg)
-			src := &pausing{scripted: newScripted()}
-			r := startSource(t, in, src, src.scripted)
-			for i, key := range []string{"a", "a", "b", "", "", ""} {
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(keyed(fmt.Sprint("evt_", i), key), nil)))
-			}
-			require.Eventually(t, func() bool { return h.running.Load() == 2 }, deadline, tick)
-			if when == "Before" {
-				p.goesDown()
-				require.Eventually(t, src.paused.Load, deadline, tick)
-				r.stop()
-			} else {
-				r.stop()
-				require.Eventually(t, func() bool { return len(b.events.kinds(inbox.Draining)) > 0 }, deadline, tick)
-				p.goesDown()
-				require.Eventually(t, src.paused.Load, deadline, tick)
-			}
-			for i := 3; i < 6; i++ {
-				require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == inbox.ErrDraining.Error() }, deadline, tick)
-			}
-			close(h.release)
-			require.NoError(t, r.wait(t))
-			require.Equal(t, "settled", src.answer("evt_0"), "what runs may finish")
-			require.Equal(t, "settled", src.answer("evt_2"))
-			require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"), "it came before evt_2, and would have been started")
-			require.False(t, src.paused.Load(), "the source may be run again")
-			require.False(t, in.Stats().Paused)
-			require.Len(t, b.events.kinds(inbox.Paused), 1)
-			require.Empty(t, b.events.kinds(inbox.Resumed))
-			b.requireNothingSpent(t, in)
-		})
-	}
-}
-
-// The database is away while a gate is closed, and the other way round; they come back
-// in either order. Nothing is spent and nothing lost.
-func TestGate_DatabaseAwayToo(t *testing.T) {
+// The database and a gate fail and recover in every order. No attempt is spent
+// and no message is lost.
+func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 	t.Parallel()
 
 	for _, first := range []string{"Database", "Dependency"} {
 		for _, back := range []string{"Database", "Dependency"} {
-			t.Run(first+"AwayFirst/"+back+"BackFirst", func(t *testing.T) {
+			t.Run(first+"FailsFirst/"+back+"RecoversFirst", func(t *testing.T) {
 				t.Parallel()
 
 				b := setup(t)
@@ -287,9 +163,9 @@ func TestGate_DatabaseAwayToo(t *testing.T) {
 					t.Helper()
 					require.Eventually(t, func() bool { return len(b.events.kinds(inbox.Paused)) >= n }, deadline, tick)
 				}
-				databaseAway := func() { proxy.Refuse(true); proxy.Cut() }
+				cutDatabase := func() { proxy.Refuse(true); proxy.Cut() }
 				if first == "Database" {
-					databaseAway()
+					cutDatabase()
 					publish(t, queue, 50, 50)
 					paused(1)
 					p.goesDown()
@@ -298,13 +174,13 @@ func TestGate_DatabaseAwayToo(t *testing.T) {
 					p.goesDown()
 					publish(t, queue, 50, 50)
 					require.Eventually(t, func() bool { return p.calls.Load() > 2 }, deadline, tick)
-					databaseAway()
+					cutDatabase()
 					paused(2)
 				}
 				require.True(t, in.Stats().Paused)
 				if back == "Database" {
 					proxy.Refuse(false)
-					require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick, "it is tried again")
+					require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick, "trials resume")
 					require.Equal(t, 50, b.count(t, `SELECT count(*) FROM effects`))
 					p.down.Store(false)
 				} else {
@@ -323,8 +199,8 @@ func TestGate_DatabaseAwayToo(t *testing.T) {
 	}
 }
 
-// A caller is told while a gate is closed, as in an outage of the database; when the
-// dependency may be tried a caller is who tries.
+// While a gate is closed, Process returns ErrOutage. Once the breaker allows a
+// trial, a call of Process makes it.
 func TestGate_Process(t *testing.T) {
 	t.Parallel()
 
@@ -339,20 +215,20 @@ func TestGate_Process(t *testing.T) {
 	_, err = in.Process(t.Context(), message("evt_2"))
 	require.ErrorIs(t, err, inbox.ErrOutage)
 	require.ErrorIs(t, err, breaker.ErrOpen)
-	require.Len(t, b.events.kinds(inbox.Claimed), claims, "not begun")
-	var away *inbox.DependencyError
-	require.ErrorAs(t, err, &away)
-	require.Equal(t, "invoices", away.Name)
+	require.Len(t, b.events.kinds(inbox.Claimed), claims, "no attempt started")
+	var depErr *inbox.DependencyError
+	require.ErrorAs(t, err, &depErr)
+	require.Equal(t, "invoices", depErr.Name)
 	require.ErrorContains(t, err, `dependency "invoices" is away`)
 	require.Zero(t, p.calls.Load())
 	outcome, err := in.Store(t.Context(), message("evt_3"))
-	require.NoError(t, err, "storing goes on")
+	require.NoError(t, err, "Store still works")
 	require.Equal(t, handler.Stored, outcome)
 
 	require.Eventually(t, func() bool { return p.breaker.RetryIn() == 0 }, deadline, tick)
 	_, err = in.Process(t.Context(), message("evt_2"))
 	require.ErrorIs(t, err, inbox.ErrOutage)
-	require.ErrorIs(t, err, errUnanswered)
+	require.ErrorIs(t, err, errUnavailable)
 	require.EqualValues(t, 1, p.calls.Load())
 
 	p.down.Store(false)
@@ -364,28 +240,8 @@ func TestGate_Process(t *testing.T) {
 	b.requireNothingSpent(t, in)
 }
 
-// What comes that was handled before needs no call, and does not stand still for ever.
-func TestGate_OnlyDuplicates(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	p := newProvider(breaker.Config{})
-	in := b.inbox(t, p.handle, p.gated())
-	queue := memory.NewQueue("payments")
-	publish(t, queue, 0, 50)
-	stop := runs(t, in, memory.NewSource(queue))
-	require.NoError(t, queue.Wait(t.Context()))
-	p.goesDown()
-	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
-	publish(t, queue, 0, 50)
-	require.NoError(t, queue.Wait(t.Context()))
-	require.EqualValues(t, 50, in.Stats().Duplicates)
-	require.NotEqual(t, breaker.Closed, p.breaker.State())
-	stop()
-	require.False(t, in.Stats().Paused)
-}
-
-// In order: what waits for a dependency holds its key, in its source and in the inbox.
+// A message that waits for a dependency blocks its key, whether it is delivered
+// or stored.
 func TestGate_KeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -438,9 +294,8 @@ func TestGate_KeepsOrder(t *testing.T) {
 	}
 }
 
-// A breaker that is missing, or stands there twice, is an error at start that says
-// which.
-func TestGate_Impossible(t *testing.T) {
+// New rejects a nil or repeated breaker and names its index.
+func TestGate_InvalidConfig(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

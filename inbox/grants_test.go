@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// asApplication returns a pool of a role that has the rights of an application,
-// in a database where nobody may do anything unasked.
+// asApplication returns a pool whose role has only the application grants. It
+// revokes the default function privileges of PUBLIC.
 func (b *testBundle) asApplication(t *testing.T) *pgxpool.Pool {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
@@ -37,8 +37,8 @@ func (b *testBundle) asApplication(t *testing.T) *pgxpool.Pool {
 	return pool
 }
 
-// The rights that semel migrate grants prints for an application carry all that
-// the engine does.
+// The application privileges from semel migrate grants are sufficient for the
+// engine.
 func TestGrants_ApplicationRunsTheEngine(t *testing.T) {
 	t.Parallel()
 

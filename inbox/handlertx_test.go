@@ -89,8 +89,9 @@ func TestHandlerTx_IgnoredError(t *testing.T) {
 	}
 }
 
-// Case A16: a handler returned nil after its context had ended, without its last
-// write. After a timeout the attempt fails; after the caller left, the message must come again.
+// Case A16: a handler returned nil after its context had ended, without its
+// last write. After a timeout the attempt fails; after the caller cancels, the
+// message must be redelivered.
 func TestHandlerTx_NilAfterTheContextEnded(t *testing.T) {
 	t.Parallel()
 

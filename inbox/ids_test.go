@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// badIDs are ids that identify nothing.
+// badIDs returns unusable ids by test name.
 func badIDs() map[string]string {
 	return map[string]string{
 		"Empty":        "",
@@ -27,8 +27,8 @@ func badIDs() map[string]string {
 	}
 }
 
-// Case D8: messages without a usable id were handled unguarded, or redelivered
-// for ever (DBOS py#759; watermill#184).
+// Case D8: messages without a usable id were handled without deduplication, or
+// redelivered forever (DBOS py#759; watermill#184).
 func TestIDs_Unusable(t *testing.T) {
 	t.Parallel()
 
@@ -62,7 +62,7 @@ func TestIDs_Unusable(t *testing.T) {
 			outcome, err = in.Process(t.Context(), other)
 			require.NoError(t, err)
 			require.Equal(t, handler.Dead, outcome)
-			require.Len(t, b.letters(t), 2, "two messages without id are two")
+			require.Len(t, b.letters(t), 2, "different messages get separate dead letters")
 		})
 
 		t.Run(name+"Position", func(t *testing.T) {
@@ -80,9 +80,9 @@ func TestIDs_Unusable(t *testing.T) {
 				require.NoError(t, err)
 			}
 			require.Equal(t, 1, b.effects(t, "topic/0/1"), "a redelivery is a duplicate")
-			require.Equal(t, 1, b.effects(t, "topic/0/2"), "a resend is not")
+			require.Equal(t, 1, b.effects(t, "topic/0/2"), "a resend is not a duplicate")
 
-			msg := message(id) // no position: nothing to guard it by
+			msg := message(id) // no position to deduplicate by
 			outcome, err := in.Process(t.Context(), msg)
 			require.NoError(t, err)
 			require.Equal(t, handler.Dead, outcome)
@@ -113,8 +113,7 @@ func TestIDs_Unusable(t *testing.T) {
 	}
 }
 
-// The function for the id is user code: whatever it does, the message reaches
-// a person.
+// However Config.ID fails, the message becomes a dead letter.
 func TestIDs_UsersFunctionFails(t *testing.T) {
 	t.Parallel()
 
@@ -139,9 +138,9 @@ func TestIDs_UsersFunctionFails(t *testing.T) {
 	}
 }
 
-// A source of somebody's own may place its messages by bytes that are no text:
-// the claim was refused by the database, and so was the dead letter.
-func TestIDs_PositionThatIsNoText(t *testing.T) {
+// A custom source may use binary positions. The database rejected both the
+// claim and the dead letter of such a message.
+func TestIDs_BinaryPosition(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// What Prepare keeps is the handler's, in the same attempt and no other.
+// A value that Prepare keeps reaches the handler of the same attempt only.
 func TestPrepare_KeepsForTheHandler(t *testing.T) {
 	t.Parallel()
 
@@ -21,7 +21,7 @@ func TestPrepare_KeepsForTheHandler(t *testing.T) {
 	var seen []any
 	prepare := func(ctx context.Context, msg *handler.Message) error {
 		cause := handler.CauseFrom(ctx)
-		require.Nil(t, cause.Kept(), "of another attempt")
+		require.Nil(t, cause.Kept(), "value from an earlier attempt")
 		if cause.Attempt < 3 {
 			cause.Keep(fmt.Sprintf("%s, attempt %d", msg.ID, cause.Attempt))
 		}

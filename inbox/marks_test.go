@@ -19,9 +19,9 @@ func redelivered(id string) *handler.Message {
 	return msg
 }
 
-// Case A4: outages kept the ends of a redelivery's attempts out of the journal, and
-// the message became a dead letter "crashed". Only the death of a process counts.
-func TestMarks_OutageIsNoDeath(t *testing.T) {
+// Case A4: during outages the journal could not record that attempts had ended,
+// and the message became a dead letter "crashed". Only process crashes count.
+func TestMarks_OutageIsNotACrash(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -45,9 +45,9 @@ func TestMarks_OutageIsNoDeath(t *testing.T) {
 	require.Zero(t, b.count(t, `SELECT count(*) FROM attempt_journal`))
 }
 
-// Case A4: copies that still ran in this process counted as deaths, and the third
-// copy became a dead letter. All copies but one are duplicates.
-func TestMarks_RunningCopyIsNoDeath(t *testing.T) {
+// Case A4: copies still running in this process counted as crashes, and the
+// third copy became a dead letter. All copies but one are duplicates.
+func TestMarks_RunningCopyIsNotACrash(t *testing.T) {
 	t.Parallel()
 
 	const copies = 4

@@ -14,89 +14,89 @@ import (
 )
 
 // Deliver delivers a new message.
-func (l *life) Deliver(t *rapid.T) { l.deliver(t, l.born(t), false, 0) }
+func (sc *scenario) Deliver(t *rapid.T) { sc.deliver(t, sc.drawNew(t), false, 0) }
 
 // Redeliver delivers a message once more, as the broker or the producer does.
-func (l *life) Redeliver(t *rapid.T) {
-	l.deliver(t, l.one(t, (*modelled).isFirst), rapid.Bool().Draw(t, "redelivered"), 0)
+func (sc *scenario) Redeliver(t *rapid.T) {
+	sc.deliver(t, sc.drawKnown(t, (*modelled).isFirst), rapid.Bool().Draw(t, "redelivered"), 0)
 }
 
-// Die delivers a message, and the process dies with it.
-func (l *life) Die(t *rapid.T) {
-	m := l.bornOr(t, func(m *modelled) bool { return m.isFirst() && m.outcome == 0 })
-	l.deliver(t, m, rapid.Bool().Draw(t, "redelivered"), rapid.SampledFrom([]inbox.EventKind{
+// Die delivers a message and crashes the process at a random point.
+func (sc *scenario) Die(t *rapid.T) {
+	m := sc.drawAny(t, func(m *modelled) bool { return m.isFirst() && m.outcome == 0 })
+	sc.deliver(t, m, rapid.Bool().Draw(t, "redelivered"), rapid.SampledFrom([]inbox.EventKind{
 		inbox.Claimed, inbox.Handled, inbox.Storing, inbox.Parking, inbox.Committing, inbox.Committed,
 	}).Draw(t, "dies at"))
 }
 
-// Kill delivers a message that takes its process along, up to so many times.
-func (l *life) Kill(t *rapid.T) {
-	m := l.bornOr(t, func(m *modelled) bool { return m.isFirst() && m.outcome == 0 })
+// Kill delivers a message that crashes its process, up to modelDeaths times.
+func (sc *scenario) Kill(t *rapid.T) {
+	m := sc.drawAny(t, func(m *modelled) bool { return m.isFirst() && m.outcome == 0 })
 	for n := rapid.IntRange(1, modelDeaths).Draw(t, "times"); n > 0 && m.outcome == 0; n-- {
-		l.deliver(t, m, true, inbox.Claimed)
+		sc.deliver(t, m, true, inbox.Claimed)
 	}
 }
 
-func (l *life) deliver(t *rapid.T, m *modelled, again bool, crash inbox.EventKind) {
-	l.process.dies(crash, m.name)
-	got, err := l.process.Process(l.process.ctx, m.message(again))
-	want, dies := l.promise.deliver(m, again, l.process.diedAt())
-	l.answered(t, want, got, err, dies)
+func (sc *scenario) deliver(t *rapid.T, m *modelled, again bool, crash inbox.EventKind) {
+	sc.process.dies(crash, m.name)
+	got, err := sc.process.Process(sc.process.ctx, m.message(again))
+	want, dies := sc.model.deliver(m, again, sc.process.diedAt())
+	sc.checkOutcome(t, want, got, err, dies)
 }
 
-// answered compares what became of a message, and begins a new process where the
-// old one died.
-func (l *life) answered(t *rapid.T, want, got handler.Outcome, err error, dies bool) {
-	require.Equal(t, dies, l.process.died())
+// checkOutcome compares an outcome with the model, and restarts a crashed
+// process.
+func (sc *scenario) checkOutcome(t *rapid.T, want, got handler.Outcome, err error, dies bool) {
+	require.Equal(t, dies, sc.process.died())
 	if dies {
-		l.Restart(t)
+		sc.Restart(t)
 		return
 	}
-	l.process.dies(0, "")
+	sc.process.dies(0, "")
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
 
-// Store stores a message, a new one or not.
-func (l *life) Store(t *rapid.T) {
-	m := l.bornOr(t, (*modelled).isFirst)
-	take := l.way(t, l.process.Store, l.process.storeTx)
-	got, err := take(l.process.ctx, m.message(false))
-	l.answered(t, l.promise.accept(m), got, err, false)
+// Store stores a new or known message.
+func (sc *scenario) Store(t *rapid.T) {
+	m := sc.drawAny(t, (*modelled).isFirst)
+	take := sc.way(t, sc.process.Store, sc.process.storeTx)
+	got, err := take(sc.process.ctx, m.message(false))
+	sc.checkOutcome(t, sc.model.accept(m), got, err, false)
 }
 
-// StoreMany stores messages at once, some of them twice.
-func (l *life) StoreMany(t *rapid.T) {
-	messages := []*modelled{l.born(t), l.one(t, (*modelled).isFirst), l.born(t)}
+// StoreMany stores a batch that contains a duplicate.
+func (sc *scenario) StoreMany(t *rapid.T) {
+	messages := []*modelled{sc.drawNew(t), sc.drawKnown(t, (*modelled).isFirst), sc.drawNew(t)}
 	messages = append(messages, messages[rapid.IntRange(0, 2).Draw(t, "copy")])
 	var msgs []*handler.Message
 	var want []handler.Outcome
 	for _, m := range messages {
 		msgs = append(msgs, m.message(false))
-		want = append(want, l.promise.accept(m))
+		want = append(want, sc.model.accept(m))
 	}
-	got, err := l.process.StoreAll(l.process.ctx, msgs)
+	got, err := sc.process.StoreAll(sc.process.ctx, msgs)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
 
-// Differ delivers another payload under an id that is known.
-func (l *life) Differ(t *rapid.T) {
-	first := l.one(t, func(m *modelled) bool { return m.isFirst() && m.outcome != 0 })
+// Differ delivers a different payload under a known id.
+func (sc *scenario) Differ(t *rapid.T) {
+	first := sc.drawKnown(t, func(m *modelled) bool { return m.isFirst() && m.outcome != 0 })
 	name := first.name + "'"
-	if !slices.ContainsFunc(l.promise.messages, func(m *modelled) bool { return m.name == name }) {
-		l.named(t, name, first.key).original = first
+	if !slices.ContainsFunc(sc.model.messages, func(m *modelled) bool { return m.name == name }) {
+		sc.named(t, name, first.key).original = first
 	}
-	m := l.promise.message(name)
-	l.promise.differ(m)
-	take := l.way(t, l.process.Process, l.process.Store, l.process.storeTx, l.process.storeAll)
-	got, err := take(l.process.ctx, m.message(rapid.Bool().Draw(t, "redelivered")))
-	l.answered(t, handler.Mismatch, got, err, false)
+	m := sc.model.message(name)
+	sc.model.differ(m)
+	take := sc.way(t, sc.process.Process, sc.process.Store, sc.process.storeTx, sc.process.storeAll)
+	got, err := take(sc.process.ctx, m.message(rapid.Bool().Draw(t, "redelivered")))
+	sc.checkOutcome(t, handler.Mismatch, got, err, false)
 }
 
 type takeFunc func(context.Context, *handler.Message) (handler.Outcome, error)
 
-func (l *life) way(t *rapid.T, ways ...takeFunc) takeFunc {
+func (sc *scenario) way(t *rapid.T, ways ...takeFunc) takeFunc {
 	return ways[rapid.IntRange(0, len(ways)-1).Draw(t, "way")]
 }
 
@@ -108,7 +108,8 @@ func (p *process) storeAll(ctx context.Context, msg *handler.Message) (handler.O
 	return outcomes[0], nil
 }
 
-// storeTx stores a message in a transaction, after one that was rolled back.
+// storeTx stores a message twice. The first transaction rolls back and the
+// second commits.
 func (p *process) storeTx(ctx context.Context, msg *handler.Message) (o handler.Outcome, err error) {
 	for _, end := range []func(pgx.Tx) error{
 		func(tx pgx.Tx) error { return tx.Rollback(ctx) },

@@ -16,20 +16,20 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// modelVariable is in how many lives an inbox of each ordering is compared with the
-// model. make soak takes more.
+// modelVariable names the environment variable for the number of scenarios per
+// ordering. make soak raises it.
 const modelVariable = "SEMEL_TEST_MODEL"
 
-// Whatever comes, fails, dies, waits, is replayed, discarded and forgotten, in
-// whatever order: the database says what the model of the promise says, step by
-// step, and in the end everything has taken effect once.
+// TestModel runs random sequences of deliveries, failures, crashes, decisions
+// and purges. The database must match the model after each step, and messages
+// must finally take effect once.
 //
-// A failure prints its steps and a seed: -rapid.seed has it again.
+// A failure prints its steps and a seed. Use -rapid.seed to reproduce it.
 func TestModel(t *testing.T) {
 	t.Parallel()
 
 	for name, value := range map[string]string{"rapid.checks": cmp.Or(os.Getenv(modelVariable), services.Size("1", "6")), "rapid.nofailfile": "true"} {
-		if f := flag.Lookup(name); f.Value.String() == f.DefValue { // nobody said otherwise
+		if f := flag.Lookup(name); f.Value.String() == f.DefValue { // not set on the command line
 			require.NoError(t, flag.Set(name, value))
 		}
 	}
@@ -37,117 +37,120 @@ func TestModel(t *testing.T) {
 		t.Run(ordering.String(), func(t *testing.T) {
 			t.Parallel()
 
-			w := newWorld(t, ordering)
+			w := newSystem(t, ordering)
 			rapid.Check(t, func(t *rapid.T) {
 				w.reset(t)
-				l := &life{world: w, promise: &promise{ordering: ordering}, forgotten: make(map[*modelled]bool)}
-				l.process, l.other = w.start(t), w.start(t)
+				sc := &scenario{system: w, model: &model{ordering: ordering}, forgotten: make(map[*modelled]bool)}
+				sc.process, sc.other = w.start(t), w.start(t)
 				defer func() {
-					l.process.stop(t)
-					l.other.stop(t)
+					sc.process.stop(t)
+					sc.other.stop(t)
 				}()
-				t.Repeat(rapid.StateMachineActions(l))
-				l.finish(t)
+				t.Repeat(rapid.StateMachineActions(sc))
+				sc.finish(t)
 			})
 		})
 	}
 }
 
-// life is one of an inbox, in the world and in the model. Its methods are what may
-// happen.
-type life struct {
-	world     *world
-	promise   *promise
+// scenario runs one sequence of actions on the real system and on the model.
+// Its exported methods are the actions.
+type scenario struct {
+	system    *system
+	model     *model
 	process   *process
 	other     *process           // never dies
-	forgotten map[*modelled]bool // their record was purged once
-	last      *modelled          // that something happened to
+	forgotten map[*modelled]bool // messages whose record was purged at least once
+	last      *modelled          // subject of the latest action
 }
 
-// Check compares the world with the model. It is called after each step.
-func (l *life) Check(t *rapid.T) {
-	require.Equal(t, l.promise.look().String(), l.world.look(t, l.promise).String(), "PROMISE BROKEN")
+// Check compares the system with the model after each step.
+func (sc *scenario) Check(t *rapid.T) {
+	require.Equal(t, sc.model.snapshot().String(), sc.system.snapshot(t, sc.model).String(), "PROMISE BROKEN")
 }
 
-// born draws a new message.
-func (l *life) born(t *rapid.T) *modelled {
+// drawNew draws a new message.
+func (sc *scenario) drawNew(t *rapid.T) *modelled {
 	key := rapid.SampledFrom([]string{"a", "b", ""}).Draw(t, "key")
-	return l.named(t, fmt.Sprintf("%s%d", cmp.Or(key, "m"), len(l.promise.messages)), key)
+	return sc.named(t, fmt.Sprintf("%s%d", cmp.Or(key, "m"), len(sc.model.messages)), key)
 }
 
-func (l *life) named(t *rapid.T, name, key string) *modelled {
+func (sc *scenario) named(t *rapid.T, name, key string) *modelled {
 	m := &modelled{name: name, key: key}
-	m.fate = rapid.SampledFrom([]fate{{}, {failures: 1}, {failures: 3}, {unmended: incurable}, {unmended: relapsing}}).Draw(t, "fate")
-	way := rapid.SampledFrom([]string{withError, withPanic, brokenInside, connectionCut}).Draw(t, "fails with")
-	l.world.fates[name] = &worldFate{fate: m.fate, way: way}
-	l.promise.messages = append(l.promise.messages, m)
-	l.last = m
+	m.behaviour = rapid.SampledFrom([]behaviour{{}, {failures: 1}, {failures: 3}, {persistent: permanent}, {persistent: retryable}}).Draw(t, "behaviour")
+	way := rapid.SampledFrom([]string{withError, withPanic, ignoredError, connectionCut}).Draw(t, "fails with")
+	sc.system.behaviours[name] = &systemBehaviour{behaviour: m.behaviour, way: way}
+	sc.model.messages = append(sc.model.messages, m)
+	sc.last = m
 	return m
 }
 
-// one draws one of the messages that a step may be about, or skips the step.
-func (l *life) one(t *rapid.T, of func(*modelled) bool) *modelled {
+// drawKnown draws a message that satisfies of, or skips the step.
+func (sc *scenario) drawKnown(t *rapid.T, of func(*modelled) bool) *modelled {
 	var found []string
-	for _, m := range l.promise.messages {
+	for _, m := range sc.model.messages {
 		if of(m) {
 			found = append(found, m.name)
 		}
 	}
 	if len(found) == 0 {
-		t.Skip("no message of this life is so: another action is drawn")
+		t.Skip("no matching message: another action is drawn")
 	}
-	if l.last == nil || !of(l.last) || !rapid.Bool().Draw(t, "the same") { // much happens to few
-		l.last = l.promise.message(rapid.SampledFrom(found).Draw(t, "message"))
+	if sc.last == nil || !of(sc.last) || !rapid.Bool().Draw(t, "the same") { // concentrates actions on few messages
+		sc.last = sc.model.message(rapid.SampledFrom(found).Draw(t, "message"))
 	}
-	return l.last
+	return sc.last
 }
 
-// bornOr draws a new message or one of those that there are.
-func (l *life) bornOr(t *rapid.T, of func(*modelled) bool) *modelled {
+// drawAny draws a new or known message.
+func (sc *scenario) drawAny(t *rapid.T, of func(*modelled) bool) *modelled {
 	if rapid.Bool().Draw(t, "again") {
-		return l.one(t, of)
+		return sc.drawKnown(t, of)
 	}
-	return l.born(t)
+	return sc.drawNew(t)
 }
 
 func (m *modelled) isFirst() bool   { return m.original == nil }
 func (m *modelled) hasLetter() bool { return m.letter != "" }
 
-// Mend heals a message that fails, at once or after a few attempts more.
-func (l *life) Mend(t *rapid.T) {
-	m := l.one(t, func(m *modelled) bool { return m.fate != fate{} })
-	l.mend(m, fate{failures: rapid.IntRange(0, modelQuick).Draw(t, "fails")})
+// Fix makes a failing message succeed, immediately or after a few more
+// attempts.
+func (sc *scenario) Fix(t *rapid.T) {
+	m := sc.drawKnown(t, func(m *modelled) bool { return m.behaviour != behaviour{} })
+	sc.fix(m, behaviour{failures: rapid.IntRange(0, modelQuick).Draw(t, "fails")})
 }
 
-func (l *life) mend(m *modelled, to fate) { m.fate, l.world.fates[m.name].fate = to, to }
+func (sc *scenario) fix(m *modelled, to behaviour) {
+	m.behaviour, sc.system.behaviours[m.name].behaviour = to, to
+}
 
-// finish mends everything, delivers what nobody knows, and has replayed what is
-// dead: then all that nobody decided against has taken effect.
-func (l *life) finish(t *rapid.T) {
-	for _, m := range l.promise.messages {
-		l.mend(m, fate{})
+// finish fixes all failures, delivers unrecorded messages and replays open dead
+// letters. Every message that was not discarded must then have taken effect.
+func (sc *scenario) finish(t *rapid.T) {
+	for _, m := range sc.model.messages {
+		sc.fix(m, behaviour{})
 	}
-	for _, m := range l.promise.messages {
+	for _, m := range sc.model.messages {
 		if m.isFirst() && m.outcome == 0 {
-			l.deliver(t, m, false, 0)
+			sc.deliver(t, m, false, 0)
 		}
 	}
-	l.Work(t)
-	l.Check(t)
-	for _, m := range l.promise.messages {
+	sc.Work(t)
+	sc.Check(t)
+	for _, m := range sc.model.messages {
 		if m.letter == dlq.Open {
-			l.promise.replay(m)
-			require.NoError(t, inbox.NewStore(l.world.Schema).Replay(t.Context(), l.world.Pool, l.world.letter(t, m), "ann"))
+			sc.model.replay(m)
+			require.NoError(t, inbox.NewStore(sc.system.Schema).Replay(t.Context(), sc.system.Pool, sc.system.letter(t, m), "ann"))
 		}
 	}
-	l.Work(t)
-	l.Check(t)
-	require.Empty(t, l.promise.rows)
-	for _, m := range l.promise.messages {
+	sc.Work(t)
+	sc.Check(t)
+	require.Empty(t, sc.model.rows)
+	for _, m := range sc.model.messages {
 		want := 1
 		if m.outcome == handler.Skipped {
 			want = 0
 		}
-		require.True(t, l.forgotten[m] || l.world.effects[m.name] == want, "%s took effect %d times", m.name, l.world.effects[m.name])
+		require.True(t, sc.forgotten[m] || sc.system.effects[m.name] == want, "%s took effect %d times", m.name, sc.system.effects[m.name])
 	}
 }

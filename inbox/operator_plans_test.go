@@ -16,8 +16,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What people and monitoring systems ask all day does not read all messages that
-// wait: counting them reads indexes, and what people look for is found.
+// Frequent queries of operators and monitoring use indexes and do not scan all
+// waiting messages.
 func TestPlans_OfTheOperator(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -38,32 +38,32 @@ func TestPlans_OfTheOperator(t *testing.T) {
 	tests := []struct {
 		name    string
 		byIndex bool
-		send    func(q *asker) error
+		send    func(q *queryRecorder) error
 		want    string
 	}{
-		{name: "Parked", want: "inbox_messages_dead_letter_id_idx", send: func(q *asker) error {
+		{name: "Parked", want: "inbox_messages_dead_letter_id_idx", send: func(q *queryRecorder) error {
 			records, err := store.List(t.Context(), q, inbox.Filter{State: inbox.StateParked})
 			require.Len(t, records, 30)
 			return err
 		}},
-		{name: "Ready", want: "inbox_messages_consumer_id_ready_at_idx", send: func(q *asker) error {
+		{name: "Ready", want: "inbox_messages_consumer_id_ready_at_idx", send: func(q *queryRecorder) error {
 			_, err := store.List(t.Context(), q, inbox.Filter{State: inbox.StateReady, Consumer: "shipping"})
 			return err
 		}},
-		{name: "Key", want: "inbox_messages_consumer_id_key_hash_seq_idx", send: func(q *asker) error {
+		{name: "Key", want: "inbox_messages_consumer_id_key_hash_seq_idx", send: func(q *queryRecorder) error {
 			_, err := store.List(t.Context(), q, inbox.Filter{Key: []byte("k"), Consumer: "shipping"})
 			return err
 		}},
-		{name: "RunNow", want: "inbox_messages_pkey", send: func(q *asker) error {
+		{name: "RunNow", want: "inbox_messages_pkey", send: func(q *queryRecorder) error {
 			results, err := store.RunNow(t.Context(), q, "shipping", "m199999")
 			require.True(t, results[0].Changed)
 			return err
 		}},
-		{name: "Load", want: "inbox_messages_consumer_id_key_hash_seq_idx", send: func(q *asker) error { // the last one counts what is before it
+		{name: "Load", want: "inbox_messages_consumer_id_key_hash_seq_idx", send: func(q *queryRecorder) error { // its last query counts the predecessors
 			_, err := store.Load(t.Context(), q, "shipping", "m199998")
 			return err
 		}},
-		{name: "Status", byIndex: true, want: "Index Only Scan using inbox_messages_consumer_id_ready_at_idx", send: func(q *asker) error {
+		{name: "Status", byIndex: true, want: "Index Only Scan using inbox_messages_consumer_id_ready_at_idx", send: func(q *queryRecorder) error {
 			began := time.Now()
 			st, err := store.Status(t.Context(), q)
 			require.NoError(t, err)
@@ -72,13 +72,13 @@ func TestPlans_OfTheOperator(t *testing.T) {
 			require.EqualValues(t, 20_000, billing.Total())
 			require.EqualValues(t, 180_030, shipping.Total())
 			require.EqualValues(t, []int64{9, 30}, []int64{shipping.Taken, shipping.Parked})
-			t.Logf("a status of so many messages took %s", time.Since(began))
+			t.Logf("Status took %s", time.Since(began))
 			return err
 		}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			q := &asker{Pool: b.Pool}
+			q := &queryRecorder{Pool: b.Pool}
 			require.NoError(t, tt.send(q))
 
 			var plans strings.Builder
@@ -91,32 +91,32 @@ func TestPlans_OfTheOperator(t *testing.T) {
 		})
 	}
 
-	t.Run("IsToldFromAScan", func(t *testing.T) {
-		q := &asker{Pool: b.Pool}
+	t.Run("DetectsSeqScan", func(t *testing.T) {
+		q := &queryRecorder{Pool: b.Pool}
 		_, err := store.List(t.Context(), q, inbox.Filter{Type: "order.paid"})
 		require.NoError(t, err)
 		require.Contains(t, q.explain(t, q.sent[0], false), scan)
 	})
 }
 
-// asker keeps the queries that it is given.
-type asker struct {
+// queryRecorder is a pool that records its queries.
+type queryRecorder struct {
 	*pgxpool.Pool
 	sent []pgx.QueuedQuery
 }
 
-// Query is that of the pool.
-func (a *asker) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	a.sent = append(a.sent, pgx.QueuedQuery{SQL: sql, Arguments: args})
-	return a.Pool.Query(ctx, sql, args...)
+// Query records the query and runs it.
+func (r *queryRecorder) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	r.sent = append(r.sent, pgx.QueuedQuery{SQL: sql, Arguments: args})
+	return r.Pool.Query(ctx, sql, args...)
 }
 
-// explain returns the plan of a query for its arguments. With byIndex it is the one
-// that reads indexes, if there is one: how much a VACUUM could do while other tests
-// ran decides whether the planner takes it.
-func (a *asker) explain(t *testing.T, q pgx.QueuedQuery, byIndex bool) string {
+// explain returns the plan of a query for its arguments. byIndex forces an
+// index plan if one exists. Otherwise the choice depends on how much VACUUM
+// could do while other tests ran.
+func (r *queryRecorder) explain(t *testing.T, q pgx.QueuedQuery, byIndex bool) string {
 	t.Helper()
-	conn, err := a.Acquire(t.Context())
+	conn, err := r.Acquire(t.Context())
 	require.NoError(t, err)
 	defer conn.Release()
 	settings := `SET plan_cache_mode = force_custom_plan`

@@ -66,7 +66,7 @@ func TestStatus(t *testing.T) {
 	b.waiting(t)
 	_, err = b.inboxOn(t, b.Pool, "billing", effect, inbox.Config{}).Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
-	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (-7, gen_random_uuid(), 'infinity')`) // nobody's
+	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (-7, gen_random_uuid(), 'infinity')`) // an unregistered consumer
 	b.exec(t, `UPDATE inbox_messages SET ready_at = ready_at - interval '2 hours', stored_at = stored_at - interval '2 hours' WHERE message_text = 'r1'`)
 	b.exec(t, `UPDATE inbox_messages SET stored_at = stored_at - interval '10 days' WHERE parked_at IS NOT NULL`)
 
@@ -74,8 +74,8 @@ func TestStatus(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, st.AtLeast)
 	require.Len(t, st.Consumers, 3)
-	billing, shipping, nobody := st.Consumers[0], st.Consumers[1], st.Consumers[2]
-	require.Equal(t, inbox.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: nobody.Oldest}, nobody, "never due is not due")
+	billing, shipping, unregistered := st.Consumers[0], st.Consumers[1], st.Consumers[2]
+	require.Equal(t, inbox.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: unregistered.Oldest}, unregistered, "an infinite ready_at counts as delayed")
 	require.Equal(t, inbox.ConsumerStatus{
 		Consumer: "billing", ConsumerID: dedup.ConsumerID("billing"), Ready: 1, OldestReady: billing.OldestReady, Oldest: billing.Oldest,
 	}, billing)
@@ -117,9 +117,9 @@ func TestList(t *testing.T) {
 		{name: "Behind", filter: inbox.Filter{State: inbox.StateBehind}, want: []string{"b1", "b2"}},
 		{name: "Parked", filter: inbox.Filter{State: inbox.StateParked}, want: []string{"p1"}},
 		{name: "Consumer", filter: inbox.Filter{Consumer: "billing"}, want: []string{"evt_1"}},
-		{name: "NoConsumer", filter: inbox.Filter{Consumer: "nobody"}},
+		{name: "NoConsumer", filter: inbox.Filter{Consumer: "unknown"}},
 		{name: "Type", filter: inbox.Filter{Type: "order.sent"}, want: []string{"evt_1"}},
-		{name: "TypeOfAParkedOne", filter: inbox.Filter{Type: "order.paid", State: inbox.StateParked}, want: []string{"p1"}},
+		{name: "TypeOfParkedMessage", filter: inbox.Filter{Type: "order.paid", State: inbox.StateParked}, want: []string{"p1"}},
 		{name: "Key", filter: inbox.Filter{Key: []byte("p")}, want: []string{"p1", "b1", "b2", "evt_1"}},
 		{name: "KeyOfAConsumer", filter: inbox.Filter{Key: []byte("p"), Consumer: "shipping"}, want: []string{"p1", "b1", "b2"}},
 	}
@@ -187,7 +187,7 @@ func TestLoad(t *testing.T) {
 	require.Equal(t, inbox.StateParked, p1.State)
 	require.Equal(t, dlq.Permanent, p1.Letter.Reason)
 	require.Equal(t, p1.Letter.ID, p1.DeadLetterID)
-	require.Equal(t, []byte("p1"), p1.Message.Payload, "the dead letter holds it")
+	require.Equal(t, []byte("p1"), p1.Message.Payload, "the payload comes from the dead letter")
 	require.False(t, p1.ParkedAt.IsZero())
 
 	b2 := load("b2")
@@ -247,20 +247,19 @@ func TestRunNow(t *testing.T) {
 	require.Equal(t, b.letters(t)[0].ID, results[5].DeadLetterID)
 	require.Equal(t, inbox.RunNowResult{ID: "nope"}, results[6])
 
-	require.Equal(t, before, places(), "no place changes")
+	require.Equal(t, before, places(), "the order is unchanged")
 	require.Equal(t, 3, b.count(t, `SELECT attempts FROM inbox_messages WHERE message_text = 'd1'`))
 	require.Equal(t, 1, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`))
 }
 
-// A message that was to wait for an hour is handled at once, and so is what waits
-// behind it.
+// After RunNow, a delayed message and its successors are handled immediately.
 func TestRunNow_IsHandled(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	h := b.sequence(t, func(*handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return errors.New("not yet")
 		}
 		return nil
@@ -271,9 +270,9 @@ func TestRunNow_IsHandled(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, handler.Stored, outcome)
 	}
-	b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() + interval '30 minutes' WHERE message_text = 'a1'`) // full jitter: it could be soon
+	b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() + interval '30 minutes' WHERE message_text = 'a1'`) // with full jitter the delay could be short
 	works(t, in)
-	mended.Store(true)
+	fixed.Store(true)
 
 	results, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)

@@ -10,9 +10,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A consumer kept the order of keys, and does not any more. What waits behind others
-// must not wait for a step that nobody makes, nor for a person.
-func TestOrdering_NotKeptAnyMore(t *testing.T) {
+// A consumer changes from Strict to PerKey. Messages stored behind others must
+// then run without waiting for a predecessor or an operator.
+func TestOrdering_ChangedToPerKey(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -32,7 +32,7 @@ func TestOrdering_NotKeptAnyMore(t *testing.T) {
 	}
 
 	works(t, b.inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick) // what is parked
+	require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick) // the parked row
 	require.Equal(t, []string{"evt_1", "evt_2", "evt_3", "evt_4"}, s.seen(t))
 	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
 	require.Zero(t, b.inboxRows(t))

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// An event written in a handler commits with its message and says by itself
-// what caused it. Those of a failed attempt never were, and wake nobody.
+// An event written in a handler commits with its message and records it as the
+// cause. A failed attempt leaves no event and does not call AfterCommit.
 func TestProcess_WritesEvents(t *testing.T) {
 	t.Parallel()
 
@@ -43,7 +43,7 @@ func TestProcess_WritesEvents(t *testing.T) {
 	require.Equal(t, []any{1, "evt_1", "evt_1", "shipping"}, []any{events, causation, correlation, source})
 }
 
-// What a handler has called after the commit cannot unsettle its message.
+// A panic in an AfterCommit callback does not change the outcome.
 func TestProcess_AfterCommitPanics(t *testing.T) {
 	t.Parallel()
 

@@ -75,7 +75,7 @@ func TestPgBouncer(t *testing.T) {
 	}
 }
 
-// The inbox behind it: many are stored at once, leases are renewed and given back.
+// StoreAll, lease renewal and lease release work behind PgBouncer.
 func TestPgBouncer_Inbox(t *testing.T) {
 	t.Parallel()
 
@@ -96,25 +96,25 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			stop := works(t, in)
 
 			const later = `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > stored_at + interval '7 seconds'`
-			require.Eventually(t, func() bool { return b.count(t, later) == 2 }, deadline, tick, "renewed while they wait for the one that runs")
+			require.Eventually(t, func() bool { return b.count(t, later) == 2 }, deadline, tick, "the leases of waiting messages are renewed")
 			taken := 0
 			for _, e := range b.events.kinds(inbox.Taken) {
 				taken += e.Messages
 			}
-			require.Equal(t, 3, taken, "no lease ran out")
+			require.Equal(t, 3, taken, "no lease expired")
 			stopped := make(chan struct{})
 			go func() { defer close(stopped); stop() }()
 			require.Eventually(t, func() bool { return len(b.events.kinds(inbox.Draining)) == 1 }, deadline, tick)
 			close(h.release)
 			<-stopped
 			require.Equal(t, 1, b.effects(t, "evt_1")+b.effects(t, "evt_2")+b.effects(t, "evt_3"))
-			require.Equal(t, 2, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND ready_at <= clock_timestamp()`), "given back")
+			require.Equal(t, 2, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND ready_at <= clock_timestamp()`), "the leases are released")
 		})
 	}
 }
 
-// By default pgx prepares its statements, and a later transaction does not find
-// them, or finds those of others. Messages would fail for that.
+// By default pgx prepares statements. Behind this PgBouncer, later transactions
+// would miss them or find another client's, so the start check fails.
 func TestPgBouncer_PreparedStatements(t *testing.T) {
 	t.Parallel()
 
@@ -134,8 +134,8 @@ func TestPgBouncer_PreparedStatements(t *testing.T) {
 	require.Zero(t, b.effects(t, "evt_1"))
 }
 
-// A pool of one connection cannot find it out at start. Then it is an outage,
-// never a failed attempt of a message.
+// A pool of one connection cannot detect the pooler at start. Later errors
+// count as an outage, never as a failed attempt.
 func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 	t.Parallel()
 

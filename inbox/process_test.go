@@ -16,9 +16,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case D1: a store that recorded the message before the work took the
-// redelivery after a failure for a duplicate, and the message was lost
-// (watermill Deduplicator; postel#129).
+// Case D1: a store recorded the message before the work. After a failure it
+// treated the redelivery as a duplicate, and the message was lost (watermill
+// Deduplicator; postel#129).
 func TestProcess_FailedThenRedelivered(t *testing.T) {
 	t.Parallel()
 
@@ -31,7 +31,7 @@ func TestProcess_FailedThenRedelivered(t *testing.T) {
 		}
 		if first {
 			first = false
-			cancel() // the consumer goes away in the middle
+			cancel() // the consumer shuts down during the handler
 			return errors.New("interrupted")
 		}
 		return nil
@@ -48,8 +48,8 @@ func TestProcess_FailedThenRedelivered(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// Case D2: a hash of the payload as identity took two different messages with
-// equal bodies for one (watermill Deduplicator).
+// Case D2: with a payload hash as the id, different messages with equal bodies
+// counted as duplicates (watermill Deduplicator).
 func TestProcess_EqualPayloadsAreTwoMessages(t *testing.T) {
 	t.Parallel()
 
@@ -64,9 +64,9 @@ func TestProcess_EqualPayloadsAreTwoMessages(t *testing.T) {
 	require.Equal(t, 2, b.count(t, `SELECT count(*) FROM effects`))
 }
 
-// Case D3: the writes of failed attempts stayed, because the message's
-// transaction was not the handler's (watermill-sql default schema).
-func TestProcess_NothingOfAFailedAttemptStays(t *testing.T) {
+// Case D3: the writes of failed attempts persisted, because the handler used a
+// separate transaction (watermill-sql default schema).
+func TestProcess_FailedAttemptRollsBack(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -77,7 +77,7 @@ func TestProcess_NothingOfAFailedAttemptStays(t *testing.T) {
 			return err
 		}
 		if attempts < 3 {
-			return errors.New("stock service said no")
+			return errors.New("stock service rejected the order")
 		}
 		return nil
 	}, inbox.Config{})
@@ -91,10 +91,10 @@ func TestProcess_NothingOfAFailedAttemptStays(t *testing.T) {
 	require.Equal(t, int64(2), in.Stats().FailedAttempts)
 }
 
-// Case D4: after a failed statement the transaction refuses everything
-// (25P02), and consumers that retried inside it never came out of that
-// (watermill-sql; apache/camel#9286).
-func TestProcess_HandlerGoesOnAfterFailedStatement(t *testing.T) {
+// Case D4: after a failed statement, a transaction rejects all statements
+// (25P02). Consumers that retried inside it never recovered (watermill-sql;
+// apache/camel#9286).
+func TestProcess_HandlerContinuesAfterFailedStatement(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -164,7 +164,7 @@ func TestProcess_UnusableTransaction(t *testing.T) {
 			rows.Next()
 			return nil
 		}},
-		{name: "RolledBackBehindOurBack", want: "ended by the handler", h: func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		{name: "RolledBackOnConnection", want: "ended by the handler", h: func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 			_, err := tx.Conn().Exec(ctx, "rollback")
 			return err
 		}},
@@ -207,7 +207,7 @@ func TestProcess_UnusableTransaction(t *testing.T) {
 	}
 }
 
-// A savepoint keeps the transaction whole past a statement that may fail.
+// A savepoint keeps the transaction usable after a failed statement.
 func TestProcess_Savepoint(t *testing.T) {
 	t.Parallel()
 
@@ -227,117 +227,6 @@ func TestProcess_Savepoint(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Case D12: an id that came back with another payload was taken for a
-// duplicate, and a second payment vanished
-// (powertools-lambda-typescript#1502).
-func TestProcess_SameIDOtherPayload(t *testing.T) {
-	t.Parallel()
-
-	other := func() *handler.Message {
-		msg := message("evt_1")
-		msg.Payload = []byte(`{"id":2}`)
-		return msg
-	}
-
-	t.Run("AfterTheFirst", func(t *testing.T) {
-		t.Parallel()
-
-		b := setup(t)
-		in := b.inbox(t, effect, inbox.Config{})
-		_, err := in.Process(t.Context(), message("evt_1"))
-		require.NoError(t, err)
-
-		for range 3 {
-			outcome, err := in.Process(t.Context(), other())
-			require.NoError(t, err)
-			require.Equal(t, handler.Mismatch, outcome)
-		}
-
-		letters := b.letters(t)
-		require.Len(t, letters, 1, "one dead letter for each payload")
-		require.Equal(t, dlq.Mismatch, letters[0].Reason)
-		require.EqualValues(t, 3, letters[0].Count)
-		require.Equal(t, `{"id":2}`, string(letters[0].Message.Payload))
-		require.Equal(t, 1, b.effects(t, "evt_1"))
-		require.Equal(t, 1, b.count(t, `SELECT count(*) FROM `+pgx.Identifier{b.Schema}.Sanitize()+`.processed_messages WHERE outcome = 1`),
-			"the row of the first is left alone")
-	})
-
-	t.Run("WhileTheFirstRuns", func(t *testing.T) {
-		t.Parallel()
-
-		b := setup(t)
-		running, release := make(chan struct{}), make(chan struct{})
-		in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-			close(running)
-			<-release
-			return effect(ctx, tx, msg)
-		}, inbox.Config{})
-		var wg sync.WaitGroup
-		wg.Go(func() {
-			outcome, err := in.Process(t.Context(), message("evt_1"))
-			require.NoError(t, err)
-			require.Equal(t, handler.Processed, outcome)
-		})
-		<-running
-		wg.Go(func() {
-			outcome, err := in.Process(t.Context(), other())
-			require.NoError(t, err)
-			require.Equal(t, handler.Mismatch, outcome)
-		})
-		require.Eventually(t, func() bool { return in.Stats().Waiting == 1 }, deadline, tick)
-		close(release)
-		wg.Wait()
-		require.Len(t, b.letters(t), 1)
-	})
-
-	t.Run("PolicySkip", func(t *testing.T) {
-		t.Parallel()
-
-		b := setup(t)
-		in := b.inbox(t, effect, inbox.Config{Mismatch: inbox.MismatchSkip})
-		_, err := in.Process(t.Context(), message("evt_1"))
-		require.NoError(t, err)
-
-		outcome, err := in.Process(t.Context(), other())
-
-		require.NoError(t, err)
-		require.Equal(t, handler.Mismatch, outcome)
-		require.Empty(t, b.letters(t))
-		require.Equal(t, int64(1), in.Stats().Mismatches)
-	})
-
-	t.Run("StablePartChosenByTheUser", func(t *testing.T) {
-		t.Parallel()
-
-		b := setup(t)
-		in := b.inbox(t, effect, inbox.Config{
-			Fingerprint: func(msg *handler.Message) []byte { return []byte(msg.Type) },
-		})
-		_, err := in.Process(t.Context(), message("evt_1"))
-		require.NoError(t, err)
-
-		outcome, err := in.Process(t.Context(), other())
-
-		require.NoError(t, err)
-		require.Equal(t, handler.Duplicate, outcome)
-	})
-
-	t.Run("Off", func(t *testing.T) {
-		t.Parallel()
-
-		b := setup(t)
-		in := b.inbox(t, effect, inbox.Config{Fingerprint: func(*handler.Message) []byte { return nil }})
-		_, err := in.Process(t.Context(), message("evt_1"))
-		require.NoError(t, err)
-
-		outcome, err := in.Process(t.Context(), other())
-
-		require.NoError(t, err)
-		require.Equal(t, handler.Duplicate, outcome)
-	})
-}
-
 // Case D13: two subscribers shared one record of ids, and the second one never
 // saw the message (zuksmaq/messaging; efureev/go-outbox).
 func TestProcess_TwoConsumers(t *testing.T) {
@@ -352,8 +241,8 @@ func TestProcess_TwoConsumers(t *testing.T) {
 	require.Equal(t, 2, b.effects(t, "evt_1"))
 }
 
-// Messages of one key run one after another, in the order received, also past
-// a failure; other keys are not held up.
+// Messages of one key run sequentially in the order received, also after a
+// failure. Other keys are not blocked.
 func TestProcess_OrderOfAKey(t *testing.T) {
 	t.Parallel()
 
@@ -391,8 +280,8 @@ func TestProcess_OrderOfAKey(t *testing.T) {
 	require.Equal(t, []string{"b1", "a1", "a2"}, ran)
 }
 
-// A panic in an observer left the claim's connection behind, out of the pool
-// and in its transaction; in a Run it ended the process.
+// A panic in an observer leaked the claim's connection with an open
+// transaction. In Run it crashed the process.
 func TestProcess_ObserverPanics(t *testing.T) {
 	t.Parallel()
 

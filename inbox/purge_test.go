@@ -13,29 +13,28 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// remember writes records of n messages of a consumer that were handled so long
-// ago.
-func (b *testBundle) remember(t *testing.T, consumer, prefix string, n int, age string) {
+// insertRecords writes n records of handled messages with the given age.
+func (b *testBundle) insertRecords(t *testing.T, consumer, prefix string, n int, age string) {
 	t.Helper()
 	b.exec(t, `INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome, processed_at)
 		SELECT consumer_id($1), message_id($2 || n), $2 || n, 1, clock_timestamp() - $4::text::interval FROM generate_series(1, $3::int) AS n`, consumer, prefix, n, age)
 }
 
-// due makes it time to purge what shipping handled.
+// due makes a purge due for the consumer shipping.
 func (b *testBundle) due(t *testing.T) {
 	t.Helper()
 	b.exec(t, `INSERT INTO consumers (id, name, purging_at) VALUES (consumer_id('shipping'), 'shipping', clock_timestamp() - interval '7 h')
 		ON CONFLICT (id) DO UPDATE SET purging_at = excluded.purging_at`)
 }
 
-// turn is when shipping's records were purged last, by somebody's turn.
+// turn returns the time of the latest purge turn of the consumer shipping.
 func (b *testBundle) turn(t *testing.T) (at time.Time) {
 	t.Helper()
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT purging_at FROM consumers WHERE name = 'shipping'`).Scan(&at))
 	return at
 }
 
-// purging makes an inbox that looks often whether it is time to purge.
+// purging returns an inbox that frequently checks whether a purge is due.
 func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Duration, log *lines, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
@@ -44,18 +43,18 @@ func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Durati
 	return in
 }
 
-// Runs purge what was handled long ago while they handle messages. Of two one
-// does, and what starts again does not do it again. A pool of two connections is
-// enough for both.
+// Run purges expired records while it handles messages, even with a pool of two
+// connections. Only one of two processes purges, and a restart does not repeat
+// the purge.
 func TestRun_Purges(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.due(t)
 	const old = 3000
-	b.remember(t, "shipping", "old-", old, "15 days")
-	b.remember(t, "shipping", "young-", 10, "13 days")
-	b.remember(t, "billing", "old-", 10, "15 days")
+	b.insertRecords(t, "shipping", "old-", old, "15 days")
+	b.insertRecords(t, "shipping", "young-", 10, "13 days")
+	b.insertRecords(t, "billing", "old-", 10, "15 days")
 	log := &lines{}
 	run := func(round int) {
 		sources, runs := make([]*scripted, 2), make([]*started, 2)
@@ -84,16 +83,16 @@ func TestRun_Purges(t *testing.T) {
 	run(1)
 	turn := b.turn(t)
 	run(2)
-	require.Equal(t, turn, b.turn(t), "what starts again purges nothing")
-	require.Equal(t, 1, log.count("old rows are purged"), "one of them")
+	require.Equal(t, turn, b.turn(t), "a restart does not purge again")
+	require.Equal(t, 1, log.count("old rows are purged"), "only one process purges")
 	require.Zero(t, log.count("level=WARN"))
 	require.Equal(t, 10, b.count(t, `SELECT count(*) FROM processed WHERE consumer = 'shipping' AND message LIKE 'young-%'`))
-	require.Equal(t, 10, b.count(t, `SELECT count(*) FROM processed_messages WHERE consumer_id = consumer_id('billing')`), "another consumer's are its own")
+	require.Equal(t, 10, b.count(t, `SELECT count(*) FROM processed_messages WHERE consumer_id = consumer_id('billing')`), "another consumer's records are kept")
 	require.Equal(t, 120, b.count(t, `SELECT count(*) FROM processed_messages`))
 }
 
-// An application that may not delete says so once, and handles messages all the
-// same: somebody else may purge.
+// An application without purge privileges warns once and keeps handling
+// messages. Another role may do the purging.
 func TestRun_MayNotPurge(t *testing.T) {
 	t.Parallel()
 
@@ -103,7 +102,7 @@ func TestRun_MayNotPurge(t *testing.T) {
 
 			b := setup(t)
 			b.due(t)
-			b.remember(t, "shipping", "old-", 10, "15 days")
+			b.insertRecords(t, "shipping", "old-", 10, "15 days")
 			pool := b.asApplication(t)
 			role := pool.Config().ConnConfig.User
 			b.exec(t, `REVOKE `+right+` FROM `+role)
@@ -126,14 +125,14 @@ func TestRun_MayNotPurge(t *testing.T) {
 	}
 }
 
-// The purge ends with its run, whatever it waits for.
-func TestRun_PurgeEndsWithIt(t *testing.T) {
+// A purge ends with Run, even while it waits for a lock.
+func TestRun_CancelsPurge(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.due(t)
-	b.remember(t, "shipping", "old-", 10, "15 days")
-	tx, err := b.Pool.Begin(t.Context()) // holds what the purge must lock
+	b.insertRecords(t, "shipping", "old-", 10, "15 days")
+	tx, err := b.Pool.Begin(t.Context()) // locks the rows to be purged
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tx.Rollback(context.WithoutCancel(t.Context()))) }()
 	_, err = tx.Exec(t.Context(), `SELECT FROM processed_messages FOR UPDATE`)
@@ -156,5 +155,5 @@ func TestRun_KeepsForever(t *testing.T) {
 
 	inbox.Purges(ctx, b.purging(t, b.Pool, time.Millisecond, &lines{}, inbox.Config{Retention: inbox.KeepForever}))
 
-	require.NoError(t, ctx.Err(), "there is no loop")
+	require.NoError(t, ctx.Err(), "the purge loop returns immediately")
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A handler whose error cannot be asked anything killed the process, which
-// met it again at the next start: `var err *declined; return err` is an error
-// that is not nil, and its methods read a nil pointer.
+// An error whose methods panic crashed the process at every start. For example,
+// `var err *declined; return err` returns a non-nil error whose methods
+// dereference nil.
 func TestFailure_ErrorThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 
@@ -26,8 +26,8 @@ func TestFailure_ErrorThatCannotBeRead(t *testing.T) {
 	}{
 		{name: "TypedNil", want: "*inbox_test.declined", h: func(context.Context, pgx.Tx, *handler.Message) error { return typedNil }},
 		{name: "PanickedWithTypedNil", want: "*inbox.PanicError", h: func(context.Context, pgx.Tx, *handler.Message) error { panic(typedNil) }},
-		{name: "IsKnowsItsOwnTypeOnly", want: "methods panic", h: func(context.Context, pgx.Tx, *handler.Message) error { return handler.Permanent(picky{}) }},
-		{name: "WrapsItself", want: "wraps itself", h: func(context.Context, pgx.Tx, *handler.Message) error { return circle{} }},
+		{name: "IsPanicsOnOtherTypes", want: "methods panic", h: func(context.Context, pgx.Tx, *handler.Message) error { return handler.Permanent(panickyIs{}) }},
+		{name: "WrapsItself", want: "wraps itself", h: func(context.Context, pgx.Tx, *handler.Message) error { return selfWrapping{} }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -53,12 +53,12 @@ type declined struct{ cause error }
 func (e *declined) Error() string { return e.cause.Error() }
 func (e *declined) Unwrap() error { return e.cause }
 
-type picky struct{}
+type panickyIs struct{}
 
-func (picky) Error() string        { return "picky" }
-func (picky) Is(target error) bool { return target.(picky) == picky{} } //nolint:forcetypeassert // the bug is the point
+func (panickyIs) Error() string        { return "picky" }
+func (panickyIs) Is(target error) bool { return target.(panickyIs) == panickyIs{} } //nolint:forcetypeassert // the panic is intended
 
-type circle struct{}
+type selfWrapping struct{}
 
-func (circle) Error() string   { return "circle" }
-func (c circle) Unwrap() error { return c }
+func (selfWrapping) Error() string   { return "circle" }
+func (c selfWrapping) Unwrap() error { return c }

@@ -16,14 +16,14 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// refusing is a handler that refuses everything until it is mended.
-type refusing struct{ mended atomic.Bool }
+// refusing is a handler that fails permanently until fixed is set.
+type refusing struct{ fixed atomic.Bool }
 
 func (r *refusing) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	if err := effect(ctx, tx, msg); err != nil {
 		return err
 	}
-	if !r.mended.Load() {
+	if !r.fixed.Load() {
 		return handler.Permanent(errors.New("unknown product"))
 	}
 	return nil
@@ -48,7 +48,7 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, 2, letters[0].Attempts)
 	require.Zero(t, b.effects(t, "evt_1"))
 
-	r.mended.Store(true)
+	r.fixed.Store(true)
 	outcome, err = in.Replay(t.Context(), id)
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
@@ -63,7 +63,7 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Two operators press replay at once: one effect.
+// Concurrent replays in two processes have one effect.
 func TestReplay_Twice(t *testing.T) {
 	t.Parallel()
 
@@ -74,7 +74,7 @@ func TestReplay_Twice(t *testing.T) {
 	_, err := one.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.letters(t)[0].ID
-	r.mended.Store(true)
+	r.fixed.Store(true)
 
 	outcomes := make(chan handler.Outcome, 20)
 	var wg sync.WaitGroup
@@ -85,7 +85,7 @@ func TestReplay_Twice(t *testing.T) {
 		}
 		wg.Go(func() {
 			outcome, err := in.Replay(t.Context(), id)
-			if errors.Is(err, inbox.ErrNoDeadLetter) { // resolved before it looked
+			if errors.Is(err, inbox.ErrNoDeadLetter) { // already resolved by another replay
 				outcome, err = handler.Duplicate, nil
 			}
 			require.NoError(t, err)
@@ -102,7 +102,8 @@ func TestReplay_Twice(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// Replaying a mismatch is a person's decision to run the second payload too.
+// By replaying a mismatch, an operator chooses to handle the second payload
+// too.
 func TestReplay_Mismatch(t *testing.T) {
 	t.Parallel()
 
@@ -174,8 +175,8 @@ func TestReplay_Refused(t *testing.T) {
 	})
 }
 
-// A redelivery of a dead message, a duplicate, is in flight when somebody
-// replays it: the replay waits for it and then runs all the same.
+// An operator replays a dead letter while a redelivery of it is in progress.
+// The replay waits for that duplicate and then runs.
 func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 	t.Parallel()
 
@@ -195,7 +196,7 @@ func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.letters(t)[0].ID
-	r.mended.Store(true)
+	r.fixed.Store(true)
 
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -214,9 +215,8 @@ func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// A database that accepts and never answers kept a replay waiting for as long
-// as TCP does; a connection that broke was no outage, since its error has no
-// code.
+// An unresponsive database blocked a replay until the TCP timeout. A broken
+// connection did not count as an outage, because its error has no SQLSTATE.
 func TestReplay_DuringOutage(t *testing.T) {
 	t.Parallel()
 
@@ -248,7 +248,7 @@ func TestReplay_DuringOutage(t *testing.T) {
 			proxy.BlackHole(false)
 			proxy.Cut()
 			proxy.Resume()
-			r.mended.Store(true)
+			r.fixed.Store(true)
 			require.Eventually(t, func() bool {
 				outcome, err := in.Replay(t.Context(), id)
 				return err == nil && outcome == handler.Processed

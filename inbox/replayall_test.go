@@ -41,13 +41,13 @@ func TestReplayAll(t *testing.T) {
 	require.NoError(t, store.Discard(t.Context(), b.Pool, ids[1], "bob"))
 	b.exec(t, `UPDATE dead_letters SET redacted_at = clock_timestamp() WHERE id = $1`, ids[3])
 
-	// Nobody works the inbox.
-	told := 0
-	done, err := store.ReplayAll(t.Context(), b.Pool, append(ids, 99), inbox.ReplayAllConfig{By: "ann", Rate: -1, Progress: func(inbox.Replayed) { told++ }})
+	// No worker is running.
+	reports := 0
+	done, err := store.ReplayAll(t.Context(), b.Pool, append(ids, 99), inbox.ReplayAllConfig{By: "ann", Rate: -1, Progress: func(inbox.Replayed) { reports++ }})
 	require.NoError(t, err)
 	require.Equal(t, []int64{ids[0], ids[2], ids[4]}, done.Begun)
 	require.EqualValues(t, []int64{3, 0, 0}, []int64{done.Waiting, done.Handled, done.DiedAgain})
-	require.Positive(t, told) // more than once on a slow machine
+	require.Positive(t, reports) // more than once on a slow machine
 	require.Len(t, done.Refused, 3)
 	for i, want := range []error{inbox.ErrNoDeadLetter, inbox.ErrRedacted, inbox.ErrNoDeadLetter} {
 		require.Equal(t, []int64{ids[1], ids[3], 99}[i], done.Refused[i].ID)
@@ -55,16 +55,16 @@ func TestReplayAll(t *testing.T) {
 	}
 	require.Equal(t, "ann", b.letters(t)[0].DecidedBy)
 
-	r.mended.Store(true)
+	r.fixed.Store(true)
 	works(t, in)
 	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 3, b.count(t, `SELECT count(*) FROM effects`))
 	done, err = store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{})
 	require.NoError(t, err)
-	require.Empty(t, done.Begun, "what was handled is not handled again")
+	require.Empty(t, done.Begun, "handled messages are not replayed again")
 }
 
-// What killed the messages has not been mended: the bulk ends before it is through.
+// If the replayed messages fail again, ReplayAll stops early.
 func TestReplayAll_DieAgain(t *testing.T) {
 	t.Parallel()
 
@@ -80,7 +80,7 @@ func TestReplayAll_DieAgain(t *testing.T) {
 	require.ErrorIs(t, err, inbox.ErrDieAgain)
 	require.GreaterOrEqual(t, done.DiedAgain, int64(3))
 	require.Less(t, len(done.Begun), n)
-	require.GreaterOrEqual(t, time.Since(began), time.Duration(len(done.Begun)-1)*time.Second/4, "it keeps its rate")
+	require.GreaterOrEqual(t, time.Since(began), time.Duration(len(done.Begun)-1)*time.Second/4, "the rate limit applies")
 	require.Equal(t, dlq.Open, b.letters(t)[n-1].State)
 	require.Equal(t, 1, b.letters(t)[n-1].Attempts)
 
@@ -89,21 +89,22 @@ func TestReplayAll_DieAgain(t *testing.T) {
 	require.Len(t, done.Begun, n)
 }
 
-// Who ends it in the middle ends no replay that has begun; called again it goes on.
-func TestReplayAll_Ended(t *testing.T) {
+// Cancelling ReplayAll does not cancel started replays. A second call replays
+// the rest.
+func TestReplayAll_Cancelled(t *testing.T) {
 	t.Parallel()
 
 	const n = 6
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return handler.Permanent(errors.New("no such order"))
 		}
 		return effect(ctx, tx, msg)
 	}, inbox.Config{})
 	ids := b.dead(t, in, n)
-	mended.Store(true)
+	fixed.Store(true)
 	store := inbox.NewStore(b.Schema)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -18,8 +18,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// script is a handler that does what its steps say, one for each attempt; then
-// the message takes effect.
+// script is a handler that returns one error of steps per attempt, and then
+// succeeds.
 type script struct {
 	steps    []error
 	attempts atomic.Int32
@@ -32,8 +32,8 @@ func (s *script) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) er
 	return effect(ctx, tx, msg)
 }
 
-// A worker that has put a message off for a moment looks again when that is over,
-// and not a second later.
+// After a short retry delay, the worker polls immediately instead of waiting
+// for its idle interval.
 func TestRetry_ShortDelays(t *testing.T) {
 	t.Parallel()
 
@@ -50,15 +50,14 @@ func TestRetry_ShortDelays(t *testing.T) {
 	require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 }, deadline, tick)
 }
 
-// age moves all that the inbox knows of the past further back, as if so much time
-// had gone by; what waits for a time waits that much less.
+// age simulates elapsed time by moving all timestamps in the inbox back.
 func (b *testBundle) age(t *testing.T, by time.Duration) {
 	t.Helper()
 	b.exec(t, `UPDATE inbox_messages SET stored_at = stored_at - $1::interval, ready_at = ready_at - $1::interval,
 		first_failed_at = first_failed_at - $1::interval, last_failed_at = last_failed_at - $1::interval`, by)
 }
 
-// delay is how long after its last failure the one message of the inbox is ready.
+// delay returns the retry delay of the only stored message.
 func (b *testBundle) delay(t *testing.T) time.Duration {
 	t.Helper()
 	var delay time.Duration
@@ -66,17 +65,17 @@ func (b *testBundle) delay(t *testing.T) time.Duration {
 	return delay
 }
 
-// Case P5: a Retry-After that was longer than the backoff's maximum was cut to
-// that, and a message whose first attempt took longer than 15 minutes was given
-// up without a word (backoff#159, #188). It is obeyed from a quick attempt and
-// from a worker's, and the time that it asks for is no reason to give up.
+// Case P5: a long Retry-After was capped at the maximum backoff. A message
+// whose first attempt took over 15 minutes was silently dropped (backoff#159,
+// #188). Quick attempts and workers honour Retry-After, and its length does not
+// exhaust the message.
 func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	t.Parallel()
 
 	const asked = 30 * time.Hour // MaxAge is a day
 	tests := []struct {
 		name   string
-		stored bool // the error is a worker's
+		stored bool // the attempt fails in a worker
 	}{
 		{name: "QuickAttempt"},
 		{name: "Worker", stored: true},
@@ -102,8 +101,8 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 			require.InDelta(t, asked, b.delay(t), float64(time.Minute))
 			_, err = in.Store(t.Context(), message("evt_2"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return b.effects(t, "evt_2") == 1 }, deadline, tick, "others are handled")
-			require.EqualValues(t, 2, h.attempts.Load(), "but not this one, before its time")
+			require.Eventually(t, func() bool { return b.effects(t, "evt_2") == 1 }, deadline, tick, "other messages are handled")
+			require.EqualValues(t, 2, h.attempts.Load(), "evt_1 is not retried early")
 			b.age(t, asked)
 			require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
 			require.EqualValues(t, 3, h.attempts.Load())
@@ -112,9 +111,9 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	}
 }
 
-// Case P5: the first attempt of a message took longer than the time in which a
-// schedule of retries had to end, and it was never retried (backoff#159, #188).
-// Its age counts from its first failure, whenever that was.
+// Case P5: a first attempt outlasted the whole retry schedule, so the message
+// was never retried (backoff#159, #188). The age of a message counts from its
+// first failure.
 func TestRetry_FirstAttemptLate(t *testing.T) {
 	t.Parallel()
 
@@ -132,18 +131,18 @@ func TestRetry_FirstAttemptLate(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// Case P5: the age of a message ended while it waited, and it was given up
-// without the attempt that it was promised. Only a failed attempt ends it.
-func TestRetry_OnlyAFailedAttemptEndsTheAge(t *testing.T) {
+// Case P5: a waiting message reached its maximum age and was dropped without
+// its scheduled attempt. Only a failed attempt can exhaust a message.
+func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 	t.Parallel()
-	for _, mended := range []bool{true, false} {
-		t.Run(fmt.Sprintf("Mended=%t", mended), func(t *testing.T) {
+	for _, fixed := range []bool{true, false} {
+		t.Run(fmt.Sprintf("Fixed=%t", fixed), func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
 			notYet := errors.New("not yet")
 			h := &script{steps: []error{notYet, notYet, notYet}}
-			if !mended {
+			if !fixed {
 				h.steps = append(h.steps, notYet, notYet)
 			}
 			in := b.inbox(t, h.handle, inbox.Config{Retry: inbox.Retry{Attempts: 1000, Delay: time.Hour, MaxDelay: 2 * time.Hour, MaxAge: 24 * time.Hour}})
@@ -152,7 +151,7 @@ func TestRetry_OnlyAFailedAttemptEndsTheAge(t *testing.T) {
 			b.age(t, 100*time.Hour)
 
 			works(t, in)
-			if mended {
+			if fixed {
 				require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
 				require.Empty(t, b.letters(t))
 				return
@@ -167,9 +166,9 @@ func TestRetry_OnlyAFailedAttemptEndsTheAge(t *testing.T) {
 	}
 }
 
-// Case P6: 1000 messages failed at once, and came back at once, again and again
-// (AWS on backoff and jitter). Retries spread over the whole interval, from a
-// source's attempts and from a worker's.
+// Case P6: 1000 messages failed together and were always retried together (AWS
+// on backoff and jitter). Retries spread over the whole interval, for both
+// sources and workers.
 func TestRetry_ManyAtOnceSpread(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -218,7 +217,7 @@ func TestRetry_ManyAtOnceSpread(t *testing.T) {
 				require.LessOrEqual(t, d, interval+time.Minute)
 				held[min(int(d*bins/interval), bins-1)]++
 			}
-			for _, in := range held { // 100 each, and 10 more or less: half or twice as many is no chance
+			for _, in := range held { // expect 100 ± 10 per bin; half or double is not random
 				require.Greater(t, in, n/bins/2, "%v", held)
 				require.Less(t, in, 2*n/bins, "%v", held)
 			}
@@ -226,8 +225,8 @@ func TestRetry_ManyAtOnceSpread(t *testing.T) {
 	}
 }
 
-// fill stores n messages as Store does, fill_1 and so on, that are ready after a
-// time.
+// fill inserts n stored messages (fill_1 and so on) that become ready after
+// readyAfter.
 func (b *testBundle) fill(t *testing.T, n int, readyAfter string) {
 	t.Helper()
 	b.exec(t, `WITH stored AS (
@@ -240,7 +239,7 @@ func (b *testBundle) fill(t *testing.T, n int, readyAfter string) {
 		SELECT consumer_id, message_id, message_text, $3::int FROM stored`, n, readyAfter, int(handler.Stored))
 }
 
-// A schedule can differ by error: how many attempts, how long the pause, how old.
+// RetryOf can choose the attempts, delay and maximum age for each error.
 func TestRetryOf(t *testing.T) {
 	t.Parallel()
 
@@ -249,9 +248,9 @@ func TestRetryOf(t *testing.T) {
 	tests := []struct {
 		name      string
 		err       error
-		age       time.Duration // goes by before it is tried again
-		dead      int           // after how many attempts
-		wantDelay time.Duration // the most
+		age       time.Duration // time between attempts
+		dead      int           // attempts until the dead letter
+		wantDelay time.Duration // upper bound
 	}{
 		{name: "AsInRetry", err: errOther, age: 2 * time.Hour, dead: 5, wantDelay: time.Hour},
 		{name: "Attempts", err: errBroken, age: 2 * time.Hour, dead: 2, wantDelay: time.Hour},
@@ -270,7 +269,7 @@ func TestRetryOf(t *testing.T) {
 					case errors.Is(err, errBroken):
 						return inbox.Retry{Attempts: 2}
 					case errors.Is(err, errBusy):
-						return inbox.Retry{Delay: 3 * 24 * time.Hour} // above MaxDelay, which it lifts
+						return inbox.Retry{Delay: 3 * 24 * time.Hour} // also raises MaxDelay
 					case errors.Is(err, errSlow):
 						return inbox.Retry{MaxAge: 2 * time.Hour}
 					default:

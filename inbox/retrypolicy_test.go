@@ -88,8 +88,9 @@ func TestRetry_PartlyFilledStaysValid(t *testing.T) {
 	}
 }
 
-// Case B3: after 12 attempts on a generous schedule, one other error ended the message.
-// Each schedule counts its own attempts and age, also when every attempt has a new consumer.
+// Case B3: after 12 attempts on a long schedule, one different error exhausted
+// the message. Each schedule counts its own attempts and age, also when every
+// attempt has a new consumer.
 func TestRetryOf_CountsPerSchedule(t *testing.T) {
 	t.Parallel()
 
@@ -98,7 +99,7 @@ func TestRetryOf_CountsPerSchedule(t *testing.T) {
 	tests := []struct {
 		name     string
 		ordering inbox.Ordering
-		errs     []error // the last one ends the message
+		errs     []error // the last one exhausts the message
 		apart    time.Duration
 	}{
 		{name: "OwnAttempts", errs: after(12, other, other, other), apart: time.Hour},

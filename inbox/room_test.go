@@ -31,16 +31,15 @@ func runs(t *testing.T, in *inbox.Inbox, src handler.Source) (stop func()) {
 	return stop
 }
 
-// A key that fails fills its part of the inbox and no more: then Store says so,
-// and a source is held up until there is room. Others go on. Nothing is lost, and
-// order is kept.
-func TestRoom_OfAKey(t *testing.T) {
+// When a key reaches MaxStoredPerKey, Store returns ErrFull and deliveries of
+// that key wait for room. Other keys continue. No message is lost or reordered.
+func TestRoom_MaxStoredPerKey(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	h := b.sequence(t, func(msg *handler.Message) error {
-		if string(msg.Key) == "a" && !mended.Load() {
+		if string(msg.Key) == "a" && !fixed.Load() {
 			return handler.RetryAfter(time.Hour, errors.New("not yet"))
 		}
 		return nil
@@ -60,7 +59,7 @@ func TestRoom_OfAKey(t *testing.T) {
 		require.ErrorContains(t, err, "MaxStoredPerKey")
 	}
 	require.Equal(t, 3, b.inboxRows(t))
-	require.Zero(t, b.count(t, `SELECT count(*) FROM processed_messages WHERE message_text = 'a4'`), "it is not settled")
+	require.Zero(t, b.count(t, `SELECT count(*) FROM processed_messages WHERE message_text = 'a4'`), "a4 is not settled")
 
 	q := memory.NewQueue("q")
 	stop := runs(t, in, memory.NewSource(q))
@@ -69,9 +68,9 @@ func TestRoom_OfAKey(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return len(h.seen(t)) == 2 }, deadline, tick)
 	require.Equal(t, []string{"b1", "b2"}, h.seen(t))
-	require.Equal(t, 3, b.inboxRows(t), "what it has no room for waits in its source")
+	require.Equal(t, 3, b.inboxRows(t), "messages over the limit are not stored")
 
-	mended.Store(true)
+	fixed.Store(true)
 	b.age(t, time.Hour)
 	want := []string{"b1", "b2", "a1", "a2", "a3", "a4", "a5", "a6"}
 	require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.inboxRows(t) == 0 }, deadline, tick)
@@ -80,16 +79,16 @@ func TestRoom_OfAKey(t *testing.T) {
 	stop()
 }
 
-// A full inbox holds its source up: messages wait in this process up to what it
-// may hold, the rest in the source. When there is room they go on, also behind
-// those of their own key that must make it; none is lost.
-func TestRoom_OfAll(t *testing.T) {
+// When the inbox is full, up to MaxInFlight messages wait in the process and
+// the rest in the source. All continue once there is room, even if stored
+// messages of the same key must run first.
+func TestRoom_MaxStored(t *testing.T) {
 	t.Parallel()
 
 	const most, n, inFlight = 5, 20, 4
 	tests := []struct {
 		name, key string
-		failing   int64 // at once
+		failing   int64 // messages that fail concurrently
 	}{
 		{name: "NoKey", failing: inFlight},
 		{name: "OneKey", key: "k", failing: 1},
@@ -99,9 +98,9 @@ func TestRoom_OfAll(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			var mended atomic.Bool
+			var fixed atomic.Bool
 			in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-				if !mended.Load() {
+				if !fixed.Load() {
 					return errors.New("not yet")
 				}
 				return effect(ctx, tx, msg)
@@ -122,7 +121,7 @@ func TestRoom_OfAll(t *testing.T) {
 				require.NoError(t, errors.Join(q.Publish(t.Context(), []*handler.Message{keyed(fmt.Sprint("evt_", most+i), tt.key)})...))
 			}
 			require.Eventually(t, func() bool { return in.Stats().FailedAttempts == tt.failing }, deadline, tick)
-			mended.Store(true)
+			fixed.Store(true)
 			require.Never(t, func() bool { return in.Stats().FailedAttempts > tt.failing || b.inboxRows(t) > most }, 100*time.Millisecond, 10*time.Millisecond)
 
 			b.age(t, time.Hour)

@@ -11,14 +11,14 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case A13: a message with a huge tracestate and more headers than AMQP can carry dies.
-// Its event leaves them out and says so, and the dead letter keeps them.
+// Case A13: a dead message has a huge tracestate and more headers than AMQP can
+// carry. Its event omits them and says so, and the dead letter keeps them.
 func TestRoute_OversizedHeaders(t *testing.T) {
 	t.Parallel()
 
 	const parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	b := setup(t)
-	in := b.inbox(t, hopeless, inbox.Config{DeadLetterRoute: route})
+	in := b.inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
 	filler := bytes.Repeat([]byte("x"), 100_000)
 	msg := message("evt_1")
 	msg.Headers = handler.Headers{
@@ -32,11 +32,11 @@ func TestRoute_OversizedHeaders(t *testing.T) {
 	_, err := in.Process(t.Context(), msg)
 
 	require.NoError(t, err)
-	event := b.toldOf(t)[0]
-	require.Regexp(t, "trace context left out; 1 headers left out", says(event, dlq.HeaderAltered))
+	event := b.routedEvents(t)[0]
+	require.Regexp(t, "trace context left out; 1 headers left out", headerOf(event, dlq.HeaderAltered))
 	for name, want := range map[string]string{"traceparent": parent, "tracestate": "a=1", "baggage": "-", "tenant": "north"} {
-		require.Equal(t, want, says(event, name), name)
+		require.Equal(t, want, headerOf(event, name), name)
 	}
-	require.Len(t, says(event, "token"), 50_000)
+	require.Len(t, headerOf(event, "token"), 50_000)
 	require.Equal(t, msg.Headers, b.letters(t)[0].Message.Headers)
 }

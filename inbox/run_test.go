@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// A source that takes deliveries back gets those back at once that were not
-// started; those that run are left to finish, and others are not disturbed.
+// Revoked deliveries that have not started are returned immediately. Running
+// ones finish, and other deliveries are unaffected.
 func TestRun_Revoked(t *testing.T) {
 	t.Parallel()
 
@@ -44,8 +44,8 @@ func TestRun_Revoked(t *testing.T) {
 	require.NoError(t, r.wait(t))
 }
 
-// Deliver blocks while the engine is full, by messages and by bytes; one
-// message is let in however large it is.
+// Deliver blocks at the limit of messages or bytes. An empty engine admits one
+// message of any size.
 func TestRun_Full(t *testing.T) {
 	t.Parallel()
 
@@ -77,7 +77,7 @@ func TestRun_Full(t *testing.T) {
 			case <-time.After(50 * time.Millisecond):
 			}
 			cancel()
-			require.ErrorIs(t, <-blocked, context.Canceled, "not taken")
+			require.ErrorIs(t, <-blocked, context.Canceled, "the delivery is not accepted")
 
 			go func() { blocked <- r.sink.Deliver(t.Context(), src.delivery(message("evt_4"), nil)) }()
 			close(h.release)
@@ -89,8 +89,8 @@ func TestRun_Full(t *testing.T) {
 	}
 }
 
-// A source that gives up takes nothing with it: what was taken is answered,
-// and its error is returned.
+// If the source fails, Run settles or returns the accepted deliveries, then
+// returns the source's error.
 func TestRun_SourceFails(t *testing.T) {
 	t.Parallel()
 
@@ -113,7 +113,7 @@ type sourceFunc func(ctx context.Context, sink handler.Sink) error
 
 func (f sourceFunc) Run(ctx context.Context, sink handler.Sink) error { return f(ctx, sink) }
 
-// Order per key holds through a whole source, with failures in between.
+// Run keeps the order per key despite intermittent failures.
 func TestRun_OrderPerKey(t *testing.T) {
 	t.Parallel()
 
@@ -122,7 +122,7 @@ func TestRun_OrderPerKey(t *testing.T) {
 	var calls atomic.Int64
 	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if calls.Add(1)%7 == 0 {
-			return errors.New("now and then")
+			return errors.New("intermittent failure")
 		}
 		_, err := tx.Exec(ctx, `INSERT INTO log (key, n) VALUES ($1, $2)`, string(msg.Key), msg.Version)
 		return err
@@ -147,8 +147,8 @@ func TestRun_OrderPerKey(t *testing.T) {
 	require.Zero(t, b.count(t, `SELECT count(*) FROM (SELECT n, row_number() OVER (PARTITION BY key ORDER BY seq) AS want FROM log) x WHERE n <> want`))
 }
 
-// A message is read only, but a handler that drops a payload it has decoded
-// must not use up the room for others: it was given back as what it left.
+// Messages are read-only, but a handler may clear a decoded payload. The engine
+// then released too few bytes, and the in-flight budget leaked.
 func TestRun_PayloadDroppedByHandler(t *testing.T) {
 	t.Parallel()
 
@@ -178,10 +178,9 @@ func TestRun_PayloadDroppedByHandler(t *testing.T) {
 	require.NoError(t, r.wait(t))
 }
 
-// A delivery that was taken while its assignment was being revoked was given
-// back only when a worker was free, which during an outage is when that ends:
-// the source waited for it.
-func TestRun_RevokedWhileItIsTaken(t *testing.T) {
+// A delivery accepted during a revocation was returned only once a worker was
+// free. In an outage, this blocked the source until recovery.
+func TestRun_RevokedDuringDeliver(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -194,17 +193,17 @@ func TestRun_RevokedWhileItIsTaken(t *testing.T) {
 
 	revoked := make(chan struct{})
 	first := src.delivery(message("first"), revoked)
-	returned, goingBack, goOn := first.Returned, make(chan struct{}), make(chan struct{})
+	returned, goingBack, proceed := first.Returned, make(chan struct{}), make(chan struct{})
 	first.Returned = func(err error) {
 		close(goingBack)
-		<-goOn
+		<-proceed
 		returned(err)
 	}
 	require.NoError(t, r.sink.Deliver(t.Context(), first))
 	close(revoked)
 	<-goingBack
 	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("second"), revoked)))
-	close(goOn)
+	close(proceed)
 	require.Eventually(t, func() bool { return src.answer("second") == inbox.ErrRevoked.Error() }, deadline, tick)
 
 	close(h.release)
@@ -212,10 +211,10 @@ func TestRun_RevokedWhileItIsTaken(t *testing.T) {
 	require.NoError(t, r.wait(t))
 }
 
-// Given back in an outage, the followers of a key went before the message that
-// had been started: a quorum queue of RabbitMQ delivers in the order in which
-// it gets them back, and each outage moved the first of a key behind the rest.
-func TestRun_GoesBackInOrder(t *testing.T) {
+// In an outage, a started message was returned after its successors. A RabbitMQ
+// quorum queue redelivers in the order of return, so each outage reordered the
+// key.
+func TestRun_ReturnsInOrder(t *testing.T) {
 	t.Parallel()
 
 	for _, ends := range []string{"Revoked", "Drained"} {

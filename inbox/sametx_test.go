@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// thenRuns is a handler that leaves its effect and then executes sql.
+// thenRuns returns a handler that writes its effect and then executes sql.
 func thenRuns(sql string) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if err := effect(ctx, tx, msg); err != nil {
@@ -102,8 +102,8 @@ func TestSameTx_HandlerEndsTheTransaction(t *testing.T) {
 	}
 }
 
-// The check tells an ended transaction from a removed marker, also behind a pooler
-// and without prepared statements.
+// The check distinguishes an ended transaction from a removed marker, also
+// behind a pooler and without prepared statements.
 func TestSameTx_BehindPgBouncer(t *testing.T) {
 	t.Parallel()
 
@@ -128,8 +128,9 @@ func TestSameTx_BehindPgBouncer(t *testing.T) {
 	}
 }
 
-// Case A6: after a handler's ROLLBACK its writes committed by themselves, once in every
-// attempt. A later statement is refused, and a script that has committed is not repeated.
+// Case A6: after a handler's ROLLBACK, its writes autocommitted in every
+// attempt. A later statement is refused, and a script that has committed is not
+// repeated.
 func TestSameTx_WritesAfterRollback(t *testing.T) {
 	t.Parallel()
 

@@ -62,7 +62,7 @@ func (s *scripted) answer(id string) string {
 	return s.answers[id]
 }
 
-// started is a running Run.
+// started is a call of Run in progress.
 type started struct {
 	sink handler.Sink
 	stop context.CancelFunc
@@ -74,7 +74,7 @@ func start(t *testing.T, in *inbox.Inbox, s *scripted) *started {
 	return startSource(t, in, s, s)
 }
 
-// startSource runs a source that is made of s.
+// startSource runs src, which must be s or wrap it.
 func startSource(t *testing.T, in *inbox.Inbox, src handler.Source, s *scripted) *started {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -100,7 +100,7 @@ func (r *started) wait(t *testing.T) error {
 	}
 }
 
-// blocking is a handler whose runs the test lets go.
+// blocking is a handler that waits until release is closed.
 type blocking struct {
 	running atomic.Int32
 	release chan struct{}

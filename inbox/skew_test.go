@@ -18,19 +18,18 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// noTimes finds times of day among what is sent to the database. Of a message that
-// fails there must be none: a duration means the same on every host, a time of day
-// only on its own.
-type noTimes struct {
-	mu    sync.Mutex // guards what follows
-	found []string
-	asked int
+// timestampTracer finds statements with a timestamp argument. Retries must send
+// only durations, which do not depend on the host's clock.
+type timestampTracer struct {
+	mu         sync.Mutex // guards the fields below
+	found      []string
+	statements int
 }
 
-func (n *noTimes) see(sql string, args []any) {
+func (n *timestampTracer) see(sql string, args []any) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.asked++
+	n.statements++
 	for _, arg := range args {
 		switch arg := arg.(type) {
 		case time.Time:
@@ -43,28 +42,25 @@ func (n *noTimes) see(sql string, args []any) {
 	}
 }
 
-func (n *noTimes) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+func (n *timestampTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	n.see(data.SQL, data.Args)
 	return ctx
 }
 
-func (n *noTimes) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (n *timestampTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-func (n *noTimes) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
+func (n *timestampTracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
 	return ctx
 }
 
-func (n *noTimes) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
+func (n *timestampTracer) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
 	n.see(data.SQL, data.Args)
 }
 
-func (n *noTimes) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
+func (n *timestampTracer) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
-// The clocks of the hosts on which workers run are an hour from the database's,
-// before or behind it. All that they know of each other's work stands in the
-// database by its own clock, and they tell it only durations: what was put off is
-// handled when its time has come, and what a dead one held when its lease is over,
-// not an hour later or at once.
+// The workers' clocks are an hour ahead of or behind the database's. Workers
+// send only durations, so retry delays and leases still end on time.
 func TestWork_ClockSkew(t *testing.T) {
 	t.Parallel()
 
@@ -78,10 +74,10 @@ func TestWork_ClockSkew(t *testing.T) {
 				AS $$ SELECT pg_catalog.clock_timestamp() + interval '`+skew+`' $$`)
 			b.exec(t, `CREATE FUNCTION now() RETURNS timestamptz LANGUAGE sql STABLE
 				AS $$ SELECT pg_catalog.now() + interval '`+skew+`' $$`)
-			sent := &noTimes{}
+			sent := &timestampTracer{}
 			config, err := pgxpool.ParseConfig(b.URL)
 			require.NoError(t, err)
-			config.ConnConfig.RuntimeParams["search_path"] = b.Schema + ", pg_catalog" // its functions come first
+			config.ConnConfig.RuntimeParams["search_path"] = b.Schema + ", pg_catalog" // shadows the built-in clock functions
 			config.ConnConfig.Tracer = sent
 			config.MaxConns = 6
 			pool, err := pgxpool.NewWithConfig(t.Context(), config)
@@ -89,15 +85,15 @@ func TestWork_ClockSkew(t *testing.T) {
 			t.Cleanup(pool.Close)
 			var off time.Duration
 			require.NoError(t, pool.QueryRow(t.Context(), `SELECT clock_timestamp() - pg_catalog.clock_timestamp()`).Scan(&off))
-			require.InDelta(t, time.Hour, off.Abs(), float64(time.Minute), "the database's clock is off")
+			require.InDelta(t, time.Hour, off.Abs(), float64(time.Minute), "the database's clock is skewed")
 
-			var mended atomic.Bool
+			var fixed atomic.Bool
 			h := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				switch {
-				case msg.ID == "later" && !mended.Load():
+				case msg.ID == "later" && !fixed.Load():
 					return handler.RetryAfter(30*time.Minute, errors.New("not now"))
-				case msg.ID == "twice" && !mended.Load():
-					mended.Store(true)
+				case msg.ID == "twice" && !fixed.Load():
+					fixed.Store(true)
 					return errors.New("not yet")
 				}
 				return effect(ctx, tx, msg)
@@ -108,7 +104,8 @@ func TestWork_ClockSkew(t *testing.T) {
 				_, err := in.Store(t.Context(), keyed(fmt.Sprint("evt_", i), fmt.Sprint(i%3)))
 				require.NoError(t, err)
 			}
-			// A worker of another host died with one of them: its lease ends in a second, by the database's clock.
+			// A crashed worker holds one message. Its lease expires in a second by the
+			// database's clock.
 			_, err = pool.Exec(t.Context(), `UPDATE inbox_messages SET lease_owner = `+dead+`, ready_at = clock_timestamp() + interval '1 s' WHERE message_text = 'evt_7'`)
 			require.NoError(t, err)
 			outcome, err := in.Process(t.Context(), message("later"))
@@ -119,7 +116,7 @@ func TestWork_ClockSkew(t *testing.T) {
 			_, err = in.Process(t.Context(), message("twice"))
 			require.NoError(t, err)
 
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick, "all but the one that waits")
+			require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick, "only the delayed message remains")
 			require.Equal(t, n+1, b.count(t, `SELECT count(*) FROM effects`))
 			require.Zero(t, b.effects(t, "later"))
 			var until, failing time.Duration // by the database's clock
@@ -130,7 +127,7 @@ func TestWork_ClockSkew(t *testing.T) {
 			sent.mu.Lock()
 			defer sent.mu.Unlock()
 			require.Empty(t, sent.found)
-			require.Greater(t, sent.asked, 100)
+			require.Greater(t, sent.statements, 100)
 		})
 	}
 }

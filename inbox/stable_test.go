@@ -9,9 +9,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A provider changes a number in the payload when it sends a callback again: its
-// source knows, and that is no mismatch. Another amount is.
-func TestProcess_ComparesWhatIsStable(t *testing.T) {
+// A provider changes a counter in the payload when it resends a webhook. Only a
+// change in Message.Stable is a mismatch.
+func TestProcess_ComparesStablePart(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

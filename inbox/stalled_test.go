@@ -41,14 +41,14 @@ func runWith(t *testing.T, in *inbox.Inbox, msgs ...*handler.Message) {
 	t.Cleanup(func() { require.NoError(t, <-done) })
 }
 
-// failsAtCommit makes the COMMIT of effects fail with an error of an outage.
+// failsAtCommit makes the COMMIT of effects fail with an outage error.
 func (b *testBundle) failsAtCommit(t *testing.T) (repair func()) {
 	t.Helper()
 	return b.trigger(t, `CONSTRAINT TRIGGER full_disk AFTER INSERT ON effects INITIALLY DEFERRED`, `RAISE 'tablespace is full' USING ERRCODE = 'disk_full'`)
 }
 
-// Case A2: the server ended a handler's idle session before every COMMIT, and the
-// message ran for ever. It becomes a dead letter, and its key goes on.
+// Case A2: the server ended a handler's idle session before every COMMIT, and
+// the message ran forever. It becomes a dead letter, and its key continues.
 func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	t.Parallel()
 
@@ -71,8 +71,8 @@ func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	require.Zero(t, b.effects(t, "idle"))
 }
 
-// Case A2: Process reported an outage for one message, and its caller brought the
-// message again for ever. The repeats of all calls count together.
+// Case A2: Process reported an outage for one message, and its caller
+// redelivered it forever. The repeats of all calls count together.
 func TestStalled_CallerRepeats(t *testing.T) {
 	t.Parallel()
 

@@ -18,10 +18,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case P1: what finds the messages that kill their process must cost the others
-// nothing (pg-transactional-outbox; DBOS). All that goes to the server is counted,
-// on the wire: for the same messages in a consumer that has no suspect, and in one
-// in which a suspect is under way, noted in the journal, all the time.
+// Case P1: crash detection must cost healthy messages nothing
+// (pg-transactional-outbox; DBOS). The test counts statements on the wire, with
+// and without a suspect in progress.
 func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	t.Parallel()
 
@@ -48,7 +47,7 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	without, with := setup(t), setup(t)
 	pool, statements := without.statementPool(t)
 	in := without.inboxOn(t, pool, "shipping", h, inbox.Config{})
-	_, err := in.Process(t.Context(), keyed("first", "k")) // the start checks
+	_, err := in.Process(t.Context(), keyed("first", "k")) // runs the start checks
 	require.NoError(t, err)
 	statements.Store(0)
 	handle(t, in)
@@ -65,11 +64,11 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 		require.NoError(t, err)
 	})
 	<-began
-	require.Equal(t, 1, with.count(t, `SELECT count(*) FROM attempt_journal`), "it is noted")
+	require.Equal(t, 1, with.count(t, `SELECT count(*) FROM attempt_journal`), "the suspect is in the journal")
 	ofSuspect := statements.Swap(0)
 	handle(t, in)
 	withJournal := statements.Swap(0)
-	require.Equal(t, 1, with.count(t, `SELECT count(*) FROM attempt_journal`), "as it was all the time")
+	require.Equal(t, 1, with.count(t, `SELECT count(*) FROM attempt_journal`), "the suspect is still in the journal")
 	close(release)
 	wg.Wait()
 	ofSuspect += statements.Load()
@@ -77,12 +76,12 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	fmt.Printf("statements healthy=%d with_journal=%d\n", healthy, withJournal)
 	t.Logf("statements of each healthy message: %d, of a suspect: %d", healthy/n, ofSuspect)
 	require.Equal(t, healthy, withJournal)
-	require.Zero(t, healthy%n, "each costs the same")
-	require.Equal(t, healthy/n+4, ofSuspect, "a look at its row and one at the journal, and what is written there and taken back")
+	require.Zero(t, healthy%n, "every message costs the same")
+	require.Equal(t, healthy/n+4, ofSuspect, "a suspect reads its record and the journal, then adds and removes a mark")
 }
 
-// A worker's messages cost no statement about the journal either, nor do those of
-// a source, whatever becomes of them.
+// Unless a message is a suspect, it causes no journal statement. This holds for
+// workers and sources, and for every outcome.
 func TestStatements_NoneAboutTheJournal(t *testing.T) {
 	t.Parallel()
 
@@ -122,10 +121,10 @@ func TestStatements_NoneAboutTheJournal(t *testing.T) {
 
 			suspect := message("suspect")
 			suspect.Origin.Redelivered = true
-			if ordering != inbox.ViaInbox { // there it is only stored
+			if ordering != inbox.ViaInbox { // ViaInbox would only store it
 				_, err = in.Process(t.Context(), suspect)
 				require.NoError(t, err)
-				require.Positive(t, sent.journal.Load(), "they would have been seen")
+				require.Positive(t, sent.journal.Load(), "the tracer detects journal statements")
 			}
 		})
 	}
@@ -158,7 +157,7 @@ func (j *journalStatements) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data
 
 func (j *journalStatements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
-// statementPool is a pool that counts the statements it has the server execute.
+// statementPool returns a pool and a counter of its executed statements.
 func (b *testBundle) statementPool(t *testing.T) (*pgxpool.Pool, *atomic.Int64) {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(b.URL)
@@ -176,13 +175,12 @@ func (b *testBundle) statementPool(t *testing.T) (*pgxpool.Pool, *atomic.Int64) 
 	return pool, statements
 }
 
-// statementConn reads what a client sends, message by message, and counts those
-// that execute something.
+// statementConn counts the Execute and Query messages that a client sends.
 type statementConn struct {
 	net.Conn
 	statements *atomic.Int64
-	started    bool   // the startup message, which has no type, is over
-	rest       []byte // the beginning of a message that is not all there
+	started    bool   // the untyped startup message was sent
+	rest       []byte // start of an incomplete message
 }
 
 // Write implements [net.Conn].

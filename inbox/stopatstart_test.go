@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A process that is told to end while it starts has not failed: a rolling
-// deploy that changes its mind must not raise an alarm.
+// A shutdown during the start checks is not an error, so an aborted deploy
+// raises no alert.
 func TestRun_StoppedWhileStarting(t *testing.T) {
 	t.Parallel()
 

@@ -35,21 +35,21 @@ func works(t *testing.T, in *inbox.Inbox) (stop func()) {
 	return stop
 }
 
-// retries is a schedule that tests need not wait for.
+// retries is a retry schedule with short delays.
 var retries = inbox.Retry{Attempts: 8, Delay: time.Millisecond, MaxDelay: 20 * time.Millisecond}
 
-// keyed is a message of a key.
+// keyed returns a message with a key.
 func keyed(id, key string) *handler.Message {
 	return &handler.Message{ID: id, Type: "order.paid", Key: []byte(key), Payload: []byte(id)}
 }
 
-// inboxRows is what the inbox holds.
+// inboxRows returns the number of rows in the inbox.
 func (b *testBundle) inboxRows(t *testing.T) int {
 	t.Helper()
 	return b.count(t, `SELECT count(*) FROM inbox_messages`)
 }
 
-// sequence writes down in what order messages take effect.
+// sequence records the order in which messages take effect.
 type sequence struct {
 	b    *testBundle
 	fail func(msg *handler.Message) error
@@ -110,11 +110,9 @@ func TestStore(t *testing.T) {
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 }
 
-// A message whose quick attempts are spent moves to the inbox, and is handled from
-// there when it can be.
-// Case H5: a copy came while a handler had the message in hand, and had to wait until the
-// handler was done: the provider took that for a failure. What is stored is known to be,
-// handled or not; so is that its payload is another one.
+// Case H5: a copy had to wait for the running handler, and the provider treated
+// the delay as a failure. Store detects duplicates and mismatches of a stored
+// message without waiting.
 func TestStore_CopyWhileItsHandlerRuns(t *testing.T) {
 	t.Parallel()
 
@@ -151,6 +149,7 @@ func TestStore_CopyWhileItsHandlerRuns(t *testing.T) {
 	}
 }
 
+// After its quick attempts, a message is stored and a worker retries it.
 func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 	t.Parallel()
 
@@ -192,12 +191,12 @@ func TestWork_Exhausted(t *testing.T) {
 	require.Equal(t, 8, letters[0].Attempts)
 	require.EqualValues(t, 1, letters[0].Count)
 	require.Equal(t, letters[0].ID, called.Load().ID)
-	require.Zero(t, b.inboxRows(t), "without order nothing waits behind it")
+	require.Zero(t, b.inboxRows(t), "PerKey parks no row")
 }
 
-// Case P7: a poison message at the head of a key with order required: its key
-// waits in order, other keys go on; resolving or skipping the head releases the
-// rest (Axon sequenced dead letters).
+// Case P7: a poison message blocks its ordered key, while other keys continue.
+// Replaying or discarding it releases its successors in order (Axon sequenced
+// dead letters).
 func TestStrict_PoisonAtTheHead(t *testing.T) {
 	t.Parallel()
 	for _, way := range []string{"Replayed", "Discarded"} {
@@ -205,9 +204,9 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			var mended atomic.Bool
+			var fixed atomic.Bool
 			h := b.sequence(t, func(msg *handler.Message) error {
-				if msg.ID == "a1" && !mended.Load() {
+				if msg.ID == "a1" && !fixed.Load() {
 					return handler.Permanent(errors.New("no such order"))
 				}
 				return nil
@@ -225,7 +224,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			process("a3", "a", handler.Stored)
 			process("b2", "b", handler.Processed)
 			process("a2", "a", handler.Duplicate)
-			stop() // through a restart
+			stop() // the key stays blocked after a restart
 			works(t, b.inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict, Retry: retries}))
 			process("a4", "a", handler.Stored)
 			require.Equal(t, []string{"b1", "b2"}, h.seen(t))
@@ -234,7 +233,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			store, letters := inbox.NewStore(b.Schema), b.letters(t)
 			want := []string{"b1", "b2", "a2", "a3", "a4"}
 			if way == "Replayed" {
-				mended.Store(true)
+				fixed.Store(true)
 				want = []string{"b1", "b2", "a1", "a2", "a3", "a4"}
 				require.NoError(t, store.Replay(t.Context(), b.Pool, letters[0].ID, "ann"))
 			} else {
@@ -248,8 +247,8 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 	}
 }
 
-// A key of 10,000 waiting messages goes on in order, whoever works it: so many with
-// SEMEL_TEST_BEHIND=10000, as make soak has it.
+// Two workers handle a long backlog of one key in order. SEMEL_TEST_BEHIND sets
+// its length (make soak: 10,000).
 func TestStrict_ManyBehind(t *testing.T) {
 	t.Parallel()
 
@@ -260,9 +259,9 @@ func TestStrict_ManyBehind(t *testing.T) {
 		require.NoError(t, err)
 	}
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	h := b.sequence(t, func(*handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return errors.New("not yet")
 		}
 		return nil
@@ -273,7 +272,7 @@ func TestStrict_ManyBehind(t *testing.T) {
 	for i := range n {
 		id := fmt.Sprintf("m%05d", i)
 		want = append(want, id)
-		if i < 10 { // each way in
+		if i < 10 { // covers both Process and StoreAll
 			outcome, err := in.Process(t.Context(), keyed(id, "k"))
 			require.NoError(t, err)
 			require.Equal(t, handler.Stored, outcome)
@@ -285,7 +284,7 @@ func TestStrict_ManyBehind(t *testing.T) {
 	require.NoError(t, err)
 	works(t, in)
 	works(t, b.inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict}))
-	mended.Store(true)
+	fixed.Store(true)
 	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline+time.Duration(n)*100*time.Millisecond, tick)
 	require.Equal(t, want, h.seen(t))
 }
@@ -301,7 +300,7 @@ func TestStoreAll(t *testing.T) {
 	other := keyed("a1", "a")
 	other.Payload = []byte("another")
 	huge := keyed("a5", "a")
-	huge.Type = "a\x00b" // no text: kept all the same
+	huge.Type = "a\x00b" // invalid as text, but still stored
 
 	outcomes, err := in.StoreAll(t.Context(), []*handler.Message{
 		keyed("a2", "a"), keyed("a1", "a"), message(""), keyed("a3", "a"), keyed("a2", "a"), other, keyed("b1", "b"), huge,
@@ -323,7 +322,7 @@ func TestStoreTx(t *testing.T) {
 	b := setup(t)
 	in := b.inbox(t, effect, inbox.Config{})
 	works(t, in)
-	gone := errors.New("the caller's own")
+	errCaller := errors.New("caller failed")
 	store := func(msg *handler.Message, want handler.Outcome, result error) {
 		err := pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 			outcome, err := in.StoreTx(t.Context(), tx, msg)
@@ -333,7 +332,7 @@ func TestStoreTx(t *testing.T) {
 		})
 		require.ErrorIs(t, err, result)
 	}
-	store(message("evt_1"), handler.Stored, gone)
+	store(message("evt_1"), handler.Stored, errCaller)
 	require.Zero(t, b.inboxRows(t), "it was rolled back with the caller's transaction")
 	store(message("evt_1"), handler.Stored, nil)
 	store(message("evt_1"), handler.Duplicate, nil)
@@ -346,7 +345,8 @@ func TestStoreTx(t *testing.T) {
 	require.Len(t, b.letters(t), 2)
 }
 
-// Who takes a message out of a key must see what came behind it meanwhile.
+// A transaction that removes a message must see successors that were stored
+// after it began.
 func TestStrict_NeedsReadCommitted(t *testing.T) {
 	t.Parallel()
 
@@ -361,7 +361,7 @@ func TestStrict_NeedsReadCommitted(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A source that says nothing about order cannot be trusted with it.
+// Strict rejects a source that does not declare ordered delivery.
 func TestStrict_NeedsAnOrderedSource(t *testing.T) {
 	t.Parallel()
 

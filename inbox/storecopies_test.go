@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// lockTimeouts counts the statements that waited for a lock in vain.
+// lockTimeouts counts the statements that failed with a lock timeout.
 type lockTimeouts struct{ atomic.Int64 }
 
 func (*lockTimeouts) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {

@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// ending is a handler that leaves its effect and has the message end so.
+// ending returns a handler that writes its effect and sets the outcome.
 func ending(outcome handler.Outcome) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		handler.CauseFrom(ctx).End(outcome)
@@ -27,14 +27,14 @@ func ending(outcome handler.Outcome) handler.Func {
 	}
 }
 
-// outcomeOf is how a message ended, as the table says.
+// outcomeOf returns the recorded outcome of a message.
 func (b *testBundle) outcomeOf(t *testing.T, id string) (outcome handler.Outcome) {
 	t.Helper()
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT outcome FROM processed_messages WHERE message_id = message_id($1)`, id).Scan(&outcome))
 	return outcome
 }
 
-// version is a message that carries the whole of an order, as it was then.
+// version returns a message with the full state of an order at version n.
 func version(id, key string, n int64) *handler.Message {
 	return &handler.Message{ID: id, Type: "order.updated", Key: []byte(key), Version: n, Payload: []byte(id)}
 }
@@ -43,15 +43,15 @@ func (b *testBundle) guarded(h handler.Func, cfg dedup.GuardConfig) handler.Func
 	return dedup.NewStore(b.Schema).VersionGuard(cfg)(h)
 }
 
-// An outcome that only the handler knows stands in the table, is told to whoever
-// asks, and is as good as any: a copy is a duplicate.
+// An outcome set by the handler is recorded and reported. A later copy is a
+// duplicate.
 func TestEnd(t *testing.T) {
 	t.Parallel()
 
 	for _, tt := range []struct{ asked, want handler.Outcome }{
 		{asked: handler.Superseded, want: handler.Superseded},
 		{asked: handler.Skipped, want: handler.Skipped},
-		{asked: handler.Dead, want: handler.Processed}, // not the handler's to say
+		{asked: handler.Dead, want: handler.Processed}, // a handler cannot set this outcome
 		{asked: handler.Stored, want: handler.Processed},
 	} {
 		t.Run(tt.asked.String(), func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestEnd(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, tt.want, outcome)
 			require.Equal(t, tt.want, b.outcomeOf(t, "evt_1"))
-			require.Equal(t, 1, b.effects(t, "evt_1"), "what it wrote is committed")
+			require.Equal(t, 1, b.effects(t, "evt_1"), "the handler's writes are committed")
 			settled := b.events.kinds(inbox.Settled)
 			require.Len(t, settled, 1)
 			require.Equal(t, tt.want, settled[0].Outcome)
@@ -81,7 +81,7 @@ func TestEnd(t *testing.T) {
 	}
 }
 
-// An attempt that fails says nothing, and what it wanted is not remembered by the next.
+// An outcome set by a failed attempt does not carry over to the next attempt.
 func TestEnd_OfAFailedAttempt(t *testing.T) {
 	t.Parallel()
 
@@ -89,7 +89,7 @@ func TestEnd_OfAFailedAttempt(t *testing.T) {
 	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if cause := handler.CauseFrom(ctx); cause.Attempt == 1 {
 			cause.End(handler.Superseded)
-			return errors.Join(effect(ctx, tx, msg), errors.New("stock is away"))
+			return errors.Join(effect(ctx, tx, msg), errors.New("stock service unavailable"))
 		}
 		return effect(ctx, tx, msg)
 	}, inbox.Config{})
@@ -103,8 +103,7 @@ func TestEnd_OfAFailedAttempt(t *testing.T) {
 	require.EqualValues(t, 1, in.Stats().FailedAttempts)
 }
 
-// A message that waited in the inbox leaves it when it ends superseded, and the next
-// of its key goes on.
+// A superseded message leaves the inbox, and its key continues.
 func TestEnd_LeavesTheInbox(t *testing.T) {
 	t.Parallel()
 
@@ -124,7 +123,7 @@ func TestEnd_LeavesTheInbox(t *testing.T) {
 
 			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 && in.Stats().Processed+in.Stats().Superseded == 3 }, deadline, tick)
 			stats := in.Stats()
-			if ordering != inbox.PerKey { // which may begin with the last
+			if ordering != inbox.PerKey { // PerKey may start with the last message
 				require.Equal(t, handler.Superseded, b.outcomeOf(t, "evt_1"))
 				require.EqualValues(t, []int64{2, 1}, []int64{stats.Processed, stats.Superseded})
 			}
@@ -135,8 +134,8 @@ func TestEnd_LeavesTheInbox(t *testing.T) {
 	}
 }
 
-// Case H6: an order was deleted, and the message that says so came before the one of
-// its last update: the update brought the order back (cashier-stripe#1759).
+// Case H6: the deletion of an order arrived before its last update, and the
+// update recreated the order (cashier-stripe#1759).
 func TestVersionGuard_DeletedBeforeUpdated(t *testing.T) {
 	t.Parallel()
 
@@ -175,7 +174,8 @@ func TestVersionGuard_DeletedBeforeUpdated(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// What died was overtaken before a person had it handled again. The person is told.
+// A newer version was handled before the replay of a dead letter. The replay
+// reports Superseded.
 func TestReplay_Superseded(t *testing.T) {
 	t.Parallel()
 
@@ -186,12 +186,12 @@ func TestReplay_Superseded(t *testing.T) {
 		_, err := in.Process(t.Context(), version(fmt.Sprint("old_", i), fmt.Sprint(i), 1))
 		require.NoError(t, err)
 	}
-	r.mended.Store(true)
+	r.fixed.Store(true)
 	for i := range 3 {
 		_, err := in.Process(t.Context(), version(fmt.Sprint("new_", i), fmt.Sprint(i), 2))
 		require.NoError(t, err)
 	}
-	other := version("new_1", "1", 1) // another payload under an id that is known
+	other := version("new_1", "1", 1) // a different payload under a known id
 	other.Payload = []byte("of another order")
 	_, err := in.Process(t.Context(), other)
 	require.NoError(t, err)
@@ -207,7 +207,7 @@ func TestReplay_Superseded(t *testing.T) {
 	require.Equal(t, handler.Superseded, outcome)
 	require.Zero(t, b.effects(t, "old_0"))
 
-	// In a bulk, where others work the inbox.
+	// The same holds for ReplayAll with a worker.
 	store := inbox.NewStore(b.Schema)
 	done, err := store.ReplayAll(t.Context(), b.Pool, ids[1:], inbox.ReplayAllConfig{Rate: -1})
 	require.NoError(t, err)
@@ -222,15 +222,16 @@ func TestReplay_Superseded(t *testing.T) {
 	require.Equal(t, []handler.Outcome{handler.Superseded, handler.Superseded, handler.Superseded, handler.Processed, handler.Superseded}, outcomes)
 }
 
-// A bulk counts what had no effect apart from what had.
+// ReplayAll counts superseded and skipped messages separately from handled
+// ones.
 func TestReplayAll_Superseded(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended bool
+	var fixed bool
 	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		switch {
-		case !mended:
+		case !fixed:
 			return handler.Permanent(errors.New("no such order"))
 		case msg.ID == "evt_1":
 			handler.CauseFrom(ctx).End(handler.Superseded)
@@ -240,9 +241,9 @@ func TestReplayAll_Superseded(t *testing.T) {
 		return effect(ctx, tx, msg)
 	}, inbox.Config{})
 	ids := b.dead(t, in, 5)
-	mended = true
+	fixed = true
 
-	// The last of them does not begin before the others have ended.
+	// Block the last replay until the others have ended.
 	begins, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	_, err = begins.Exec(t.Context(), `SELECT FROM dead_letters WHERE id = $1 FOR UPDATE`, ids[4])
@@ -266,8 +267,8 @@ func TestReplayAll_Superseded(t *testing.T) {
 	require.Equal(t, handler.Skipped, b.letters(t)[2].Outcome)
 }
 
-// A version waits in the inbox for the one below it.
-func TestVersionGuard_HeldUntilTheMissingOneCame(t *testing.T) {
+// A version waits in the inbox for its predecessor.
+func TestVersionGuard_HeldUntilGapCloses(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -289,8 +290,9 @@ func TestVersionGuard_HeldUntilTheMissingOneCame(t *testing.T) {
 	require.Zero(t, in.Stats().Superseded)
 }
 
-// The missing one never comes: the message ends in front of a person, who lets it run.
-func TestVersionGuard_HeldForNothing(t *testing.T) {
+// If the missing version never arrives, the message becomes a dead letter. A
+// replay handles it despite the gap.
+func TestVersionGuard_GapNeverCloses(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -312,20 +314,19 @@ func TestVersionGuard_HeldForNothing(t *testing.T) {
 	require.EqualValues(t, 1, gaps[0].Gaps)
 }
 
-// childVersions is a second process that handles every second version.
+// childVersions selects a child process that handles the odd versions.
 const childVersions = "versions"
 
-// manyVersions are how many versions two processes handle of an entity.
+// manyVersions is the number of versions that both processes handle in total.
 const manyVersions = 200
 
-// writeState is a handler that replaces the whole state, and leaves a trace.
+// writeState is a handler that overwrites the state and logs the version.
 func writeState(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	_, err := tx.Exec(ctx, `WITH written AS (UPDATE state SET version = $1) INSERT INTO trace (version) VALUES ($1)`, msg.Version)
 	return err
 }
 
-// processVersions has a process handle those of the versions that are its own, in no
-// order.
+// processVersions handles the odd or even versions in random order.
 func processVersions(ctx context.Context, pool *pgxpool.Pool, schemaName string, odd bool) error {
 	h := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{})(writeState)
 	in, err := inbox.New(pool, "shipping", h, inbox.Config{Schema: schemaName})
@@ -360,8 +361,8 @@ func childWritesVersions(ctx context.Context, pool *pgxpool.Pool, schemaName str
 	return 0
 }
 
-// Two processes handle the versions of one entity at once. No older one is written
-// over a newer, and the highest ends up.
+// Two processes handle the versions of one entity concurrently. An older
+// version never overwrites a newer one, and the highest remains.
 func TestVersionGuard_TwoProcesses(t *testing.T) {
 	t.Parallel()
 
@@ -370,7 +371,7 @@ func TestVersionGuard_TwoProcesses(t *testing.T) {
 	b.exec(t, `INSERT INTO state VALUES (0)`)
 	b.exec(t, `CREATE TABLE trace (n bigint GENERATED ALWAYS AS IDENTITY, version bigint NOT NULL)`)
 	second := b.child(t, childVersions)
-	second.goOn(t)
+	second.proceed(t)
 	require.NoError(t, processVersions(t.Context(), b.Pool, b.Schema, false))
 	second.await(t, "done")
 	require.NoError(t, second.Wait())

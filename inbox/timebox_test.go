@@ -18,7 +18,7 @@ import (
 
 // The engine limits its own statements with a deadline on the socket. Neither
 // the handler nor the next user of the connection inherits that deadline.
-func TestTimebox_EndsWithWhatItIsFor(t *testing.T) {
+func TestTimebox_DeadlineDoesNotLeak(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

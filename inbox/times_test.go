@@ -2,7 +2,7 @@ package inbox_test
 
 import "time"
 
-// How long a test waits for a state, and how often it looks.
+// The timeout and polling interval for awaiting a state.
 const (
 	deadline = 20 * time.Second
 	tick     = 5 * time.Millisecond

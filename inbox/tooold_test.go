@@ -18,32 +18,31 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// day is what ages are told in.
 const day = 24 * time.Hour
 
-// old is a message that its broker got so long ago.
+// old returns a message whose broker timestamp has the given age.
 func old(id string, age time.Duration) *handler.Message {
 	msg := message(id)
 	msg.Origin.Time = time.Now().Add(-age)
 	return msg
 }
 
-// purged says that shipping's records were purged up to so long ago.
+// purged marks the consumer's records older than age as purged.
 func (b *testBundle) purged(t *testing.T, age string) {
 	t.Helper()
 	b.exec(t, `INSERT INTO consumers (id, name, purged_before) VALUES (consumer_id('shipping'), 'shipping', clock_timestamp() - $1::text::interval)
 		ON CONFLICT (id) DO UPDATE SET purged_before = excluded.purged_before`, age)
 }
 
-// A message whose record may be purged is not run but shown to a person.
-// Everything else is handled as ever.
+// A message whose record may have been purged becomes a dead letter without
+// running. Other messages are handled normally.
 func TestTooOld(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name   string
 		msg    *handler.Message
-		purged string // "": nothing was
+		purged string // empty means never purged
 		cfg    inbox.Config
 		want   handler.Outcome
 	}{
@@ -54,9 +53,9 @@ func TestTooOld(t *testing.T) {
 		{name: "NothingWasPurged", msg: old("evt_1", 1000*day), want: handler.Processed},
 		{name: "Young", msg: old("evt_1", time.Hour), purged: "14 days", want: handler.Processed},
 		{name: "NoTime", msg: message("evt_1"), purged: "14 days", want: handler.Processed},
-		{name: "ToBeRun", msg: old("evt_1", 20*day), purged: "14 days", cfg: inbox.Config{TooOld: inbox.TooOldRun}, want: handler.Processed},
-		{name: "StillRemembered", msg: old("known", 20*day), purged: "14 days", want: handler.Duplicate},
-		{name: "StillRememberedOtherwise", msg: &handler.Message{ID: "known", Origin: handler.Origin{Time: time.Now().Add(-20 * day)}}, purged: "14 days", want: handler.Mismatch},
+		{name: "TooOldRun", msg: old("evt_1", 20*day), purged: "14 days", cfg: inbox.Config{TooOld: inbox.TooOldRun}, want: handler.Processed},
+		{name: "StillRecorded", msg: old("known", 20*day), purged: "14 days", want: handler.Duplicate},
+		{name: "RecordedWithOtherPayload", msg: &handler.Message{ID: "known", Origin: handler.Origin{Time: time.Now().Add(-20 * day)}}, purged: "14 days", want: handler.Mismatch},
 		{name: "NoUsableID", msg: old("", 20*day), purged: "14 days", want: handler.Dead},
 	}
 	for _, tt := range tests {
@@ -91,7 +90,7 @@ func TestTooOld(t *testing.T) {
 				}
 				require.Equal(t, ran, b.count(t, `SELECT count(*) FROM effects WHERE message_id <> 'known'`))
 				if prepared {
-					require.EqualValues(t, ran, prepares.Load(), "what Prepare does outside may be done already")
+					require.EqualValues(t, ran, prepares.Load(), "Prepare must not repeat external effects")
 				}
 				if tt.want != handler.Dead || tt.msg.ID == "" {
 					require.Zero(t, in.Stats().TooOld)
@@ -110,7 +109,7 @@ func TestTooOld(t *testing.T) {
 				require.Equal(t, "too_old", events[0].Reason)
 				require.ErrorIs(t, events[0].Err, inbox.ErrTooOld)
 
-				// A person has found out that it was not handled.
+				// An operator confirms that the message was never handled.
 				replayed, err := in.Replay(t.Context(), letter.ID)
 				require.NoError(t, err)
 				require.Equal(t, handler.Processed, replayed)
@@ -123,9 +122,8 @@ func TestTooOld(t *testing.T) {
 	}
 }
 
-// A purge deletes a message's record at the very moment in which a copy waits
-// for it: the copy's claim wins, and the copy must still see how far the purge
-// came. In a stricter isolation its snapshot is older than that.
+// A purge deletes a record while a copy's claim waits for it. The claim
+// succeeds and must see the new purged_before, even if its snapshot is older.
 func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 	t.Parallel()
 
@@ -167,9 +165,9 @@ func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 	}
 }
 
-// Somebody has set the group back to the beginning of a topic. A hundred
-// messages are enough to see that: the rest stays in the broker, and a person is
-// called. Run goes on only after it was started again, with a decision.
+// An operator reset the consumer group to the start of a topic. After 100
+// expired messages, intake pauses with an error and the rest stay in the
+// broker. Only a restart resumes intake.
 func TestTooOld_ManyInARow(t *testing.T) {
 	t.Parallel()
 
@@ -193,7 +191,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	require.Zero(t, in.Stats().Outages)
 
 	r.stop()
-	require.NoError(t, r.wait(t), "the drain waits for nobody to decide")
+	require.NoError(t, r.wait(t), "the drain does not wait for an operator")
 	require.False(t, src.paused.Load(), "the source may be run again")
 	require.False(t, in.Stats().Paused)
 	settled := 0
@@ -210,7 +208,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	require.Zero(t, b.count(t, `SELECT count(*) FROM effects`))
 	require.EqualValues(t, 100, in.Stats().TooOld)
 
-	// The person has decided: they were never handled.
+	// The operator decides that the messages were never handled.
 	in = b.inbox(t, effect, inbox.Config{TooOld: inbox.TooOldRun})
 	again := newScripted()
 	r = start(t, in, again)
@@ -222,7 +220,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	require.NoError(t, r.wait(t))
 }
 
-// Stragglers among messages that are handled are no streak.
+// A handled message resets the count of consecutive expired messages.
 func TestTooOld_NotInARow(t *testing.T) {
 	t.Parallel()
 
@@ -253,8 +251,8 @@ func TestTooOld_NotInARow(t *testing.T) {
 	require.Empty(t, b.events.kinds(inbox.Paused))
 }
 
-// A caller of Process has no source that could be paused: it is told, with each
-// message, until one is handled again.
+// Process has no source to pause. It returns ErrTooOld for each further expired
+// message, until another message is handled.
 func TestTooOld_ManyThroughProcess(t *testing.T) {
 	t.Parallel()
 

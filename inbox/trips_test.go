@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Round trips are what a message costs once the database is a network away.
-// The numbers stand in docs/design.md.
+// With a remote database, round trips dominate the cost of a message. The docs
+// quote these numbers.
 func TestTrips(t *testing.T) {
 	t.Parallel()
 
@@ -38,21 +38,21 @@ func TestTrips(t *testing.T) {
 	}{
 		{name: "Handled", h: oneStatement, msg: message("evt_1"), want: 3},
 		{name: "HandledWithKey", h: oneStatement, msg: keyed("evt_1", "k"), want: 3},
-		{name: "HandledStrict", h: oneStatement, cfg: inbox.Config{Ordering: inbox.Strict}, msg: keyed("evt_1", "k"), want: 3}, // the look at its key rides along
-		{name: "Stored", h: later, cfg: inbox.Config{Retry: retries}, msg: message("evt_1"), want: 2 + 1},                      // the failed attempt, then into the inbox
+		{name: "HandledStrict", h: oneStatement, cfg: inbox.Config{Ordering: inbox.Strict}, msg: keyed("evt_1", "k"), want: 3}, // the key check adds no round trip
+		{name: "Stored", h: later, cfg: inbox.Config{Retry: retries}, msg: message("evt_1"), want: 2 + 1},                      // failed attempt + store
 		{
 			name: "StrictBehind", h: later, cfg: inbox.Config{Ordering: inbox.Strict, Retry: retries},
-			before: []*handler.Message{keyed("evt_0", "k")}, msg: keyed("evt_1", "k"), want: 2 + 2, // the look, ROLLBACK; then into the inbox
+			before: []*handler.Message{keyed("evt_0", "k")}, msg: keyed("evt_1", "k"), want: 2 + 2, // key check and ROLLBACK + store
 		},
 		{name: "ViaInbox", h: refused, cfg: inbox.Config{Ordering: inbox.ViaInbox}, msg: keyed("evt_1", "k"), want: 2},
-		{name: "DeadLetterStrict", h: refused, cfg: inbox.Config{Ordering: inbox.Strict}, msg: keyed("evt_1", "k"), want: 2 + 4}, // it parks
+		{name: "DeadLetterStrict", h: refused, cfg: inbox.Config{Ordering: inbox.Strict}, msg: keyed("evt_1", "k"), want: 2 + 4}, // also parks the message
 		{name: "Duplicate", h: oneStatement, before: []*handler.Message{message("evt_1")}, msg: message("evt_1"), want: 2},
 		{name: "WithPrepare", h: oneStatement, cfg: inbox.Config{Prepare: prepare}, msg: message("evt_1"), want: 4},
 		{name: "DeadLetter", h: refused, msg: message("evt_1"), want: 2 + 3}, // the failed attempt, then the dead letter
 		{name: "DeadLetterWithRoute", h: refused, cfg: inbox.Config{DeadLetterRoute: route}, msg: message("evt_1"), want: 2 + 4},
 		{
 			name: "DeadLetterWithRouteAndKey", h: refused, cfg: inbox.Config{DeadLetterRoute: route},
-			msg: &handler.Message{ID: "evt_1", Key: []byte("k")}, want: 2 + 5, // its lock too
+			msg: &handler.Message{ID: "evt_1", Key: []byte("k")}, want: 2 + 5, // also locks the aggregate
 		},
 		{name: "Old", h: oneStatement, before: []*handler.Message{old("evt_1", 20*day)}, msg: old("evt_2", 20*day), want: 3},
 		{name: "OldWithPrepare", h: oneStatement, cfg: inbox.Config{Prepare: prepare}, before: []*handler.Message{old("evt_1", 20*day)}, msg: old("evt_2", 20*day), want: 4},
@@ -75,7 +75,7 @@ func TestTrips(t *testing.T) {
 				_, err := warm.Process(t.Context(), msg)
 				require.NoError(t, err)
 			}
-			for _, msg := range append(tt.before, message("another")) { // the last: the start checks, and the look whether the inbox has room
+			for _, msg := range append(tt.before, message("another")) { // the last message ensures that the start and capacity checks have run
 				_, err := in.Process(t.Context(), msg)
 				require.NoError(t, err)
 			}
@@ -89,8 +89,8 @@ func TestTrips(t *testing.T) {
 	}
 }
 
-// The look at how old a message is travels with its claim; then ROLLBACK, and its
-// dead letter as ever.
+// The age check shares the claim's round trip. ROLLBACK and the dead letter
+// follow.
 func TestTrips_TooOld(t *testing.T) {
 	t.Parallel()
 
@@ -107,7 +107,7 @@ func TestTrips_TooOld(t *testing.T) {
 	require.EqualValues(t, 2+3, trips.Load())
 }
 
-// Replay: load; BEGIN, into the inbox, COMMIT; claim, the handler's statement,
+// Replay: load; BEGIN, enqueue, COMMIT; claim, the handler's statement,
 // resolve, COMMIT.
 func TestTrips_Replay(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestTrips_Replay(t *testing.T) {
 		require.NoError(t, err)
 	}
 	letters := b.letters(t)
-	r.mended.Store(true)
+	r.fixed.Store(true)
 	_, err := in.Replay(t.Context(), letters[0].ID) // prepares the statements
 	require.NoError(t, err)
 
@@ -132,8 +132,8 @@ func TestTrips_Replay(t *testing.T) {
 	require.Equal(t, int64(8), trips.Load())
 }
 
-// A worker handles a message of the inbox in as many trips as one of a source; in
-// order there is one more, in which the next of its key becomes ready.
+// A stored message needs as many round trips as a delivered one. Strict adds
+// one to ready the next message of the key.
 func TestTrips_Worker(t *testing.T) {
 	t.Parallel()
 
@@ -168,15 +168,15 @@ func TestTrips_Worker(t *testing.T) {
 			for i := range trips {
 				trips[i] = <-held
 			}
-			for _, one := range trips[n/2:] { // the first prepares the statements
+			for _, one := range trips[n/2:] { // earlier messages prepare the statements
 				require.Equal(t, tt.want, one, "%v", trips)
 			}
 		})
 	}
 }
 
-// heldTrips is a pool of one connection that tells how many trips it made for a
-// message, from when it was acquired until it was released.
+// heldTrips returns a pool of one connection. For each handled message, the
+// channel receives the round trips between acquire and release.
 func (b *testBundle) heldTrips(t *testing.T) (*pgxpool.Pool, <-chan int64) {
 	t.Helper()
 	config, _ := b.countingConfig(t)
@@ -223,14 +223,14 @@ func (b *testBundle) countingConfig(t *testing.T) (*pgxpool.Config, *atomic.Int6
 	return config, trips
 }
 
-// tripConn counts a trip for what is written after something was read.
+// tripConn counts each write that follows a read as a round trip.
 type tripConn struct {
 	net.Conn
 	trips    *atomic.Int64 // of all connections
 	answered atomic.Bool
 
-	own     atomic.Int64 // since it was acquired last
-	handles atomic.Bool  // a handler has it
+	own     atomic.Int64 // since the last acquire
+	handles atomic.Bool  // a handler is using the connection
 }
 
 // Write implements [net.Conn].

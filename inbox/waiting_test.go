@@ -13,10 +13,10 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case K13: what waited for its next attempt was kept in memory, and a million of
-// them ended the process (parallel-consumer#832). They wait in the database: a
-// worker beside very many takes no more memory than one that is alone, and handles
-// what is due. SEMEL_TEST_WAITING says how many (make soak: a million).
+// Case K13: messages awaiting a retry were kept in memory, and a million of
+// them crashed the process (parallel-consumer#832). They wait in the database,
+// so a worker handles due messages without extra memory. SEMEL_TEST_WAITING
+// sets their number (make soak: a million).
 func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -29,14 +29,14 @@ func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 	tests := []struct {
 		name    string
 		waiting int
-		after   string // they are ready
+		after   string // delay until they are ready
 	}{
 		{name: "Alone", after: "0 s"},
 		{name: "Delayed", waiting: waiting, after: "1 h"},
 		{name: "Ready", waiting: waiting, after: "0 s"}, // as after an outage
 	}
 	peaks := map[string]int{}
-	for _, tt := range tests { // one after the other: each has the machine
+	for _, tt := range tests { // sequential, so that the measurements do not interfere
 		b := setup(t)
 		b.fill(t, tt.waiting, tt.after)
 		b.exec(t, `UPDATE inbox_messages SET attempts = 3, first_failed_at = clock_timestamp(), last_failed_at = clock_timestamp()`)
@@ -46,7 +46,7 @@ func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 			_, err := in.Store(t.Context(), message(fmt.Sprint("due_", i)))
 			require.NoError(t, err)
 		}
-		b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() - interval '1 h' WHERE message_text LIKE 'due%'`) // the first
+		b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() - interval '1 h' WHERE message_text LIKE 'due%'`) // these run first
 
 		w := b.worker(t)
 		require.Eventually(t, func() bool { return b.count(t, `SELECT count(*) FROM effects WHERE message_id LIKE 'due%'`) == due }, childDeadline, tick, tt.name)
@@ -63,7 +63,7 @@ func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 		require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`))
 	}
 	t.Logf("peak memory in kB: %v", peaks)
-	const more = 20 << 10 // kB; each of those that wait has a payload of 1000 bytes
+	const more = 20 << 10 // kB; each waiting message has a payload of 1000 bytes
 	require.Less(t, peaks["Delayed"], peaks["Alone"]+more)
 	require.Less(t, peaks["Ready"], peaks["Alone"]+more)
 }

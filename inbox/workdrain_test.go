@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case U6: a client was closed while it finished its work, and panicked, or lost
-// that the work was done (river#400). A worker ends at any moment, again and again:
-// each message takes effect once, and after a drain nobody holds any.
+// Case U6: a client closed while finishing work panicked or lost the result
+// (river#400). The test repeatedly stops a worker at random times. Each message
+// takes effect once, and a drain leaves no lease.
 func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	t.Parallel()
 
@@ -39,7 +39,7 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 				time.AfterFunc(rand.N(15*time.Millisecond), cancel)
 				require.NoError(t, in.Work(ctx))
 				require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`))
-				require.Equal(t, stored-b.inboxRows(t), b.count(t, `SELECT count(*) FROM effects`), "what is not in the inbox took effect")
+				require.Equal(t, stored-b.inboxRows(t), b.count(t, `SELECT count(*) FROM effects`), "every removed message took effect")
 			}
 			works(t, b.inbox(t, effect, inbox.Config{Ordering: ordering}))
 			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
@@ -48,9 +48,9 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	}
 }
 
-// Case U6: the pool is closed under a worker, and its process goes on: it ends when
-// it is told to, without a panic. What it held is handled when the leases are over,
-// once.
+// Case U6: the pool is closed while a worker runs. The worker stops on
+// cancellation without a panic. Its messages are handled once after their
+// leases expire.
 func TestWork_PoolIsClosed(t *testing.T) {
 	t.Parallel()
 
@@ -72,7 +72,7 @@ func TestWork_PoolIsClosed(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- in.Work(ctx) }()
-		<-time.After(rand.N(15 * time.Millisecond)) // at any moment
+		<-time.After(rand.N(15 * time.Millisecond)) // at a random time
 		pool.Close()
 		cancel()
 		require.NoError(t, <-ended)

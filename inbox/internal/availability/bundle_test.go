@@ -122,7 +122,7 @@ func (w *testBundle) deliver() {
 		w.backlog = w.backlog[1:]
 		w.mu.Unlock()
 		w.enter(id)
-		time.Sleep(time.Microsecond) // of the bubble
+		time.Sleep(time.Microsecond) // synctest's fake clock
 	}
 }
 
@@ -162,7 +162,7 @@ func (w *testBundle) counts() (calls, handled int) {
 	return len(w.calls), len(w.handled)
 }
 
-// tried are the calls from the n-th on.
+// tried returns the calls from index n on.
 func (w *testBundle) tried(n int) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
-// Case P4: a dependency is away for ten minutes. Nothing is started but single
-// trials, the source is paused, and all goes on when it is back (watermill
+// Case P4: a dependency is unavailable for ten minutes. The source pauses and
+// only single trials start. All messages continue after recovery (watermill
 // CircuitBreaker; gobreaker#30).
 func TestMonitor_TenMinutes(t *testing.T) {
 	t.Parallel()
@@ -33,15 +33,15 @@ func TestMonitor_TenMinutes(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		calls, handled := w.counts()
 		require.Zero(t, handled)
-		require.Less(t, calls, 60, "trials of 2 to 30 s")
-		require.Greater(t, calls, 20, "it is tried all the time")
+		require.Less(t, calls, 60, "trials are 2 to 30 s apart")
+		require.Greater(t, calls, 20, "trials continue throughout")
 		require.True(t, w.isPaused())
-		require.Equal(t, 1, w.pausesSoFar(), "there was something at hand to try with")
+		require.Equal(t, 1, w.pausesSoFar(), "waiting messages were available for trials")
 		tried := map[string]bool{}
 		for _, id := range w.tried(8) {
 			tried[id] = true
 		}
-		require.Greater(t, len(tried), 15, "by another one each time")
+		require.Greater(t, len(tried), 15, "trials use different messages")
 
 		w.set(func() { w.down[b] = false })
 		time.Sleep(time.Minute)
@@ -52,7 +52,7 @@ func TestMonitor_TenMinutes(t *testing.T) {
 }
 
 // If the only waiting message makes the dependency fail, the source resumes to deliver others.
-func TestMonitor_PoisonTries(t *testing.T) {
+func TestMonitor_PoisonTrial(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestMonitor_PoisonTries(t *testing.T) {
 }
 
 // Messages that make no call pass an unavailable gate one by one, without pauses.
-func TestMonitor_NothingTouchesIt(t *testing.T) {
+func TestMonitor_MessagesWithoutCalls(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -94,21 +94,21 @@ func TestMonitor_NothingTouchesIt(t *testing.T) {
 		w.set(func() { w.backlog = named(500, 500) })
 		time.Sleep(time.Second)
 		_, handled := w.counts()
-		require.Zero(t, handled, "it may not be tried yet")
+		require.Zero(t, handled, "no trial is due yet")
 
 		time.Sleep(4 * time.Second)
 		synctest.Wait()
 		_, handled = w.counts()
 		require.Equal(t, 1000, handled)
 		require.Equal(t, breaker.Open, b.State())
-		require.False(t, w.isPaused(), "the source looks for one that tries")
+		require.False(t, w.isPaused(), "the source resumes to deliver a trial message")
 		w.Remove(w.source)
 		w.requireOnce(t, 1000)
 	})
 }
 
 // If no message waits when a gate fails, the source resumes until one arrives for the trial.
-func TestMonitor_NoneAtHand(t *testing.T) {
+func TestMonitor_NoWaitingMessage(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestMonitor_NoneAtHand(t *testing.T) {
 		synctest.Wait()
 		calls, _ := w.counts()
 		require.Equal(t, 1, calls)
-		require.True(t, w.isPaused(), "it has failed")
+		require.True(t, w.isPaused(), "the trial failed")
 
 		w.set(func() { w.down[b] = false })
 		time.Sleep(time.Minute)
@@ -136,7 +136,7 @@ func TestMonitor_NoneAtHand(t *testing.T) {
 	})
 }
 
-// A trial hangs. The breaker gives it up, and another message tries.
+// If a trial hangs, the breaker times it out and another message makes a trial.
 func TestMonitor_TrialHangs(t *testing.T) {
 	t.Parallel()
 
@@ -153,7 +153,7 @@ func TestMonitor_TrialHangs(t *testing.T) {
 
 		time.Sleep(50 * time.Second)
 		calls, _ = w.counts()
-		require.Greater(t, calls, 1, "another one")
+		require.Greater(t, calls, 1, "another trial started")
 		require.Less(t, calls, 5)
 		w.set(func() {
 			close(w.hang)
@@ -203,7 +203,8 @@ func TestMonitor_TwoGates(t *testing.T) {
 	}
 }
 
-// A dependency that is no gate holds only the messages that called it. One of them tests it at a time.
+// A dependency that is not a gate blocks only the messages that called it. They
+// make one trial at a time.
 func TestMonitor_NoGate(t *testing.T) {
 	t.Parallel()
 
@@ -259,7 +260,7 @@ func TestMonitor_GateAndAnother(t *testing.T) {
 		require.Equal(t, before, after)
 		require.Zero(t, handled)
 
-		time.Sleep(10 * time.Minute) // they are let go to try the gate, which they do not touch
+		time.Sleep(10 * time.Minute) // the messages start as trials of the gate, but do not call it
 		synctest.Wait()
 		w.Remove(w.source)
 		w.requireOnce(t, 20)

@@ -15,7 +15,7 @@ func TestStalls_Bounds(t *testing.T) {
 		name      string
 		every     time.Duration
 		messages  int
-		successes int64 // other messages are handled during so many rounds
+		successes int64 // rounds in which other messages are handled
 		wantRound int64
 		want      Note
 	}{

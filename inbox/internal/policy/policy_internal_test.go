@@ -69,7 +69,7 @@ func TestDecide(t *testing.T) {
 		want    verdict
 		wantErr error
 	}{
-		// The table "What an error means" of docs/design.md.
+		// The error table in docs/design.md.
 		{name: "Stopped/Handler", r: result.Result{Kind: result.HandlerFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Permanent", r: result.Result{Kind: result.HandlerFailed, Err: permanent, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Engine", r: result.Result{Kind: result.EngineFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
@@ -159,7 +159,7 @@ func TestDecide(t *testing.T) {
 		{name: "Reason/CallUnknown", r: ofHandler(handler.Permanent(handler.ErrCallUnknown)), want: spent(dlq.CallUnknown)},
 		{name: "Reason/Permanent", r: ofHandler(handler.Permanent(pgError("22001"))), want: spent(dlq.Permanent)},
 
-		// The table "Bounds of repeats".
+		// The bounds on repeats.
 		{name: "ProbeFails/NoBound", h: overdue, r: ofEngine(plain), s: down, want: waits},
 		{name: "ProbeFails/Process", r: ofEngine(plain), s: Situation{Available: No, Caller: Process}, want: givenBack, wantErr: result.ErrOutage},
 		{name: "Breaker/NoBound", h: overdue, r: ofHandler(called), s: open, want: waits},

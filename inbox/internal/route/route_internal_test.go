@@ -14,16 +14,16 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// taking is a transaction that takes everything: what is left is the outbox's own
-// check of an event.
-type taking struct{ pgx.Tx }
+// acceptingTx accepts every statement, so only the outbox's validation can
+// fail.
+type acceptingTx struct{ pgx.Tx }
 
-func (taking) Exec(context.Context, string, ...any) (pgconn.CommandTag, error) {
+func (acceptingTx) Exec(context.Context, string, ...any) (pgconn.CommandTag, error) {
 	return pgconn.CommandTag{}, nil
 }
 
-// Whatever a message holds, it makes an event that the outbox takes: one that it
-// refused would keep the letter from being written for ever.
+// Every message must produce a valid event. An invalid event would block its
+// dead letter forever.
 func FuzzLetterEvent(f *testing.F) {
 	f.Add("evt_1", "order.paid", []byte("k"), "corr", "cause", "/shop", "application/json", "x", []byte("y"), int64(1_700_000_000))
 	f.Add("", " ", []byte(nil), "", "", "", "", "", []byte(nil), int64(0))
@@ -41,9 +41,9 @@ func FuzzLetterEvent(f *testing.F) {
 
 		e := letterEvent("dead", letter, nil)
 
-		require.NoError(t, outbox.Write(t.Context(), taking{}, e))
+		require.NoError(t, outbox.Write(t.Context(), acceptingTx{}, e))
 		require.Equal(t, payload, e.Payload)
-		require.Equal(t, before, *letter.Message, "the letter stays as it is")
+		require.Equal(t, before, *letter.Message, "the letter is unchanged")
 		kept, given := e.Headers.First(dlq.HeaderOriginalKey)
 		require.True(t, e.AggregateID == string(key) || given && (string(kept) == string(key) || len(key) > len(kept)))
 	})

@@ -53,7 +53,7 @@ func TestSchedule_OneOfAKeyAtATime(t *testing.T) {
 	require.Equal(t, a2, s.started[3])
 	s.Leave(a2, nil)
 	s.Leave(free, nil)
-	require.Empty(t, s.lanes, "a lane lives only while it has entries")
+	require.Empty(t, s.lanes, "an empty lane is deleted")
 }
 
 func TestSchedule_OldestFirst(t *testing.T) {
@@ -100,18 +100,18 @@ func TestSchedule_Yield(t *testing.T) {
 	s.enter(a1, a2, stored1)
 
 	s.Yield(a1)
-	require.Equal(t, entries{a1, stored1}, s.started, "it was behind")
+	require.Equal(t, entries{a1, stored1}, s.started, "a queued entry passes")
 	s.enter(a3)
-	s.Resume(a1) // its pause is over: it still has to wait
+	s.Resume(a1) // its pause has ended, but stored1 still runs
 	require.Empty(t, a1.Granted())
 	s.Leave(stored1, nil)
-	require.Len(t, a1.Granted(), 1, "its turn")
+	require.Len(t, a1.Granted(), 1, "a1 runs next")
 	<-a1.Granted()
 
 	s.Yield(a1)
-	require.Len(t, s.started, 2, "nothing of the inbox is there")
+	require.Len(t, s.started, 2, "no entry with Passes is queued")
 	s.enter(stored2)
-	require.Equal(t, entries{a1, stored1, stored2}, s.started, "it came")
+	require.Equal(t, entries{a1, stored1, stored2}, s.started, "an arriving entry passes")
 	require.Empty(t, s.Withdraw(s.intake, only(stored2)))
 	s.Leave(a1, nil) // a drain removes it while it is passed
 	s.Leave(stored2, nil)
@@ -128,9 +128,9 @@ func TestSchedule_Withdraw(t *testing.T) {
 	s := setup(1)
 	a1, a2, a3 := &Entry{Key: 1}, &Entry{Key: 1}, &Entry{Key: 1}
 	s.enter(a1, a2, a3)
-	require.Empty(t, s.Withdraw(s.intake, only(a1)), "it runs")
+	require.Empty(t, s.Withdraw(s.intake, only(a1)), "a running entry is not withdrawn")
 	require.Equal(t, entries{a2}, s.Withdraw(s.intake, only(a2)))
-	s.Leave(a2, nil) // gone already: nothing happens
+	s.Leave(a2, nil) // already withdrawn: no effect
 	s.Leave(a1, nil)
 	require.Equal(t, entries{a1, a3}, s.started)
 	running, waiting := s.Counts()

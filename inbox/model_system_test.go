@@ -21,73 +21,72 @@ import (
 
 const modelConsumer = "modelled"
 
-// world is where the model's messages are handled in earnest.
-type world struct {
+// system handles the model's messages on a real database.
+type system struct {
 	*testBundle
 	ordering inbox.Ordering
-	born     int            // processes
-	effects  map[string]int // of each message
+	starts   int            // number of processes started
+	effects  map[string]int // by message name
 
-	mu    sync.Mutex // guards fates
-	fates map[string]*worldFate
+	mu         sync.Mutex // guards behaviours
+	behaviours map[string]*systemBehaviour
 }
 
-// worldFate is the fate of a message, and how it fails.
-type worldFate struct {
-	fate
+// systemBehaviour adds the way of failing to a behaviour.
+type systemBehaviour struct {
+	behaviour
 	way string
 }
 
-// The ways in which an attempt fails. All of them leave an effect first.
+// The ways in which an attempt fails, always after writing its effect.
 const (
 	withError     = "an error"
 	withPanic     = "a panic"
-	brokenInside  = "a failed statement that is passed over"
-	connectionCut = "the end of its connection"
+	ignoredError  = "an ignored statement error"
+	connectionCut = "a lost connection"
 )
 
 var errModel = errors.New("no")
 
-func newWorld(t *testing.T, ordering inbox.Ordering) *world {
+func newSystem(t *testing.T, ordering inbox.Ordering) *system {
 	t.Helper()
-	w := &world{testBundle: setup(t), ordering: ordering}
+	w := &system{testBundle: setup(t), ordering: ordering}
 	w.exec(t, `CREATE TABLE took (n bigint GENERATED ALWAYS AS IDENTITY, name text NOT NULL)`)
 	return w
 }
 
-// reset empties the world.
-func (w *world) reset(t *rapid.T) {
-	w.fates, w.effects = make(map[string]*worldFate), make(map[string]int)
+// reset deletes all state.
+func (w *system) reset(t *rapid.T) {
+	w.behaviours, w.effects = make(map[string]*systemBehaviour), make(map[string]int)
 	for _, table := range []string{"took", "processed_messages", "inbox_messages", "dead_letters", "attempt_journal"} {
 		w.do(t, `DELETE FROM `+table)
 	}
 }
 
-func (w *world) do(t *rapid.T, sql string, args ...any) {
+func (w *system) do(t *rapid.T, sql string, args ...any) {
 	_, err := w.Pool.Exec(t.Context(), sql, args...)
 	require.NoError(t, err)
 }
 
-// process is one that handles messages, and may die.
+// process simulates a consumer process that can crash.
 type process struct {
 	*inbox.Inbox
-	w    *world
+	w    *system
 	name string
 	pool *pgxpool.Pool
-	ctx  context.Context // its life
+	ctx  context.Context // ends with the process
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	end   context.CancelFunc
 	conns []net.Conn
 	dead  bool
-	point inbox.EventKind // where it is to die; 0: nowhere
-	with  string          // the message; empty: any
+	point inbox.EventKind // crash point; 0 means none
+	with  string          // message to crash on; empty for events without a message
 }
 
-// start starts a process.
-func (w *world) start(t *rapid.T) *process {
-	w.born++
-	p := &process{w: w, name: fmt.Sprintf("%s_%d", w.Schema, w.born)}
+func (w *system) start(t *rapid.T) *process {
+	w.starts++
+	p := &process{w: w, name: fmt.Sprintf("%s_%d", w.Schema, w.starts)}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	config, err := pgxpool.ParseConfig(w.URL)
 	require.NoError(t, err)
@@ -99,15 +98,15 @@ func (w *world) start(t *rapid.T) *process {
 	p.Inbox, err = inbox.New(p.pool, modelConsumer, p.handle, inbox.Config{
 		Schema: w.Schema, Ordering: w.ordering, Observer: p, Logger: slog.New(slog.DiscardHandler),
 		QuickAttempts: modelQuick, QuickDelay: time.Millisecond, QuickMaxDelay: time.Millisecond,
-		Retry:          inbox.Retry{Attempts: modelInAll, Delay: time.Millisecond, MaxDelay: time.Millisecond},
+		Retry:          inbox.Retry{Attempts: modelAttempts, Delay: time.Millisecond, MaxDelay: time.Millisecond},
 		OutageMaxDelay: 10 * time.Millisecond,
 	})
 	require.NoError(t, err)
 	return p
 }
 
-// stop ends the process in order, or clears away what is left of a dead one: its
-// transactions end when the server has noticed.
+// stop shuts down a running or crashed process. It waits until the server has
+// ended the process's sessions and transactions.
 func (p *process) stop(t *rapid.T) {
 	p.end()
 	p.pool.Close()
@@ -115,7 +114,7 @@ func (p *process) stop(t *rapid.T) {
 		var sessions int
 		err := p.w.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1`, p.name).Scan(&sessions)
 		return err == nil && sessions == 0
-	}, time.Minute, tick, "a process is gone, its sessions are not")
+	}, time.Minute, tick, "sessions remain after the process ended")
 }
 
 func (p *process) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -134,7 +133,7 @@ func (p *process) dial(ctx context.Context, network, addr string) (net.Conn, err
 	return conn, nil
 }
 
-// dies makes the process die when it comes to a point, with a message or any.
+// dies schedules a crash at a point of the named message.
 func (p *process) dies(point inbox.EventKind, with string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,7 +143,7 @@ func (p *process) dies(point inbox.EventKind, with string) {
 // Observe implements [inbox.Observer].
 func (p *process) Observe(_ context.Context, e inbox.Event) {
 	if e.Kind == inbox.Claimed {
-		return // it dies in the handler
+		return // handle passes this point
 	}
 	name := ""
 	if e.Message != nil {
@@ -153,8 +152,8 @@ func (p *process) Observe(_ context.Context, e inbox.Event) {
 	p.pass(e.Kind, name)
 }
 
-// pass comes to a point, and reports whether the process is dead. From then on it
-// says nothing to the database.
+// pass crashes the process if this is its crash point, and reports whether it
+// is dead. A dead process cannot reach the database.
 func (p *process) pass(point inbox.EventKind, name string) (dead bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -168,7 +167,7 @@ func (p *process) pass(point inbox.EventKind, name string) (dead bool) {
 	return p.dead
 }
 
-// diedAt is the point at which the process died. 0: it has not come to it.
+// diedAt returns the point at which the process crashed, or 0.
 func (p *process) diedAt() inbox.EventKind {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -180,7 +179,7 @@ func (p *process) diedAt() inbox.EventKind {
 
 func (p *process) died() bool { return p.diedAt() != 0 }
 
-// handle leaves an effect, and then does what the message's fate is.
+// handle writes an effect and then follows the message's behaviour.
 func (p *process) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	name := string(msg.Payload)
 	if _, err := tx.Exec(ctx, `INSERT INTO took (name) VALUES ($1)`, name); err != nil {
@@ -189,15 +188,15 @@ func (p *process) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) e
 	if p.pass(inbox.Claimed, name) {
 		return errModel
 	}
-	sickness, way := p.w.attempt(name)
+	failureMode, way := p.w.attempt(name)
 	switch {
-	case sickness == "":
+	case failureMode == "":
 		return nil
-	case sickness == incurable:
+	case failureMode == permanent:
 		return handler.Permanent(errModel)
 	case way == withPanic:
 		panic(errModel)
-	case way == brokenInside:
+	case way == ignoredError:
 		_, _ = tx.Exec(ctx, `SELECT 1/0`)
 		return nil
 	case way == connectionCut:
@@ -208,40 +207,40 @@ func (p *process) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) e
 	}
 }
 
-// attempt is how an attempt of the message fails.
-func (w *world) attempt(name string) (s sickness, way string) {
+// attempt returns how the next attempt of the message fails.
+func (w *system) attempt(name string) (s failureMode, way string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := w.fates[name]
-	if f.unmended == "" && f.failures == 0 {
+	f := w.behaviours[name]
+	if f.persistent == "" && f.failures == 0 {
 		return "", ""
 	}
 	f.failures = max(f.failures-1, 0)
-	if f.unmended == incurable {
-		return incurable, f.way
+	if f.persistent == permanent {
+		return permanent, f.way
 	}
-	return relapsing, f.way
+	return retryable, f.way
 }
 
-// said is a text as it stands when a test has failed.
-type said struct{ text *string }
+// lazyText is a string that is read only when an assertion fails.
+type lazyText struct{ text *string }
 
-func (s *said) String() string { return *s.text }
+func (s *lazyText) String() string { return *s.text }
 
-// work handles what is in the inbox until nothing is ready, or the process dies.
-// Leases that a dead process left are over.
-func (p *process) work(t *rapid.T, beside func()) {
+// work expires the leases of crashed processes. It then runs Work until no
+// message is ready or the process crashes.
+func (p *process) work(t *rapid.T, meanwhile func()) {
 	p.w.do(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() WHERE lease_owner IS NOT NULL`)
 	ctx, cancel := context.WithCancel(p.ctx)
 	done := make(chan error, 1)
 	go func() { done <- p.Work(ctx) }()
-	beside()
+	meanwhile()
 	var waiting string
 	require.Eventually(t, func() bool {
 		err := p.w.Pool.QueryRow(t.Context(), `SELECT coalesce(string_agg(message || ' ' || state || ' ' || ready_at || coalesce(errors::text, ''), ', '), '')
 			FROM stored WHERE ready_at IS NOT NULL`).Scan(&waiting)
 		return p.died() || err == nil && waiting == ""
-	}, time.Minute, tick, "the inbox is not worked off: %s", &said{&waiting})
+	}, time.Minute, tick, "the inbox still has ready messages: %s", &lazyText{&waiting})
 	cancel()
 	err := <-done
 	require.True(t, err == nil || p.died(), err)

@@ -20,9 +20,9 @@ import (
 // requireWholeEngine requires that each statement of the engine works on pool.
 func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	in := b.inboxOn(t, pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if msg.Type == "broken" && !mended.Load() {
+		if msg.Type == "broken" && !fixed.Load() {
 			return handler.Permanent(errors.New("broken"))
 		}
 		return effect(ctx, tx, msg)
@@ -38,7 +38,7 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 	process(handler.Duplicate, message("evt_1"))
 	process(handler.Mismatch, &handler.Message{ID: "evt_1", Payload: []byte("another")})
 	process(handler.Dead, &handler.Message{Payload: []byte("no id")})
-	process(handler.Duplicate, &handler.Message{Payload: []byte("no id")}) // counts it
+	process(handler.Duplicate, &handler.Message{Payload: []byte("no id")}) // raises the letter's count
 	process(handler.Dead, &handler.Message{ID: "evt_2", Type: "broken"})
 
 	dead := b.letters(t)
@@ -48,10 +48,10 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 		outcome, err := in.Replay(t.Context(), dead[2].ID)
 		require.NoError(t, err)
 		require.Equal(t, want, outcome)
-		mended.Store(true)
+		fixed.Store(true)
 	}
 
-	b.remember(t, "shipping", "purged-", 10, "20 days")
+	b.insertRecords(t, "shipping", "purged-", 10, "20 days")
 	b.due(t)
 	inbox.PurgeEvery(in, 6*time.Hour, tick)
 	queue := memory.NewQueue("payments")

@@ -18,53 +18,53 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// dies is the handler of a message that is dead until something is mended.
-func dies(mended *atomic.Bool) handler.Func {
+// failUntil returns a handler that fails permanently until fixed is set.
+func failUntil(fixed *atomic.Bool) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return handler.Permanent(errors.New("unknown account"))
 		}
 		return effect(ctx, tx, msg)
 	}
 }
 
-// Somebody has put a NULL into the errors of a dead letter. People see it, and its
-// message is handled again as any other.
-func TestReplay_ErrorsByHand(t *testing.T) {
+// An operator put a NULL into the errors of a dead letter. The message can
+// still be listed and replayed.
+func TestReplay_EditedErrors(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended atomic.Bool
-	in := b.inbox(t, dies(&mended), inbox.Config{Ordering: inbox.Strict})
+	var fixed atomic.Bool
+	in := b.inbox(t, failUntil(&fixed), inbox.Config{Ordering: inbox.Strict})
 	outcome, err := in.Process(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
 	b.exec(t, `UPDATE dead_letters SET errors = '{NULL}'`)
-	mended.Store(true)
-	people := inbox.NewStore(b.Schema)
+	fixed.Store(true)
+	store := inbox.NewStore(b.Schema)
 
-	records, err := people.List(t.Context(), b.Pool, inbox.Filter{})
+	records, err := store.List(t.Context(), b.Pool, inbox.Filter{})
 	require.NoError(t, err)
 	require.Len(t, records, 1)
 	require.Equal(t, []string{""}, records[0].Errors)
-	require.NoError(t, people.Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
+	require.NoError(t, store.Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
 	works(t, in)
 	require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 }, deadline, tick)
 	require.Equal(t, dlq.Resolved, b.letters(t)[0].State)
 }
 
-// Somebody has changed more than rows: a column of the dead letters may be NULL now,
-// and is. What waits for such a letter is left alone; it is no outage.
+// An operator made a column of dead_letters nullable and set it to NULL. The
+// worker postpones the replay of that letter and reports no outage.
 func TestWork_LetterThatCannotBeScanned(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	log := &lines{}
-	var mended atomic.Bool
-	in := b.inbox(t, dies(&mended), inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
+	var fixed atomic.Bool
+	in := b.inbox(t, failUntil(&fixed), inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
-	mended.Store(true)
+	fixed.Store(true)
 	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
 	b.exec(t, `ALTER TABLE dead_letters ALTER COLUMN count DROP NOT NULL`)
 	b.exec(t, `UPDATE dead_letters SET count = NULL`)
@@ -74,22 +74,21 @@ func TestWork_LetterThatCannotBeScanned(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND cardinality(errors) > 0
 			AND ready_at > clock_timestamp() + interval '5 minutes'`) == 1
-	}, deadline, tick, "it is not looked at all the time")
+	}, deadline, tick, "the row is postponed")
 	require.Equal(t, 1, log.count("is left alone: a person must decide"))
 	records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{})
 	require.NoError(t, err)
 	require.Contains(t, strings.Join(records[0].Errors, " "), "the message cannot be read")
 }
 
-// Somebody has set how many attempts have failed to a number that leaves no room for
-// one more, or is none. What fails is dead, or is tried as often as any other: it is
-// not tried for ever because its failure cannot be written.
-func TestWork_AttemptsByHand(t *testing.T) {
+// An operator set the attempt count to the maximum or to a negative number.
+// Failures are still recorded, so the message is not retried forever.
+func TestWork_EditedAttempts(t *testing.T) {
 	t.Parallel()
 
 	for name, tt := range map[string]struct {
 		damage string
-		want   int // attempts at least that the dead letter tells
+		want   int // minimum attempts in the dead letter
 	}{
 		"Max":      {`attempts = 2147483647, first_failed_at = now()`, 1 << 30},
 		"Negative": {`attempts = -5`, 3},
@@ -116,14 +115,14 @@ func TestWork_AttemptsByHand(t *testing.T) {
 	}
 }
 
-// What is put off with such a number of attempts is put off, and tried again.
-func TestWork_PutOffWithAttemptsByHand(t *testing.T) {
+// A message with the maximum attempt count can be postponed and retried.
+func TestWork_RetryWithEditedAttempts(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return errors.New("no")
 		}
 		return effect(ctx, tx, msg)
@@ -136,18 +135,18 @@ func TestWork_PutOffWithAttemptsByHand(t *testing.T) {
 
 	require.Eventually(t, func() bool {
 		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE cardinality(errors) > 0`) == 1
-	}, deadline, tick, "its failure is written")
-	mended.Store(true)
+	}, deadline, tick, "the failure is recorded")
+	fixed.Store(true)
 	require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 }, deadline, tick)
 }
 
-// Somebody has set the sums of a dead letter to all that a column can hold. A replay
-// that fails opens it again.
-func TestReplay_SumsByHand(t *testing.T) {
+// An operator set the counters of a dead letter to their maximum. A failed
+// replay still reopens the letter.
+func TestReplay_EditedCounters(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.inbox(t, dies(new(atomic.Bool)), inbox.Config{Ordering: inbox.Strict})
+	in := b.inbox(t, failUntil(new(atomic.Bool)), inbox.Config{Ordering: inbox.Strict})
 	_, err := in.Process(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
 	b.exec(t, `UPDATE dead_letters SET attempts = 2147483647, count = 9223372036854775807`)
@@ -158,9 +157,9 @@ func TestReplay_SumsByHand(t *testing.T) {
 	require.Equal(t, dlq.Open, b.letters(t)[0].State)
 }
 
-// Somebody has given a message a place that none has. What comes behind it in its key
-// is stored, and replayed, in its order, and the key has room for it.
-func TestStore_PlaceByHand(t *testing.T) {
+// An operator set the place of a message to an extreme value. Later messages of
+// its key are stored and replayed in order, and the key does not count as full.
+func TestStore_EditedPlace(t *testing.T) {
 	t.Parallel()
 
 	for name, tt := range map[string]struct{ first, second string }{
@@ -174,10 +173,10 @@ func TestStore_PlaceByHand(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			var mended atomic.Bool
-			_, err := b.inbox(t, dies(&mended), inbox.Config{}).Process(t.Context(), keyed("replayed", "k"))
+			var fixed atomic.Bool
+			_, err := b.inbox(t, failUntil(&fixed), inbox.Config{}).Process(t.Context(), keyed("replayed", "k"))
 			require.NoError(t, err)
-			mended.Store(true)
+			fixed.Store(true)
 			h := b.sequence(t, func(*handler.Message) error { return nil })
 			in := b.inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict, MaxStoredPerKey: 20})
 			for _, id := range []string{"first", "second"} {
@@ -205,10 +204,10 @@ func TestStore_PlaceByHand(t *testing.T) {
 	}
 }
 
-// Somebody has set back by four hundred years when a message was stored, and when it
-// failed first. It is old then, and no message of tomorrow: what nobody has a handler
-// for is dead, and so is what fails.
-func TestWork_AgesByHand(t *testing.T) {
+// An operator moved stored_at and first_failed_at back by 400 years. The age
+// must not overflow: a failing message and a message without a handler become
+// dead letters.
+func TestWork_EditedAges(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -231,9 +230,9 @@ func TestWork_AgesByHand(t *testing.T) {
 	require.Zero(t, b.inboxRows(t))
 }
 
-// Somebody has made a message ready, or stored, before there were databases, or since
-// ever. It is very old then, and no reason to call the oldest of all new.
-func TestStatus_AgesByHand(t *testing.T) {
+// An operator set ready_at and stored_at to an extreme or infinite time. Status
+// must not report the oldest message as new.
+func TestStatus_EditedAges(t *testing.T) {
 	t.Parallel()
 
 	const day, oldest = 24 * time.Hour, 9e9 * time.Second
@@ -266,10 +265,10 @@ func TestStatus_AgesByHand(t *testing.T) {
 	require.Zero(t, st.Consumers[0].Oldest)
 }
 
-// Somebody has taken the time from messages, to stop them, or has inserted one without
-// it. The list shows what waits for nothing, and run-now has it handled; what waits
-// behind others of its key does so still.
-func TestRunNow_TimeTakenByHand(t *testing.T) {
+// An operator cleared ready_at to stop messages, and inserted a row without it.
+// List reports the damage and RunNow readies the rows. A message behind another
+// of its key keeps waiting.
+func TestRunNow_ClearedReadyAt(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -278,7 +277,7 @@ func TestRunNow_TimeTakenByHand(t *testing.T) {
 		_, err := in.Store(t.Context(), msg)
 		require.NoError(t, err)
 	}
-	b.exec(t, `UPDATE inbox_messages SET ready_at = NULL, lease_owner = CASE message_text WHEN 'stopped' THEN gen_random_uuid() END`) // of a worker that is gone
+	b.exec(t, `UPDATE inbox_messages SET ready_at = NULL, lease_owner = CASE message_text WHEN 'stopped' THEN gen_random_uuid() END`) // the lease of a dead worker
 	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, message_text) SELECT consumer_id, message_id('inserted'), 'inserted' FROM inbox_messages LIMIT 1`)
 	store := inbox.NewStore(b.Schema)
 
@@ -306,19 +305,19 @@ func TestRunNow_TimeTakenByHand(t *testing.T) {
 	}
 }
 
-// Somebody has deleted the payload of a dead letter that is being replayed, and noted
-// that with a time that is none. What is left of its message is not handled.
-func TestWork_RedactedByHand(t *testing.T) {
+// During a replay, an operator deleted the letter's payload and set redacted_at
+// to infinity. The incomplete message is not handled.
+func TestWork_ManuallyRedacted(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var mended atomic.Bool
-	in := b.inbox(t, dies(&mended), inbox.Config{Ordering: inbox.Strict})
+	var fixed atomic.Bool
+	in := b.inbox(t, failUntil(&fixed), inbox.Config{Ordering: inbox.Strict})
 	_, err := in.Process(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
-	mended.Store(true)
-	people, letter := inbox.NewStore(b.Schema), b.letters(t)[0].ID
-	require.NoError(t, people.Replay(t.Context(), b.Pool, letter, "ann"))
+	fixed.Store(true)
+	store, letter := inbox.NewStore(b.Schema), b.letters(t)[0].ID
+	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
 	b.exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = 'infinity'`)
 
 	works(t, in)
@@ -327,5 +326,5 @@ func TestWork_RedactedByHand(t *testing.T) {
 	}, deadline, tick)
 	require.Zero(t, b.effects(t, "evt_1"))
 	b.exec(t, `DELETE FROM inbox_messages`)
-	require.ErrorIs(t, people.Replay(t.Context(), b.Pool, letter, "ann"), inbox.ErrRedacted)
+	require.ErrorIs(t, store.Replay(t.Context(), b.Pool, letter, "ann"), inbox.ErrRedacted)
 }

@@ -8,53 +8,52 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// How often the messages of the model are handled, and how many processes they may
-// take along.
+// Limits on quick attempts, total attempts and crashes per message.
 const (
-	modelQuick  = 2
-	modelInAll  = 6
-	modelDeaths = 3
+	modelQuick    = 2
+	modelAttempts = 6
+	modelDeaths   = 3
 )
 
-// promise is what the library promises, in small: what becomes of messages that
-// come, come again, fail, wait, die, and are replayed, discarded and forgotten. It
-// knows no database, no time, and nothing that happens at once.
-type promise struct {
+// model specifies the library's guarantees for delivery, retries, crashes,
+// operator decisions and purges. It has no database, clock or concurrency.
+type model struct {
 	ordering inbox.Ordering
 	messages []*modelled
-	rows     []*modelled // what the inbox holds, in the order stored
-	effects  []*modelled // since the last look, in order
+	rows     []*modelled // stored messages, in order
+	effects  []*modelled // since the last snapshot, in order
 }
 
 // modelled is a message of the model.
 type modelled struct {
-	name     string // and payload
-	key      string
-	original *modelled // under whose id this is another payload; nil: the id is its own
-	fate     fate
+	name      string // also the payload
+	key       string
+	original  *modelled // for a mismatch, the message whose id it reuses
+	behaviour behaviour
 
-	outcome handler.Outcome // of its record; 0: nobody remembers it
+	outcome handler.Outcome // 0 if there is no record
 	place   place           // in the inbox
 	letter  dlq.State       // empty: it has no dead letter
 	reason  dlq.Reason
 	suspect bool // a process died while it held the message
-	deaths  int  // processes that died in its handler, as the journal knows
+	deaths  int  // crashes in its handler, according to the journal
 }
 
-// fate is what happens when a message is handled.
-type fate struct {
-	failures int      // attempts that fail
-	unmended sickness // and then all, until it is mended
+// behaviour describes how the attempts of a message end.
+type behaviour struct {
+	failures   int         // number of attempts that will fail
+	persistent failureMode // if set, all attempts fail until the message is fixed
 }
 
-type sickness string
+type failureMode string
 
 const (
-	relapsing sickness = "relapsing"
-	incurable sickness = "incurable"
+	retryable failureMode = "retryable"
+	permanent failureMode = "permanent"
 )
 
-// place is where a message waits in the inbox. Empty: it does not.
+// place is the state of a stored message. It is empty if the message has no
+// row.
 type place string
 
 const (
@@ -63,10 +62,9 @@ const (
 	parked place = "parked"
 )
 
-// deliver is Process. Again says that the broker has delivered it before. Where the
-// process dies at a point that the message comes to, what was not committed has
-// not happened.
-func (p *promise) deliver(m *modelled, again bool, crash inbox.EventKind) (o handler.Outcome, died bool) {
+// deliver models Process; again marks a redelivery. If the message reaches the
+// crash point, uncommitted changes are lost.
+func (p *model) deliver(m *modelled, again bool, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	if m.outcome != 0 {
 		return handler.Duplicate, false
 	}
@@ -76,7 +74,7 @@ func (p *promise) deliver(m *modelled, again bool, crash inbox.EventKind) (o han
 	}
 	switch {
 	case suspect && m.killed():
-		return p.die(m, dlq.Crashed, crash)
+		return p.deadLetter(m, dlq.Crashed, crash)
 	case p.ordering == inbox.ViaInbox || p.waits(m):
 		return p.store(m, crash)
 	default:
@@ -84,15 +82,15 @@ func (p *promise) deliver(m *modelled, again bool, crash inbox.EventKind) (o han
 	}
 }
 
-// differ is the delivery of another payload under an id that is known.
-func (p *promise) differ(m *modelled) {
+// differ models the delivery of a different payload under a known id.
+func (p *model) differ(m *modelled) {
 	if m.letter == "" {
 		m.letter, m.reason = dlq.Open, dlq.Mismatch
 	}
 }
 
-// accept is Store.
-func (p *promise) accept(m *modelled) handler.Outcome {
+// accept models Store.
+func (p *model) accept(m *modelled) handler.Outcome {
 	if m.outcome != 0 {
 		return handler.Duplicate
 	}
@@ -101,7 +99,7 @@ func (p *promise) accept(m *modelled) handler.Outcome {
 }
 
 // store puts a message into the inbox.
-func (p *promise) store(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
+func (p *model) store(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	return handler.Stored, commits(crash, func() {
 		m.outcome, m.place = handler.Stored, ready
 		if p.waits(m) {
@@ -111,20 +109,20 @@ func (p *promise) store(m *modelled, crash inbox.EventKind) (o handler.Outcome, 
 	}, inbox.Storing)
 }
 
-// run has a message handled, at most so often.
-func (p *promise) run(m *modelled, attempts int, crash inbox.EventKind) (o handler.Outcome, died bool) {
+// run handles a message with at most the given number of attempts.
+func (p *model) run(m *modelled, attempts int, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	if crash == inbox.Claimed {
 		return 0, true
 	}
-	fails := m.fate.failures >= attempts || m.fate.unmended == relapsing
-	m.fate.failures = max(m.fate.failures-attempts, 0)
+	fails := m.behaviour.failures >= attempts || m.behaviour.persistent == retryable
+	m.behaviour.failures = max(m.behaviour.failures-attempts, 0)
 	switch {
-	case m.fate.unmended == incurable:
-		return p.die(m, dlq.Permanent, crash)
+	case m.behaviour.persistent == permanent:
+		return p.deadLetter(m, dlq.Permanent, crash)
 	case !fails:
 		return p.takeEffect(m, crash)
-	case attempts == modelInAll:
-		return p.die(m, dlq.Exhausted, crash)
+	case attempts == modelAttempts:
+		return p.deadLetter(m, dlq.Exhausted, crash)
 	case m.place != "":
 		return handler.Stored, false
 	default:
@@ -132,7 +130,7 @@ func (p *promise) run(m *modelled, attempts int, crash inbox.EventKind) (o handl
 	}
 }
 
-func (p *promise) takeEffect(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
+func (p *model) takeEffect(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	points := []inbox.EventKind{inbox.Handled}
 	if m.place != "" && (p.ordered(m) || m.letter == dlq.Replaying) {
 		points = append(points, inbox.Leaving)
@@ -147,8 +145,9 @@ func (p *promise) takeEffect(m *modelled, crash inbox.EventKind) (o handler.Outc
 	}, points...)
 }
 
-// die puts a message in front of a person. With order required it holds its key.
-func (p *promise) die(m *modelled, reason dlq.Reason, crash inbox.EventKind) (o handler.Outcome, died bool) {
+// deadLetter writes a dead letter. An ordered message is parked and blocks its
+// key.
+func (p *model) deadLetter(m *modelled, reason dlq.Reason, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	var points []inbox.EventKind
 	if p.ordered(m) {
 		points = append(points, inbox.Parking)
@@ -170,8 +169,8 @@ func (p *promise) die(m *modelled, reason dlq.Reason, crash inbox.EventKind) (o 
 	}, points...)
 }
 
-// commits does what a transaction does. It has not happened if the process dies at
-// one of its points, unless that is when it is committed.
+// commits models a transaction. It applies change unless the process crashes at
+// a point before the commit.
 func commits(crash inbox.EventKind, change func(), points ...inbox.EventKind) (died bool) {
 	died = slices.Contains(append(points, inbox.Committing, inbox.Committed), crash)
 	if !died || crash == inbox.Committed {
@@ -180,8 +179,8 @@ func commits(crash inbox.EventKind, change func(), points ...inbox.EventKind) (d
 	return died
 }
 
-// leave takes a message out of the inbox. The next of its key may run.
-func (p *promise) leave(m *modelled) {
+// leave removes a message from the inbox and readies the next of its key.
+func (p *model) leave(m *modelled) {
 	p.rows = slices.DeleteFunc(p.rows, func(row *modelled) bool { return row == m })
 	m.place, m.suspect = "", false
 	for _, row := range p.rows {
@@ -194,8 +193,8 @@ func (p *promise) leave(m *modelled) {
 	}
 }
 
-// waits reports whether one of its key is before the message.
-func (p *promise) waits(m *modelled) bool {
+// waits reports whether the message has a predecessor in its key.
+func (p *model) waits(m *modelled) bool {
 	for _, row := range p.rows {
 		if row == m {
 			break
@@ -207,14 +206,14 @@ func (p *promise) waits(m *modelled) bool {
 	return false
 }
 
-func (p *promise) ordered(m *modelled) bool { return p.ordering != inbox.PerKey && m.key != "" }
+func (p *model) ordered(m *modelled) bool { return p.ordering != inbox.PerKey && m.key != "" }
 
-// killed reports whether a suspect has taken too many processes along: those that
-// the journal knows of, and the one that made it a suspect.
+// killed reports whether a suspect has reached the crash limit. The crash that
+// made it a suspect counts, although it is not in the journal.
 func (m *modelled) killed() bool { return m.deaths+1 >= modelDeaths }
 
-// ran is what the journal says once a suspect ran: who dies in its handler died of
-// it.
+// ran updates the journal after a suspect ran. Only a crash in its handler
+// counts.
 func (m *modelled) ran(died bool, crash inbox.EventKind) {
 	switch {
 	case !died:
@@ -224,8 +223,8 @@ func (m *modelled) ran(died bool, crash inbox.EventKind) {
 	}
 }
 
-// work handles all that is ready in the inbox, and what becomes so.
-func (p *promise) work() {
+// work handles stored messages until none is ready.
+func (p *model) work() {
 	for {
 		next := slices.IndexFunc(p.rows, func(row *modelled) bool { return row.place == ready })
 		if next < 0 {
@@ -235,8 +234,8 @@ func (p *promise) work() {
 	}
 }
 
-// step is what a worker does with a message.
-func (p *promise) step(m *modelled) {
+// step models a worker that handles one message.
+func (p *model) step(m *modelled) {
 	suspect := m.suspect
 	m.suspect = false
 	if m.outcome == handler.Processed || m.outcome == handler.Skipped {
@@ -248,17 +247,18 @@ func (p *promise) step(m *modelled) {
 	}
 	switch {
 	case suspect && m.killed():
-		p.die(m, dlq.Crashed, 0)
+		p.deadLetter(m, dlq.Crashed, 0)
 	case p.waits(m):
 		m.place = behind
 	default:
-		p.run(m, modelInAll, 0)
+		p.run(m, modelAttempts, 0)
 	}
 }
 
-// settledBefore ends the replay of a letter that came after its message was
-// replayed, or decided against, and the letter of that was deleted.
-func (p *promise) settledBefore(m *modelled) {
+// settledBefore ends the replay of a message that is already processed or
+// skipped. This happens if a new letter was written after its earlier letter
+// was purged.
+func (p *model) settledBefore(m *modelled) {
 	m.letter = dlq.Resolved
 	if m.outcome == handler.Skipped {
 		m.letter = dlq.Discarded

@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// hurried reports whether the inbox is empty, and else has what waits for a time
-// tried at once: a person who is in a hurry.
-func (b *testBundle) hurried(t *testing.T) bool {
+// runDelayedNow calls RunNow for all delayed messages and reports whether the
+// inbox is empty.
+func (b *testBundle) runDelayedNow(t *testing.T) bool {
 	t.Helper()
 	store := inbox.NewStore(b.Schema)
 	records, err := store.List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateDelayed, Limit: 1000})
@@ -28,8 +28,8 @@ func (b *testBundle) hurried(t *testing.T) bool {
 	return b.inboxRows(t) == 0
 }
 
-// Two programs work one consumer, as in a rolling deploy: the old one has no
-// handler for a type. It leaves those messages alone, and they keep their places.
+// In a rolling deploy, the old program has no handler for a new type. It
+// postpones those messages, and they keep their order.
 func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	t.Parallel()
 
@@ -60,7 +60,7 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > clock_timestamp() AND lease_owner IS NULL`) == 2
 	}, deadline, tick)
-	require.ElementsMatch(t, []string{"k000-0", "k001-4"}, h.seen(t), "what is behind waits")
+	require.ElementsMatch(t, []string{"k000-0", "k001-4"}, h.seen(t), "successors wait")
 	records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateDelayed})
 	require.NoError(t, err)
 	require.Len(t, records, 2)
@@ -70,13 +70,13 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	}
 
 	works(t, recent)
-	require.Eventually(t, func() bool { return b.hurried(t) }, deadline, tick)
+	require.Eventually(t, func() bool { return b.runDelayedNow(t) }, deadline, tick)
 	seen := h.ofKeys(t)
 	require.Equal(t, want, append(seen["k000"], seen["k001"]...))
 	require.Empty(t, b.letters(t))
 }
 
-// Somebody replays a dead letter where nobody has its handler: it waits for who has.
+// A replayed message waits for a process that has a handler for its type.
 func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	t.Parallel()
 
@@ -99,14 +99,15 @@ func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	require.Zero(t, b.effects(t, "evt_1"))
 
 	works(t, b.inbox(t, effect, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.hurried(t) }, deadline, tick)
+	require.Eventually(t, func() bool { return b.runDelayedNow(t) }, deadline, tick)
 	require.Equal(t, 1, b.effects(t, "evt_1"))
 	require.Equal(t, dlq.Resolved, b.letters(t)[0].State)
-	require.Equal(t, 1, b.letters(t)[0].Attempts, "it was not tried in vain")
+	require.Equal(t, 1, b.letters(t)[0].Attempts, "the old program spent no attempt")
 }
 
-// Nobody has had the handler for as long as a message may fail: a person must know.
-func TestWork_TypeOfNobody(t *testing.T) {
+// If no process has a handler within Retry.MaxAge, the message becomes a dead
+// letter.
+func TestWork_TypeWithoutHandler(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -120,8 +121,8 @@ func TestWork_TypeOfNobody(t *testing.T) {
 	require.Zero(t, b.inboxRows(t))
 }
 
-// Two consumers have one table. What the one cannot handle is not taken by the
-// other, and what the one decides does not touch the other's.
+// Two consumers share the table. Neither takes the other's messages, and a
+// decision affects only one consumer.
 func TestWork_AnotherConsumer(t *testing.T) {
 	t.Parallel()
 

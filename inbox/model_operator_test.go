@@ -6,8 +6,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// replay is a person's decision that a worker handles a dead message again.
-func (p *promise) replay(m *modelled) (decided bool) {
+// replay models Store.Replay.
+func (p *model) replay(m *modelled) (decided bool) {
 	if m.letter == dlq.Open {
 		kept := m.place == parked
 		p.enqueue(m)
@@ -18,8 +18,9 @@ func (p *promise) replay(m *modelled) (decided bool) {
 	return m.letter == dlq.Replaying
 }
 
-// replayHere is the same in a process that handles it at once, if it can.
-func (p *promise) replayHere(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
+// replayHere models Inbox.Replay, which handles the message immediately if
+// possible.
+func (p *model) replayHere(m *modelled, crash inbox.EventKind) (o handler.Outcome, died bool) {
 	if m.letter != dlq.Open && m.letter != dlq.Replaying {
 		return 0, false
 	}
@@ -38,16 +39,16 @@ func (p *promise) replayHere(m *modelled, crash inbox.EventKind) (o handler.Outc
 	}
 }
 
-// enqueue puts a dead message into the inbox, where it has no place in it.
-func (p *promise) enqueue(m *modelled) {
+// enqueue readies a dead message for replay, and adds its row if it has none.
+func (p *model) enqueue(m *modelled) {
 	if m.place == "" {
 		p.rows = append(p.rows, m)
 	}
 	m.place, m.letter, m.suspect, m.deaths = ready, dlq.Replaying, false, 0
 }
 
-// discard is a person's decision that a dead message is never handled.
-func (p *promise) discard(m *modelled) (decided bool) {
+// discard models Store.Discard.
+func (p *model) discard(m *modelled) (decided bool) {
 	open := m.letter == dlq.Open || m.letter == dlq.Replaying
 	if !open || m.outcome == handler.Processed || m.outcome == handler.Skipped {
 		return false
@@ -57,8 +58,8 @@ func (p *promise) discard(m *modelled) (decided bool) {
 	return true
 }
 
-// reopen takes that back: it is a new message, at the end of its key.
-func (p *promise) reopen(m *modelled) (decided bool) {
+// reopen models Store.Reopen. The message goes to the end of its key.
+func (p *model) reopen(m *modelled) (decided bool) {
 	if m.letter != dlq.Discarded || m.outcome != 0 && m.outcome != handler.Skipped {
 		return false
 	}
@@ -67,14 +68,14 @@ func (p *promise) reopen(m *modelled) (decided bool) {
 	return true
 }
 
-// forget deletes the records that nobody needs: neither the inbox nor a person.
-func (p *promise) forget() (forgotten []*modelled) {
+// forget purges the records that no stored message or open dead letter needs.
+func (p *model) forget() (forgotten []*modelled) {
 	needed := make(map[*modelled]bool)
 	for _, m := range p.messages {
 		switch open := m.letter == dlq.Open || m.letter == dlq.Replaying; {
 		case open && m.original == nil:
 			needed[m] = true
-		case open: // the id is the first one's
+		case open: // a mismatch uses the original's id
 			needed[m.original] = true
 		}
 	}
@@ -87,8 +88,8 @@ func (p *promise) forget() (forgotten []*modelled) {
 	return forgotten
 }
 
-// forgetLetters deletes the dead letters that a person is done with.
-func (p *promise) forgetLetters() {
+// forgetLetters purges resolved and discarded dead letters.
+func (p *model) forgetLetters() {
 	for _, m := range p.messages {
 		if m.letter == dlq.Resolved || m.letter == dlq.Discarded {
 			m.letter, m.reason = "", ""

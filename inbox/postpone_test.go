@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// What a handler got as an answer may be anything, and goes into its error.
-func TestRetry_ErrorThatIsNoText(t *testing.T) {
+// A handler's error may quote a response with arbitrary bytes.
+func TestRetry_BinaryErrorText(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -34,9 +34,9 @@ func TestRetry_ErrorThatIsNoText(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// An attempt counts, and its delay holds, also where the database takes its time to
-// note that.
-func TestRetry_NotedLate(t *testing.T) {
+// An attempt counts and its delay applies, even if recording it times out at
+// first.
+func TestRetry_RecordedLate(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -61,7 +61,7 @@ func TestRetry_NotedLate(t *testing.T) {
 	}
 	var first int
 	require.Eventually(t, func() bool { first = waits(); return first != 0 }, deadline, tick)
-	require.Eventually(t, func() bool { second := waits(); return second != first }, deadline, tick) // its time was up
+	require.Eventually(t, func() bool { second := waits(); return second != first }, deadline, tick) // the first statement timed out
 	require.NoError(t, tx.Rollback(t.Context()))
 
 	require.Eventually(t, func() bool {
@@ -70,9 +70,9 @@ func TestRetry_NotedLate(t *testing.T) {
 	require.Len(t, b.events.kinds(inbox.Claimed), 1)
 }
 
-// A database may be set to another isolation than the handlers' transactions: what
-// the engine does under a key's lock must see what its last holder did.
-func TestStrict_BehindInADatabaseOfRepeatableReads(t *testing.T) {
+// The database's default isolation may differ from that of the handlers. Under
+// a key's lock, the engine must still see the previous holder's changes.
+func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -84,22 +84,22 @@ func TestStrict_BehindInADatabaseOfRepeatableReads(t *testing.T) {
 	}
 	b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() + CASE WHEN ready_at IS NULL THEN interval '0' ELSE interval '1 hour' END`)
 
-	// While the second is put back behind the first, that one goes.
+	// Delete the first message while the worker moves the second behind it.
 	tx, err := b.Pool.BeginTx(t.Context(), pgx.TxOptions{IsoLevel: pgx.ReadCommitted})
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(context.Background()) }()
 	_, err = in.StoreTx(t.Context(), tx, keyed("evt_3", "k"))
 	require.NoError(t, err)
 	works(t, in)
-	b.keyIsWaitedFor(t)
+	b.awaitKeyLockWaiter(t)
 	_, err = tx.Exec(t.Context(), `DELETE FROM inbox_messages WHERE ready_at > clock_timestamp() + interval '30 minutes'`)
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(t.Context()))
 	require.Eventually(t, func() bool { return b.effects(t, "evt_2") == 1 && b.effects(t, "evt_3") == 1 }, deadline, tick)
 }
 
-// Attempts that take long, one after the other, take longer than the lease: they
-// count all the same, and no other worker has the message meanwhile.
+// Slow quick attempts together outlast the lease. They all count, and no other
+// worker takes the message meanwhile.
 func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	t.Parallel()
 
@@ -110,7 +110,7 @@ func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 		if _, err := tx.Exec(ctx, `SELECT pg_sleep(1.5)`); err != nil {
 			return err
 		}
-		return errors.New("the carrier's answer is no use")
+		return errors.New("invalid response from the carrier")
 	}
 	cfg := inbox.Config{
 		Lease: 3 * time.Second, HandlerTimeout: 1900 * time.Millisecond, WatchdogGrace: 50 * time.Millisecond,

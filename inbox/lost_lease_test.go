@@ -13,9 +13,10 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A worker froze with a message. When it wakes up, the message has died elsewhere:
-// that is for a person to decide, and what a person has decided stands.
-func TestWork_WakesUpWithAMessageThatIsDead(t *testing.T) {
+// A worker stalls with a leased message, and another worker dead-letters it.
+// When the first worker resumes, the message runs only if an operator has
+// replayed it.
+func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 	t.Parallel()
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
@@ -40,16 +41,16 @@ func TestWork_WakesUpWithAMessageThatIsDead(t *testing.T) {
 					return slow.running.Load() == 1 && b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL`) == 0
 				}, deadline, tick)
 
-				// Its lease is over, and another worker's handler refuses the message.
+				// The lease expires, and another worker's handler rejects the message.
 				b.exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp(), lease_owner = gen_random_uuid() WHERE message_text = 'evt_1'`)
 				stop := works(t, b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
 					return handler.Permanent(errors.New("unknown account"))
 				}, inbox.Config{Ordering: ordering}))
 				require.Eventually(t, func() bool { return len(b.letters(t)) == 1 }, deadline, tick)
 				stop()
-				people := inbox.NewStore(b.Schema)
+				store := inbox.NewStore(b.Schema)
 				if replayed {
-					require.NoError(t, people.Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
+					require.NoError(t, store.Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
 				}
 				close(slow.release)
 				if replayed {
@@ -58,7 +59,7 @@ func TestWork_WakesUpWithAMessageThatIsDead(t *testing.T) {
 					return
 				}
 				require.Eventually(t, func() bool { return frozen.Stats().Running+frozen.Stats().Waiting == 0 && b.effects(t, "slow") == 1 }, deadline, tick)
-				require.NoError(t, people.Discard(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
+				require.NoError(t, store.Discard(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
 				require.Zero(t, b.effects(t, "evt_1"))
 			})
 		}

@@ -16,19 +16,19 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// seen is what the database says, and what the model says it must.
-type seen struct {
+// snapshot is the comparable state of the database or the model.
+type snapshot struct {
 	rows    []string // in the order stored
 	records []string
 	letters []string
-	deaths  []string // that the journal holds
-	effects []string // since the last look
+	deaths  []string // from the journal
+	effects []string // since the last snapshot
 
-	leased []string // rows that a process holds, or held when it died: chance
+	leased []string // rows with a lease owner; not deterministic
 }
 
-// String is what must be equal.
-func (s seen) String() string {
+// String returns the parts that must match.
+func (s snapshot) String() string {
 	var text strings.Builder
 	for _, part := range []struct {
 		name  string
@@ -39,13 +39,13 @@ func (s seen) String() string {
 	return text.String()
 }
 
-// look reads what the database says.
-func (w *world) look(t *rapid.T, p *promise) seen {
+// snapshot reads the state of the database.
+func (w *system) snapshot(t *rapid.T, p *model) snapshot {
 	names := make(map[dedup.ID]string, len(p.messages))
 	for _, m := range p.messages {
 		names[m.id()] = m.name
 	}
-	var s seen
+	var s snapshot
 	b := &pgx.Batch{}
 	strs := func(into *[]string, sql string) {
 		b.Queue(sql).Query(func(rows pgx.Rows) (err error) {
@@ -82,9 +82,9 @@ func (w *world) look(t *rapid.T, p *promise) seen {
 	return s
 }
 
-// look is what the database must say.
-func (p *promise) look() seen {
-	var s seen
+// snapshot returns the expected state.
+func (p *model) snapshot() snapshot {
+	var s snapshot
 	for _, m := range p.rows {
 		s.rows = append(s.rows, fmt.Sprintf("%s %s", m.name, m.place))
 	}
@@ -110,9 +110,9 @@ func (p *promise) look() seen {
 	return s
 }
 
-// inOrder brings effects that may come in any order into one: those of different
-// keys, of none, and with PerKey those of one step.
-func (p *promise) inOrder(effects []string) []string {
+// inOrder sorts effects whose order is unspecified: those with different keys
+// or no key, and with PerKey all effects of one step.
+func (p *model) inOrder(effects []string) []string {
 	queue := func(name string) string {
 		if m := p.message(name); p.ordered(m) {
 			return m.key
@@ -123,23 +123,23 @@ func (p *promise) inOrder(effects []string) []string {
 	return effects
 }
 
-func (p *promise) message(name string) *modelled {
+func (p *model) message(name string) *modelled {
 	return p.messages[slices.IndexFunc(p.messages, func(m *modelled) bool { return m.name == name })]
 }
 
-// id is under what the message is claimed.
+// id returns the id under which the message is claimed.
 func (m *modelled) id() dedup.ID {
 	if m.original == nil {
 		return dedup.MessageID(m.name)
 	}
 	first := m.original.id()
 	print := dedup.Fingerprint(modelType, []byte(m.name))
-	return dedup.HashID(first[:], binary.BigEndian.AppendUint64(nil, uint64(print))) //nolint:gosec // the bits, not the value
+	return dedup.HashID(first[:], binary.BigEndian.AppendUint64(nil, uint64(print))) //nolint:gosec // only the bit pattern matters
 }
 
 const modelType = "order.paid"
 
-// message is the message as it is delivered.
+// message returns the message to deliver.
 func (m *modelled) message(again bool) *handler.Message {
 	msg := &handler.Message{ID: m.name, Type: modelType, Key: []byte(m.key), Payload: []byte(m.name)}
 	if m.original != nil {
@@ -149,15 +149,15 @@ func (m *modelled) message(again bool) *handler.Message {
 	return msg
 }
 
-// catchUp brings the model to where a process that died at work has left the inbox:
-// how far it came with each key is chance.
-func (p *promise) catchUp(left seen, fates map[string]*worldFate) {
+// catchUp advances the model to the state that a crashed worker left. The
+// worker's progress in each key is not deterministic.
+func (p *model) catchUp(left snapshot, behaviours map[string]*systemBehaviour) {
 	for _, m := range slices.Clone(p.rows) {
 		if m.place == ready && !slices.Contains(left.rows, m.name+" ready") {
 			p.step(m)
 		}
 		if m.place == ready {
-			m.fate = fates[m.name].fate
+			m.behaviour = behaviours[m.name].behaviour
 			m.suspect = slices.Contains(left.leased, m.name+" leased")
 		}
 	}
