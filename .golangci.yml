@@ -19,7 +19,7 @@ linters:
     - unused
   settings:
     errcheck:
-      exclude-functions: # a program cannot tell anybody that it cannot print
+      exclude-functions: # there is nowhere to report a failed print
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
@@ -38,12 +38,12 @@ linters:
     staticcheck:
       checks: [all]
 
-    # The floors of the house: arrows point down, never sideways. A package
-    # that is listed nowhere is on the top floor and may import all of them. In a
-    # lax list the longer prefix wins, and what is not denied is allowed.
+    # Package layers: a package imports only lower layers. An unlisted package
+    # is in the top layer and may import any other. In a lax list the longer
+    # prefix wins, and imports are allowed unless denied.
     depguard:
       rules:
-        ground:
+        base-layer:
           list-mode: lax
           files:
             - "**/handler/*.go"
@@ -62,7 +62,7 @@ linters:
             - github.com/semel-go/semel/internal/sqlstate
           deny:
             - pkg: github.com/semel-go/semel
-              desc: "the ground floor imports nothing of ours"
+              desc: "the base layer imports no other public package of Semel"
         stores-and-transports:
           list-mode: lax
           files:
@@ -91,7 +91,7 @@ linters:
             - github.com/semel-go/semel/schema
           deny:
             - pkg: github.com/semel-go/semel
-              desc: "stores and transports import only the ground floor, never each other"
+              desc: "stores and transports import only the base layer, never each other"
         http-transport:
           list-mode: lax
           files:
@@ -103,7 +103,7 @@ linters:
             - github.com/semel-go/semel/internal/evidence
           deny:
             - pkg: github.com/semel-go/semel
-              desc: "a transport over HTTP imports the ground floor, and of breaker/ also the one for HTTP"
+              desc: "an HTTP transport imports only the base layer and httpbreaker"
         ledger-of-calls:
           list-mode: lax
           files:
@@ -123,9 +123,9 @@ linters:
             - net/http/httptrace # does not import net/http
           deny:
             - pkg: github.com/semel-go/semel
-              desc: "the ledger of calls is part of dedup and imports only that and the ground floor"
+              desc: "dedup/calls imports only dedup and the base layer"
             - pkg: net/http
-              desc: "whoever calls by other means compiles no net/http"
+              desc: "users of other protocols must not have to compile net/http"
         engine:
           list-mode: lax
           files:
@@ -150,7 +150,7 @@ linters:
             - github.com/semel-go/semel/schema
           deny:
             - pkg: github.com/semel-go/semel
-              desc: "the engine imports stores and the ground floor; transports reach it as handler.Source"
+              desc: "the engine imports stores and the base layer; transports reach it as handler.Source"
         schedule:
           list-mode: strict
           files:
@@ -170,7 +170,7 @@ linters:
             - "**/transports/**/*_test.go"
           deny:
             - pkg: github.com/semel-go/semel/inbox$
-              desc: "a test that needs the engine belongs to a floor above"
+              desc: "a test that needs the engine belongs in a higher layer"
         no-http:
           list-mode: lax
           files:
@@ -188,7 +188,7 @@ linters:
             - "!$test"
           deny:
             - pkg: net/http
-              desc: "whoever wants only this package compiles no net/http"
+              desc: "users of this package must not have to compile net/http"
         kafka-client:
           list-mode: lax
           files:
@@ -202,7 +202,7 @@ linters:
             - "!**/bench/*.go"
           deny:
             - pkg: github.com/twmb/franz-go
-              desc: "only transports/kafka knows the Kafka client"
+              desc: "only transports/kafka imports the Kafka client"
         rabbitmq-client:
           list-mode: lax
           files:
@@ -216,7 +216,7 @@ linters:
             - "!**/bench/*.go"
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
-              desc: "only transports/rabbitmq knows the RabbitMQ client"
+              desc: "only transports/rabbitmq imports the RabbitMQ client"
         test-libraries:
           list-mode: lax
           files:
@@ -227,11 +227,11 @@ linters:
             - "!**/examples/**/*.go"
           deny:
             - pkg: github.com/stretchr/testify
-              desc: "testing libraries stay out of what users compile"
+              desc: "production code must not import testing libraries"
             - pkg: github.com/twmb/franz-go/pkg/kfake
-              desc: "the fake broker stays out of what users compile"
+              desc: "production code must not import the fake broker"
             - pkg: go.uber.org/goleak
-              desc: "testing libraries stay out of what users compile"
+              desc: "production code must not import testing libraries"
         require-only:
           list-mode: lax
           files:
@@ -243,7 +243,7 @@ linters:
   exclusions:
     rules:
       - path: _test\.go
-        linters: [containedctx] # a table of contexts is data
+        linters: [containedctx] # test tables may hold contexts
 
 formatters:
   enable:

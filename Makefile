@@ -1,4 +1,4 @@
-# "make" lists the targets. What CI runs is in .ci/run.
+# "make" lists the targets. .ci/run lists those that CI runs.
 
 SHELL := bash
 .DEFAULT_GOAL := help
@@ -18,12 +18,12 @@ TIMEOUT_ALL ?= 1h
 PKG ?= ./internal/systemtest ./transports/... ./outbox ./inbox ./...
 RUN ?=
 
-# What narrows make test-versions.
+# PostgreSQL major versions for make test-versions. Empty means all.
 VERSIONS ?=
 
-# N counted kills of consumers, EVENTS that are published while relays are
-# killed, and what narrows both, for make chaos. 0 leaves the ones or the others
-# out.
+# For make chaos: N is the number of consumer kills. EVENTS is the number of
+# events published while relays are killed. 0 skips that part. POINT and BROKER
+# narrow the run, and PLANT selects planted bugs.
 N      ?= 300
 EVENTS ?= 100000
 POINT  ?=
@@ -33,24 +33,24 @@ PLANT  ?=
 # A git revision. make chaos builds half of its consumers, callers and relays from it.
 OLD ?=
 
-# How many pairs of rounds, and how long a round, for make bench.
+# For make bench: the number of pairs of rounds, and the duration of a round.
 ROUNDS ?= 5
 FOR    ?= 5s
 
-# How long make soak soaks, and how many messages a second it sends to each broker.
+# For make soak: the duration, and the messages per second for each broker.
 SOAK_FOR  ?= 1h
 SOAK_RATE ?= 300
 
-# Where make examples runs them, and flags of the ledger, which takes a minute
-# of its own.
+# For make examples: the services to use, and flags for the ledger example. By
+# default the ledger runs for a minute.
 WHERE  ?= embedded real
 LEDGER ?=
 
-# How long make fuzz feeds each target, and what narrows it.
+# For make fuzz: the duration per target, and a filter on target names.
 FUZZ_FOR ?= 1m
 NAME     ?=
 
-# Each module is held to its own go.mod; go.work is for people.
+# Check each module against its own go.mod. go.work is only for development.
 export GOWORK := off
 
 # with_services runs a command with the addresses of the test services.
@@ -92,12 +92,12 @@ test-budget: services-up ## run make test and check its time and memory (UNDER="
 	@scripts/budget.sh $(UNDER)
 
 .PHONY: examples
-examples: $(if $(filter real,$(WHERE)),services-up) ## run the six examples on what they bring along, then on real services (WHERE=embedded LEDGER='-for 15s')
+examples: $(if $(filter real,$(WHERE)),services-up) ## run the six examples on embedded services, then on real services (WHERE=embedded LEDGER='-for 15s')
 	@$(if $(filter embedded,$(WHERE)),LEDGER='$(LEDGER)' scripts/examples.sh embedded)
 	@$(if $(filter real,$(WHERE)),$(with_services) LEDGER='$(LEDGER)' scripts/examples.sh real)
 
 .PHONY: test-versions
-test-versions: ## run the tests of all that speaks SQL on PostgreSQL 14 to 18 (VERSIONS="14 18")
+test-versions: ## run the database tests on PostgreSQL 14 to 18 (VERSIONS="14 18")
 	@scripts/versions.sh $(VERSIONS)
 
 .PHONY: test-released
@@ -129,17 +129,17 @@ chaos: services-up ## kill consumers, callers, archivers and relays at every cra
 	@$(with_services) go run ./internal/chaos -n '$(N)' -relay-events '$(EVENTS)' -point '$(POINT)' -broker '$(BROKER)' -plant '$(PLANT)' -old '$(OLD)'
 
 .PHONY: bench
-bench: services-up ## measure what it costs, as ratios (RUN= ROUNDS=5 FOR=5s; bench/README.md says what is what)
+bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s; see bench/README.md)
 	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR)
 
 .PHONY: fuzz
-fuzz: ## feed every fuzz target with new input for a minute each (NAME= FUZZ_FOR=1m)
+fuzz: ## run each fuzz target for a minute (NAME= FUZZ_FOR=1m)
 	@FUZZ_FOR='$(FUZZ_FOR)' scripts/fuzz.sh '$(NAME)'
 
-# First the cases that make test scales down, at full length.
+# The soak first runs, at full size, the tests that make test scales down.
 .PHONY: soak
 soak: export SEMEL_TEST_ALL := 1
-soak: services-up ## run under load and disturbances for an hour; fail if it loses, doubles or grows (SOAK_FOR=1h)
+soak: services-up ## run under load and faults for an hour; fail on lost or doubled effects, or on leaks (SOAK_FOR=1h)
 	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m go test -count=1 -timeout 1h -run '^(TestOutage_|TestChurn_)' ./internal/systemtest
 	@$(with_services) SEMEL_TEST_PUBLISHED=5000000 go test -count=1 -timeout 1h -run '^TestPlans_' ./outbox
 	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 go test -count=1 -timeout 1h -run '^(TestPlans_BesideWaitingRows|TestPlans_BlockedKeys|TestWork_ManyWaitForTheirNextAttempt|TestStrict_ManyBehind)$$' ./inbox ./inbox/internal/stored
@@ -147,11 +147,11 @@ soak: services-up ## run under load and disturbances for an hour; fail if it los
 	@$(with_services) go run ./internal/soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -plant '$(PLANT)'
 
 .PHONY: services-up
-services-up: ## start PostgreSQL, Kafka and RabbitMQ, unless they run or are named
+services-up: ## start PostgreSQL, Kafka and RabbitMQ, unless running or set in the environment
 	@scripts/services.sh up
 
 .PHONY: services-down
-services-down: ## stop what services-up has started
+services-down: ## stop the services that services-up started
 	@scripts/services.sh down
 
 .PHONY: tools

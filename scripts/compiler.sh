@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Sees to it that there is a C compiler: go test -race needs one.
+# Installs a C compiler if it is missing. go test -race needs one.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -1,17 +1,16 @@
 #!/usr/bin/env bash
-# Runs the examples as their users do, and holds the RESULT line of each to what
-# is promised of it.
+# Runs the examples as a user would, and checks the RESULT line of each.
 #
-#   scripts/examples.sh embedded         on what they bring along
-#   scripts/examples.sh real             on the services that are named or up
+#   scripts/examples.sh embedded         on embedded services
+#   scripts/examples.sh real             on the services in the environment
 #   scripts/examples.sh embedded ledger  only this one
 #
-# LEDGER are flags of the ledger, which takes a minute of its own.
+# LEDGER holds flags for the ledger example, which runs for a minute by default.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../examples"
 export GOWORK=off
 
-# What each RESULT line counts, in this order. What must be none is in capitals.
+# The counters of each RESULT line, in order. Upper-case counters must be zero.
 declare -A keys=(
 	[payments]='produced distinct handled duplicates dead LOST DOUBLED forged_refused superseded shipped invoiced'
 	[einvoice]='orders invoices MISSING LOST DOUBLED dead ATTEMPTS_IN_OUTAGE'
@@ -21,7 +20,7 @@ declare -A keys=(
 	[ledger]='offered achieved send_success SEND_FAIL lag_p99_ms LOST DOUBLED'
 )
 
-# check says what is wrong with line $2 of example $1, and nothing if it is well.
+# check prints the expected pattern if line $2 of example $1 does not match it.
 check() {
 	local pattern=RESULT key
 	for key in ${keys[$1]}; do
@@ -33,8 +32,8 @@ check() {
 	[[ $2 =~ ^$pattern$ ]] || echo "want $pattern"
 }
 
-# one runs example $1 and prints a line about it.
-one() {
+# run_example runs example $1 and prints a summary line.
+run_example() {
 	local began=$SECONDS status=0 flags=() result wrong
 	[ "$1" != ledger ] || read -ra flags <<<"${LEDGER:-}"
 	"$bin/$1" "${flags[@]}" >"$bin/$1.out" 2>&1 || status=$?
@@ -53,19 +52,19 @@ shift
 [ $# -gt 0 ] || set -- payments einvoice merchants orders edihub ledger
 case $where in
 embedded) unset DATABASE_URL KAFKA_BROKERS AMQP_URL ;;
-real) : "${DATABASE_URL:?names no PostgreSQL}" "${KAFKA_BROKERS:?names no Kafka}" ;;
+real) : "${DATABASE_URL:?must be set}" "${KAFKA_BROKERS:?must be set}" ;;
 *) echo "examples: $where is neither embedded nor real" >&2 && exit 2 ;;
 esac
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 for name in "$@"; do
-	[ -n "${keys[$name]:-}" ] || { echo "examples: there is no example $name" >&2 && exit 2; }
+	[ -n "${keys[$name]:-}" ] || { echo "examples: unknown example $name" >&2 && exit 2; }
 	go build -o "$bin/$name" "./$name"
 done
 
-# Ctrl-C does not reach what runs in the background.
+# Ctrl-C does not reach background jobs.
 trap 'trap "" TERM; kill 0; wait; exit 130' INT TERM
-# Two at a time, since they wait a lot; but the ledger takes all there is.
+# Examples mostly wait, so two run at a time. The ledger needs all cores.
 failed=0
 running=()
 for name in "$@"; do
@@ -73,7 +72,7 @@ for name in "$@"; do
 		for pid in "${running[@]}"; do wait "$pid" || failed=1; done
 		running=()
 	fi
-	one "$name" &
+	run_example "$name" &
 	running+=($!)
 done
 for pid in "${running[@]}"; do wait "$pid" || failed=1; done

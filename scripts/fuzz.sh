@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Runs every fuzz target of this module and of the examples, one after the other: Go
-# takes one target of one package at a time.
+# Runs the fuzz targets of this module and of the examples sequentially, because
+# Go fuzzes only one target at a time.
 #
 #   scripts/fuzz.sh                     each for a minute
-#   FUZZ_FOR=10m scripts/fuzz.sh Stripe those whose name has Stripe in it
+#   FUZZ_FOR=10m scripts/fuzz.sh Stripe targets whose name contains Stripe
 #
-# An input that breaks a test is kept in testdata/fuzz of its package: commit it with
-# the fix, and it is run with the other tests from then on.
+# A failing input is saved in the package's testdata/fuzz. Commit it with the
+# fix to make it a regression test.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Runs "go test" with the given flags on the given packages, and a test that
-# fails beside all the others once more, alone: many at once on few cores make
-# each other late. docs/adr/0017-a-second-run-of-a-failed-test.md says what this does not excuse.
+# Runs "go test" with the given flags on the given packages. A failed test is
+# rerun once, alone, because parallel tests on few cores can time out. ADR 0017
+# lists the failures that count even if the rerun passes.
 #
 #   scripts/gotest.sh "./..." -race -count=1
 set -euo pipefail
@@ -27,22 +27,22 @@ status=0
 	--rerun-fails-report "$work/again" --jsonfile "$work/events" --packages "$packages" -- -vet=off "$@" || status=$?
 [ -z "${SEMEL_TEST_EVENTS:-}" ] || cat "$work/events" >>"$SEMEL_TEST_EVENTS" # for scripts/budget.sh
 
-# failed prints the packages of the events that end with "fail", those of tests
-# (-E) or of whole packages (-vE).
+# failed prints the packages with a "fail" event of a test (-E) or of the whole
+# package (-vE).
 failed() { grep '"Action":"fail"' "$work/events" | grep "$1" '"Test":' | sed -E 's/.*"Package":"([^"]*)".*/\1/' | sort -u; }
 
-excuse() {
+check_first_run() {
 	if grep -q 'PROMISE BROKEN' "$work/events"; then
-		echo "a promise was broken, though not when tried again: above is what the test said" >&2
+		echo "a test reported a broken promise, although its rerun passed: see the output above" >&2
 		return 1
 	fi
 	local package
 	for package in $(comm -23 <(failed -vE) <(failed -E)); do
-		echo "$package failed, and no test of it: a goroutine was left over, or the program ended" >&2
+		echo "$package failed outside its tests: a goroutine leaked or the test binary exited" >&2
 		grep -F "\"Package\":\"$package\"" "$work/events" | grep '"Action":"output"' | grep -v '"Test":' >&2
 		return 1
 	done
 }
-[ "$status" != 0 ] || excuse || status=1
+[ "$status" != 0 ] || check_first_run || status=1
 [ ! -s "$work/again" ] || sed 's/^/FLAKY /' "$work/again"
 exit "$status"

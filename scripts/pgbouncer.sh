@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Sees to it that there is a PgBouncer: some tests start one of their own.
+# Installs PgBouncer if it is missing. Some tests start their own instance.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Sees to it that there is Psycopg: a test writes to the outbox from Python.
+# Installs Psycopg if it is missing. A test writes to the outbox from Python.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -9,7 +9,8 @@ for file in process install; do
 	. "$root/scripts/services/$file.sh"
 done
 
-# The package is one of the system's Python, which may not be the first on the PATH.
+# The package is installed for the system's Python, which may not be first in
+# PATH.
 if ! /usr/bin/python3 -c 'import psycopg2' 2>/dev/null && ! python3 -c 'import psycopg2' 2>/dev/null; then
 	mkdir -p "$state"
 	install "install Python 3 and Psycopg 2 yourself" python3-psycopg2

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# The services our tests run against: PostgreSQL, Apache Kafka, RabbitMQ.
+# Manages the test services: PostgreSQL, Apache Kafka and RabbitMQ.
 #
-#   scripts/services.sh up      start what is missing, write .services/env
-#   scripts/services.sh down    stop what up has started
-#   scripts/services.sh env     print .services/env
-#   scripts/services.sh status  one line for each service
+#   scripts/services.sh up      Start missing services, write .services/env.
+#   scripts/services.sh down    Stop the services that up started.
+#   scripts/services.sh env     Print .services/env.
+#   scripts/services.sh status  Print one line for each service.
 #
-# They listen on loopback, on ports of their own, and keep their data in the
-# ignored folder .services. A service named by DATABASE_URL, KAFKA_BROKERS or
-# AMQP_URL is used as it is: up only checks that it answers, down leaves it be.
+# They listen on free loopback ports and keep their data in the ignored folder
+# .services. If DATABASE_URL, KAFKA_BROKERS or AMQP_URL is set, that service is
+# external: up only checks that it responds, and down ignores it.
 set -euo pipefail
 
 if ((BASH_VERSINFO[0] < 5)); then
@@ -27,8 +27,8 @@ done
 services=(postgres kafka rabbitmq)
 declare -A variable=([postgres]=DATABASE_URL [kafka]=KAFKA_BROKERS [rabbitmq]=AMQP_URL)
 
-# named tells whether the environment names a service that is not ours. Our
-# own address, from a shell that has read .services/env, does not count.
+# named reports whether the environment names an external service for $1. An
+# address from .services/env does not count.
 named() {
 	local value=${!variable[$1]:-}
 	[ -n "$value" ] && [ "$value" != "$(cat "$state/$1/url" 2>/dev/null)" ]
@@ -58,11 +58,11 @@ up() {
 	for job in "${jobs[@]}"; do
 		wait "$job" || failed=1
 	done
-	[ "$failed" = 0 ] || fail "not every service is up; what it said is in $state/*/out"
+	[ "$failed" = 0 ] || fail "a service did not start: see $state/*/out"
 	write_env
 }
 
-# begin starts one service of ours, unless it runs, and waits until it answers.
+# begin starts service $1 unless it is running, and waits until it responds.
 begin() {
 	if alive "$1"; then
 		wait_until "$1" accepts "$(cat "$state/$1/port")"
@@ -81,7 +81,7 @@ where() {
 	[ ! -s "$state/$1/version" ] || printf ', version %s' "$(cat "$state/$1/version")"
 }
 
-# write_env replaces .services/env in one step, for those who read it meanwhile.
+# write_env replaces .services/env atomically, for concurrent readers.
 write_env() {
 	local name value
 	for name in "${services[@]}"; do
@@ -106,7 +106,7 @@ status() {
 	local name
 	for name in "${services[@]}"; do
 		if named "$name"; then
-			say "$name" "is named by ${variable[$name]}"
+			say "$name" "is external, set by ${variable[$name]}"
 		elif alive "$name"; then
 			say "$name" "is up on $(where "$name")"
 		else
@@ -124,7 +124,7 @@ up | down)
 	umask 077
 	mkdir -p "$state"
 	[ -w "$state" ] || fail "$state belongs to another user: remove it, or work in a checkout of your own"
-	chmod 755 "$state" # the database's own user passes through it
+	chmod 755 "$state" # the database's user must traverse it
 	lock
 	"$1"
 	;;

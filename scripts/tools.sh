@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the tools of "make lint" and "make test" into the ignored folder bin,
-# once for each version: all of them, or those that are named.
+# Installs the named tools into the ignored folder bin, once per version. The
+# default is the tools of "make lint" and "make test".
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -21,6 +21,6 @@ for name in "$@"; do
 	golangci-lint) tool golangci-lint v2.15.0 github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
 	gotestsum) tool gotestsum v1.13.0 gotest.tools/gotestsum ;;
 	apidiff) tool apidiff v0.0.0-20261211212107-2c960c75c82f golang.org/x/exp/cmd/apidiff ;;
-	*) echo "tools: there is no tool $name" >&2 && exit 2 ;;
+	*) echo "tools: unknown tool $name" >&2 && exit 2 ;;
 	esac
 done

@@ -1,7 +1,7 @@
-# Packages. On Debian and its kin what is missing is installed; elsewhere we
-# say what to do.
+# Installs missing packages on Debian-based systems. On other systems it prints
+# instructions.
 
-# install_for installs what the services named need and lack.
+# install_for installs the missing packages of the named services.
 install_for() {
 	local name packages=()
 	local otherwise="start PostgreSQL, Kafka and RabbitMQ yourself and set DATABASE_URL, KAFKA_BROKERS and AMQP_URL"
@@ -14,8 +14,8 @@ install_for() {
 	install "$otherwise" "${packages[@]}"
 }
 
-# install OTHERWISE PACKAGE... installs packages; OTHERWISE says what a person
-# can do where that is impossible.
+# install OTHERWISE PACKAGE... installs packages. OTHERWISE is the advice to
+# print if that fails.
 install() {
 	local otherwise=$1 out=$state/install.out
 	shift
@@ -23,12 +23,12 @@ install() {
 	say install "$*"
 	if ! { apt_get update && apt_get install --no-install-recommends "$@"; } >"$out" 2>&1; then
 		tail -n 20 "$out" >&2
-		fail "cannot install $*; above is the end of $out. Run as root, or install them by hand, or $otherwise"
+		fail "cannot install $*; above is the end of $out. Run as root, or install them manually, or $otherwise"
 	fi
 }
 
-# apt_get runs as root, by sudo where that asks nothing. RUNLEVEL=1 keeps
-# packages from starting a server of their own where there is no systemd.
+# apt_get runs as root, with non-interactive sudo if needed. Without systemd,
+# RUNLEVEL=1 keeps packages from starting their servers.
 apt_get() {
 	local sudo=()
 	[ "$(id -u)" = 0 ] || sudo=(sudo -n)
@@ -36,8 +36,8 @@ apt_get() {
 		apt-get -y -q -o DPkg::Lock::Timeout=600 "$@" 9>&-
 }
 
-# no_default_cluster keeps the postgresql package from creating and starting a
-# cluster that nobody asked for. A setting that is there already stays.
+# no_default_cluster keeps the postgresql package from creating and starting its
+# default cluster. An existing configuration is kept.
 no_default_cluster() {
 	local conf=/etc/postgresql-common/createcluster.conf
 	if [ "$(id -u)" = 0 ] && [ ! -e "$conf" ]; then
@@ -46,8 +46,8 @@ no_default_cluster() {
 	fi
 }
 
-# maven runs Maven. It caches in the home that the system has for this user, if
-# there is one.
+# maven runs Maven. The cache is in the user's home if that is writable, and
+# otherwise in $state.
 maven() {
 	local cache=()
 	[ -w "$(getent passwd "$(id -u)" | cut -d : -f 6)" ] || cache=(-Dmaven.repo.local="$state/maven")

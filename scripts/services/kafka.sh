@@ -6,8 +6,8 @@ kafka_packages() {
 	[ -d "$state/kafka/jars" ] || command -v mvn >/dev/null || echo maven
 }
 
-# kafka_jars fetches into a folder aside, so that a broken download is never
-# taken for a whole one.
+# kafka_jars downloads into a temporary folder, so that a partial download is
+# never used.
 kafka_jars() {
 	local dir=$state/kafka
 	[ ! -d "$dir/jars" ] || return 0
@@ -39,7 +39,7 @@ kafka_properties() {
 		share.coordinator.state.topic.min.isr=1
 		share.coordinator.state.topic.num.partitions=5
 
-		# A killed member, or a killed broker, is noticed soon.
+		# Detect a killed member or broker quickly.
 		group.initial.rebalance.delay.ms=0
 		group.min.session.timeout.ms=500
 		group.consumer.min.session.timeout.ms=500
@@ -47,11 +47,11 @@ kafka_properties() {
 		broker.session.timeout.ms=3000
 		broker.heartbeat.interval.ms=500
 
-		# A payload of 10 MB passes, with room for its headers.
+		# Allow a payload of 10 MB plus headers.
 		message.max.bytes=16777216
 		replica.fetch.max.bytes=16777216
 
-		# A mistyped topic is an error, and a record dated long ago stays.
+		# Reject mistyped topics, and keep records with old timestamps.
 		auto.create.topics.enable=false
 		log.retention.ms=-1
 
@@ -80,7 +80,7 @@ kafka_start() {
 			{ tail -n 20 "$dir/out" >&2; fail "cannot format the data folder of Kafka"; }
 	fi
 	setsid "${java[@]}" kafka.Kafka "$dir/server.properties" >>"$dir/out" 2>&1 </dev/null 9>&- &
-	remember kafka $!
+	record_pid kafka $!
 	wait_until kafka accepts "$port"
 }
 

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# A RabbitMQ node that a test may kill, beside the one that all tests share.
+# Runs a private RabbitMQ node that a test may kill.
 #
-#   scripts/services/node.sh run DIR OWNER [management]    become a node with its data in DIR/rabbitmq
-#   scripts/services/node.sh end DIR                       end its name server
+#   scripts/services/node.sh run DIR OWNER [management]    exec a node with its data in DIR/rabbitmq
+#   scripts/services/node.sh end DIR                       stop its epmd
 #   scripts/services/node.sh ctl DIR ...                   run rabbitmqctl on it
 #   scripts/services/node.sh installed ''                  succeed if RabbitMQ is installed
 #
-# DIR/rabbitmq/url has its address, DIR/rabbitmq/management that of its management
-# API, if it is to have one. Both are the same each time DIR is run. The node is
-# killed when the process OWNER has gone. With .services as DIR, ctl works on the
-# shared node.
+# DIR/rabbitmq/url holds the node's address. DIR/rabbitmq/management holds the
+# address of the management API, if enabled. Both stay the same across restarts.
+# The node is killed when the process OWNER exits. With .services as DIR, ctl
+# works on the shared node.
 set -euo pipefail
 
 command=$1 state=$2
@@ -26,7 +26,7 @@ run() {
 	umask 077
 	mkdir -p "$dir"
 	if [ ! -s "$dir/port" ]; then
-		# At random, because others choose at the same moment.
+		# Start at a random port, because other nodes choose concurrently.
 		choose_port rabbitmq $((20000 + RANDOM % 1100 * 10)) 10 >"$dir/port.new"
 		mv "$dir/port.new" "$dir/port"
 		echo "amqp://guest:guest@127.0.0.1:$(cat "$dir/port")/" >"$dir/url"
@@ -46,19 +46,19 @@ run() {
 	exec setsid "$rabbitmq_server"
 }
 
-# watch kills process $2, and ends its name server, when process $1 has gone.
+# watch kills process $2 and stops its epmd when process $1 exits.
 watch() {
 	while kill -0 "$2"; do
 		kill -0 "$1" || kill -s KILL "$2"
 		sleep 1
 	done
-	kill -0 "$1" || rabbitmq_end_names
+	kill -0 "$1" || rabbitmq_stop_epmd
 }
 
 case $command in
 run) run "$@" ;;
 installed) [ -x "$rabbitmq_server" ] ;;
-end) rabbitmq_end_names ;;
+end) rabbitmq_stop_epmd ;;
 ctl)
 	rabbitmq_env "$(cat "$dir/port")"
 	exec "${rabbitmq_server%/*}/rabbitmqctl" --quiet "$@"

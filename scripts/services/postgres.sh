@@ -1,5 +1,5 @@
-# PostgreSQL, from PATH or the distribution. It refuses to run as root, so
-# under root the server is the user nobody.
+# PostgreSQL, from PATH or the distribution. It refuses to run as root, so under
+# root the server runs as uid 65534.
 
 postgres_bin() {
 	local dir
@@ -16,9 +16,9 @@ postgres_packages() {
 	postgres_bin >/dev/null || echo postgresql
 }
 
-# become turns this shell into a command of the database's user, away from
-# folders that are closed to it and from settings that are not ours.
-become() {
+# exec_unprivileged replaces this shell with a command run as the database's
+# user. It clears the environment and changes to /, which that user can access.
+exec_unprivileged() {
 	local as=()
 	[ "$(id -u)" != 0 ] || as=(setpriv --reuid=65534 --regid=65534 --clear-groups)
 	cd /
@@ -26,13 +26,13 @@ become() {
 	exec "${as[@]}" env -i PATH="$PATH" HOME=/nonexistent LC_ALL=C TZ=UTC "$@"
 }
 
-unprivileged() { (become "$@"); }
+unprivileged() { (exec_unprivileged "$@"); }
 
-# within_reach prints folder $1, making it if it is missing: ours, or, where the
-# database's user cannot pass to it, one under /tmp that ours is a link to.
-within_reach() {
+# accessible_dir creates folder $1 if needed and prints its real path. If the
+# database's user cannot reach $1, it is a link to a folder under /tmp.
+accessible_dir() {
 	if [ ! -d "$1" ]; then
-		rm -f "$1" # a link whose folder is gone
+		rm -f "$1" # a dangling link
 		chmod 755 "${1%/*}"
 		if unprivileged test -x "${1%/*}"; then
 			mkdir "$1"
@@ -71,8 +71,8 @@ postgres_create() {
 	rm -f "$file"
 }
 
-# postgres_clear removes what a killed server leaves: children at work, and a
-# pid file that keeps the next one from starting while the pid is a zombie.
+# postgres_clear removes the child processes and the pid file of a killed
+# server. The file would block the next start while the pid is a zombie.
 postgres_clear() {
 	local cwd pid
 	for cwd in /proc/[0-9]*/cwd; do
@@ -85,23 +85,23 @@ postgres_clear() {
 postgres_start() {
 	local bin data port dir=$state/postgres
 	bin=$(postgres_bin)
-	data=$(within_reach "$dir/data")
+	data=$(accessible_dir "$dir/data")
 	[ -s "$data/PG_VERSION" ] && [ -s "$dir/password" ] || postgres_create "$data" "$bin"
 	postgres_clear "$data"
 	port=$(choose_port postgres 15499 1)
 	echo "$port" >"$dir/port"
 	echo "postgres://semel:$(cat "$dir/password")@127.0.0.1:$port/postgres?sslmode=disable" >"$dir/url"
 	# Sized for a small test machine. fsync stays on: the crash tests need it.
-	become setsid "$bin/postgres" -D "$data" -p "$port" \
+	exec_unprivileged setsid "$bin/postgres" -D "$data" -p "$port" \
 		-c listen_addresses=127.0.0.1 -c unix_socket_directories= \
 		-c max_connections=500 -c shared_buffers=256MB -c max_wal_size=2GB -c wal_level=logical \
 		-c log_checkpoints=off -c log_min_error_statement=panic \
 		>>"$dir/out" 2>&1 </dev/null &
-	remember postgres $!
+	record_pid postgres $!
 	wait_until postgres postgres_ready "$data"
 }
 
-# postgres_ready reads what pg_ctl reads; not every package has pg_isready.
+# postgres_ready reads the pid file like pg_ctl. Some packages lack pg_isready.
 postgres_ready() { [[ $(sed -n 8p "$1/postmaster.pid" 2>/dev/null) == ready* ]]; }
 
 # INT is the fast shutdown: it does not wait for clients.

@@ -1,5 +1,5 @@
-# Processes and ports. A service keeps in .services/NAME: pid (and when that
-# process was born), port, url, and out, what it printed.
+# Processes and ports. Each service has these files in .services/NAME: pid (with
+# the process's start time), port, url, and out (its output).
 
 say() { printf '%-9s %s\n' "$1" "$2"; }
 
@@ -8,18 +8,17 @@ fail() {
 	exit 1
 }
 
-# lock lets one up or down run at a time, of all checkouts of this user, so
-# that no two choose the same port. Servers are started with 9>&-, or they
-# would hold the lock for as long as they live.
+# lock serializes up and down across this user's checkouts, so that they choose
+# different ports. Servers start with 9>&- so that they do not inherit the lock.
 lock() {
 	command -v flock >/dev/null || return 0 # not Linux: nothing is started
 	exec 9>"${TMPDIR:-/tmp}/semel-services-$(id -u).lock"
 	flock -w 600 9 || fail "another services.sh has been busy for ten minutes"
 }
 
-# birth prints when process $1 began, in ticks since boot. It fails for one
-# that is gone, and for a zombie: nobody may be there to reap it.
-birth() {
+# start_time prints when process $1 started, in ticks since boot. It fails for
+# an exited process, including a zombie, which may never be reaped.
+start_time() {
 	local stat
 	stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 1
 	# shellcheck disable=SC2086 # the fields after the command's name, split
@@ -27,20 +26,20 @@ birth() {
 	[ "$1" != Z ] && echo "${20}"
 }
 
-# remember notes that process $2 is service $1.
-remember() { echo "$2 $(birth "$2")" >"$state/$1/pid"; }
+# record_pid records process $2 as service $1.
+record_pid() { echo "$2 $(start_time "$2")" >"$state/$1/pid"; }
 
-# alive tells whether the process we started as service $1 still runs. A pid
-# alone would not do: after a reboot it may be anybody's.
+# alive reports whether the process of service $1 still runs. It also compares
+# the start time, because pids are reused after a reboot.
 alive() {
-	local pid born
-	read -r pid born 2>/dev/null <"$state/$1/pid" && [ "$(birth "$pid")" = "$born" ]
+	local pid started
+	read -r pid started 2>/dev/null <"$state/$1/pid" && [ "$(start_time "$pid")" = "$started" ]
 }
 
 accepts() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
-# choose_port prints the first base from $2 up, in steps of 10, at which all
-# $3 ports in a row are free. It begins with the one service $1 had before.
+# choose_port prints the first of $3 consecutive free ports. It searches in
+# steps of 10, from the previous port of service $1 or else from $2.
 choose_port() {
 	local base=$2 i
 	[ -s "$state/$1/port" ] && base=$(cat "$state/$1/port")
@@ -55,8 +54,8 @@ choose_port() {
 	echo "$base"
 }
 
-# wait_until runs the check $2... until it holds, for at most 3 minutes; it gives
-# up at once when service $1 has died.
+# wait_until repeats the check $2... until it succeeds, for at most 3 minutes.
+# It fails immediately if service $1 exits.
 wait_until() {
 	local name=$1 deadline=$((SECONDS + 180))
 	shift

@@ -1,4 +1,4 @@
-# RabbitMQ: a node of our own, with its own name server. The build comes from
+# RabbitMQ: a local node with its own epmd. The build comes from
 # conda-forge, or from the distribution where micromamba is missing.
 # SEMEL_RABBITMQ=distribution chooses the distribution's build in any case.
 
@@ -38,9 +38,8 @@ rabbitmq_version() {
 	echo "${plugin##*/rabbit-}"
 }
 
-# rabbitmq_env sets what the node on port $1 needs: the next port for its
-# peers, the one after for its name server, then some for its tools. The tenth is
-# for its management API.
+# rabbitmq_env sets the environment of the node on port $1. Port $1+1 is for
+# peers, +2 for epmd, +3 to +8 for CLI tools, and +9 for the management API.
 rabbitmq_env() {
 	local dir=$state/rabbitmq
 	! rabbitmq_from_conda || export PATH=$rabbitmq_prefix/bin:$PATH
@@ -58,9 +57,9 @@ rabbitmq_env() {
 	unset RABBITMQ_LOGS
 }
 
-# rabbitmq_config writes the configuration of a node into folder $1. Its management
-# API listens on port $2, if that is given: it counts every message, so the node
-# that all tests and benchmarks share has none.
+# rabbitmq_config writes a node's configuration into folder $1. Port $2, if
+# given, enables the management API. That API counts every message, so the node
+# shared by tests and benchmarks runs without it.
 rabbitmq_config() {
 	mkdir -p "$1/home"
 	cat >"$1/rabbitmq.conf" <<-END
@@ -81,7 +80,7 @@ rabbitmq_start() {
 	local dir=$state/rabbitmq port
 	rabbitmq_fetch
 	rabbitmq_version >"$dir/version"
-	rabbitmq_end_names # of a node that was killed; it holds one of our ports
+	rabbitmq_stop_epmd # a killed node's epmd would hold one of the ports
 	port=$(choose_port rabbitmq 15791 10)
 	echo "$port" >"$dir/port"
 	echo "amqp://guest:guest@127.0.0.1:$port/" >"$dir/url"
@@ -92,18 +91,18 @@ rabbitmq_start() {
 		export RABBITMQ_ALLOW_INPUT=1 RABBITMQ_SERVER_START_ARGS="-noinput +S 2:2"
 		exec setsid "$rabbitmq_server" >>"$dir/out" 2>&1 </dev/null 9>&-
 	) &
-	remember rabbitmq $!
+	record_pid rabbitmq $!
 	wait_until rabbitmq accepts "$port"
 }
 
 rabbitmq_stop() {
 	stop rabbitmq TERM
-	rabbitmq_end_names
+	rabbitmq_stop_epmd
 }
 
-# rabbitmq_end_names ends the name server, which outlives its node. It does
-# nothing while a node is left.
-rabbitmq_end_names() {
+# rabbitmq_stop_epmd stops epmd, Erlang's name server, which outlives its node.
+# It does nothing while a node is running.
+rabbitmq_stop_epmd() {
 	[ -s "$state/rabbitmq/port" ] || return 0
 	(
 		rabbitmq_env "$(cat "$state/rabbitmq/port")"
