@@ -5,18 +5,17 @@ import (
 	"sync"
 )
 
-// budget bounds the messages, and the bytes of their payloads, that one run
-// holds. One message is always let in, however large it is. They are let in as
-// they come: else small ones would use up the room that a large one waits for.
+// budget bounds the messages and payload bytes that one run holds. One message always
+// fits, however large. Messages enter in order, so small ones cannot starve a large one.
 type budget struct {
 	maxMessages, maxBytes int
 
-	turn chan struct{} // one place: held by the one that looks for room
+	turn chan struct{} // capacity 1, held by the first waiter
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	messages int
 	bytes    int
-	room     chan struct{} // closed when something is given back; nil while nobody waits
+	room     chan struct{} // closed by give; nil while no caller waits
 }
 
 func newBudget(maxMessages, maxBytes int) *budget {

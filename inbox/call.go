@@ -33,7 +33,7 @@ type call struct {
 	f         handler.Func
 	tx        pgx.Tx
 	start     func()
-	done      chan error  // one place
+	done      chan error  // capacity 1
 	concluded atomic.Bool // swapped by both sides, so that the second one knows
 }
 
@@ -54,7 +54,7 @@ func (t *task) guarded(ctx context.Context, f handler.Func, tx pgx.Tx) (res resu
 	}
 	if res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace); res.Abandoned {
 		in.counters.stuck.Add(1)
-		t.log().ErrorContext(ctx, "handler is stuck: it ignores the end of its context, and its goroutine is lost until it returns")
+		t.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
 		in.observe(ctx, Event{Kind: Stuck, Message: t.Message, Err: res.Err})
 	} else {
 		*c = call{start: c.start, done: c.done}
@@ -119,7 +119,7 @@ func failAfterContext(h handler.Func) handler.Func {
 // AfterCommit implements [attempt.Hooks].
 func (t *task) AfterCommit(ctx context.Context, cause *handler.Cause) {
 	if err := recovered(cause.Committed); err != nil {
-		t.log().ErrorContext(ctx, "a function given to AfterCommit panicked; the message is settled all the same", slog.Any("error", err))
+		t.log().ErrorContext(ctx, "AfterCommit callback panicked: the message stays settled", slog.Any("error", err))
 	}
 }
 

@@ -18,9 +18,8 @@ import (
 )
 
 var (
-	// ErrSynchronousCommit is returned at start when a committed transaction
-	// could be lost with the server's machine: a message acknowledged after it
-	// would be gone.
+	// ErrSynchronousCommit is returned at start when synchronous_commit is off. A server
+	// crash could then lose acknowledged messages.
 	ErrSynchronousCommit = errors.New("synchronous_commit is off")
 
 	// ErrEncoding is returned at start when the database is not UTF8.
@@ -33,12 +32,11 @@ var (
 // startup is the state of the start checks.
 type startup struct {
 	passed  atomic.Bool
-	running chan struct{} // one place
+	running chan struct{} // capacity 1
 	pooled  atomic.Bool   // prepared statements go through a pooler
 }
 
-// start runs the start checks once, and again after they failed. Callers that
-// come meanwhile wait for the one that does them.
+// start runs the start checks until they have passed once. Concurrent callers wait.
 func (in *Inbox) start(ctx context.Context) error {
 	if in.startup.passed.Load() {
 		return nil
@@ -53,8 +51,7 @@ func (in *Inbox) start(ctx context.Context) error {
 		return nil
 	}
 	if err := in.check(ctx); err != nil {
-		// A connection that broke under the checks says nothing about what they
-		// check: the caller is to try again.
+		// A broken connection is no failed check, so the caller should retry.
 		if ctx.Err() == nil && !errors.Is(err, ErrOutage) && (sqlstate.IsUnanswered(err) || sqlstate.IsOutage(err)) {
 			err = fmt.Errorf("%w: %w", ErrOutage, err)
 		}
@@ -71,7 +68,7 @@ func (in *Inbox) check(ctx context.Context) error {
 	err := in.pool.QueryRow(ctx, in.store.t.sql("settings"), pgx.QueryExecModeExec).Scan(&commit, &encoding, &readOnly)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: read the session's settings: %w: see whether the database runs and whether the pool's connection string names it", ErrOutage, err)
+		return fmt.Errorf("%w: read the session's settings: %w: check that the database runs and that the connection string is correct", ErrOutage, err)
 	case commit == "off":
 		return fmt.Errorf("%w: a crash of the server would lose messages that were acknowledged; set it to on for this role or pool", ErrSynchronousCommit)
 	case encoding != "UTF8":
@@ -80,7 +77,7 @@ func (in *Inbox) check(ctx context.Context) error {
 		return fmt.Errorf("%w: connect to the primary, and without default_transaction_read_only", ErrReadOnlyDatabase)
 	}
 	if err := in.checkPooler(ctx); err != nil {
-		return fmt.Errorf("look for a pooler before the database: %w", err)
+		return fmt.Errorf("detect a connection pooler: %w", err)
 	}
 	if err := schema.Check(ctx, in.pool, in.cfg.Schema); err != nil {
 		return err
@@ -137,13 +134,13 @@ func (in *Inbox) checkPooler(ctx context.Context) error {
 
 func (in *Inbox) explainPooler(err error) error { return pooler.Explain(err, in.startup.pooled.Load()) }
 
-// checkCodec finds out at start whether the codec gives back what it was given:
-// the first to find out otherwise would be a message that is needed.
+// checkCodec tests a round trip, so that a broken codec fails before it stores a
+// message.
 func (in *Inbox) checkCodec(ctx context.Context) error {
 	if in.cfg.Codec == nil {
 		return nil
 	}
-	sample := []byte("what semel tries a codec with")
+	sample := []byte("semel codec round-trip test")
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
 	encoded, err := msgrow.Encode(ctx, in.cfg.Codec, sample)
@@ -152,7 +149,7 @@ func (in *Inbox) checkCodec(ctx context.Context) error {
 	}
 	back, err := encoded.Decode(ctx, in.cfg.Codec)
 	if err == nil && !bytes.Equal(back, sample) {
-		err = fmt.Errorf("%w: of what it encodes under key id %q it decodes something else", handler.ErrCodec, encoded.KeyID)
+		err = fmt.Errorf("%w: a round trip under key id %q changed the payload", handler.ErrCodec, encoded.KeyID)
 	}
 	return err
 }

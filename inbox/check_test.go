@@ -176,7 +176,7 @@ func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
 	b.exec(t, `REVOKE `+right+` FROM `+role)
 	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool {
-		return logged.has("database is away", "permission denied for table processed_messages", "42501")
+		return logged.has("database unavailable", "permission denied for table processed_messages", "42501")
 	}, deadline, tick)
 	require.Empty(t, src.answer("evt_1"))
 	b.exec(t, `GRANT `+right+` TO `+role)

@@ -211,7 +211,7 @@ func TestStart_Codec(t *testing.T) {
 	in := b.inbox(t, effect, inbox.Config{Codec: oneWay{codectest.New("k1")}})
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.ErrorIs(t, err, handler.ErrCodec)
-	require.ErrorContains(t, err, "it decodes something else")
+	require.ErrorContains(t, err, "changed the payload")
 
 	ring := codectest.New("k1")
 	ring.Fail(errors.New("no permission to encrypt"))

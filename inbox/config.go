@@ -12,20 +12,19 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Config is everything about a consumer that has a default. The zero value is
-// ready to use. It is copied by [New] and never written to.
+// Config holds the optional settings of a consumer. The zero value is ready to use.
+// [New] copies it and never writes to it.
 type Config struct {
 	// Schema is the schema that holds Semel's tables. Defaults to
 	// [schema.Default], "semel".
 	Schema string
 
-	// Workers is how many handlers run at once. Defaults to the pool's size
-	// minus 2, at least 1, so that handlers can never starve the engine's own
-	// writes; a higher value is an error.
+	// Workers is the number of handlers that run at once. The default and the maximum is the
+	// pool's size minus 2, at least 1. That leaves connections for the engine's own writes.
 	Workers int
 
-	// HandlerTimeout is how long one attempt may take, Prepare and handler
-	// each. Its end cancels the context and fails the attempt. Defaults to 30 s.
+	// HandlerTimeout limits one run of Prepare and one run of the handler. When it expires,
+	// the context is cancelled and the attempt fails. Defaults to 30 s.
 	HandlerTimeout time.Duration
 
 	// WatchdogGrace is how long after its context ended a handler may still
@@ -37,20 +36,17 @@ type Config struct {
 	// ended, before they are cancelled. Defaults to 30 s.
 	DrainTimeout time.Duration
 
-	// LockTimeout bounds the wait of a claim for a copy that another process
-	// is handling; the message then waits without a worker and tries again.
-	// Defaults to 2 s.
+	// LockTimeout limits how long a claim waits for a copy that another process is handling.
+	// The message then frees its worker and tries again later. Defaults to 2 s.
 	LockTimeout time.Duration
 
-	// StatementTimeout bounds each round trip of the engine's own statements,
-	// and its wait for a connection of the pool; a database that accepts and
-	// never answers is an outage too. COMMIT may take as long as a handler.
-	// Defaults to 10 s.
+	// StatementTimeout limits each round trip of the engine's own statements, and its wait
+	// for a pool connection. COMMIT may take HandlerTimeout. Defaults to 10 s.
 	StatementTimeout time.Duration
 
-	// QuickAttempts is how many attempts a message gets in place; they hold up
-	// what follows of its key, and nothing else. Then it is stored, and its source
-	// goes on; see Retry. Defaults to 3, or to Retry.Attempts if that is less.
+	// QuickAttempts is the number of attempts that a message gets in memory. They delay only
+	// later messages of its key. Then it is stored and acknowledged; see Retry. Defaults to
+	// 3, or to Retry.Attempts if that is less.
 	QuickAttempts int
 
 	// QuickDelay and QuickMaxDelay shape the pause between quick attempts: the
@@ -62,45 +58,42 @@ type Config struct {
 	// Retry is the schedule of all attempts.
 	Retry Retry
 
-	// RetryOf, if set, returns the schedule for an error: what is zero in it is as
-	// in Retry. It is asked with each failed attempt.
+	// RetryOf, if set, returns the schedule for the error of each failed attempt. Zero
+	// fields take their values from Retry.
 	//
-	// Each distinct schedule counts its own attempts and its own age, also across
-	// processes. The largest Attempts and the largest MaxAge among the schedules of
-	// a message's errors bound its totals.
+	// Each distinct schedule counts its own attempts and its own age, also across processes.
+	// The largest Attempts and the largest MaxAge among the schedules of a message's errors
+	// bound its totals.
 	RetryOf func(err error) Retry
 
-	// Ordering is what messages of one key wait for. Defaults to [PerKey].
+	// Ordering selects the order guarantee for messages of one key. Defaults to [PerKey].
 	Ordering Ordering
 
-	// MaxStored bounds the messages that the inbox holds for this consumer, as far
-	// as a look every few seconds can, and MaxStoredPerKey those of one key that
-	// wait in order. When it is full, [Inbox.Store] returns [ErrFull], and what a
-	// source delivers waits in this process, so that its source is held up. Default
-	// to 10,000,000 and 100,000; negative is without bound.
+	// MaxStored limits this consumer's messages in the inbox; it is checked every few
+	// seconds. MaxStoredPerKey limits the ordered messages of one key. At a limit,
+	// [Inbox.Store] returns [ErrFull], and deliveries wait in memory, which slows their
+	// source. Default to 10,000,000 and 100,000; negative means no limit.
 	MaxStored       int
 	MaxStoredPerKey int
 
-	// Lease is for how long a worker holds the messages that it took from the
-	// inbox. It renews them, but for one that is being handled; after a crash they
-	// wait that long. Where it is much shorter than an attempt, another worker may
-	// take a message before its failure is noted, and that attempt is not counted.
-	// Defaults to 60 s, or to twice HandlerTimeout if that is more.
+	// Lease is how long a worker holds messages from the inbox. After a crash they wait that
+	// long. The worker renews all leases except those of running messages. If an attempt
+	// outlasts its lease, another worker may take the message, and the failed attempt is not
+	// counted. Defaults to 60 s, or to twice HandlerTimeout if that is more.
 	Lease time.Duration
 
-	// WorkAhead is how many messages a worker takes from the inbox before there
-	// are workers free for them. Defaults to four times Workers, at least 16.
+	// WorkAhead is the number of messages that a process prefetches from the inbox. Defaults
+	// to four times Workers, at least 16.
 	WorkAhead int
 
-	// OutageMaxDelay is the longest pause between two looks at a database that
-	// is away. Defaults to 5 s.
+	// OutageMaxDelay is the longest pause between two probes of an unavailable database.
+	// Defaults to 5 s.
 	OutageMaxDelay time.Duration
 
-	// Gates are the breakers of dependencies that the consumer cannot do without.
-	// While one is not closed, Run and Work start nothing but one message now and
-	// then, to try it, and their sources are paused; [Inbox.Process] returns a
-	// [DependencyError], and [Inbox.Store] stores as ever. Of any other breaker only
-	// those messages wait that met it.
+	// Gates are the breakers of dependencies that all messages need. While one is open, Run
+	// and Work pause their sources and start only single trial messages. [Inbox.Process]
+	// returns a [DependencyError], and [Inbox.Store] still stores. Any other open breaker
+	// delays only the messages that call through it.
 	Gates []*breaker.Breaker
 
 	// MaxPayload is the largest payload, in bytes, that is handled; a larger
@@ -116,73 +109,65 @@ type Config struct {
 	// own. Read-only is an error: the claim is a write.
 	TxOptions pgx.TxOptions
 
-	// Prepare, if set, runs before the transaction begins and on no
-	// connection, for calls to the outside. Its error means what a handler's
-	// does. It runs again with each attempt. What it finds out it can hand to the
-	// handler: [handler.Cause.Keep].
+	// Prepare, if set, runs before each attempt's transaction and holds no connection. Use
+	// it for outbound calls. Its errors are treated like a handler's. It passes results to
+	// the handler with [handler.Cause.Keep].
 	Prepare func(ctx context.Context, msg *handler.Message) error
 
-	// ID, if set, says under which id a message is claimed: a natural key of
-	// the payload, for producers without usable ids. An error is a bad id.
+	// ID, if set, returns the id under which a message is claimed, for example a natural key
+	// from the payload. After an error, BadID applies.
 	ID func(msg *handler.Message) (string, error)
 
-	// BadID is what happens to a message without a usable id. Defaults to
-	// [BadIDDeadLetter].
+	// BadID is the policy for a message without a usable id. Defaults to [BadIDDeadLetter].
 	BadID BadIDPolicy
 
-	// Fingerprint, if set, returns the part of a message that is the same in
-	// every copy of it (a resend may carry a new delivery time). Returning nil
-	// compares nothing. Defaults to type and payload, or of that what the source says
-	// is stable ([handler.Message]).
+	// Fingerprint, if set, returns the part of a message that is equal in all its copies. A
+	// nil result turns the comparison off. Defaults to the type and
+	// [handler.Message.Stable], or else the payload.
 	Fingerprint func(msg *handler.Message) []byte
 
-	// Mismatch is what happens to a message whose id was seen with another
-	// fingerprint. Defaults to [MismatchDeadLetter].
+	// Mismatch is the policy for a message whose id is recorded with another fingerprint.
+	// Defaults to [MismatchDeadLetter].
 	Mismatch MismatchPolicy
 
-	// Retention is how long the record of a handled message is kept. Run and Work
-	// purge older ones now and then, in small steps, one process of all that run the
-	// consumer. A copy that comes later is handled again, so it must be longer
-	// than every way by which an id can come back; at least
-	// [dedup.MinRetention]. Negative, as [KeepForever], purges nothing.
-	// Defaults to 14 days.
+	// Retention is how long the record of a handled message is kept. A later copy is handled
+	// again, so Retention must exceed the longest redelivery delay. One process of the
+	// consumer purges older records in small steps, during Run or Work. The minimum is
+	// [dedup.MinRetention]; negative, as [KeepForever], purges nothing. Defaults to 14 days.
 	Retention time.Duration
 
-	// TooOld is what happens to a message that nobody can tell any more whether
-	// it was handled: its broker's time ([handler.Origin]) is before what was
-	// purged. For topics with history, which are read from their beginning, see
-	// [TooOldRun]. Defaults to [TooOldDeadLetter].
+	// TooOld is the policy for a message whose record may be purged, judged by its broker
+	// time ([handler.Origin]). To read an old topic from its beginning, use [TooOldRun].
+	// Defaults to [TooOldDeadLetter].
 	TooOld TooOldPolicy
 
-	// DeadLetterOwner is who looks after new dead letters of this consumer, until
-	// somebody assigns them. Defaults to nobody.
+	// DeadLetterOwner is the initial owner of this consumer's dead letters. Defaults to no
+	// owner.
 	DeadLetterOwner string
 
-	// OnDeadLetter, if set, is called with each dead letter once it is committed:
-	// to call a person. It is called on the path of the message, so it must return
-	// soon; a panic in it is logged and harms nothing. A crash in between loses the
-	// call, never the letter.
+	// OnDeadLetter, if set, is called after each dead letter is committed, for example to
+	// alert an operator. The message waits for it, so it must return soon. A panic is
+	// logged. A crash can lose the call, but never the letter.
 	OnDeadLetter func(ctx context.Context, letter *dlq.Letter)
 
-	// DeadLetterRetention is how long a dead letter is kept after it was resolved
-	// or discarded; then it is deleted. DeadLetterRedactAfter is when its payload
-	// and the values of its headers are deleted; the row stays. Neither ever
-	// touches an open one. Zero: for ever.
+	// DeadLetterRetention is how long a resolved or discarded dead letter is kept. After
+	// DeadLetterRedactAfter only its payload and header values are deleted. Neither affects
+	// open letters. Zero means forever.
 	DeadLetterRetention   time.Duration
 	DeadLetterRedactAfter time.Duration
 
-	// Codec, if set, encodes every payload that is stored: in the inbox, in dead
-	// letters, and in the events of DeadLetterRoute, whose relay needs it then. What
-	// was stored before is read as it is. See the package comment.
+	// Codec, if set, encodes payloads in the inbox, in dead letters and in the events of
+	// DeadLetterRoute. The relay of those events needs it too. Payloads stored without a
+	// codec stay readable. See the package comment.
 	Codec handler.Codec
 
-	// DeadLetterRoute, if set, has the broker told of dead letters too: each is
-	// also an event of this aggregate type in the outbox, written in the same
-	// transaction. A relay whose publisher routes by [outbox.AggregateType] sends it
-	// to the topic or exchange of that name. See the package comment.
+	// DeadLetterRoute, if set, also writes each dead letter as an outbox event of this
+	// aggregate type, in the same transaction. A publisher that routes by
+	// [outbox.AggregateType] sends it to the topic or exchange of that name. See the package
+	// comment.
 	DeadLetterRoute string
 
-	// Observer, if set, is told what the engine does.
+	// Observer, if set, receives the engine's events.
 	Observer Observer
 
 	// Logger defaults to [slog.Default].
@@ -193,10 +178,10 @@ type Config struct {
 type BadIDPolicy int
 
 const (
-	// BadIDDeadLetter sends it to the dead letters, reason bad_id, with one
-	// exception. If the message carries no id at all and [Config.ID] is nil, it is
-	// handled once under its position in the source (Kafka: topic id, partition,
-	// offset). A resent or mirrored copy has another position and is handled again.
+	// BadIDDeadLetter sends it to the dead letters, reason bad_id, with one exception. If it
+	// has no id at all and [Config.ID] is nil, it is handled under its position (Kafka:
+	// topic id, partition, offset). A resent or mirrored copy has another position and is
+	// handled again.
 	BadIDDeadLetter BadIDPolicy = iota
 
 	// BadIDPosition handles it under its position in the source (Kafka: topic
@@ -224,8 +209,7 @@ const (
 	MismatchSkip
 )
 
-// TooOldPolicy says what happens to a message that is older than what the
-// consumer still remembers.
+// TooOldPolicy says what happens to a message whose record may be purged.
 type TooOldPolicy int
 
 const (

@@ -1,9 +1,7 @@
 package inbox
 
-// crew runs functions in goroutines that it uses again: most of what a new one
-// costs is its stack, which grows in steps, by copies, to what a database
-// client needs. The goroutines end when ended is closed and what they run has
-// returned.
+// crew reuses goroutines, because growing a new stack for the database client is
+// expensive. Idle goroutines exit when ended is closed.
 type crew struct {
 	work  chan func()
 	ended <-chan struct{}

@@ -101,7 +101,7 @@ func TestWork_DamagedRows(t *testing.T) {
 		}
 	}
 	require.Equal(t, len(tests)+1+len(tests)-stays, b.count(t, `SELECT count(*) FROM effects`))
-	require.Zero(t, log.count("looking into the inbox went wrong"))
+	require.Zero(t, log.count("inbox poll failed"))
 
 	// Repaired rows are handled.
 	b.exec(t, `UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'], dead_letter_id = NULL, parked_at = NULL`)

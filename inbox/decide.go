@@ -16,31 +16,29 @@ import (
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
-// DB is what the decisions of a person are written through: a pool or a
-// connection.
+// DB is a pool or a connection, through which an operator's decisions are written.
 type DB interface {
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// decisionTx sees what others have stored behind a message meanwhile.
+// decisionTx sees messages that other transactions have stored meanwhile.
 var decisionTx = pgx.TxOptions{IsoLevel: pgx.ReadCommitted}
 
-// decisionLimits keep a decision from waiting for ever for a handler that runs.
+// decisionLimits bound the wait for a running handler.
 var decisionLimits = dedup.NewLimits(5*time.Second, time.Minute)
 
-// Replay has the message of a dead letter handled again, by whatever process
-// works the inbox of its consumer: in the place that it kept in its key, or at its
-// end. By is who decided it. One that is being replayed already is left as it is, if
-// its message waits in the inbox: somebody may have deleted it there.
+// Replay queues the message of a dead letter for any worker of its consumer. A parked
+// message keeps its place; any other goes to the end of its key. By names the operator.
+// If the message is queued already, Replay does nothing.
 //
-// The error wraps [ErrNoDeadLetter] or [ErrRedacted] where that is why.
+// The error wraps [ErrNoDeadLetter] or [ErrRedacted] if the letter cannot be replayed.
 func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
 	_, err := s.replay(ctx, db, id, by)
 	return err
 }
 
-// replay also returns under what the message is claimed again.
+// replay also returns the id under which the message will be claimed.
 func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed dedup.ID, err error) {
 	err = s.decide(ctx, db, id, "replay", func(ctx context.Context, letter *dlq.Letter) error {
 		claimed = replayID(letter)
@@ -50,16 +48,16 @@ func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed 
 				return err
 			}
 		case dlq.Discarded:
-			return fmt.Errorf("%w: it is discarded, and only reopening it makes it a message again", ErrNoDeadLetter)
+			return fmt.Errorf("%w: it is discarded; reopen it instead", ErrNoDeadLetter)
 		}
 		return s.enqueue(ctx, db, letter, by, rowOf(letter), 0)
 	})
 	return claimed, err
 }
 
-// IsReplaying reports whether the message of a dead letter is in the inbox, so that
-// somebody handles it again. A letter that says so ([dlq.Replaying]) may be wrong:
-// somebody may have deleted its message there, and [Store.Replay] puts it back.
+// IsReplaying reports whether the message of a dead letter is queued in the inbox. The
+// state [dlq.Replaying] does not prove that, because the row may have been deleted
+// manually. [Store.Replay] restores such a row.
 func (s Store) IsReplaying(ctx context.Context, db DB, letter *dlq.Letter) (bool, error) {
 	if letter.State != dlq.Replaying {
 		return false, nil
@@ -80,9 +78,9 @@ func (s Store) waits(ctx context.Context, db DB, letter *dlq.Letter) (bool, erro
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// Discard decides that a dead message is never handled. The next of its key may
-// run. The error wraps [ErrNoDeadLetter] where a replay was faster, or another
-// decision.
+// Discard records that a dead message will not be handled, and unblocks its key. By
+// names the operator. The error wraps [ErrNoDeadLetter] if a replay or another decision
+// came first.
 func (s Store) Discard(ctx context.Context, db DB, id int64, by string) error {
 	return s.decide(ctx, db, id, "discard", func(ctx context.Context, letter *dlq.Letter) error {
 		if letter.State != dlq.Open && letter.State != dlq.Replaying {
@@ -115,8 +113,8 @@ func (s Store) Reopen(ctx context.Context, db DB, id int64, by string) error {
 	})
 }
 
-// decide loads a dead letter and decides about it.
-func (s Store) decide(ctx context.Context, db DB, id int64, what string, f func(context.Context, *dlq.Letter) error) error {
+// decide loads a dead letter, passes it to f and names the operation in any error.
+func (s Store) decide(ctx context.Context, db DB, id int64, operation string, f func(context.Context, *dlq.Letter) error) error {
 	letter, err := s.tables().letters.Load(ctx, db, id)
 	if errors.Is(err, dlq.ErrNotFound) {
 		err = fmt.Errorf("%w: there is none with this id", ErrNoDeadLetter)
@@ -125,7 +123,7 @@ func (s Store) decide(ctx context.Context, db DB, id int64, what string, f func(
 		err = f(ctx, letter)
 	}
 	if err != nil {
-		return fmt.Errorf("%s dead letter %d: %w", what, id, err)
+		return fmt.Errorf("%s dead letter %d: %w", operation, id, err)
 	}
 	return nil
 }
@@ -151,7 +149,7 @@ func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string
 				return err
 			}
 			if !reopened {
-				return fmt.Errorf("%w: its message was handled all the same", ErrNoDeadLetter)
+				return fmt.Errorf("%w: its message is already handled", ErrNoDeadLetter)
 			}
 		}
 		b := &pgx.Batch{}
@@ -160,17 +158,17 @@ func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string
 	})
 }
 
-// claim takes the message's row over from whoever left it stored or dead. It
-// waits for a handler that runs, and reports false if that settles it.
+// claim takes over the record of a stored or dead message. It waits for a running
+// handler, and reports false if that handler commits.
 func (s Store) claim(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, outcome handler.Outcome) (bool, error) {
 	b := &pgx.Batch{}
-	b.Queue("SELECT") // where the claims of the engine have their BEGIN
+	b.Queue("SELECT") // ReadClaim skips one result, normally that of BEGIN
 	entries := [...]dedup.Entry{entryOf(letter, outcome)}
 	s.tables().claims.QueueClaim(b, entries[:], true, decisionLimits)
 	var claimed [len(entries)]bool
 	if err := dedup.ReadClaim(tx.SendBatch(ctx, b), claimed[:]); err != nil {
 		if sqlstate.Is(err, sqlstate.LockTimeout) {
-			err = fmt.Errorf("its message is being handled at this moment, look again when that is over: %w", err)
+			err = fmt.Errorf("its message is being handled; try again later: %w", err)
 		}
 		return false, err
 	}
@@ -185,5 +183,5 @@ func (s Store) record(ctx context.Context, tx pgx.Tx, b *pgx.Batch, letter *dlq.
 	if err := tx.SendBatch(ctx, b).Close(); err != nil || changed {
 		return err
 	}
-	return fmt.Errorf("%w: it was settled, or decided about, at this moment", ErrNoDeadLetter)
+	return fmt.Errorf("%w: a concurrent replay or decision changed it", ErrNoDeadLetter)
 }

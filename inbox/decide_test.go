@@ -44,7 +44,7 @@ func TestStore_InvalidDecisions(t *testing.T) {
 		{letters[0].ID, inbox.Store.Replay, inbox.ErrNoDeadLetter, "it is resolved"},
 		{letters[0].ID, inbox.Store.Discard, inbox.ErrNoDeadLetter, "it is resolved"},
 		{letters[0].ID, inbox.Store.Reopen, inbox.ErrNoDeadLetter, "it is resolved, not discarded"},
-		{letters[1].ID, inbox.Store.Replay, inbox.ErrNoDeadLetter, "it is discarded, and only reopening it"},
+		{letters[1].ID, inbox.Store.Replay, inbox.ErrNoDeadLetter, "it is discarded; reopen it"},
 		{letters[1].ID, inbox.Store.Discard, inbox.ErrNoDeadLetter, "it is discarded"},
 		{letters[2].ID, inbox.Store.Reopen, inbox.ErrRedacted, "payload"},
 		{letters[3].ID, inbox.Store.Reopen, inbox.ErrNoDeadLetter, "it is open, not discarded"},

@@ -39,7 +39,7 @@ func (r *run) limitDrain(ctx context.Context, cancel context.CancelCauseFunc) {
 		return
 	}
 	if running, _ := r.in.schedule.Counts(); running > 0 {
-		r.in.log().WarnContext(ctx, "drain time is over: cancelling the handlers that still run", slog.Int("running", running))
+		r.in.log().WarnContext(ctx, "drain timeout expired: cancelling running handlers", slog.Int("running", running))
 	}
 	r.giveUp()
 	cancel(ErrDraining)

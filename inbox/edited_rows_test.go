@@ -75,7 +75,7 @@ func TestWork_LetterThatCannotBeScanned(t *testing.T) {
 		return b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND cardinality(errors) > 0
 			AND ready_at > clock_timestamp() + interval '5 minutes'`) == 1
 	}, deadline, tick, "the row is postponed")
-	require.Equal(t, 1, log.count("is left alone: a person must decide"))
+	require.Equal(t, 1, log.count("cannot be read: postponed"))
 	records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{})
 	require.NoError(t, err)
 	require.Contains(t, strings.Join(records[0].Errors, " "), "the message cannot be read")

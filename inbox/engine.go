@@ -65,16 +65,15 @@ func (r *run) answer(t *task, err error) {
 	r.budget.give(t.size)
 }
 
-// Process handles one message and returns when that is done. It blocks through
-// the message's lane, a worker slot and its quick attempts.
+// Process handles one message. It blocks while the message waits for its key, a worker
+// and its quick attempts.
 //
-// A nil error means that the message is settled and may be acknowledged; the
-// outcome says how: Processed, Duplicate, Mismatch, Dead, or Stored: the quick
-// attempts are spent, or it waits behind its key, and [Inbox.Work] or
-// [Inbox.Run] handles it, here or in another process. An error means that it is
-// not settled and must come again: ctx ended, or the database or a dependency is
-// away ([ErrOutage], [DependencyError]), or a start check failed, or many in a row
-// are too old ([ErrTooOld]).
+// With a nil error the caller may acknowledge the message. The outcome is Processed,
+// Superseded, Skipped, Duplicate, Mismatch, Dead or Stored. A stored message is handled
+// later by [Inbox.Work] or [Inbox.Run], in any process.
+//
+// After an error the message must be delivered again. The causes are the end of ctx, a
+// failed start check, [ErrOutage], [DependencyError], [ErrFull] and [ErrTooOld].
 func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "handle", msg); err != nil {
 		return 0, err

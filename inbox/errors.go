@@ -10,26 +10,25 @@ import (
 )
 
 var (
-	// ErrOutage is wrapped by what [Inbox.Process] and [Inbox.Replay] return
-	// while the database is away, or what encodes payloads for it, or a dependency
-	// ([DependencyError]). Nothing is known to be wrong with the message and no attempt is spent: do not acknowledge it, try again later.
+	// ErrOutage is wrapped by the error of [Inbox.Process] and [Inbox.Replay] while the
+	// database, the codec or a dependency ([DependencyError]) is unavailable. No attempt is
+	// spent. Do not acknowledge the message; retry later.
 	ErrOutage = result.ErrOutage
 
-	// ErrDraining is the cause with which handlers are cancelled at the end of
-	// [Config.DrainTimeout], and what deliveries are returned with that were
-	// not started when Run's context ended.
+	// ErrDraining is the cause with which handlers are cancelled after
+	// [Config.DrainTimeout]. Unstarted deliveries are returned with it when Run's context
+	// ends.
 	ErrDraining = result.ErrDraining
 
-	// ErrRevoked is what deliveries are returned with that their source took back.
+	// ErrRevoked is the error of a returned delivery that its source has revoked.
 	ErrRevoked = errors.New("delivery revoked by its source")
 
 	// ErrHandlerTimeout is the cause with which a handler is cancelled at the
 	// end of [Config.HandlerTimeout].
 	ErrHandlerTimeout = result.ErrHandlerTimeout
 
-	// ErrTxBroken fails an attempt whose handler returned nil on a transaction
-	// that cannot commit: one of its statements failed or was not sent, or its
-	// context had ended.
+	// ErrTxBroken fails an attempt whose handler returned nil although the transaction
+	// cannot commit. A statement failed or was not sent, or the context had ended.
 	ErrTxBroken = result.ErrTxBroken
 
 	// ErrTxEnded fails an attempt whose handler ended the transaction itself.
@@ -40,39 +39,37 @@ var (
 	// not exist, belongs to another consumer, or is not open.
 	ErrNoDeadLetter = errors.New("no such dead letter to replay")
 
-	// ErrRedacted is returned for a dead letter that cannot be replayed any more:
-	// its payload was deleted, see [Config.DeadLetterRedactAfter].
+	// ErrRedacted is returned for a dead letter whose payload was deleted, so that it cannot
+	// be replayed. See [Config.DeadLetterRedactAfter].
 	ErrRedacted = errors.New("the payload of the dead letter was deleted")
 
 	// ErrFull is returned by [Inbox.Store] when the inbox holds as many messages as
 	// [Config.MaxStored] or [Config.MaxStoredPerKey] allow. Nothing was stored.
 	ErrFull = result.ErrFull
 
-	// ErrTooOld is wrapped by the error of a dead letter with the reason too_old:
-	// the message's broker time is before the last purge, so the engine
-	// cannot tell whether it was handled. Replaying it handles it.
+	// ErrTooOld is wrapped by the error of a dead letter with the reason too_old. The
+	// message's broker time is before the last purge, so it may have been handled. A replay
+	// handles it.
 	//
-	// [Inbox.Process] returns it when many messages in a row are: it settles no more
-	// of them.
+	// After many such messages in a row, [Inbox.Process] returns ErrTooOld instead of
+	// writing more dead letters.
 	ErrTooOld = result.ErrTooOld
 
-	// ErrPooler is returned at start when a pooler in transaction mode stands
-	// before the database and loses prepared statements, and the pool relies on
-	// them, as pgx does by default: any statement could fail at any time. Where it
-	// shows only later, it is an outage.
+	// ErrPooler is returned at start when a transaction pooler loses the prepared statements
+	// that pgx uses by default. If the loss shows only later, it counts as an outage.
 	//
-	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements
-	// is above 0, which is the default since 1.24.
+	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements is above
+	// 0, which is the default since 1.24.
 	ErrPooler = pooler.ErrLoses
 )
 
 // PanicError is the error of an attempt whose handler panicked.
 type PanicError struct {
-	Value any    // what was panicked with
-	Stack []byte // where
+	Value any    // the argument of panic
+	Stack []byte // of the panicking goroutine
 }
 
-// Error says what was panicked with.
+// Error includes the panic value.
 func (e *PanicError) Error() string { return fmt.Sprintf("handler panicked: %v", e.Value) }
 
 // Unwrap returns the value if it is an error.
@@ -81,9 +78,9 @@ func (e *PanicError) Unwrap() error {
 	return err
 }
 
-// DependencyError is returned by [Inbox.Process] and [Inbox.Replay] while a
-// dependency of the message is away. It wraps [ErrOutage]: no attempt is spent, the
-// message must come again.
+// DependencyError is returned by [Inbox.Process] and [Inbox.Replay] while a dependency
+// is unavailable. It wraps [ErrOutage]: no attempt is spent, and the message must be
+// delivered again.
 type DependencyError struct {
 	Name string // of its breaker
 	Err  error
@@ -91,10 +88,10 @@ type DependencyError struct {
 
 // Error names the dependency.
 func (e *DependencyError) Error() string {
-	return fmt.Sprintf("dependency %q is away: %v", e.Name, e.Err)
+	return fmt.Sprintf("dependency %q is unavailable: %v", e.Name, e.Err)
 }
 
-// Unwrap returns [ErrOutage] and what the dependency's breaker said.
+// Unwrap returns [ErrOutage] and the breaker's error.
 func (e *DependencyError) Unwrap() []error { return []error{ErrOutage, e.Err} }
 
 // withDependency names the dependency in err, unless b is nil.

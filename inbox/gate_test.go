@@ -76,9 +76,9 @@ func TestGate(t *testing.T) {
 	require.EqualValues(t, 1, in.Stats().Outages)
 	require.Empty(t, in.Stats().GatesClosed)
 
-	require.Equal(t, 1, log.count("intake is paused"))
-	require.True(t, log.has("level=ERROR", "dependency=invoices", "no attempt is spent; it goes on by itself", errUnavailable.Error()))
-	require.Equal(t, 1, log.count("intake goes on"))
+	require.Equal(t, 1, log.count("intake paused"))
+	require.True(t, log.has("level=ERROR", "dependency=invoices", "dependency unavailable: intake paused", errUnavailable.Error()))
+	require.Equal(t, 1, log.count("intake resumed"))
 	require.True(t, log.has("level=INFO", "dependency=invoices", "after="))
 	for _, kind := range []inbox.EventKind{inbox.Paused, inbox.Resumed} {
 		events := b.events.kinds(kind)
@@ -219,7 +219,7 @@ func TestGate_Process(t *testing.T) {
 	var depErr *inbox.DependencyError
 	require.ErrorAs(t, err, &depErr)
 	require.Equal(t, "invoices", depErr.Name)
-	require.ErrorContains(t, err, `dependency "invoices" is away`)
+	require.ErrorContains(t, err, `dependency "invoices" is unavailable`)
 	require.Zero(t, p.calls.Load())
 	outcome, err := in.Store(t.Context(), message("evt_3"))
 	require.NoError(t, err, "Store still works")

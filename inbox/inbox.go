@@ -58,8 +58,8 @@ type shared struct {
 	warnedOfMissingID sync.Once
 	variants          attempt.Variants
 
-	working  chan struct{} // one place, held by the worker
-	rowReady chan struct{} // one place, wakes the worker
+	working  chan struct{} // capacity 1, held by the worker
+	rowReady chan struct{} // capacity 1, wakes the worker
 }
 
 // New returns the inbox of a consumer: the stable name of one logical

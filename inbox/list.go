@@ -16,16 +16,15 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// ErrNotFound is returned by [Store.Load] and [Store.LoadSeq] when there is no
-// such message in the inbox. Most are not there because they were handled.
+// ErrNotFound is returned by [Store.Load] and [Store.LoadSeq] when the message is not in
+// the inbox, usually because it was handled.
 var ErrNotFound = errors.New("no such message in the inbox")
 
-// defaultPage is the size of a page.
 const defaultPage = 100
 
-// Filter says which messages of the inbox to list. The zero value is all.
+// Filter selects messages of the inbox. The zero value matches all.
 type Filter struct {
-	// Consumer is a consumer's name. Empty: of every consumer.
+	// Consumer is a consumer's name. Empty matches every consumer.
 	Consumer string
 
 	// State and Type must be equal where they are not empty.
@@ -38,22 +37,21 @@ type Filter struct {
 	// Limit is the size of a page. Defaults to 100.
 	Limit int
 
-	// After is the seq below the page: the last one of the page before. 0: the
-	// first page.
+	// After is the last Seq of the previous page, or 0 for the first page.
 	After int64
 }
 
-// List returns a page of the inbox in the order stored, without payloads and
-// headers. q is a pool, a connection or a transaction.
+// List returns a page of the inbox in the order stored, without payloads and headers. q
+// is a pool, a connection or a transaction.
 //
-// What is ready, what is parked and what waits of a key is found quickly; the rest
-// is looked for in all that waits.
+// Filters by key, [StateReady] and [StateParked] use an index. Other filters scan the
+// inbox.
 func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) {
 	if f.Limit < 0 || f.After < 0 {
 		return nil, fmt.Errorf("list the inbox: limit %d and after %d must not be negative", f.Limit, f.After)
 	}
 	if f.State != "" && !slices.Contains(states[:], f.State) {
-		return nil, fmt.Errorf("list the inbox: there is no state %q, but: %q", f.State, states)
+		return nil, fmt.Errorf("list the inbox: unknown state %q; use one of %q", f.State, states)
 	}
 	search := search{state: f.State, kind: f.Type, key: stored.KeyHash(f.Key), after: f.After, limit: f.Limit}
 	if f.Limit == 0 {
@@ -69,7 +67,7 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 	return records, nil
 }
 
-// search is what queries/list.sql takes; what is zero matches all.
+// search holds the arguments of queries/list.sql. A zero field matches all.
 type search struct {
 	consumer      pgtype.Int4
 	state         State
@@ -90,7 +88,8 @@ func (s Store) search(ctx context.Context, q querier, w search) ([]Record, error
 	return pgx.CollectRows(rows, decodeRecord)
 }
 
-// Whole is one message of the inbox with all that a person may want to know.
+// Whole is a message of the inbox with its payload, its dead letter and its
+// predecessors.
 type Whole struct {
 	Record
 
@@ -98,9 +97,8 @@ type Whole struct {
 	// replayed.
 	Letter *dlq.Letter
 
-	// Before is what comes before it in its key, the first 10 of CountBefore: it is
-	// not handled before they are. More than 100,000 are not counted. Where a
-	// consumer keeps no order, nothing waits for them.
+	// Before holds the first 10 earlier messages of its key. CountBefore counts all of them,
+	// up to 100,000. With [PerKey] the message does not wait for them.
 	Before      []Record
 	CountBefore int64
 }
@@ -121,7 +119,6 @@ func (s Store) Load(ctx context.Context, q querier, consumer, id string) (*Whole
 	return w, nil
 }
 
-// searchFor looks for one message.
 func searchFor(consumer, id string) search {
 	return search{
 		consumer: pgtype.Int4{Int32: dedup.ConsumerID(consumer), Valid: true},
@@ -129,8 +126,8 @@ func searchFor(consumer, id string) search {
 	}
 }
 
-// LoadSeq is [Store.Load] by the message's place, for one whose id is no text. It
-// reads the whole inbox.
+// LoadSeq is [Store.Load] by [Record.Seq], for a message without a readable id. It scans
+// the whole inbox.
 func (s Store) LoadSeq(ctx context.Context, q querier, seq int64) (*Whole, error) {
 	w, err := s.load(ctx, q, search{seq: seq})
 	if err != nil {
@@ -167,8 +164,7 @@ func (s Store) load(ctx context.Context, q querier, one search) (*Whole, error) 
 	return w, err
 }
 
-// complete loads what a list leaves out, from the row or from its dead letter. A
-// letter that is not there is damage, which the list tells.
+// complete loads the payload and headers. [Record.Damage] reports a missing dead letter.
 func (s Store) complete(ctx context.Context, q querier, w *Whole) error {
 	if w.DeadLetterID != 0 {
 		letter, err := s.tables().letters.WithCodec(s.codec).Load(ctx, q, w.DeadLetterID)

@@ -9,9 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Observer is told what the engine does, as it does it. Logs, metrics and
-// traces are adapters of it. Observe is called on the path of the message: it
-// must return soon. It must be safe for concurrent use.
+// Observer receives the engine's events, for logs, metrics and traces. The message waits
+// for Observe, so it must return soon. It must be safe for concurrent use.
 type Observer interface {
 	Observe(ctx context.Context, e Event)
 }
@@ -22,8 +21,8 @@ type ObserverFunc func(ctx context.Context, e Event)
 // Observe calls f.
 func (f ObserverFunc) Observe(ctx context.Context, e Event) { f(ctx, e) }
 
-// Event is one thing that the engine did. Fields that do not belong to its
-// Kind are zero.
+// Event describes one step of the engine. Fields that do not belong to its Kind are
+// zero.
 type Event struct {
 	Kind     EventKind
 	Consumer string
@@ -56,10 +55,10 @@ const (
 	DeadLettered
 	// Settled: the message has its outcome; it is acknowledged next.
 	Settled
-	// Paused: the database is away, or a dependency of Config.Gates (Err is a
-	// DependencyError), or one message after the other is too old; intake stopped.
+	// Paused: intake has stopped. The database or a gate (Err is a DependencyError) is
+	// unavailable, or many messages in a row are too old or stalled.
 	Paused
-	// Resumed: what was away is back.
+	// Resumed: the cause of the pause has ended.
 	Resumed
 	// Draining: Run's context ended, nothing new is started.
 	Draining
@@ -92,8 +91,8 @@ func (k EventKind) String() string {
 	return "unknown"
 }
 
-// observe tells the observer. One that panics must not take the message with
-// it, or the connection that holds the message's claim.
+// observe recovers from a panic of the observer, which would leak the claim's
+// connection.
 func (in *Inbox) observe(ctx context.Context, e Event) {
 	if in.cfg.Observer == nil {
 		return

@@ -10,27 +10,25 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Ordering says what messages of one key wait for.
+// Ordering is the order guarantee for messages of one key.
 type Ordering int
 
 const (
-	// PerKey handles messages of a key one after another in this process, in order.
-	// One that is stored for a later attempt, or dead, lets its key go on.
+	// PerKey handles messages of a key one after another in this process, in order. A stored
+	// or dead message does not block its key.
 	PerKey Ordering = iota
 
-	// Strict has messages of a key take effect one after another in the order
-	// received, also past failures. What follows one that is stored or dead waits
-	// in the inbox behind it, until that one is handled, replayed or discarded.
-	// Other keys go on.
+	// Strict applies messages of a key in the order received, also after failures. A stored
+	// or dead message blocks its key until it is handled or discarded. Later messages of
+	// that key wait in the inbox.
 	//
-	// It needs a source that gives one key to one process at a time: Kafka does,
-	// RabbitMQ where the queue has a single active consumer or is consumed
-	// exclusively. And it needs READ COMMITTED: who takes a message out of the
-	// inbox must see what came behind it meanwhile.
+	// The source must give a key to one process at a time. Kafka does; RabbitMQ does with a
+	// single active or exclusive consumer. Transactions must be READ COMMITTED, so that
+	// removing a message sees the ones stored behind it meanwhile.
 	Strict
 
-	// ViaInbox stores all messages first and handles them in the order stored, as
-	// strictly as with Strict. For sources that want their answer at once.
+	// ViaInbox stores all messages first and handles them in the order stored, as with
+	// Strict. Use it for sources that need an immediate answer.
 	ViaInbox
 )
 
@@ -63,12 +61,11 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 	return nil
 }
 
-// ErrIsolation is returned at start when messages of a key are to keep their order
-// and transactions do not see what others commit meanwhile.
+// ErrIsolation is returned at start when [Strict] or [ViaInbox] is set and transactions
+// are not READ COMMITTED.
 var ErrIsolation = errors.New("transactions are not READ COMMITTED")
 
-// checkIsolation finds out what isolation the handlers' transactions have, by
-// whatever set it.
+// checkIsolation asks the server, because a role or database default may set the level.
 func (in *Inbox) checkIsolation(ctx context.Context) error {
 	if in.cfg.Ordering == PerKey {
 		return nil
@@ -79,9 +76,9 @@ func (in *Inbox) checkIsolation(ctx context.Context) error {
 	})
 	switch {
 	case err != nil:
-		return fmt.Errorf("look at the isolation of transactions: %w", in.explainPooler(err))
+		return fmt.Errorf("read the transaction isolation level: %w", in.explainPooler(err))
 	case level != string(pgx.ReadCommitted):
-		return fmt.Errorf("%w but %q, and ordering %s was asked for: who takes a message out of the inbox must see what came behind it; set TxOptions.IsoLevel to pgx.ReadCommitted and take row locks where a handler needs more",
+		return fmt.Errorf("%w but %q, which ordering %s does not support: set TxOptions.IsoLevel to pgx.ReadCommitted and use row locks in the handler",
 			ErrIsolation, level, in.cfg.Ordering)
 	}
 	return nil

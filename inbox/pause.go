@@ -55,23 +55,23 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 	}
 	switch {
 	case o.Breaker == nil:
-		log.ErrorContext(ctx, "database is away: intake is paused, no attempt is spent; it goes on by itself", slog.Any("error", o.Err))
+		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
 		resumed = in.reportPause(ctx, o.Err, nil)
 	case o.Pauses:
-		log.ErrorContext(ctx, "dependency is away: intake is paused, no attempt is spent; it goes on by itself", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
+		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
 		resumed = in.reportPause(ctx, o.Err, o.Err)
 	default:
-		log.WarnContext(ctx, "dependency is away: messages that need it wait, no attempt is spent; they go on by themselves", slog.Any("seen_as", o.Breaker.Cause()))
+		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
 	}
 	return func(recovered bool) {
 		switch after := slog.Duration("after", time.Since(began)); {
 		case !recovered:
 		case o.Breaker == nil:
-			log.InfoContext(ctx, "database is back: intake goes on", after)
+			log.InfoContext(ctx, "database recovered: intake resumed", after)
 		case o.Pauses:
-			log.InfoContext(ctx, "dependency is back: intake goes on", after)
+			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
 		default:
-			log.InfoContext(ctx, "dependency is back: messages that waited for it go on", after)
+			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
 		}
 		resumed(recovered)
 	}
@@ -118,7 +118,7 @@ func (r *run) halt(ctx context.Context, cause error) {
 	if in.schedule.Halt(r.intake); r.pauses.halted.Swap(true) {
 		return
 	}
-	in.log().ErrorContext(ctx, "one message after the other is older than what is remembered: intake is paused, a person must decide; set Config.TooOld to TooOldRun to handle them, or the group's offsets to where they were, and start again",
+	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
 		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
 	r.helpers.Go(func() {
 		defer in.reportPause(ctx, cause, nil)(false)

@@ -12,14 +12,12 @@ import (
 // KeepForever is the [Config.Retention] of a consumer that purges nothing.
 const KeepForever time.Duration = -1
 
-// purge deletes what the consumer handled long ago, and what people decided long
-// ago, now and then until ctx ends. Of all its processes one does, on one
-// connection at a time: of those that handlers leave free, if the pool has more
-// than one.
+// purge periodically deletes expired records and closed dead letters until ctx ends. One
+// process of the consumer does so at a time, on one connection.
 func (in *Inbox) purge(ctx context.Context) {
-	forgets := in.cfg.Retention >= 0
-	lets := in.cfg.DeadLetterRetention > 0 || in.cfg.DeadLetterRedactAfter > 0
-	if !forgets && !lets {
+	purgeRecords := in.cfg.Retention >= 0
+	purgeLetters := in.cfg.DeadLetterRetention > 0 || in.cfg.DeadLetterRedactAfter > 0
+	if !purgeRecords && !purgeLetters {
 		return
 	}
 	purging.Loop{
@@ -27,22 +25,22 @@ func (in *Inbox) purge(ctx context.Context) {
 		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
 			return in.store.t.claims.TakePurgeTurn(ctx, in.pool, in.consumer, every)
 		},
-		Purge: func(ctx context.Context, goesOn func(int64, float64)) (purged int64, err error) {
-			if forgets {
-				purged, err = in.store.t.claims.Purge(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
+		Purge: func(ctx context.Context, progress func(int64, float64)) (purged int64, err error) {
+			if purgeRecords {
+				purged, err = in.store.t.claims.Purge(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: progress})
 				if err == nil {
 					var calls int64 // of messages that have no row
-					calls, err = in.store.t.claims.PurgeCalls(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: goesOn})
+					calls, err = in.store.t.claims.PurgeCalls(ctx, in.pool, in.cfg.Retention, dedup.PurgeConfig{Consumer: in.consumer, Progress: progress})
 					purged += calls
 				}
 				if err == nil {
 					err = in.journal.Purge(ctx, in.cfg.Retention)
 				}
 			}
-			if lets && err == nil {
+			if purgeLetters && err == nil {
 				var letters dlq.Purged
 				letters, err = in.store.t.letters.Purge(ctx, in.pool, dlq.PurgeConfig{
-					Consumer: in.consumer, MaxAge: in.cfg.DeadLetterRetention, RedactAfter: in.cfg.DeadLetterRedactAfter, Progress: goesOn,
+					Consumer: in.consumer, MaxAge: in.cfg.DeadLetterRetention, RedactAfter: in.cfg.DeadLetterRedactAfter, Progress: progress,
 				})
 				purged += letters.Deleted + letters.Redacted
 			}

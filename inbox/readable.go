@@ -9,14 +9,12 @@ import (
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
-// longestChain is how many errors an error may wrap, one way or another.
+// longestChain is the most errors that one error may wrap.
 const longestChain = 10_000
 
-// readable returns err if it can be asked what the engine will ask it, and
-// else an error that says why not. The methods of an error are anybody's code:
-// those of a nil pointer in an error interface panic, and so does an Is that
-// knows its own type only; a chain may lead back to itself. It is called where
-// user code runs, so that this costs an attempt and not the process.
+// readable returns err, or a substitute if inspecting err panics or never ends. A typed
+// nil pointer, a careless Is method or a cyclic chain then costs an attempt, not the
+// process.
 func readable(err error) (answer error) {
 	if err == nil {
 		return nil
@@ -43,7 +41,7 @@ func endless(err error, left *int) bool {
 	if *left--; *left < 0 {
 		return true
 	}
-	switch e := err.(type) { //nolint:errorlint // the chain itself is what we walk
+	switch e := err.(type) { //nolint:errorlint // this walks the chain itself
 	case interface{ Unwrap() error }:
 		return endless(e.Unwrap(), left)
 	case interface{ Unwrap() []error }:

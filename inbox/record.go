@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// State is what a message of the inbox waits for.
+// State is the state of a message in the inbox.
 type State string
 
 // The states of a message in the inbox.
@@ -30,17 +30,17 @@ const (
 	// StateBehind: it waits behind others of its key.
 	StateBehind State = "behind"
 
-	// StateParked: it is dead, and holds its key until a person has replayed or
-	// discarded its dead letter.
+	// StateParked: it is dead, and blocks its key until its dead letter is replayed or
+	// discarded.
 	StateParked State = "parked"
 )
 
 var states = [...]State{StateReady, StateDelayed, StateTaken, StateBehind, StateParked}
 
-// Record is a message in the inbox, and how it stands.
+// Record is a message in the inbox, with its state.
 type Record struct {
-	// Message is what was stored. Of one that is parked or replayed it stands in
-	// its dead letter. [Store.List] leaves out payload and headers.
+	// Message is the stored message, or that of its dead letter if it is parked or replayed.
+	// [Store.List] leaves out payload and headers.
 	Message *handler.Message
 
 	// Seq is its place: messages of a key are handled in this order.
@@ -56,11 +56,11 @@ type Record struct {
 	// Fingerprint is the hash of type and payload; nil is unknown.
 	Fingerprint *int64
 
-	// State is what it waits for.
+	// State says why it waits.
 	State State
 
-	// ReadyAt is since when, or from when on, a worker may take it; of one that is
-	// taken, until when the worker has it. Zero: it waits for no time.
+	// ReadyAt is the time from which a worker may take it. For a taken message, that is the
+	// end of the lease. It is zero for [StateBehind] and [StateParked].
 	ReadyAt time.Time
 
 	// StoredAt is when it was stored, or its replay began.
@@ -69,7 +69,7 @@ type Record struct {
 	// ParkedAt, FirstFailedAt and LastFailedAt are zero where that did not happen.
 	ParkedAt, FirstFailedAt, LastFailedAt time.Time
 
-	// Attempts is how many failed; a replay begins with none.
+	// Attempts counts the failed attempts. A replay starts at 0.
 	Attempts int
 
 	// Errors is the chain of errors of the last attempt.
@@ -78,18 +78,17 @@ type Record struct {
 	// DeadLetterID is the dead letter that holds the message. 0: it has none.
 	DeadLetterID int64
 
-	// Damage is what somebody has made of the row by hand that the engine never
-	// does. A worker leaves such a message alone where it cannot be handled.
+	// Damage describes inconsistencies from manual changes. A worker postpones a message
+	// that it cannot read.
 	Damage []string
 
-	// Encoded says that the payload of Message is as it is stored, because the store
-	// has no codec, see [Store.WithCodec]. KeyID names the key that it was encoded
-	// with, if it was, also where it is decoded. [Store.List] leaves both out.
+	// Encoded reports that the payload is still encoded, because the store has no codec; see
+	// [Store.WithCodec]. KeyID names the encoding key, also after decoding. [Store.List]
+	// leaves both out.
 	Encoded bool
 	KeyID   string
 
-	// Altered says what had to be changed so that it could be stored; "" means
-	// nothing.
+	// Altered describes the changes that were needed to store the message, if any.
 	Altered string
 }
 

@@ -16,22 +16,21 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// Replay handles a dead letter of this consumer again, with a new budget of
-// attempts. Success resolves the dead letter in the transaction of the
-// handler; a new failure updates it and leaves it open.
+// Replay handles a dead letter of this consumer again, with a new budget of attempts.
+// Success resolves the letter in the handler's transaction. A new failure updates it and
+// leaves it open.
 //
-// The message goes through the inbox, in the place that it kept if its key waits
-// for it. So a replay survives its process, and where it cannot be done at once
-// the outcome is Stored: the quick attempts are spent, or others of its key come
-// first; [Inbox.Work] or [Inbox.Run] goes on with it.
+// The message passes through the inbox, so a replay survives a crash and a parked
+// message keeps its place. If its quick attempts fail or its key has earlier messages,
+// the outcome is Stored. [Inbox.Work] or [Inbox.Run] then continues. The other outcomes
+// are Processed, Superseded, Skipped, Duplicate and Dead.
 //
-// Two who replay the same dead letter get one effect: the second outcome is
-// Duplicate. Replaying a mismatch runs the second payload as a message of its
-// own. The outcome is Processed, Superseded, Skipped, Duplicate, Stored or Dead:
-// Superseded says that nothing was done, because something newer was. An error wraps
-// [ErrNoDeadLetter], [ErrRedacted] or [handler.ErrCodec] (the payload cannot be
-// decoded here; nothing was done), or is one of those of [Inbox.Process]; if that
-// came after the replay had begun, a worker goes on with it.
+// Concurrent replays of one letter have one effect; the second outcome is Duplicate.
+// Replaying a mismatch runs the second payload as a message of its own.
+//
+// After [ErrNoDeadLetter], [ErrRedacted] or [handler.ErrCodec], nothing has changed. The
+// errors of [Inbox.Process] can occur too; a worker then continues a replay that has
+// begun.
 func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcome, error) {
 	if err := in.start(ctx); err != nil {
 		return 0, err
@@ -75,7 +74,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*task, error) {
 func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
 	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.pool, id)
 	if err == nil && letter.Encoded {
-		err = fmt.Errorf("%w: the payload of dead letter %d is encoded under key id %q: set Config.Codec to what it was stored with", handler.ErrCodec, id, letter.KeyID)
+		err = fmt.Errorf("%w: the payload of dead letter %d is encoded under key id %q: set Config.Codec to the codec that encoded it", handler.ErrCodec, id, letter.KeyID)
 	}
 	return letter, err
 }

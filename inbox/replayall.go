@@ -17,44 +17,43 @@ const (
 	defaultReplayRate     = 50.0
 	defaultReplayFailures = 10
 
-	// lookEvery is how often a bulk replay looks at what has become of it.
-	lookEvery = time.Second
+	// checkEvery is the interval between two progress checks of a bulk replay.
+	checkEvery = time.Second
 )
 
-// ErrDieAgain is returned by [Store.ReplayAll] when so many of the messages have
-// died again that it stopped: what killed them has not been mended.
+// ErrDieAgain is returned by [Store.ReplayAll] when [ReplayAllConfig.MaxFailures]
+// replayed messages have become dead letters again.
 var ErrDieAgain = errors.New("the replayed messages die again")
 
-// ReplayAllConfig is everything about a bulk replay that has a default.
+// ReplayAllConfig holds the optional settings of a bulk replay.
 type ReplayAllConfig struct {
-	// By is who decided it.
+	// By names the operator.
 	By string
 
-	// Rate is how many replays begin in a second. Defaults to 50; negative: as many
-	// as can.
+	// Rate is the number of replays started per second. Defaults to 50; negative means no
+	// limit.
 	Rate float64
 
-	// MaxFailures is how many may die again before it stops. Defaults to 10;
-	// negative: it does not stop.
+	// MaxFailures is the number of failed replays that stops the bulk replay. Defaults to
+	// 10; negative means no limit.
 	MaxFailures int
 
-	// Progress, if set, is told every second, and at the end, how far it is.
+	// Progress, if set, is called about once a second and at the end.
 	Progress func(Replayed)
 }
 
-// Replayed says how far a bulk replay is.
+// Replayed is the progress of a bulk replay.
 type Replayed struct {
-	// Begun are the dead letters that are handled again. They go on whatever
-	// becomes of the bulk, wherever the inbox of their consumer is worked.
+	// Begun lists the queued dead letters. Workers handle them even if the bulk replay
+	// stops.
 	Begun []int64
 
-	// Refused are those that could not be: somebody else decided about them
-	// meanwhile, or their payload was deleted.
+	// Refused lists the letters that were closed or redacted meanwhile.
 	Refused []RefusedReplay
 
-	// Of those begun: Waiting are in the inbox still, Handled have had their
-	// effect, DiedAgain are open again. Superseded and Skipped have had none, since
-	// their handler ended them so: what they say was overtaken, or is not wanted.
+	// These count the letters of Begun. Waiting are still in the inbox, Handled have had
+	// their effect, and DiedAgain are open again. Superseded and Skipped were ended by their
+	// handler without an effect.
 	Waiting, Handled, DiedAgain, Superseded, Skipped int64
 }
 
@@ -64,23 +63,21 @@ type RefusedReplay struct {
 	Err error // wraps [ErrNoDeadLetter] or [ErrRedacted]
 }
 
-// ReplayAll is [Store.Replay] for many dead letters, in the order given: which ones
-// they are is decided before the first begins. Oldest first keeps the order of
-// those that have no place in the inbox.
+// ReplayAll calls [Store.Replay] for each id in order. Pass the oldest first to keep the
+// order of messages that are not parked.
 //
-// It returns when the last has begun, which is before it is handled. The error
-// wraps [ErrDieAgain] if it stopped because too many had died again, or is that of
-// ctx or the database. Called again with the same ids it goes on: what was handled
-// meanwhile is refused.
+// It returns when the last message is queued, not when it is handled. The error wraps
+// [ErrDieAgain], or comes from ctx or the database. A second call with the same ids
+// continues, and refuses the letters that were handled meanwhile.
 func (s Store) ReplayAll(ctx context.Context, db DB, ids []int64, cfg ReplayAllConfig) (Replayed, error) {
 	b := bulkReplay{store: s, db: db, cfg: cfg}
 	b.cfg.Rate = cmp.Or(cfg.Rate, defaultReplayRate)
 	b.cfg.MaxFailures = cmp.Or(cfg.MaxFailures, defaultReplayFailures)
 	err := b.run(ctx, ids)
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookEvery)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkEvery)
 	defer cancel()
-	if lookErr := b.look(last); err == nil {
-		err = lookErr
+	if checkErr := b.check(last); err == nil {
+		err = checkErr
 	}
 	if err != nil {
 		return b.done, fmt.Errorf("replay %d dead letters (%d begun): %w", len(ids), len(b.done.Begun), err)
@@ -88,19 +85,18 @@ func (s Store) ReplayAll(ctx context.Context, db DB, ids []int64, cfg ReplayAllC
 	return b.done, nil
 }
 
-// bulkReplay is one bulk replay on its way.
 type bulkReplay struct {
 	store Store
 	db    DB
 	cfg   ReplayAllConfig
 	done  Replayed
 
-	claimed []dedup.ID // under what those begun are claimed again
+	claimed []dedup.ID // of the letters in done.Begun
 }
 
 func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
-	next, looked := time.Now(), time.Now()
-	pace := lookEvery
+	next, checked := time.Now(), time.Now()
+	pace := checkEvery
 	for _, id := range ids {
 		if b.cfg.Rate > 0 {
 			if err := sleepUntil(ctx, next); err != nil {
@@ -108,15 +104,15 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 			}
 			next = next.Add(time.Duration(float64(time.Second) / b.cfg.Rate))
 		}
-		if time.Since(looked) >= pace {
+		if time.Since(checked) >= pace {
 			began := time.Now()
-			if err := b.look(ctx); err != nil {
+			if err := b.check(ctx); err != nil {
 				return err
 			}
-			looked = time.Now()
-			pace = max(lookEvery, 10*looked.Sub(began)) // many letters take long to look at
+			checked = time.Now()
+			pace = max(checkEvery, 10*checked.Sub(began)) // a check of many letters is slow
 			if next.Before(began) {
-				next = looked // what was not done meanwhile is not made up for
+				next = checked // no burst after a delay
 			}
 		}
 		claimed, err := b.store.replay(ctx, b.db, id, b.cfg.By)
@@ -132,15 +128,15 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 	return nil
 }
 
-// look finds out what has become of the replays that began.
-func (b *bulkReplay) look(ctx context.Context) error {
+// check counts the results of the started replays.
+func (b *bulkReplay) check(ctx context.Context) error {
 	d := &b.done
 	rows, err := b.db.Query(ctx, b.store.tables().sql("replayed"), d.Begun, stored.UUIDs(b.claimed))
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&d.Waiting, &d.Handled, &d.DiedAgain, &d.Superseded, &d.Skipped}, func() error { return nil })
 	}
 	if err != nil {
-		return fmt.Errorf("look at what has become of them: %w", err)
+		return fmt.Errorf("read the progress: %w", err)
 	}
 	if b.cfg.Progress != nil {
 		b.cfg.Progress(*d)

@@ -27,7 +27,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 	if a.Stalled && t.caller != policy.Store {
 		in.shared.stalled.count(in.counters.handled(), cmp.Or(t.ID, surrogateID(t.Message)))
 		if t.run != nil && !handler.IsInFlight(res.Err) && t.run.pauses.stallLog.due() {
-			t.log().WarnContext(ctx, "a statement of the engine went wrong in a database that answers: it is tried again, no attempt is spent", slog.Any("error", a.Err))
+			t.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
 		}
 	}
 	t.warnOfVariant(ctx, res)
@@ -81,12 +81,12 @@ func (t *task) announce(ctx context.Context, letter *dlq.Letter) {
 	if letter.Reason == dlq.Mismatch {
 		cause = errors.New(letter.Errors[0])
 	}
-	t.log().ErrorContext(ctx, "message is dead: a person must decide",
+	t.log().ErrorContext(ctx, "message is dead: dead letter written",
 		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", t.Failures.Attempts), t.failingFor(), slog.Any("error", cause))
 	t.in.observe(ctx, Event{Kind: DeadLettered, Message: t.Message, Attempt: t.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
 	if notify := t.in.cfg.OnDeadLetter; notify != nil {
 		if err := recovered(func() { notify(ctx, letter) }); err != nil {
-			t.log().ErrorContext(ctx, "OnDeadLetter panicked; the dead letter is written all the same", id, slog.Any("error", err))
+			t.log().ErrorContext(ctx, "OnDeadLetter panicked: the dead letter stays written", id, slog.Any("error", err))
 		}
 	}
 }

@@ -6,29 +6,28 @@ import (
 	"time"
 )
 
-// Retry is a schedule of attempts. The first ones are quick, see
-// [Config.QuickAttempts]; before each later one the message waits in the inbox,
-// and its source goes on.
+// Retry is a schedule of attempts. The first ones are quick, see [Config.QuickAttempts].
+// Before each later one the message waits in the inbox, without blocking its source.
 //
-// With the defaults a failing message is retried for more than 1 hour, typically 2.
-// Its pauses add up to at most 4 h 9 min.
+// With the defaults a failing message is retried for more than 1 hour, typically 2. Its
+// pauses add up to at most 4 h 9 min.
 type Retry struct {
-	// Attempts is how many a message gets in all, quick ones among them. Then it
-	// goes to the dead letters. Defaults to QuickAttempts plus 57, which is 60.
+	// Attempts is the total number of attempts, including the quick ones. Then the message
+	// becomes a dead letter. Defaults to QuickAttempts plus 57, which is 60.
 	Attempts int
 
-	// Delay and MaxDelay shape the pause before attempts from the inbox: the n-th
-	// is drawn evenly from 0 to min(MaxDelay, Delay·2ⁿ), when it is written. An
-	// error marked with [handler.RetryAfter] says itself how long, also beyond
-	// MaxDelay. If Attempts is not set, such an error can only lengthen the pause.
+	// Delay and MaxDelay shape the pauses in the inbox: the n-th is drawn evenly from 0 to
+	// min(MaxDelay, Delay·2ⁿ). An error marked with [handler.RetryAfter] sets the pause
+	// itself, also beyond MaxDelay. If Attempts is not set, such an error can only lengthen
+	// the pause.
 	//
-	// Delay defaults to 1 s and MaxDelay to 5 min. MaxDelay defaults to 30 s if
-	// Attempts is set, or if MaxAge or [Config.Retention] leaves no room for 5 min.
+	// Delay defaults to 1 s and MaxDelay to 5 min. MaxDelay defaults to 30 s if Attempts is
+	// set, or if MaxAge or [Config.Retention] leaves no room for 5 min.
 	Delay    time.Duration
 	MaxDelay time.Duration
 
-	// MaxAge bounds the time from the first failed attempt. Only a failed attempt
-	// ends it: one that was put off beyond it is made. Defaults to 24 h.
+	// MaxAge limits the time since the first failed attempt. It is checked after each
+	// failure, so an attempt scheduled beyond it still runs. Defaults to 24 h.
 	MaxAge time.Duration
 }
 

@@ -223,7 +223,7 @@ func TestRoute_BothOrNone(t *testing.T) {
 	b.exec(t, `ALTER TABLE outbox RENAME TO elsewhere`)
 	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool {
-		return logged.has("a statement of the engine went wrong", "outbox", "42P01")
+		return logged.has("engine statement failed", "outbox", "42P01")
 	}, deadline, tick)
 	require.Empty(t, src.answer("evt_1"))
 	require.Empty(t, b.letters(t))

@@ -56,7 +56,7 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 	}
 	if errors.Is(cause, errUnreadable) || errors.Is(cause, dlq.ErrNotFound) || errors.Is(cause, handler.ErrCodec) && !msgrow.IsAway(cause) {
 		delay.For = unreadableDelay
-		in.log().ErrorContext(ctx, "a message of the inbox cannot be read and is left alone: a person must decide", slog.Int64("seq", row.Seq), slog.Any("error", cause))
+		in.log().ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))
 	}
 	in.warnOfLease(ctx, in.rows.PutOff(context.WithoutCancel(ctx), in.pool, row, delay))
 }
@@ -75,7 +75,7 @@ func (in *Inbox) release(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID
 
 func (in *Inbox) warnOfLease(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {
-		in.log().WarnContext(ctx, "leases of the inbox could not be changed; they run out by themselves", slog.Any("error", err))
+		in.log().WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
 	}
 }
 
@@ -84,9 +84,9 @@ func (in *Inbox) resumeStuck(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
 	if n, _ := in.rows.Unpark(ctx, in.pool); n > 0 {
-		in.log().WarnContext(ctx, "messages held their keys for dead letters that are settled, or not there; they go", slog.Int64("messages", n))
+		in.log().WarnContext(ctx, "removed parked messages whose dead letter is closed or missing", slog.Int64("messages", n))
 	}
 	if n, _ := in.rows.Resume(ctx, in.pool, in.cfg.Ordering != PerKey); n > 0 {
-		in.log().WarnContext(ctx, "messages waited in the inbox behind others that are not there, or whose order is not kept any more; they go on", slog.Int64("messages", n))
+		in.log().WarnContext(ctx, "readied messages whose predecessor is gone or whose ordering is off", slog.Int64("messages", n))
 	}
 }

@@ -28,23 +28,22 @@ type run struct {
 	watched map[<-chan struct{}]bool
 }
 
-// Run handles the messages of src until ctx ends. It blocks.
+// Run handles the messages of src until ctx ends. It blocks. It also does the job of
+// [Inbox.Work], and purges records older than [Config.Retention]. Several Runs of one
+// Inbox share its workers and lanes.
 //
-// When ctx ends, Run drains in stages. What was not started goes back to the
-// source, except what came before a message that was: it is handled too, so
-// that nothing settled has to come again because of it. All that may take
-// [Config.DrainTimeout]; then the rest goes back and running handlers are
-// cancelled with [ErrDraining], which is no failed attempt; one that ignores
-// this for [Config.WatchdogGrace] is left behind. The source acknowledges what
-// was settled, and Run returns nil. If the database or a dependency is away,
-// nothing is waited for but handlers that run.
+// When ctx ends, Run drains. Unstarted messages go back to the source, unless they
+// precede a started one: that gap would cause redeliveries. After [Config.DrainTimeout]
+// the rest goes back, and running handlers are cancelled with [ErrDraining], which
+// spends no attempt. A handler that ignores this for [Config.WatchdogGrace] is
+// abandoned. The source acknowledges the settled messages, and Run returns nil. During
+// an outage, Run waits only for running handlers.
 //
-// While the database is away, or a dependency of [Config.Gates], Run pauses the
-// source and spends no attempt. It also pauses, and does not go on, when many messages in a row are too old (see
-// [Config.TooOld]). Beside the source it works the inbox as [Inbox.Work] does.
-// Now and then it purges what was handled more than [Config.Retention] ago.
-// Run returns an error when a start check fails, and what the source returns.
-// Several Runs of one Inbox share its workers and lanes.
+// While the database or a gate is unavailable, Run pauses the source and spends no
+// attempt. After many expired messages in a row it pauses until restart; see
+// [Config.TooOld].
+//
+// Run returns the error of a start check or of the source.
 func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
 	if src == nil {
 		return fmt.Errorf("run consumer %q: source is nil", in.consumer)
@@ -69,11 +68,11 @@ func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
 	return nil
 }
 
-// Work handles the messages of the inbox until ctx ends: what was stored, what
-// waits for its next attempt, what waited behind its key, and what is replayed.
-// It blocks, drains as [Inbox.Run] does, and may run in any number of processes.
+// Work handles the messages in the inbox until ctx ends: stored, delayed and replayed
+// ones. It blocks, drains as [Inbox.Run] does, and may run in any number of processes.
+// It returns an error only if a start check fails.
 //
-// [Inbox.Run] does this too, beside its source. Work is for processes without one.
+// [Inbox.Run] does this too. Work is for processes without a source.
 func (in *Inbox) Work(ctx context.Context) error {
 	if err := in.start(ctx); err != nil {
 		return unlessEnded(ctx, err)

@@ -11,37 +11,33 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// RunNowResult says what became of a message that was to be handled at once.
+// RunNowResult is the result of [Store.RunNow] for one message.
 type RunNowResult struct {
 	// ID is its id, as it was given.
 	ID string
 
-	// Changed: it was delayed, or stopped by hand, and is ready now.
+	// Changed reports that the call made the message ready.
 	Changed bool
 
-	// State is where it stands if it was not changed: ready, and that is all that
-	// can be done; taken by a worker; behind another of its key; parked, then its
-	// dead letter is to be replayed or discarded ([Store.Replay]). Empty: the inbox
-	// does not have it.
+	// State is the message's state after the call, or empty if it is not in the inbox. A
+	// parked message needs [Store.Replay] or [Store.Discard].
 	State State
 
-	// First is the first of its key if it is behind others: that one must be
-	// handled before it.
+	// First is the first message of its key, if State is [StateBehind].
 	First *Record
 
 	// DeadLetterID is its dead letter, if it is parked or replayed.
 	DeadLetterID int64
 }
 
-// RunNow makes messages of a consumer ready that wait for the time of their next
-// attempt, or for nothing at all, as somebody has made them by hand. Their places and
-// their failed attempts stay as they are. It returns a result for each id, in their
-// order; with an error those it came to.
+// RunNow makes delayed messages ready, and first messages of a key that have no ready
+// time. Their places and failed attempts stay unchanged. It returns a result for each id
+// in order; after an error, the results so far.
 //
 // q is a pool, a connection or a transaction.
 func (s Store) RunNow(ctx context.Context, q querier, consumer string, ids ...string) ([]RunNowResult, error) {
 	results := make([]RunNowResult, 0, len(ids))
-	for _, id := range ids { // one at a time: nobody waits for two of its rows
+	for _, id := range ids { // one row per statement avoids deadlocks
 		r, err := s.runNow(ctx, q, id, searchFor(consumer, id))
 		if err != nil {
 			return results, fmt.Errorf("run message %.255q of consumer %q now: %w", result.Printable(id), consumer, err)

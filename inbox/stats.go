@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Stats are counts since the inbox was made, and what it does right now.
+// Stats holds the counts since [New], and the current activity.
 type Stats struct {
 	Processed  int64
 	Superseded int64 // strictly older than one already handled; not run
@@ -17,17 +17,17 @@ type Stats struct {
 	Dead       int64
 	Stored     int64 // into the inbox: for a later attempt, behind their key, or by Store
 
-	FailedAttempts int64 // attempts that failed, also those followed by a success; less those given back
+	FailedAttempts int64 // including those followed by a success, excluding refunded ones
 	Reruns         int64 // runs repeated after a serialization failure or a deadlock
 	Outages        int64 // times the intake was paused
-	TooOld         int64 // messages that nobody can tell any more whether they were handled
+	TooOld         int64 // messages whose record may be purged
 
 	Running int // handlers that run now
 	Waiting int // messages taken that wait for their key, a worker or their next attempt
 	Stuck   int // goroutines of handlers that ignored the end of their context
 	Paused  bool
 
-	GatesClosed []string // dependencies of [Config.Gates] that are away
+	GatesClosed []string // unavailable dependencies of [Config.Gates]
 
 	// Blocked counts the consumer's blocked keys, and BlockedKeys names the 20 oldest.
 	// With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.

@@ -13,56 +13,52 @@ import (
 )
 
 const (
-	// maxCounted bounds what a status costs when very much waits.
+	// maxCounted bounds the index entries that a status counts.
 	maxCounted = 1_000_000
 
-	// maxLooked bounds the rows that a status reads, where counting reads an index.
+	// maxLooked bounds the table rows that a status reads.
 	maxLooked = 10_000
 )
 
-// Status is what an inbox looks like at a moment.
+// Status is a snapshot of the inbox.
 type Status struct {
-	// Consumers has each consumer that a message waits for, sorted by name.
+	// Consumers lists the consumers with stored messages, sorted by name.
 	Consumers []ConsumerStatus
 
-	// AtLeast says that more may wait than was counted: a million of a consumer.
+	// AtLeast reports that counting stopped at a million messages of one consumer.
 	AtLeast bool
 }
 
-// ConsumerStatus counts what waits for a consumer.
+// ConsumerStatus counts the stored messages of a consumer.
 type ConsumerStatus struct {
 	Consumer   string // its name, "" where it is not registered
 	ConsumerID int32
 
-	// Ready is how many a worker may take, Delayed how many wait for their time,
-	// Taken how many a worker has, Behind how many wait behind others of their
-	// key, Parked how many are dead and wait for a person. Taken is counted among
-	// the 10,000 that are due next.
+	// These count the messages in each [State]. Taken is counted among the 10,000 that are
+	// due next.
 	Ready, Delayed, Taken, Behind, Parked int64
 
-	// OldestReady is for how long the first of the ready ones has been ready. 0:
-	// there is none. With workers it is near that. Of one that somebody has set back
-	// by hand, 285 years stand for more.
+	// OldestReady is the longest time that a message has been ready, at most 285 years. It
+	// is near 0 while workers keep up.
 	OldestReady time.Duration
 
-	// Oldest is how long ago the oldest was stored, or its replay began: among the
-	// 10,000 that have been ready longest, the 10,000 that are due next, and those
-	// parked.
+	// Oldest is the longest time since a message was stored or its replay began. It
+	// considers parked messages, the 10,000 ready longest, and the 10,000 due next.
 	Oldest time.Duration
 
-	// NextDue is when the next of the delayed is ready. Zero: there is none.
+	// NextDue is when the next delayed message becomes ready, or zero.
 	NextDue time.Time
 }
 
-// Total is how many there are.
+// Total returns the number of messages in all states.
 func (c *ConsumerStatus) Total() int64 { return c.Ready + c.Delayed + c.Taken + c.Behind + c.Parked }
 
-// Status tells what waits, by the database's clock. It reads indexes, so that it
-// is cheap however much that is. q is a pool, a connection or a transaction.
+// Status counts the stored messages, by the database's clock. Its cost is bounded for
+// any backlog. q is a pool, a connection or a transaction.
 func (s Store) Status(ctx context.Context, q querier) (*Status, error) {
 	st, err := s.status(ctx, q)
 	if err != nil {
-		return nil, fmt.Errorf("look at the inbox: %w", err)
+		return nil, fmt.Errorf("read the inbox status: %w", err)
 	}
 	return st, nil
 }
@@ -89,7 +85,7 @@ func (s Store) status(ctx context.Context, q querier) (*Status, error) {
 	return &st, nil
 }
 
-// count counts what waits for a consumer. Full: not all was counted.
+// count fills in c and reports whether it stopped at maxCounted.
 func (s Store) count(ctx context.Context, q querier, c *ConsumerStatus) (full bool, err error) {
 	rows, err := q.Query(ctx, s.tables().sql("status"), c.ConsumerID, int64(maxCounted), int64(maxLooked))
 	if err != nil {
@@ -109,7 +105,7 @@ func (s Store) count(ctx context.Context, q querier, c *ConsumerStatus) (full bo
 
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
 
-// querier reads: a pool, a connection and a transaction can.
+// querier is a pool, a connection or a transaction.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }

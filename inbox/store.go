@@ -17,9 +17,8 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// Store is the inbox of all consumers in one schema, as a person looks at it and
-// decides about it. It needs no handler. The zero value is the default schema,
-// [schema.Default]. It is safe for concurrent use.
+// Store lets an operator inspect and change the inbox of all consumers in one schema. It
+// needs no handler. The zero value uses [schema.Default]. It is safe for concurrent use.
 type Store struct {
 	t     *tables       // nil: the default schema's
 	codec handler.Codec // nil: payloads are loaded as they are stored
@@ -39,8 +38,8 @@ var defaultTables = NewStore(schema.Default).t
 // NewStore returns the inbox of another schema than the default.
 func NewStore(schemaName string) Store { return Store{t: newTables(schemaName, 0)} }
 
-// WithCodec returns a store of the same inbox that loads payloads as they were
-// before codec encoded them. What a person decides needs none.
+// WithCodec returns a copy of the store that decodes the payloads it loads. Decisions
+// such as Replay need no codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s

@@ -15,14 +15,12 @@ import (
 // maxKeyLocks bounds the keys that one transaction locks, because the server's lock table is small.
 const maxKeyLocks = 500
 
-// Store accepts a message now, to be handled later by [Inbox.Work] or
-// [Inbox.Run], here or in another process. It waits for no other message and no
-// worker.
+// Store accepts a message for later handling by [Inbox.Work] or [Inbox.Run], in any
+// process. It waits for no other message and no worker. It is safe for concurrent use.
 //
-// A nil error means that the message is settled and may be acknowledged: Stored,
-// or Duplicate, Mismatch or Dead as with [Inbox.Process]. An error means that it
-// must come again: ctx ended, the database is away ([ErrOutage]), the inbox is
-// full ([ErrFull]), or a start check failed. It is safe for concurrent use.
+// With a nil error the caller may acknowledge the message. The outcome is Stored,
+// Duplicate, Mismatch or Dead. After an error the message must be delivered again. The
+// causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
 func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
@@ -31,17 +29,15 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 	return outcome, in.wrap("store", msg, err)
 }
 
-// StoreTx accepts a message to be handled later, in a transaction of the caller's:
-// it is stored if and only if tx commits. It must be READ COMMITTED if the order of
-// keys is kept ([Config.Ordering]), and short, since others that store a message of
-// the same key wait for its end.
+// StoreTx is [Inbox.Store] in the caller's transaction: the message is stored only if tx
+// commits. With [Strict] or [ViaInbox], tx must be READ COMMITTED. Keep it short,
+// because it blocks other writers of the same key.
 //
-// The outcome is that of [Inbox.Store]. A copy whose first claim is uncommitted is
-// waited for, as long as tx's lock_timeout allows; no setting of tx is changed.
-// After an error tx must be rolled back, if the database has not done so.
+// StoreTx waits for an uncommitted copy as long as the lock_timeout of tx allows. It
+// changes no setting of tx. After an error the caller must roll back.
 //
-// StoreTx does not report its dead letters, neither to
-// [Config.OnDeadLetter] nor in the log: only the caller knows whether it commits.
+// Its dead letters reach neither [Config.OnDeadLetter] nor the log, because only the
+// caller knows whether they commit.
 func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
@@ -63,13 +59,11 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	return 0, in.wrap("store", msg, res.Err)
 }
 
-// StoreAll does what [Inbox.Store] does with many messages, in their order: an
-// import, or a provider that sends lists. It returns an outcome for each. They are
-// stored in one transaction, or in several of 500 messages where keys keep their
-// order. Messages with a [handler.Message.AliasID] are stored one by one.
+// StoreAll is [Inbox.Store] for many messages, in order, and returns an outcome for
+// each. It uses one transaction, or one per 500 messages with [Strict] or [ViaInbox].
+// Messages with a [handler.Message.AliasID] are stored one by one.
 //
-// After an error nothing is known of them, and all must come again: what was
-// stored is a duplicate then.
+// After an error all must be delivered again. Those already stored are then duplicates.
 func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msgs...); err != nil {
 		return nil, err
@@ -84,8 +78,8 @@ func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handl
 	return outcomes, nil
 }
 
-// storeNext stores the first n messages: as many as fit into one transaction, and then
-// one by one those that need more than a claim and a row.
+// storeNext stores the first n messages, as many as fit into one transaction. Messages
+// that need more than a claim and a row follow one by one.
 func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcomes []handler.Outcome) (n int, err error) {
 	if in.cfg.Ordering != PerKey {
 		msgs = msgs[:min(len(msgs), maxKeyLocks)]

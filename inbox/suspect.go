@@ -39,7 +39,7 @@ func (t *task) identifyChecked(ctx context.Context) (res result.Result) {
 	}
 	if s := t.suspect; s != nil && s.crashes+1 >= policy.MaxCrashes { // the first death left no mark
 		t.Identity = t.identityWithoutUserCode()
-		return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: it was under way when %d died, the last time alone", result.ErrCrashed, s.crashes+1)}
+		return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)}
 	}
 	return t.isolated(ctx, t.needsUserCode(), func() result.Result {
 		t.Identity, res = t.identify(ctx)
@@ -105,7 +105,7 @@ func (t *task) marked(ctx context.Context, needed bool, f func() result.Result) 
 func (t *task) endSuspicion(ctx context.Context) {
 	if t.suspect != nil && t.suspect.crashes > 0 && t.admitted {
 		if err := t.in.journal.Forget(ctx, t.suspect.id); err != nil {
-			t.log().WarnContext(ctx, "the journal keeps an attempt that has ended: if the message is a suspect again, that counts as a death", slog.Any("error", err))
+			t.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
 		}
 	}
 }

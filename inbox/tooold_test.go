@@ -184,7 +184,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 
 	require.Eventually(t, src.paused.Load, deadline, tick)
 	require.Eventually(t, func() bool { return b.count(t, `SELECT count(*) FROM dead_letters`) == 100 }, deadline, tick)
-	require.Eventually(t, func() bool { return log.has("level=ERROR", "a person must decide", "TooOldRun") }, deadline, tick)
+	require.Eventually(t, func() bool { return log.has("level=ERROR", "intake paused until restart", "TooOldRun") }, deadline, tick)
 	require.Eventually(t, func() bool { return len(b.events.kinds(inbox.Paused)) == 1 }, deadline, tick)
 	require.ErrorIs(t, b.events.kinds(inbox.Paused)[0].Err, inbox.ErrTooOld)
 	require.True(t, in.Stats().Paused)

@@ -117,7 +117,7 @@ func (c Config) validate(maxConns int32) error {
 		refuse("Ordering is %d; it must be PerKey, Strict or ViaInbox", c.Ordering)
 	}
 	if c.Ordering != PerKey && c.TxOptions.IsoLevel != "" && c.TxOptions.IsoLevel != pgx.ReadCommitted {
-		refuse("TxOptions.IsoLevel is %q; Ordering %s needs %q: who takes a message out of the inbox must see what came behind it meanwhile", c.TxOptions.IsoLevel, c.Ordering, pgx.ReadCommitted)
+		refuse("TxOptions.IsoLevel is %q; Ordering %s needs %q", c.TxOptions.IsoLevel, c.Ordering, pgx.ReadCommitted)
 	}
 	if err := dlq.CheckOwner(c.DeadLetterOwner); err != nil {
 		refuse("DeadLetterOwner: %w", err)
@@ -157,7 +157,8 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// settings is what semel doctor compares with the database and the broker.
+// settings returns the values that semel doctor compares with the database and the
+// broker.
 func (c Config) settings(maxConns int32) dedup.Settings {
 	tooOld := "dead_letter"
 	if c.TooOld == TooOldRun {

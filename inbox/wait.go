@@ -105,7 +105,7 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// signal sends on a channel with one place, unless a signal is waiting there.
+// signal sends on a channel of capacity 1 without blocking.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

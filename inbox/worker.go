@@ -30,7 +30,7 @@ const (
 type worker struct {
 	in      *Inbox
 	owner   pgtype.UUID   // of its leases
-	changed chan struct{} // one place: a message has ended
+	changed chan struct{} // capacity 1: a message has ended
 	paused  atomic.Bool
 	logged  throttle
 
@@ -115,7 +115,7 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	w.releaseReturned(ctx)
 	rows, due, err := in.rows.Take(ctx, in.pool, w.owner, in.cfg.Lease, n, in.cfg.MaxInFlightBytes)
 	if err != nil && ctx.Err() == nil && w.logged.due() {
-		in.log().WarnContext(ctx, "looking into the inbox went wrong; it is tried again", slog.Any("error", err))
+		in.log().WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
 	}
 	if len(rows) < n {
 		next = min(max(due, lockedDelay), pollAtRest)
@@ -140,7 +140,7 @@ func (w *worker) deliver(ctx context.Context, r *run, row *stored.Row) bool {
 	msg, letter, err := w.in.read(ctx, row)
 	if err != nil && ctx.Err() == nil {
 		if w.logged.due() {
-			w.in.log().WarnContext(ctx, "messages of the inbox cannot be read; they are tried again", slog.Any("error", err))
+			w.in.log().WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
 		}
 		w.in.putOffUnreadable(ctx, row, err)
 		w.end(row, nil)

@@ -1,6 +1,6 @@
--- The keys of consumer $1 whose first message has been failing, postponed or parked for
--- at least $2: the $4 oldest, each with the number of all. It reads at most $3 ready,
--- $3 delayed and $3 parked rows. A backlog without an error does not count.
+-- Finds the keys of consumer $1 whose first message has been failing, postponed or
+-- parked for $2. It returns the $4 oldest, each with the total. It reads at most $3
+-- ready, $3 delayed and $3 parked rows. A backlog without an error does not count.
 -- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx,
 -- inbox_messages_dead_letter_id_idx, inbox_messages_consumer_id_key_hash_seq_idx.
 WITH candidates AS MATERIALIZED (

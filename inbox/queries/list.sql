@@ -1,10 +1,9 @@
--- A page of the inbox in the order stored, behind seq $5 and before seq $6; what is
--- NULL or '' matches all. Of a message that is parked or replayed the dead letter
--- holds the rest. Payload and headers stay behind: a page of them could be a
--- gigabyte. A row that somebody has changed by hand says what is wrong with it.
+-- Lists a page of the inbox between seq $5 and $6. NULL and '' match all. The fields of
+-- a parked or replayed message come from its dead letter. Payloads and headers are left
+-- out, because a page could hold a gigabyte.
 -- Locks: nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx for a key ($4),
--- inbox_messages_pkey for a message ($8), inbox_messages_dead_letter_id_idx for what is
--- parked, inbox_messages_consumer_id_ready_at_idx for what is ready; else the whole table.
+-- inbox_messages_pkey for a message ($8), inbox_messages_dead_letter_id_idx for rows that are
+-- parked, inbox_messages_consumer_id_ready_at_idx for ready rows; else the whole table.
 SELECT
     l.seq, l.consumer, l.consumer_id, l.message_id, l.state, l.fingerprint,
     timestamptz_send(l.stored_at), timestamptz_send(l.ready_at), timestamptz_send(l.parked_at),

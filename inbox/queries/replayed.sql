@@ -1,6 +1,5 @@
--- What has become of replays, of the letters $1 whose messages are claimed again under
--- $2: how many are being handled still, were handled, died again, ended as superseded,
--- and as skipped. What is not remembered any more was handled.
+-- Counts the replays of the letters $1, claimed under $2: waiting, handled, dead again,
+-- superseded and skipped. A purged record counts as handled.
 -- Locks: nothing. Index: dead_letters_pkey, processed_messages_pkey.
 SELECT
     count(*) FILTER (WHERE d.state = 'replaying'),

@@ -1,6 +1,5 @@
--- Makes a message ready that waits for a time, or that somebody has stopped by hand: it
--- is the first of its key and has no time. No row: it does not wait for that: a worker has it, it waits behind others of its key,
--- or for a person.
+-- Readies a delayed message, or the first of a key that has no ready time. No row: it is
+-- ready, leased, parked or behind another.
 -- Locks: the row. Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i
 SET ready_at = clock_timestamp()

@@ -1,8 +1,5 @@
--- What waits in the inbox for consumer $1, and for what: at most $2 of each are
--- counted, and at most $3 are looked at for whose they are and how old. What waits
--- for no time is what is left when the others are taken off all. By hand a time may be
--- infinite, or of another age: what is older than a duration can say, also since ever,
--- is as old as it can (9e9 s).
+-- Counts the messages of consumer $1, at most $2 in each state. It reads at most $3 rows
+-- for leases and ages. Ages are capped at 9e9 s, which fits a time.Duration.
 -- Locks: nothing. Index: inbox_messages_pkey and inbox_messages_consumer_id_ready_at_idx,
 -- alone where the table was vacuumed; inbox_messages_dead_letter_id_idx.
 WITH clock AS MATERIALIZED (

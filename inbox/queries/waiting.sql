@@ -1,4 +1,4 @@
--- The consumers that a message waits for in the inbox. Goes from one to the next.
+-- Lists the consumers with stored messages. The scan skips from consumer to consumer.
 -- Locks: nothing. Index: inbox_messages_pkey.
 WITH RECURSIVE present AS (
     (

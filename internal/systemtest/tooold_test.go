@@ -100,7 +100,7 @@ func TestTooOld_WholeTopicAgain(t *testing.T) {
 	require.Len(t, b.letters(t), 100)
 	require.Equal(t, old+young, b.count(t), "none twice")
 	require.EqualValues(t, 100, tp.committed(t)[0], "the rest stays where it is")
-	require.True(t, b.log.has("level=ERROR", "a person must decide"))
+	require.True(t, b.log.has("level=ERROR", "intake paused until restart"))
 }
 
 // A topic with history is read from its beginning on purpose.

@@ -80,7 +80,8 @@ type checks struct {
 	purgedBefore time.Time
 }
 
-// queueChecks must follow the claim: their snapshot must include what the claim waited for.
+// queueChecks must follow the claim, so that they see the transaction that the claim
+// waited for.
 func (r *Runner) queueChecks(b *pgx.Batch, j *Job, c *checks) {
 	if j.Ordered {
 		seq := stored.Last

@@ -1,5 +1,5 @@
-// Package attempt runs one transaction: the claim, the work, COMMIT. It returns what
-// happened as a value. It decides nothing, repeats nothing and logs nothing.
+// Package attempt runs one transaction: the claim, the work, COMMIT. It returns the
+// result as a value. It decides nothing, repeats nothing and logs nothing.
 package attempt
 
 import (

@@ -16,7 +16,7 @@ var (
 	ErrTxBroken       = errors.New("transaction cannot commit")
 	ErrTxEnded        = errors.New("the engine's transaction was ended by the handler")
 	ErrFull           = errors.New("inbox is full")
-	ErrTooOld         = errors.New("message is older than what is remembered")
+	ErrTooOld         = errors.New("message is older than the retained records")
 )
 
 // These errors select the reason of a dead letter.

@@ -34,12 +34,11 @@ type Route struct {
 	Timeout time.Duration
 }
 
-// Write writes the event by which the broker is told of a dead letter, in the
-// transaction of the letter: there are both or none. refused is why the database
-// did not take the event before; then less is told.
+// Write writes the event of a dead letter in the letter's transaction. If refused is
+// set, the database rejected the full event, and Write writes a reduced one.
 //
-// Nothing that a message holds keeps its letter from being written: what an
-// event cannot carry is left out of it, and the event says so.
+// No content can block the letter: the event omits unusable parts and reports that in a
+// header.
 func (r Route) Write(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, refused error) error {
 	if r.Name == "" {
 		return nil
@@ -58,9 +57,9 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, letter *dlq.Letter, refused
 	return nil
 }
 
-// letterEvent is the message of a letter as it came, under an id of its own,
-// with headers that say how it died. Its consumers recognise by that id what is
-// published twice, and by the original id what died twice.
+// letterEvent is the original message with a new id and headers that describe its
+// failure. The new id identifies a republished event, the original id a repeated
+// failure.
 func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	msg := *letter.Message
 	var changes []string
@@ -87,34 +86,34 @@ func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	}
 
 	var more handler.Headers
-	tell := func(name string, value []byte) { more = append(more, handler.Header{Name: name, Value: value}) }
+	add := func(name string, value []byte) { more = append(more, handler.Header{Name: name, Value: value}) }
 	key := keyOf(letter)
 	if key != string(msg.Key) {
-		tell(dlq.HeaderOriginalKey, msg.Key)
+		add(dlq.HeaderOriginalKey, msg.Key)
 	}
 	typ := firstUsable(msg.Type, typeOfDead)
 	if typ != msg.Type {
-		tell(dlq.HeaderOriginalType, []byte(msg.Type))
+		add(dlq.HeaderOriginalType, []byte(msg.Type))
 	}
 	if len(changes) > 0 {
-		tell(dlq.HeaderAltered, []byte(strings.Join(changes, "; ")))
+		add(dlq.HeaderAltered, []byte(strings.Join(changes, "; ")))
 	}
 	conversation := msg.CorrelationID
 	if conversation == "" {
-		conversation = msg.ID // it began it
+		conversation = msg.ID // the message began the conversation
 	}
-	told := *letter
-	told.Message = &msg
+	routed := *letter
+	routed.Message = &msg
 	return outbox.Event{
 		AggregateType: route, AggregateID: key, Type: typ, Version: msg.Version,
-		Payload: msg.Payload, ContentType: firstUsable(msg.ContentType), OccurredAt: happened(&msg),
+		Payload: msg.Payload, ContentType: firstUsable(msg.ContentType), OccurredAt: occurredAt(&msg),
 		CorrelationID: firstUsable(conversation), CausationID: firstUsable(msg.CausationID), Source: firstUsable(msg.Source),
-		Headers: told.WriteHeaders(more...),
+		Headers: routed.WriteHeaders(more...),
 	}
 }
 
-// keyOf is the key under which the broker is told of a letter: the message's
-// own, or what stands for it. Letters of one key have one.
+// keyOf returns the message's key or a substitute. Letters of one key get the same
+// result.
 func keyOf(letter *dlq.Letter) string {
 	msg := letter.Message
 	switch {
@@ -135,7 +134,7 @@ func sendable(headers handler.Headers) (kept handler.Headers, unusable int) {
 		switch {
 		case !Usable(h.Name):
 			unusable++
-		case h.Name == outbox.HeaderAttempt: // to publish the message, not this event
+		case h.Name == outbox.HeaderAttempt: // it counts attempts to publish the original
 		default:
 			kept = append(kept, h)
 		}
@@ -143,8 +142,8 @@ func sendable(headers handler.Headers) (kept handler.Headers, unusable int) {
 	return kept, unusable
 }
 
-// happened is when the message's event happened, as far as anybody knows.
-func happened(msg *handler.Message) time.Time {
+// occurredAt returns the best known time of the message's event.
+func occurredAt(msg *handler.Message) time.Time {
 	for _, t := range [...]time.Time{msg.OccurredAt, msg.Origin.Time} {
 		if year := t.UTC().Year(); !t.IsZero() && year >= 0 && year <= 9999 {
 			return t
@@ -167,11 +166,10 @@ func firstUsable(texts ...string) string {
 	return ""
 }
 
-// errNotWritten ends a transaction that was to show whether it could be done.
+// errNotWritten rolls back the transaction of Check.
 var errNotWritten = errors.New("not to be committed")
 
-// Check finds out at start whether events can be written: it writes one, and
-// takes it back.
+// Check verifies at start that events can be written. It writes one and rolls back.
 func (r Route) Check(ctx context.Context, pool *pgxpool.Pool) error {
 	if r.Name == "" {
 		return nil
@@ -186,10 +184,10 @@ func (r Route) Check(ctx context.Context, pool *pgxpool.Pool) error {
 	if errors.Is(err, errNotWritten) {
 		return nil
 	}
-	const doing = "see whether events of dead letters can be written (DeadLetterRoute is set)"
+	const doing = "write a test event for DeadLetterRoute"
 	switch sqlstate.Of(err) {
 	case sqlstate.Forbidden:
-		return fmt.Errorf("%s: %w: %w: grant it what semel migrate grants prints for an application", doing, schema.ErrForbidden, err)
+		return fmt.Errorf("%s: %w: %w: apply the application grants from semel migrate grants", doing, schema.ErrForbidden, err)
 	case sqlstate.NoTable:
 		return fmt.Errorf("%s: %w: run semel migrate up", doing, err)
 	}

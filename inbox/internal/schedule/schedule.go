@@ -154,7 +154,7 @@ func (s *Schedule) dispatch() {
 		s.move(e, running)
 		switch {
 		case e.granted != nil:
-			e.granted <- struct{}{} // one place, read once for each grant
+			e.granted <- struct{}{} // capacity 1, read once for each grant
 		case e.Intake != nil:
 			e.Intake.begin(e)
 		}

@@ -44,7 +44,7 @@ func (t *Table) HasKey(ctx context.Context, db DB, key []byte) (bool, error) {
 // QueueNext queues the statement that makes the first row of a locked key ready.
 func (t *Table) QueueNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
 	if key.Valid {
-		hit(b.Queue(t.sql("go_on"), t.consumer, key), readied)
+		hit(b.Queue(t.sql("ready_next"), t.consumer, key), readied)
 	}
 }
 

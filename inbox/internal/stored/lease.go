@@ -100,8 +100,8 @@ func UUIDs(ids []dedup.ID) []pgtype.UUID {
 	return list
 }
 
-// duration is a difference of two timestamps, which has no months, or the longest
-// that there is: one of them may be thousands of years away.
+// duration converts a difference of two timestamps, which has no months. It saturates at
+// 292 years.
 func duration(i pgtype.Interval) time.Duration {
 	const longest, day = time.Duration(math.MaxInt64), 24 * time.Hour
 	switch days := time.Duration(i.Days); {

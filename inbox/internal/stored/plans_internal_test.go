@@ -51,7 +51,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000`, []string{byTime, byID}},
 		{"NextDue", q.sql("next_due"), `0`, []string{byTime}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
-		{"GoOn", q.sql("go_on"), `0, 1`, []string{byKey, byID}},
+		{"GoOn", q.sql("ready_next"), `0, 1`, []string{byKey, byID}},
 		{"PutBehind", q.sql("put_behind"), `0, ` + id + `, ` + owner, []string{byKey, byID}},
 		{"ResumeStuck", q.sql("resume_stuck"), `0`, []string{byKey}},
 		{"ResumeBehind", q.sql("resume_behind"), `0, 5000`, []string{byKey, byID}},

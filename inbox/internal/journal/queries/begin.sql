@@ -1,5 +1,5 @@
--- Notes that an attempt begins, before any of the user's code runs: what is not
--- taken back has killed its process. Committed at once, on its own.
+-- Adds a mark before user code runs, in a transaction of its own. A mark that remains
+-- means a crash.
 -- Locks: the row. Index: attempt_journal_pkey.
 INSERT INTO semel.attempt_journal AS j (consumer_id, message_id)
 VALUES ($1, $2)

@@ -1,6 +1,5 @@
--- Takes back that an attempt began: it ended without taking its process along.
--- Those that did not end stay. The row is locked first: of two concurrent
--- statements the second must decide by the count that the first one left.
+-- Removes one mark. The row is locked first, so that a concurrent statement sees the
+-- count that this one leaves.
 -- Locks: the row. Index: attempt_journal_pkey.
 WITH locked AS MATERIALIZED (
     SELECT attempts

@@ -1,5 +1,5 @@
--- Notes what a person decided about a dead letter, and who. No row: it is settled,
--- or another decision was faster.
+-- Records an operator's decision about a dead letter. No row: the letter is closed, or
+-- another decision came first.
 -- Locks the row. Index: dead_letters_pkey.
 UPDATE semel.dead_letters
 SET state = $2::text,

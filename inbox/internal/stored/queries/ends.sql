@@ -1,5 +1,4 @@
--- Where the messages of these keys end that wait, and where they begin. A place that
--- is none was set by hand: see store.sql.
+-- Returns the last and the first place of each key that has rows.
 -- The caller holds the keys' locks. Locks: nothing.
 -- Index: inbox_messages_consumer_id_key_hash_seq_idx.
 SELECT k.key_hash, l.place, f.place

@@ -1,6 +1,5 @@
--- Has the message of a dead letter handled anew: in the place that it kept, or else
--- at the end of its key. By $6 until $7 has passed, or by any worker, at once or
--- when what is before it in its key is gone. A place that is none: see store.sql.
+-- Queues the message of a dead letter, in its parked place or else at the end of its
+-- key. If $6 is set, that owner holds a lease for $7.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place)

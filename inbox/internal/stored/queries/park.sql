@@ -1,5 +1,5 @@
--- Keeps the place of a message that is dead now. What it held stands in the dead
--- letter. No row: it is not the worker's any more.
+-- Keeps the place of a dead message, whose content is in the dead letter. No row: the
+-- worker has lost its lease.
 -- The caller holds the key's lock. Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
 SET parked_at = clock_timestamp(),

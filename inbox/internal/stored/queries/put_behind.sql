@@ -1,5 +1,5 @@
--- Puts a message back in its place that was taken before its turn. It is ready
--- again when what is before it is gone.
+-- Returns a message that was taken before its turn. It becomes ready when its
+-- predecessors are gone.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i

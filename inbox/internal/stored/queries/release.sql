@@ -1,5 +1,5 @@
--- Gives messages back that a worker took and did not handle. They are ready, and
--- not suspected of anything.
+-- Ends the leases of unhandled messages. They become ready and do not count as
+-- abandoned.
 -- Locks: the rows. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
 SET ready_at = clock_timestamp(),

@@ -1,5 +1,5 @@
--- Takes a message out of the inbox, if it is what was taken from it: one that died in
--- other hands meanwhile has a dead letter, one that was reopened another place.
+-- Deletes a row if it is unchanged since it was taken. A message that died meanwhile has
+-- a dead letter, and a reopened one has another seq.
 -- Locks: the row. Index: inbox_messages_pkey.
 DELETE FROM semel.inbox_messages
 WHERE consumer_id = $1

@@ -1,5 +1,4 @@
--- Keeps messages for a worker. What is being handled is passed over: nobody else
--- can take it meanwhile.
+-- Extends leases. It skips locked rows, which no other worker can take.
 -- Locks: the rows. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages AS i
 SET ready_at = clock_timestamp() + $4::interval

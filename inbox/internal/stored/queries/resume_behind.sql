@@ -1,6 +1,5 @@
--- Makes what waits behind others of its key ready, at most $2 messages, for a
--- consumer that keeps no order any more: nobody would when those are gone. They are
--- due since they were stored, so the order of each key is that still.
+-- Readies at most $2 messages that wait behind others, for a consumer that has turned
+-- ordering off. Using stored_at keeps the order of each key.
 -- Locks: the rows. Index: inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i
 SET ready_at = i.stored_at

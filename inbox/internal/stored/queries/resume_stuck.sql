@@ -1,5 +1,5 @@
--- Makes the first message of each key ready that waits for nobody: what was before
--- it was deleted by hand, or by a consumer that kept no order. Walks from key to key.
+-- Readies the first message of each key if its predecessor is gone. An operator or an
+-- unordered consumer may have deleted that row. The scan skips from key to key.
 -- Locks: the rows. Index: inbox_messages_consumer_id_key_hash_seq_idx.
 WITH RECURSIVE heads AS (
     (

@@ -1,5 +1,5 @@
--- Puts a message off whose attempt failed, or that nobody here can handle. No row:
--- it is not the worker's any more.
+-- Postpones a message that failed or has no handler here. No row: the worker has lost
+-- its lease.
 -- Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
 SET ready_at = clock_timestamp() + $4::interval,

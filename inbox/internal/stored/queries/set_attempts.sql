@@ -1,5 +1,5 @@
--- Gives failed attempts back to a message of the inbox: what they met was away. No
--- row: it is not the worker's any more.
+-- Refunds attempts that failed on an unavailable dependency. No row: the worker has lost
+-- its lease.
 -- Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
 SET attempts = $4,

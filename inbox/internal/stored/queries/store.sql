@@ -1,10 +1,9 @@
--- Stores a message behind those of its key. It is ready after $8, unless it is
--- parked, or $9 says that it waits while its key has others. No row: the key holds
--- $10 already (0: any number), the message is there, or $36 asks for a claim of this
--- very transaction and it has none.
--- A snapshot from before the key's lock may show others that are gone: then it is
--- ready, and whoever takes it looks again.
--- A place that is none was set by hand: they begin anew behind it, and the key has room.
+-- Stores a message at the end of its key. It is ready after $8, unless it is parked
+-- ($11) or ordered ($9) behind others. Above READ COMMITTED the snapshot may show
+-- deleted predecessors, so the row is ready and its worker checks again.
+--
+-- No row: the key holds $10 messages (0: no limit), the message exists, or $36 requires
+-- a claim that this transaction lacks.
 -- The caller holds the key's lock. Locks: the new row.
 -- Index: inbox_messages_consumer_id_key_hash_seq_idx, inbox_messages_pkey.
 WITH first AS (

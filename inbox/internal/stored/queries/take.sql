@@ -1,7 +1,6 @@
--- Takes what is ready, the longest waiting first: at most $4 messages, of at most
--- $5 bytes but for the first, for $2 until $3 has passed. One that somebody held
--- whose time is over died or froze with it: abandoned. Times that somebody made
--- infinite by hand must not keep the others from being taken.
+-- Leases the longest ready messages to $2 for $3. It takes at most $4 messages and,
+-- beyond the first, at most $5 bytes. A row with an expired lease is abandoned: its
+-- worker crashed or froze.
 -- Locks: the rows it takes, and passes over those that others hold.
 -- Index: inbox_messages_consumer_id_ready_at_idx.
 WITH due AS MATERIALIZED (

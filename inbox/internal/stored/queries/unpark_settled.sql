@@ -1,5 +1,5 @@
--- Takes out what holds its key for a dead letter that is settled, or not there: by
--- a program of before there was an inbox, or by hand. Nobody could decide about it.
+-- Deletes parked rows whose dead letter was closed or deleted without the inbox. No
+-- decision could unblock their keys.
 -- Locks: the rows. Index: inbox_messages_dead_letter_id_idx, dead_letters_pkey.
 DELETE FROM semel.inbox_messages AS i
 WHERE i.consumer_id = $1

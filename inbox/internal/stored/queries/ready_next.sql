@@ -1,5 +1,5 @@
--- Makes the next message of a key ready, unless it is parked. The one before it
--- was taken out by a statement before this one.
+-- Makes the first message of a key ready, unless it is parked. An earlier statement has
+-- removed its predecessor.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_consumer_id_key_hash_seq_idx, inbox_messages_pkey.
 UPDATE semel.inbox_messages AS i
