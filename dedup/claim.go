@@ -26,15 +26,16 @@ func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed boo
 	return Store{}.ClaimSQL(ctx, tx, consumer, id)
 }
 
-// Claim records in tx that consumer handles message id. True: tx owns the
-// message; do its work in tx and commit. False: its effect is committed
-// already; do nothing.
+// Claim records in tx that consumer handles message id. If it returns true, tx
+// owns the message: do the work in tx and commit. If it returns false, the
+// effect is already committed: do nothing.
 //
-// A copy that another transaction holds is waited for, as long as tx's
-// lock_timeout allows. Claim changes no setting of tx, compares no payload and
-// needs no registered consumer. An unusable id or consumer name is refused
-// with [ErrBadID] or [ErrBadConsumer] before anything is sent. Claim returns
-// false only after it has seen the record, and [ErrNoRecord] otherwise.
+// If another transaction holds a copy, Claim waits for it, up to the
+// lock_timeout of tx. Claim changes no setting of tx, compares no payload and
+// needs no registered consumer. It rejects an invalid id or consumer name with
+// [ErrBadID] or [ErrBadConsumer] before sending anything. It reports a
+// duplicate only after it has seen the record, and returns [ErrNoRecord] if
+// none is visible.
 //
 // An alias ([Seen.AliasOf]) is not a record of this message: Claim replaces it.
 func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
@@ -118,14 +119,14 @@ func checkClaim(consumer, id string) error {
 	return nil
 }
 
-// Text is what stands in message_text for people: id where stored is a hash of
-// it, NULL where stored says it already.
+// Text returns the value of the message_text column: id if stored is its hash,
+// and NULL if stored is the id itself.
 func Text(id string, stored ID) pgtype.Text {
 	return pgtype.Text{String: id, Valid: stored[6]>>4 == 8}
 }
 
-// milliseconds is d as PostgreSQL's settings take it, rounded up: 0 would
-// switch the limit off.
+// milliseconds formats d for a PostgreSQL setting. It rounds up, because 0
+// would disable the limit.
 func milliseconds(d time.Duration) string {
 	return strconv.FormatInt(max(int64((d+time.Millisecond-1)/time.Millisecond), 1), 10)
 }

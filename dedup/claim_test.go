@@ -21,7 +21,7 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// claimers are the two doors to the primitive: pgx and database/sql.
+// claimers returns a claim function for each driver: pgx and database/sql.
 func claimers() map[string]func(t *testing.T, db *pgtest.DB, consumer, id string, commit bool) (bool, error) {
 	return map[string]func(t *testing.T, db *pgtest.DB, consumer, id string, commit bool) (bool, error){
 		"Pgx": func(t *testing.T, db *pgtest.DB, consumer, id string, commit bool) (bool, error) {
@@ -100,7 +100,7 @@ func TestClaim_BadInput(t *testing.T) {
 	}
 }
 
-// The default schema and an aborted transaction: the database's own word.
+// The package-level functions return driver errors and validation errors.
 func TestClaim_PackageFunctions(t *testing.T) {
 	t.Parallel()
 
@@ -164,8 +164,8 @@ func TestClaim_WaitsForTheFirst(t *testing.T) {
 	}
 }
 
-// The engine's claim gives the session its own lock_timeout back, and fails
-// with 55P03 when a copy is in flight elsewhere for longer than its own.
+// QueueClaim restores the session's lock_timeout. It fails with 55P03 when
+// another transaction holds a copy for longer than the lock limit.
 func TestQueueClaim_Settings(t *testing.T) {
 	t.Parallel()
 
@@ -204,7 +204,8 @@ func TestQueueClaim_Settings(t *testing.T) {
 	require.Equal(t, "55P03", pg.Code)
 }
 
-// Go and SQL compute the same, so that people can find what programs wrote.
+// Go and SQL compute the same hashes, so that operators can find records with
+// SQL.
 func TestHashes_AgreeWithSQL(t *testing.T) {
 	t.Parallel()
 
@@ -243,10 +244,10 @@ func TestRegister(t *testing.T) {
 	require.ErrorIs(t, dedup.Register(t.Context(), db.Pool, ""), dedup.ErrBadConsumer)
 }
 
-// Ten processes of a new service start at once. At READ COMMITTED either key
-// may see the other's row first; above, whoever comes second was refused, and
-// with it the start of its process.
-func TestRegister_AtOnce(t *testing.T) {
+// Several processes of a new service register concurrently. At READ COMMITTED,
+// either unique key may conflict. At higher levels, the second process gets a
+// serialization failure. All must start.
+func TestRegister_Concurrent(t *testing.T) {
 	t.Parallel()
 
 	for _, isolation := range []string{"read committed", "repeatable read", "serializable"} {

@@ -15,15 +15,15 @@
 // The record and the effect are in one transaction: both commit or neither
 // does. The claim is one INSERT ... ON CONFLICT DO NOTHING, and its row count
 // decides. A second copy waits for the first transaction and gets the message
-// if that rolls back. There is no check before the act, and no lease.
+// if that rolls back. There is no check-then-act race and no lease.
 //
 // # Versions
 //
-// A message that was handled may still have been overtaken: it says what a newer
-// one has changed since. [VersionGuard] is a middleware that has such a message
-// end as superseded, where every message carries the whole state.
+// A message that is not a duplicate may still be stale, because a newer one
+// arrived first. If every message carries the whole state, the [VersionGuard]
+// middleware can end stale messages as superseded.
 //
-// # What it does not do
+// # Limits
 //
 // A duplicate is recognised as long as its row is kept. A message claimed in
 // one database is unknown in another. [Claim] compares no payloads; package

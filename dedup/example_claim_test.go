@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// The claim and the effect in a transaction of one's own. A copy of the
-// message comes when the order has long been shipped, and changes nothing.
+// The claim and the effect share the caller's transaction. A copy of the
+// message arrives after the order was shipped, and changes nothing.
 func ExampleClaim() {
 	ctx, id, order := context.Background(), "evt_1", 42
 	pool, done := exampledb.Open()
@@ -28,7 +28,7 @@ func ExampleClaim() {
 			return err
 		})
 		if err != nil {
-			log.Fatal(err) // not handled: it must come again
+			log.Fatal(err) // not handled: the message must be redelivered
 		}
 		fmt.Println("order 42 is", exampledb.Status(pool, 42))
 		if _, err := pool.Exec(ctx, `UPDATE orders SET status = 'SHIPPED' WHERE id = $1`, order); err != nil {

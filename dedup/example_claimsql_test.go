@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// The same with database/sql and any PostgreSQL driver.
+// ClaimSQL works with database/sql and any PostgreSQL driver.
 func ExampleClaimSQL() {
 	book := func(ctx context.Context, tx *sql.Tx, id string, order int) error {
 		claimed, err := dedup.ClaimSQL(ctx, tx, "shipping", id)
@@ -33,7 +33,7 @@ func ExampleClaimSQL() {
 			log.Fatal(err)
 		}
 		if err := book(ctx, tx, "evt_1", 42); err != nil {
-			log.Fatal(err) // and roll back, so that it can come again
+			log.Fatal(err) // roll back, so that a redelivery can claim the message
 		}
 		if err := tx.Commit(); err != nil {
 			log.Fatal(err)

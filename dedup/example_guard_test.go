@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// Each event carries the whole order. The one that says it is new comes after the
-// one that says it is shipped, and changes nothing.
+// Each event carries the whole order. The PAID event arrives after the newer
+// SHIPPED event, and changes nothing.
 func ExampleVersionGuard() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

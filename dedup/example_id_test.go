@@ -6,8 +6,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// A UUID is stored as it is, any other id as the hash of its text. The SQL
-// function semel.message_id says the same.
+// A UUID is stored unchanged, and any other id as a hash. The SQL function
+// semel.message_id returns the same values.
 func ExampleMessageID() {
 	fmt.Println(dedup.MessageID("0190b6a5-7f3e-7cc1-9d5b-4a4d3f0e2b11"))
 	fmt.Println(dedup.MessageID("evt_1"))

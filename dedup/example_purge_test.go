@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// What was handled is remembered for two weeks: no copy of a message may come
-// later than that.
+// Records are kept for two weeks, so every copy of a message must arrive within
+// that time.
 func ExampleStore_Purge() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

@@ -9,9 +9,9 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A consumer is stored under a number made of its name. Whoever uses Claim alone
-// registers the name at start: then people can read it, and two names with one
-// number are found out.
+// A consumer is stored under a hash of its name. A program that uses Claim
+// without an inbox registers the name at startup. This shows the name to
+// operators and detects collisions.
 func ExampleRegister() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

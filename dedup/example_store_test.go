@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Tables in another schema than the default. Each consumer claims a message
-// for itself.
+// The tables are in a custom schema. Each consumer claims a message
+// independently.
 func ExampleStore() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

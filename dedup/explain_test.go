@@ -19,8 +19,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Every message runs these statements: none may read the whole table, whether
-// it is planned for its arguments or once for all.
+// Every message runs these statements. None may scan the table, with a custom
+// or a generic plan.
 func TestPlans_AtAMillionRows(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -72,7 +72,7 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 		})
 	}
 
-	t.Run("IsToldFromAScan", func(t *testing.T) {
+	t.Run("DetectsSeqScan", func(t *testing.T) {
 		conn, err := db.Pool.Acquire(t.Context())
 		require.NoError(t, err)
 		defer conn.Release()
@@ -113,7 +113,8 @@ func explain(t *testing.T, conn *pgxpool.Conn, q *pgx.QueuedQuery) string {
 	return strings.Join(lines, "\n")
 }
 
-// literals are harmless arguments as SQL text: EXECUTE takes no parameters.
+// literals formats trusted arguments as SQL, because EXECUTE takes no
+// parameters.
 func literals(args []any) string {
 	texts := make([]string, len(args))
 	for i, arg := range args {
@@ -129,7 +130,7 @@ func literals(args []any) string {
 	return strings.Join(texts, ", ")
 }
 
-// recordingTx keeps the statement that it is given.
+// recordingTx records the last statement.
 type recordingTx struct {
 	pgx.Tx
 	sent *pgx.QueuedQuery
@@ -141,7 +142,7 @@ func (tx *recordingTx) Exec(_ context.Context, sql string, args ...any) (pgconn.
 	return pgconn.NewCommandTag("INSERT 0 1"), nil
 }
 
-// recordingDB keeps the last query that it is given.
+// recordingDB records the last query.
 type recordingDB struct {
 	*pgxpool.Pool
 	sent string

@@ -15,52 +15,55 @@ import (
 )
 
 var (
-	// ErrGap is the error of a message that a version guard holds back: versions of
-	// its entity that come before it have not been handled.
+	// ErrGap is returned by a version guard with [GuardConfig.Hold] when earlier
+	// versions of the entity have not been handled.
 	ErrGap = errors.New("versions are missing before this one")
 
-	// ErrUnversioned is the error of a message without entity or version, where
-	// [GuardConfig.Required] asks for both.
-	ErrUnversioned = errors.New("the message says no entity, or no version of it")
+	// ErrUnversioned is returned by a version guard with [GuardConfig.Required]
+	// when a message lacks an entity or a version.
+	ErrUnversioned = errors.New("message has no entity or no version")
 )
 
-// GuardConfig is everything about a version guard that has a default.
+// GuardConfig holds the optional settings of a version guard. The zero value
+// works.
 type GuardConfig struct {
-	// Kind says what the entities are ("order"), where a consumer hears of several
-	// kinds that may have the same keys. Guards of one kind share their versions.
+	// Kind names the type of the entities, such as "order". Set it if a consumer
+	// handles several types whose keys may collide. Guards of one kind share their
+	// versions.
 	Kind string
 
-	// Entity is what a message is about; nil or empty: nothing that has versions. It
-	// must not block. Defaults to the message's key.
+	// Entity returns the key of the entity that a message describes. An empty
+	// result means that the message is unversioned. It must not block. Defaults to
+	// the message's key.
 	Entity func(*handler.Message) []byte
 
-	// Version is which version of its entity a message carries, if it says so. It
-	// must not block. A number of the writer's that rises by one is best; a time, see
-	// [ByTime], lets two changes of one moment pass in either order. A text that
-	// only compares as text (the sequence of a CloudEvent) is no version. Defaults to
-	// the message's version, where it is not 0.
+	// Version returns the entity version that a message carries, if any. It must
+	// not block. A counter that the producer increments by one is best. With a
+	// time (see [ByTime]), simultaneous changes can run in either order. A value
+	// that compares only as text, such as a CloudEvents sequence, is unsuitable.
+	// Defaults to the message's version, unless that is 0.
 	Version func(*handler.Message) (version int64, ok bool)
 
-	// Required has a message without entity or version fail for good, with
-	// [ErrUnversioned], where every message must have both. By default it is handled
-	// without the guard, as if there was none.
+	// Required makes a message without an entity or a version fail permanently
+	// with [ErrUnversioned]. By default such a message bypasses the guard.
 	Required bool
 
-	// CountGaps counts the versions that were passed over and have not come since,
-	// see [Store.Gaps]. Only for versions that rise by one.
+	// CountGaps counts skipped versions that have not arrived since; see
+	// [Store.Gaps]. It requires versions that increase by one.
 	CountGaps bool
 
-	// Hold keeps a version from running before the one below it: the message fails
-	// with [ErrGap] and is tried again after Hold, as with [handler.RetryAfter]. That
-	// spends an attempt. After its consumer's last attempt it is a dead letter;
-	// replayed by a person it runs in spite of the gap. Only for versions that rise by
-	// one, and not with ordering Strict, where what is missing waits behind what
-	// waits for it. 0: nothing is held.
+	// Hold, if positive, keeps a version from running before its predecessor. The
+	// message fails with [ErrGap] and is retried after Hold, as with
+	// [handler.RetryAfter]. Each failure spends an attempt. After the last attempt
+	// the message becomes a dead letter, and a replay runs it despite the gap.
+	//
+	// Hold requires versions that increase by one. Do not use it with Strict
+	// ordering: the missing version would queue behind the held message.
 	Hold time.Duration
 
-	// First is the version that every entity begins with, where the consumer has seen
-	// them all from their beginning: what comes before it is a gap too. 0: an
-	// entity may begin with any.
+	// First is the initial version of every entity. Set it only if the consumer
+	// sees every entity from its creation. Starting at a later version then counts
+	// as a gap. If First is 0, an entity may start at any version.
 	First int64
 }
 
@@ -85,18 +88,18 @@ func ByTime(msg *handler.Message) (version int64, ok bool) {
 func VersionGuard(cfg GuardConfig) handler.Middleware { return Store{}.VersionGuard(cfg) }
 
 // VersionGuard returns a middleware that keeps an older state from replacing a
-// newer one. It notes the highest version of each entity that its consumer
-// handled, in the transaction of the handler. A message that is strictly older
-// ends as [handler.Superseded], and its handler does not run; one of the same
+// newer one. In the handler's transaction, it records the highest version of
+// each entity that the consumer has handled. A strictly older message ends as
+// [handler.Superseded] without running the handler. A message with the same
 // version runs.
 //
-// ONLY FOR EVENTS THAT CARRY THE WHOLE STATE of their entity. One that carries a
-// change ("10 more", "line added") must not be guarded: the older one would be
-// dropped, and its change lost.
+// Use it ONLY FOR EVENTS THAT CARRY THE WHOLE STATE of their entity. Do not
+// guard events that carry a change ("10 more", "line added"): a late event
+// would be dropped and its change lost.
 //
-// The note is a row that the transaction holds, so that messages of one entity run
-// one after the other, in all processes. A handler that fails takes its version
-// back. Whoever runs the handler without the engine gives it a context of
+// The transaction locks the entity's row, so messages of one entity run
+// serially across all processes. If the handler fails, the version is rolled
+// back. To run the handler without an inbox, pass a context from
 // [handler.WithCause].
 //
 // It panics if Hold or First is negative.
@@ -127,7 +130,7 @@ type guard struct {
 	queries *queries
 }
 
-// admit reports whether msg may run. If it is older than what ran, it ends here.
+// admit reports whether msg may run. It marks a stale message as superseded.
 func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs bool, err error) {
 	entity := g.Entity(msg)
 	version, versioned := g.Version(msg)
@@ -139,11 +142,11 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 	}
 	cause := handler.CauseFrom(ctx)
 	if cause == nil {
-		return false, errors.New("guard the version of a message: the context does not say for which consumer; outside of the engine, see handler.WithCause")
+		return false, errors.New("check message version: context has no consumer; outside an inbox, use handler.WithCause")
 	}
 	v := g.versionOf(cause, entity, version)
 	counts := g.CountGaps || g.Hold > 0
-	older, previous, err := v.note(ctx, tx, counts)
+	older, previous, err := v.record(ctx, tx, counts)
 	switch {
 	case err != nil:
 		return false, err
@@ -159,7 +162,7 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 	return true, nil
 }
 
-// entityVersion is a version that a message brought.
+// entityVersion is the version that one message carries.
 type entityVersion struct {
 	queries  *queries
 	consumer int32
@@ -168,8 +171,8 @@ type entityVersion struct {
 	id       ID // of the entity
 	message  ID
 	version  int64
-	below    int64 // what an entity that is new is taken to have had before
-	gaps     int64 // and how many it lacks then
+	below    int64 // assumed previous version of a new entity
+	gaps     int64 // initial gap count of a new entity
 }
 
 func (g guard) versionOf(cause *handler.Cause, entity []byte, version int64) entityVersion {
@@ -186,12 +189,12 @@ func (g guard) versionOf(cause *handler.Cause, entity []byte, version int64) ent
 	return v
 }
 
-// entityID is under what the versions of an entity stand.
+// entityID returns the id under which an entity's version is stored.
 func entityID(kind string, entity []byte) ID { return HashID([]byte(kind), entity) }
 
-// note makes v the highest version, unless it is older. Previous is the highest
-// before it.
-func (v entityVersion) note(ctx context.Context, tx pgx.Tx, counts bool) (older bool, previous int64, err error) {
+// record stores v as the highest version, unless v is older. It returns the
+// previous highest version.
+func (v entityVersion) record(ctx context.Context, tx pgx.Tx, counts bool) (older bool, previous int64, err error) {
 	var before pgtype.Int8
 	err = tx.QueryRow(ctx, v.queries.sql("guard"), v.consumer, v.id, v.kind, v.entity, v.message, v.version, v.below, v.gaps, counts).Scan(&before)
 	switch {
@@ -205,7 +208,7 @@ func (v entityVersion) note(ctx context.Context, tx pgx.Tx, counts bool) (older 
 	return false, before.Int64, nil
 }
 
-// fill takes a version that came late off the gaps.
+// fill removes a late version from the gap count.
 func (v entityVersion) fill(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, v.queries.sql("guard_fill"), v.consumer, v.id, v.version); err != nil {
 		return v.failed(err)
@@ -214,8 +217,8 @@ func (v entityVersion) fill(ctx context.Context, tx pgx.Tx) error {
 }
 
 func (v entityVersion) failed(err error) error {
-	err = fmt.Errorf("note version %d of the message's entity: %w", v.version, err)
-	if sqlstate.Is(err, sqlstate.LockTimeout) { // lock_timeout: another handler has the entity
+	err = fmt.Errorf("record version %d of the message's entity: %w", v.version, err)
+	if sqlstate.Is(err, sqlstate.LockTimeout) { // another handler holds the entity's row
 		return handler.InFlight(err)
 	}
 	return handler.Outage(err)

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// No guarded message reads more than its entity's row, nor does the look for gaps
-// read entities that have none.
+// The guard reads only its entity's row, and Gaps reads only entities with
+// gaps.
 func TestGuardPlans_AtManyRows(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -57,8 +57,8 @@ func TestGuardPlans_AtManyRows(t *testing.T) {
 	}
 }
 
-// recordingQueries keeps the statements that it is given, and answers that the
-// entity is further.
+// recordingQueries records statements and answers as if the entity had a newer
+// version.
 type recordingQueries struct {
 	pgx.Tx
 	sent map[string]*pgx.QueuedQuery

@@ -41,10 +41,10 @@ func CheckID(id string) error {
 	return nil
 }
 
-// MessageID returns the form in which id is stored. A UUID in canonical lower
-// case, other than version 8, is stored as it is. Any other id becomes a
-// version 8 UUID of 122 bits of its SHA-256, which no id stored as it is can
-// equal. The SQL function semel.message_id computes the same.
+// MessageID returns the form in which id is stored. A canonical lower-case
+// UUID, other than version 8, is stored unchanged. Any other id becomes a
+// version 8 UUID with 122 bits of its SHA-256, so the two forms cannot collide.
+// The SQL function semel.message_id computes the same value.
 func MessageID(id string) ID {
 	if stored, ok := parseUUID(id); ok && stored[6]>>4 != 8 {
 		return stored
@@ -67,9 +67,8 @@ func HashID(parts ...[]byte) ID {
 	return id
 }
 
-// ConsumerID returns the number under which a consumer's rows are stored. It
-// is the same in every process, so nothing has to be looked up; [Register]
-// finds out if two names ever have the same.
+// ConsumerID returns the number under which a consumer's rows are stored. It is
+// a hash of name, so it needs no lookup. [Register] detects collisions.
 func ConsumerID(name string) int32 {
 	h := sha256.New()
 	writePart(h, []byte(name))
@@ -77,18 +76,18 @@ func ConsumerID(name string) int32 {
 	return int32(binary.BigEndian.Uint32(h.Sum(sum[:0]))) //nolint:gosec // the column is int: the top bit is the sign
 }
 
-// Fingerprint returns the number by which two payloads under one id are told
-// apart. It covers the type and the payload, not the headers.
+// Fingerprint returns a hash that distinguishes two payloads with the same id.
+// It covers the type and the payload, not the headers.
 func Fingerprint(messageType string, payload []byte) int64 {
 	const lengths = 2 * 4
-	var room [1024]byte // on the stack: most messages need no memory to be hashed
-	if lengths+len(messageType)+len(payload) > len(room) {
+	var buf [1024]byte // on the stack, so that most messages need no allocation
+	if lengths+len(messageType)+len(payload) > len(buf) {
 		h := sha256.New()
 		writePart(h, []byte(messageType))
 		writePart(h, payload)
 		return int64(binary.BigEndian.Uint64(h.Sum(nil))) //nolint:gosec // the column is bigint: the top bit is the sign
 	}
-	parts := append(appendLength(room[:0], len(messageType)), messageType...)
+	parts := append(appendLength(buf[:0], len(messageType)), messageType...)
 	parts = append(appendLength(parts, len(payload)), payload...)
 	sum := sha256.Sum256(parts)
 	return int64(binary.BigEndian.Uint64(sum[:])) //nolint:gosec // as above
@@ -138,7 +137,7 @@ func parseUUID(text string) (id ID, ok bool) {
 	i := 0
 	for n := range id {
 		switch i {
-		case 8, 13, 18, 23: // a dash anywhere else is no digit
+		case 8, 13, 18, 23: // a dash elsewhere fails as an invalid digit
 			i++
 		}
 		hi, lo := hexDigit(text[i]), hexDigit(text[i+1])

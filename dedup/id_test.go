@@ -32,7 +32,7 @@ func TestMessageID(t *testing.T) {
 		{name: "Version4", id: "9b2f8e34-5d0c-4c1e-8b1a-3f1d6f0a7c11", wantSame: true},
 		{name: "Version7", id: "0190163d-8694-739b-aea5-966c26f8ad91", wantSame: true},
 		{name: "Nil", id: "00000000-0000-0000-0000-000000000000", wantSame: true},
-		{name: "Version8IsOurs", id: "130d007a-93ee-8789-b54c-e4978834551d"},
+		{name: "Version8IsReserved", id: "130d007a-93ee-8789-b54c-e4978834551d"},
 		{name: "UpperCase", id: "9B2F8E34-5D0C-4C1E-8B1A-3F1D6F0A7C11"},
 		{name: "Braces", id: "{9b2f8e34-5d0c-4c1e-8b1a-3f1d6f0a7c1}"},
 		{name: "NoHyphens", id: "9b2f8e345d0c4c1e8b1a3f1d6f0a7c11"},
@@ -45,14 +45,14 @@ func TestMessageID(t *testing.T) {
 	for _, tt := range tests {
 		stored := dedup.MessageID(tt.id)
 		require.Equal(t, tt.wantSame, stored.String() == tt.id, tt.name)
-		require.Equal(t, !tt.wantSame, stored[6]>>4 == 8, "%s: a hash has version 8, and nothing else has", tt.name)
+		require.Equal(t, !tt.wantSame, stored[6]>>4 == 8, "%s: exactly the hashed ids have version 8", tt.name)
 		require.Equal(t, !tt.wantSame, dedup.Text(tt.id, stored).Valid, "%s: the text is kept where it is hashed", tt.name)
 		require.Empty(t, seen[stored], "%s shares its id", tt.name)
 		seen[stored] = tt.name
 	}
 }
 
-// Parts are told apart by their lengths, not by where one text ends.
+// Length prefixes keep the boundaries between parts unambiguous.
 func TestHashID_PartsDoNotRunTogether(t *testing.T) {
 	t.Parallel()
 
@@ -78,12 +78,12 @@ func TestCheckID(t *testing.T) {
 		err := dedup.CheckID(id)
 		require.ErrorIs(t, err, dedup.ErrBadID)
 		require.ErrorContains(t, err, says)
-		require.Less(t, len(err.Error()), 400, "the error does not carry a huge id along")
+		require.Less(t, len(err.Error()), 400, "the error truncates a long id")
 	}
 }
 
-// Texts that look like a UUID and have a dash too many: one made the reader run off
-// its end, another was stored as the UUID of somebody else's message.
+// An id that resembles a UUID but has an extra dash is hashed. Parsing it could
+// read out of bounds or collide with another message's UUID.
 func TestMessageID_DashesInOtherPlaces(t *testing.T) {
 	t.Parallel()
 
@@ -103,7 +103,7 @@ func FuzzMessageID(f *testing.F) {
 	f.Fuzz(func(t *testing.T, id string) {
 		stored := dedup.MessageID(id)
 		if stored[6]>>4 != 8 && stored.String() != id {
-			t.Fatalf("%q is stored as %s, which is neither it nor a hash", id, stored)
+			t.Fatalf("%q is stored as %s, which is neither the id nor a hash", id, stored)
 		}
 		if stored[6]>>4 == 8 && stored != dedup.HashID([]byte(id)) {
 			t.Fatalf("%q is stored as %s, which is not its hash", id, stored)
@@ -111,7 +111,7 @@ func FuzzMessageID(f *testing.F) {
 	})
 }
 
-// Payloads are hashed in one of two ways, by their size; nobody may see which.
+// The code paths for small and large payloads compute the same hash.
 func TestFingerprint_OfAnySize(t *testing.T) {
 	t.Parallel()
 

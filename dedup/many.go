@@ -10,9 +10,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// ClaimMany claims messages of one consumer in tx and returns those that nobody
-// had claimed. Of copies among them one is claimed. It changes no setting of tx
-// and waits for copies that other transactions hold. If a message is neither
+// ClaimMany claims messages of one consumer in tx and returns the newly claimed
+// ids. If entries repeats an id, one copy is claimed. It changes no setting of
+// tx and waits for copies that other transactions hold. If a message is neither
 // claimed nor on record, it returns [ErrNoRecord].
 //
 // An unclaimed message may be a mismatch, or its record may be an alias
@@ -40,9 +40,9 @@ func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entri
 	return claimed, nil
 }
 
-// SeenMany looks at messages that could not be claimed, in the same transaction.
+// SeenMany returns the records of messages that tx could not claim.
 func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []ID) (map[ID]Seen, error) {
-	uuids := make([]pgtype.UUID, len(ids)) // a list of another type has no encoding where the server does not tell of what type it is
+	uuids := make([]pgtype.UUID, len(ids)) // pgx cannot encode []ID unless the server describes the parameter
 	for i, id := range ids {
 		uuids[i] = pgtype.UUID{Bytes: id, Valid: true}
 	}
@@ -61,7 +61,7 @@ func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []
 		})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look at the rows of %d messages: %w", len(ids), err)
+		return nil, fmt.Errorf("read the records of %d messages: %w", len(ids), err)
 	}
 	return seen, nil
 }

@@ -12,53 +12,56 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// MinRetention is how long rows stay at least: a copy of a message may be on its
-// way for a while, and so may the transaction that claims it.
+// MinRetention is the shortest allowed retention. It covers copies that are
+// still in transit and transactions that are still open.
 const MinRetention = 24 * time.Hour
 
-// defaultPurgeBatch is how many rows one transaction deletes.
 const defaultPurgeBatch = 10_000
 
-// PurgeConfig is everything about a purge that has a default.
+// PurgeConfig holds the optional settings of a purge. The zero value works.
 type PurgeConfig struct {
-	// Consumer is the consumer whose rows are purged. Empty: those of all.
+	// Consumer restricts the purge to one consumer. Empty means all consumers.
 	Consumer string
 
-	// Batch is how many rows one transaction deletes at most. Defaults to 10,000.
+	// Batch is the maximum number of rows that one transaction deletes. Defaults
+	// to 10,000.
 	Batch int
 
-	// Progress, if set, is told after each batch how many are deleted so far, and
-	// which part of the table (0 to 1) is done.
+	// Progress, if set, is called after each batch. It receives the number of rows
+	// deleted so far and the fraction of the table scanned (0 to 1).
 	Progress func(deleted int64, part float64)
 }
 
-// Purge deletes the records of messages that were handled longer ago than
-// retention, by the database's clock: from then on a copy of such a message
-// would be handled as a new one. Retention must be longer than every way by
-// which an id can come back, and at least [MinRetention].
+// Purge deletes the records of messages older than retention, by the database's
+// clock. A later copy of a purged message is handled as new. Retention must
+// exceed the longest possible redelivery delay, and be at least [MinRetention].
 //
-// A message that is stored to be handled later, that has a dead letter which is
-// neither resolved nor discarded, or that has made a call of which nobody knows the
-// end, stays, and so does a record that somebody has dated by hand before the year
-// 2000. The other calls to the outside go with their messages. The time of the latest
-// row that was deleted is noted for its consumer (consumers.purged_before), so that a
-// very old message can be told from one that was never seen.
+// Purge keeps a record in these cases:
 //
-// It returns how many rows it deleted, also with an error. Each batch is a short
-// transaction of its own, so db is a pool or a connection and no transaction.
-// The purge rests between batches to leave room for the consumers.
+//   - The message is stored for later handling.
+//   - It has a dead letter that is neither resolved nor discarded.
+//   - It has a call with an unknown outcome.
+//   - The record was manually dated before the year 2000.
+//
+// Calls are deleted with their messages. The time of each consumer's newest
+// deleted record is stored in consumers.purged_before. This watermark
+// distinguishes a very old message from a new one.
+//
+// Purge returns the number of deleted rows, even with an error. Each batch is a
+// short transaction, so db must be a pool or a connection. Purge pauses between
+// batches to limit the load on consumers.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	deleted, err = s.purge(ctx, db, "processed_messages", s.queries().purge, retention, cfg, "calls")
 	if err != nil {
-		return deleted, fmt.Errorf("purge what was handled more than %s ago (%d deleted): %w", retention, deleted, err)
+		return deleted, fmt.Errorf("purge message records older than %s (%d deleted): %w", retention, deleted, err)
 	}
 	return deleted, nil
 }
 
-// purge walks a table and deletes what is older than retention. The query also deletes
-// from the dependent tables.
+// purge scans a table and deletes rows older than retention. The query also
+// deletes from the dependent tables.
 func (s Store) purge(ctx context.Context, db DB, table, query string, retention time.Duration, cfg PurgeConfig, dependent ...string) (deleted int64, err error) {
 	if retention < MinRetention {
 		return 0, fmt.Errorf("retention is %s; it must be at least %s", retention, MinRetention)
@@ -93,29 +96,31 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 	}, cfg.Progress)
 }
 
-// TakePurgeTurn reports whether the caller may purge what consumer handled: yes
-// if nobody took the turn for so long, which the database notes. So consumers that
-// run side by side, or start often, purge no more than one would. With 0 it takes
-// the turn in any case: a long purge says that it goes on.
+// TakePurgeTurn reports whether it is the caller's turn to purge the records of
+// consumer. The database grants one turn per interval every, so concurrent or
+// restarting processes do not purge more often. If every is 0, the turn is
+// always granted; a long purge renews its turn this way.
 //
-// [Store.Purge] does not ask: whoever calls it has decided.
+// [Store.Purge] does not check the turn.
 func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
 	tag, err := db.Exec(ctx, s.queries().sql("purge_turn"), ConsumerID(consumer), every)
 	if err != nil {
-		return false, fmt.Errorf("take the turn to purge what consumer %.64q handled: %w", consumer, err)
+		return false, fmt.Errorf("take purge turn for consumer %.64q: %w", consumer, err)
 	}
 	return tag.RowsAffected() == 1, nil
 }
 
-// QueueWatermark queues on b the look at how far the purge of a consumer has
-// come; told is called when b is closed, with the zero time if there was none, and
-// with the end of the year 9999 if somebody has set it to infinity by hand: then every
-// message is from before. It must stand behind the claim, in the same transaction.
+// QueueWatermark queues on b a query for the time of the consumer's newest
+// purged record. Closing b calls report with that time, or with the zero time
+// if nothing was purged. An infinite watermark is reported as the end of year
+// 9999, which makes every message too old. The query must follow the claim in
+// the same transaction.
 //
-// Above READ COMMITTED the transaction does not see a purge that deleted the
-// message's row after it began. So the consumer is registered once more: that
-// does nothing, but fails with a serialization failure if its row has changed.
-func (s Store) QueueWatermark(b *pgx.Batch, consumer string, told func(time.Time)) {
+// Above READ COMMITTED, the transaction cannot see a purge that committed after
+// it began. QueueWatermark therefore registers the consumer again. That
+// statement changes nothing, but causes a serialization failure if the
+// consumer's row has changed.
+func (s Store) QueueWatermark(b *pgx.Batch, consumer string, report func(time.Time)) {
 	id := ConsumerID(consumer)
 	b.Queue(s.queries().sql("register"), id, consumer)
 	b.Queue(s.queries().sql("watermark"), id).QueryRow(func(row pgx.Row) error {
@@ -124,7 +129,7 @@ func (s Store) QueueWatermark(b *pgx.Batch, consumer string, told func(time.Time
 		if before.InfinityModifier == pgtype.Infinity {
 			before.Time = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 		}
-		told(before.Time)
+		report(before.Time)
 		return err
 	})
 }

@@ -23,7 +23,7 @@ import (
 // month is the retention of these tests.
 const month = 30 * 24 * time.Hour
 
-// purgeBundle is a store whose rows are easily made old.
+// purgeBundle is a store with helpers that create old rows.
 type purgeBundle struct {
 	*pgtest.DB
 	store dedup.Store
@@ -45,7 +45,7 @@ func (b *purgeBundle) exec(t *testing.T, sql string, args ...any) {
 	require.NoError(t, err)
 }
 
-// add writes a row of a message that a consumer handled so many days ago.
+// add inserts a message record with the given age in days.
 func (b *purgeBundle) add(t *testing.T, consumer, id string, outcome, days int) {
 	t.Helper()
 	b.exec(t, `INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome, processed_at)
@@ -66,7 +66,7 @@ func (b *purgeBundle) left(t *testing.T) []string {
 	return b.strings(t, `SELECT consumer || ' ' || message FROM processed ORDER BY consumer, message`)
 }
 
-// watermarks are how many days ago each consumer's lies.
+// watermarks returns the age of each consumer's watermark in days.
 func (b *purgeBundle) watermarks(t *testing.T) []string {
 	t.Helper()
 	return b.strings(t, `SELECT name || ' ' || coalesce(extract(day FROM date_trunc('day', now()) - purged_before)::text, 'none') FROM consumers ORDER BY name`)
@@ -91,17 +91,17 @@ func TestPurge(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, int64(3), deleted)
 	require.Equal(t, []string{"shipping young"}, b.left(t))
-	require.Equal(t, []string{"billing 35", "shipping 31"}, b.watermarks(t), "the latest that is gone, and not the retention")
+	require.Equal(t, []string{"billing 35", "shipping 31"}, b.watermarks(t), "the watermark is the newest deleted record, not the cutoff")
 
 	b.add(t, "shipping", "late", 1, 33)
 	deleted, err = b.store.Purge(t.Context(), b.Pool, month, dedup.PurgeConfig{})
 	require.NoError(t, err)
 	require.Equal(t, int64(1), deleted)
-	require.Equal(t, []string{"billing 35", "shipping 31"}, b.watermarks(t), "it never goes back")
+	require.Equal(t, []string{"billing 35", "shipping 31"}, b.watermarks(t), "the watermark never moves back")
 }
 
-// What waits for a person, or to be handled later, stays however old it is.
-func TestPurge_KeepsWhatIsOpen(t *testing.T) {
+// Stored messages and messages with open dead letters are kept at any age.
+func TestPurge_KeepsOpenMessages(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -149,7 +149,8 @@ func TestPurge_Refused(t *testing.T) {
 	require.Error(t, err)
 }
 
-// Of many that ask at once one may purge, and each consumer has its own turn.
+// One of many concurrent callers gets the turn, and each consumer has its own
+// turn.
 func TestTakePurgeTurn(t *testing.T) {
 	t.Parallel()
 
@@ -182,14 +183,14 @@ func TestTakePurgeTurn(t *testing.T) {
 	require.Zero(t, ask("shipping"))
 	taken, err := b.store.TakePurgeTurn(t.Context(), b.Pool, "shipping", 0)
 	require.NoError(t, err)
-	require.True(t, taken, "whoever is still at it says so")
+	require.True(t, taken, "an interval of 0 renews the turn")
 	b.exec(t, `UPDATE consumers SET purging_at = purging_at - interval '2 h'`)
 	require.Zero(t, ask("shipping"))
 	require.EqualValues(t, 1, ask("billing"))
 	b.exec(t, `UPDATE consumers SET purging_at = clock_timestamp() + interval '1 year'`)
-	require.EqualValues(t, 1, ask("shipping"), "the clock of a server that is gone says nothing")
+	require.EqualValues(t, 1, ask("shipping"), "a time in the future is ignored")
 
-	taken, err = b.store.TakePurgeTurn(t.Context(), b.Pool, "nobody", 0)
+	taken, err = b.store.TakePurgeTurn(t.Context(), b.Pool, "unregistered", 0)
 	require.NoError(t, err)
 	require.False(t, taken)
 }
@@ -259,14 +260,14 @@ func TestPurge_WhileWritersInsert(t *testing.T) {
 	require.Equal(t, int64(old), deleted[0]+deleted[1], "each old row once")
 	var found, rest int
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FILTER (WHERE message_id::text = ANY ($1)), count(*) FROM processed_messages`, all).Scan(&found, &rest))
-	require.Equal(t, len(all), found, "what was claimed while the purge ran is there")
-	require.Equal(t, rest, found, "and nothing else")
+	require.Equal(t, len(all), found, "claims made during the purge remain")
+	require.Equal(t, rest, found, "no other rows remain")
 	require.Equal(t, []string{"billing 40", "shipping 40"}, b.watermarks(t))
-	require.True(t, slices.ContainsFunc(all, func(id string) bool { return strings.HasPrefix(id, "00000000-") }), "no claim met the purge")
+	require.True(t, slices.ContainsFunc(all, func(id string) bool { return strings.HasPrefix(id, "00000000-") }), "no claim overlapped the purge")
 }
 
-// claim claims a message for shipping in a transaction of its own; a lock that
-// is held for long fails it.
+// claim claims a message for shipping in its own transaction. It fails after a
+// long lock wait.
 func (b *purgeBundle) claim(ctx context.Context, id string) (claimed bool, err error) {
 	err = pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '20s'`); err != nil {
@@ -298,11 +299,11 @@ func TestPurge_TheTableLevelsOff(t *testing.T) {
 		sizes = append(sizes, size)
 	}
 	t.Logf("bytes after each round: %d", sizes)
-	require.Less(t, sizes[4], 2*sizes[0], "five times as much went in")
+	require.Less(t, sizes[4], 2*sizes[0], "five rounds must not double the size")
 }
 
-// awaitHorizon waits until no transaction on the server, of other tests for one,
-// began before now: a vacuum keeps what they could still see.
+// awaitHorizon waits for all older transactions on the server, including those
+// of other tests. VACUUM keeps rows that they can still see.
 func (b *purgeBundle) awaitHorizon(t *testing.T) {
 	t.Helper()
 	var now string

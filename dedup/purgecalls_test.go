@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// addCall writes a call of a message that changed last so many days ago.
+// addCall inserts a call with the given age in days.
 func (b *purgeBundle) addCall(t *testing.T, consumer, id, step, state string, days int) {
 	t.Helper()
 	b.exec(t, `INSERT INTO calls (consumer_id, message_id, message_text, step, idempotency_key, state, updated_at)
@@ -26,8 +26,8 @@ func (b *purgeBundle) callsLeft(t *testing.T) []string {
 	return b.strings(t, `SELECT message_text || ' ' || step FROM calls ORDER BY 1`)
 }
 
-// A call is kept as long as its message, and a message as long as a call of it of
-// which nobody knows the end.
+// A call is kept as long as its message. A message is kept while one of its
+// calls has an unknown outcome.
 func TestPurge_Calls(t *testing.T) {
 	t.Parallel()
 
@@ -54,7 +54,8 @@ func TestPurge_Calls(t *testing.T) {
 	require.Equal(t, []string{"done pay", "started pay", "two pay", "two tell", "unknown pay", "young pay"}, b.callsLeft(t))
 }
 
-// What is left of messages without a row, for one because it was deleted by hand.
+// PurgeCalls deletes calls whose message record is missing, as after a manual
+// delete.
 func TestPurgeCalls(t *testing.T) {
 	t.Parallel()
 
@@ -81,8 +82,8 @@ func TestPurgeCalls(t *testing.T) {
 	require.ErrorContains(t, err, "it must be at least 24h0m0s")
 }
 
-// A call that somebody takes in hand while a purge has found it already is not deleted:
-// else nobody would know that it is being made.
+// A worker leases a call that the purge has already selected. The row must
+// stay, or the call would have no record.
 func TestPurgeCalls_TakenMeanwhile(t *testing.T) {
 	t.Parallel()
 
@@ -113,8 +114,7 @@ func TestPurgeCalls_TakenMeanwhile(t *testing.T) {
 	require.Equal(t, []string{"order pay"}, b.callsLeft(t))
 }
 
-// However many calls there are, a batch of the purge looks only at those of its
-// messages.
+// A purge batch reads only the calls of its own messages.
 func TestPurge_CallsPlan(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

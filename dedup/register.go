@@ -17,23 +17,24 @@ import (
 // space, over 255 bytes, with a NUL byte, or not UTF-8.
 var ErrBadConsumer = errors.New("unusable consumer name")
 
-// ErrConsumerCollision is returned by [Register] when another name has the
-// same number. Choose another name: with the taken one, two consumers would
-// take each other's messages for duplicates.
+// ErrConsumerCollision is returned by [Register] when another name has the same
+// [ConsumerID]. Choose another name, or the two consumers would treat each
+// other's messages as duplicates.
 var ErrConsumerCollision = errors.New("another consumer has the same number")
 
-// maxRegisterTries is how often a registration is tried that meets others.
+// maxRegisterTries limits retries after conflicts with concurrent
+// registrations.
 const maxRegisterTries = 20
 
-// DB is what [Register] needs of a *pgxpool.Pool, *pgx.Conn or pgx.Tx, and
-// [Store.Purge] of the first two.
+// DB is a *pgxpool.Pool, *pgx.Conn or pgx.Tx. Do not pass a transaction to
+// [Store.Purge].
 type DB interface {
 	Exec(ctx context.Context, sql string, arguments ...any) (pgconn.CommandTag, error)
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// CheckConsumer returns an error wrapping [ErrBadConsumer] unless name can be
-// a consumer's.
+// CheckConsumer returns an error wrapping [ErrBadConsumer] unless name is a
+// valid consumer name.
 func CheckConsumer(name string) error {
 	switch {
 	case strings.TrimSpace(name) == "":
@@ -46,23 +47,22 @@ func CheckConsumer(name string) error {
 	return nil
 }
 
-// Register writes a consumer's name down in the default schema, see
-// [Store.Register].
+// Register is [Store.Register] in the default schema.
 func Register(ctx context.Context, db DB, consumer string) error {
 	return Store{}.Register(ctx, db, consumer)
 }
 
-// Register writes a consumer's name down, for people and for checks, and finds
-// out whether another name has the same number ([ErrConsumerCollision]).
-// Registering again does nothing. It is safe for concurrent use.
+// Register records a consumer's name for operators and checks. It returns
+// [ErrConsumerCollision] if another name has the same [ConsumerID]. Registering
+// again does nothing. It is safe for concurrent use.
 func (s Store) Register(ctx context.Context, db DB, consumer string) error {
 	if err := CheckConsumer(consumer); err != nil {
 		return fmt.Errorf("register consumer %.64q: %w", consumer, err)
 	}
 	id := ConsumerID(consumer)
 	name, err := s.consumerName(ctx, db, id)
-	// Above READ COMMITTED one that registers at the same moment makes the
-	// INSERT fail instead of doing nothing; the row is there then.
+	// Above READ COMMITTED, a concurrent registration makes the INSERT fail. The
+	// row exists in that case.
 	for tries := 0; errors.Is(err, pgx.ErrNoRows) && tries < maxRegisterTries; tries++ {
 		if _, err = db.Exec(ctx, s.queries().sql("register"), id, consumer); err == nil || isSerialization(err) {
 			name, err = s.consumerName(ctx, db, id)

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Reopen makes a message that was skipped one that waits in the inbox. It reports
-// false if the message has another outcome. Fingerprint and text of e are for a
-// row that was purged; its outcome is not read.
+// Reopen changes the outcome of a message from skipped to stored. It reports
+// false if the message has another outcome. If the record was purged, Reopen
+// recreates it with the fingerprint and text of e. It ignores e.Outcome.
 func (s Store) Reopen(ctx context.Context, tx pgx.Tx, e Entry) (bool, error) {
 	tag, err := tx.Exec(ctx, s.queries().sql("reopen"), e.ConsumerID, e.MessageID, e.Fingerprint, e.Text)
 	if err != nil {

@@ -15,46 +15,46 @@ import (
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
-// Settings are how a consumer is configured, as far as somebody beside it must
-// know that: `semel doctor` compares them with the database and the broker. Zero
-// is not known; a negative duration is for ever.
+// Settings is the part of a consumer's configuration that `semel doctor`
+// compares with the database and the broker. Zero means unknown, and a negative
+// duration means unlimited.
 type Settings struct {
-	Workers  int // handlers that run at once
-	PoolSize int // connections of the pool, at most
+	Workers  int // concurrent handlers
+	PoolSize int // maximum connections of the pool
 
-	Retention      time.Duration // of what was handled
+	Retention      time.Duration // of message records
 	HandlerTimeout time.Duration // of one attempt
 	MaxPayload     int           // bytes
 	Ordering       string        // "per_key", "strict", "via_inbox"
-	TooOld         string        // what happens to a message older than what was purged: "dead_letter", "run"
+	TooOld         string        // action for a message older than the purge watermark: "dead_letter", "run"
 
-	RetryAttempts int           // in all, before a message is dead
-	RetryMaxAge   time.Duration // from the first failed attempt on
+	RetryAttempts int           // total attempts before dead-lettering
+	RetryMaxAge   time.Duration // measured from the first failed attempt
 
 	// RetryShortest and RetryLongest bound the sum of the pauses between the attempts
 	// of a message that always fails.
 	RetryShortest, RetryLongest time.Duration
 
-	DeadLetterRetention time.Duration // of dead letters that somebody has decided
+	DeadLetterRetention time.Duration // of resolved and discarded dead letters
 }
 
 // ConsumerSettings are the settings of one consumer.
 type ConsumerSettings struct {
 	Consumer string
 
-	// Settings are what it noted when it last started; the zero value if it
-	// never did.
+	// Settings were recorded at the consumer's last start. They are zero if none
+	// were recorded.
 	Settings Settings
 
-	// NotedAt is when, and zero if it never did.
+	// NotedAt is when the settings were recorded, or zero.
 	NotedAt time.Time
 
-	// Err says that what stands there cannot be read: somebody has written it by hand.
-	// Settings are zero then.
+	// Err is set if the stored settings cannot be decoded, as after a manual edit.
+	// Settings is zero then.
 	Err error
 }
 
-// storedSettings is how settings stand in the table.
+// storedSettings is the JSON form of [Settings].
 type storedSettings struct {
 	Workers             int     `json:"workers,omitempty"`
 	PoolSize            int     `json:"pool_size,omitempty"`
@@ -70,10 +70,10 @@ type storedSettings struct {
 	DeadLetterRetention seconds `json:"dead_letter_retention,omitempty"`
 }
 
-// forever is what every negative duration is read back as.
+// forever is the decoded value of every negative duration.
 const forever time.Duration = -1
 
-// seconds is a duration as a number that people read too.
+// seconds is a duration that is stored in seconds, for readability.
 type seconds time.Duration
 
 // MarshalJSON implements [json.Marshaler].
@@ -94,19 +94,19 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 	case n < 0:
 		*s = seconds(forever)
 	case nanoseconds >= math.MaxInt64:
-		return fmt.Errorf("%g seconds are too many", n)
+		return fmt.Errorf("duration of %g seconds is out of range", n)
 	default:
 		*s = seconds(nanoseconds)
 	}
 	return nil
 }
 
-// NoteSettings writes down how a consumer is configured: when that has changed,
-// and else once a day. A consumer that is not registered has no row to note it in.
+// NoteSettings records a consumer's settings if they have changed or are over a
+// day old. It does nothing for an unregistered consumer.
 //
-// A role that may not write it is no error: the consumer works without, and only
-// `semel doctor` knows less. So db is a pool or a connection and no transaction,
-// which that would end.
+// It ignores a permission error, because only `semel doctor` needs the
+// settings. That error would abort a transaction, so db must be a pool or a
+// connection.
 func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, settings Settings) error {
 	text, err := json.Marshal(storedSettings{
 		Workers: settings.Workers, PoolSize: settings.PoolSize,
@@ -118,26 +118,26 @@ func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, setting
 	})
 	if err == nil {
 		_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text))
-		// Above READ COMMITTED a process that starts at the same moment is in the
-		// way. One that always is notes its own, and the consumer's row is right.
+		// Above READ COMMITTED, a process that starts concurrently causes a conflict.
+		// If every retry conflicts, the other process has recorded its settings.
 		for tries := 0; isSerialization(err) && tries < maxRegisterTries; tries++ {
 			_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text))
 		}
 	}
 	if err != nil && !isForbidden(err) && !isSerialization(err) {
-		return fmt.Errorf("note the settings of consumer %.64q: %w", consumer, err)
+		return fmt.Errorf("record the settings of consumer %.64q: %w", consumer, err)
 	}
 	return nil
 }
 
-// querier is what [Store.LoadSettings] needs of a *pgxpool.Pool, *pgx.Conn or
-// pgx.Tx.
+// querier is a *pgxpool.Pool, *pgx.Conn or pgx.Tx.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// LoadSettings returns what each registered consumer noted, by name. What cannot be
-// read is told of the one consumer. db is a pool, a connection or a transaction.
+// LoadSettings returns the settings of all registered consumers, ordered by
+// name. It reports unreadable settings in [ConsumerSettings.Err]. db is a pool,
+// a connection or a transaction.
 func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings, error) {
 	rows, err := db.Query(ctx, s.queries().sql("settings_load"))
 	if err != nil {

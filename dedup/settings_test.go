@@ -15,7 +15,6 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// someSettings have every field.
 func someSettings() dedup.Settings {
 	return dedup.Settings{
 		Workers: 8, PoolSize: 10,
@@ -36,17 +35,16 @@ func TestSettings(t *testing.T) {
 	got, err := b.store.LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Len(t, got, 2)
-	require.Equal(t, dedup.ConsumerSettings{Consumer: "billing"}, got[0], "it has noted nothing")
+	require.Equal(t, dedup.ConsumerSettings{Consumer: "billing"}, got[0], "billing has recorded no settings")
 	require.Equal(t, "shipping", got[1].Consumer)
 	require.Equal(t, want, got[1].Settings)
 	require.WithinDuration(t, time.Now(), got[1].NotedAt, time.Hour)
 	require.Equal(t, []string{`{"too_old": "run", "workers": 8, "ordering": "strict", "pool_size": 10, "retention": 1209600, "max_payload": 16777216, ` +
 		`"retry_max_age": 129600, "retry_attempts": 8, "handler_timeout": 1.5, "dead_letter_retention": -1}`},
-		b.strings(t, `SELECT settings::text FROM consumers WHERE settings IS NOT NULL`), "as people read it: seconds")
+		b.strings(t, `SELECT settings::text FROM consumers WHERE settings IS NOT NULL`), "durations are stored in seconds")
 }
 
-// A consumer that starts often writes only what has changed.
-func TestSettings_NotedWhenChangedAndOnceADay(t *testing.T) {
+func TestSettings_RecordedOnChangeAndDaily(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -76,7 +74,7 @@ func TestSettings_NotedWhenChangedAndOnceADay(t *testing.T) {
 	require.Equal(t, before, note())
 }
 
-func TestSettings_OfNobody(t *testing.T) {
+func TestSettings_UnregisteredConsumer(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -87,7 +85,7 @@ func TestSettings_OfNobody(t *testing.T) {
 	require.Equal(t, []dedup.ConsumerSettings{{Consumer: "billing"}, {Consumer: "shipping"}}, got)
 }
 
-// A role with the rights of an earlier version starts all the same.
+// A consumer can start even if its role may not update the settings.
 func TestSettings_Forbidden(t *testing.T) {
 	t.Parallel()
 
@@ -117,7 +115,7 @@ func TestSettings_Forbidden(t *testing.T) {
 	require.Zero(t, got[1].NotedAt)
 }
 
-// Every other error is one.
+// Errors other than a missing privilege are returned.
 func TestSettings_NoTables(t *testing.T) {
 	t.Parallel()
 
@@ -126,7 +124,7 @@ func TestSettings_NoTables(t *testing.T) {
 	var pg *pgconn.PgError
 
 	err := nowhere.NoteSettings(t.Context(), db.Pool, "shipping", someSettings())
-	require.ErrorContains(t, err, `note the settings of consumer "shipping"`)
+	require.ErrorContains(t, err, `record the settings of consumer "shipping"`)
 	require.ErrorAs(t, err, &pg)
 	require.Equal(t, "42P01", pg.Code)
 
@@ -135,9 +133,9 @@ func TestSettings_NoTables(t *testing.T) {
 	require.ErrorAs(t, err, &pg)
 }
 
-// Under strict isolation a process that starts at the same moment makes the
-// statement fail. It is run again.
-func TestSettings_NotedAtOnce(t *testing.T) {
+// Under SERIALIZABLE, a concurrent update makes the statement fail.
+// NoteSettings retries it.
+func TestSettings_ConcurrentUpdate(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -165,7 +163,7 @@ func TestSettings_NotedAtOnce(t *testing.T) {
 	require.Equal(t, someSettings(), got[1].Settings)
 }
 
-// A newer program may note more than this one knows.
+// Unknown fields from a newer release are ignored.
 func TestSettings_Newer(t *testing.T) {
 	t.Parallel()
 

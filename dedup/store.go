@@ -20,18 +20,18 @@ var queryFiles embed.FS
 // Store is the processed_messages table of one schema. The zero value is the
 // default schema, [schema.Default]. It is safe for concurrent use.
 type Store struct {
-	q *queries // nil: the default schema's
+	q *queries // nil means the default schema
 }
 
 type queries struct {
 	sql    sqlfiles.Set
-	schema string // its name
+	schema string
 	purge  string
 }
 
 var defaultQueries = newQueries(schema.Default)
 
-// NewStore returns the store of another schema than the default.
+// NewStore returns the store for the named schema.
 func NewStore(schemaName string) Store {
 	return Store{q: newQueries(schemaName)}
 }
@@ -60,30 +60,30 @@ type Entry struct {
 	ConsumerID  int32
 	MessageID   ID
 	Fingerprint pgtype.Int8 // NULL: unknown, matches everything
-	Text        pgtype.Text // the id for people, where MessageID is a hash of it
+	Text        pgtype.Text // the original id, if MessageID is its hash
 	Outcome     handler.Outcome
 }
 
-// Limits are the transaction-local settings that travel with an engine's
-// claim. Make them once, with [NewLimits].
-type Limits struct{ lock, idle any } // as the claim takes them: text, boxed once and not with every message
+// Limits are the transaction-local timeouts that [Store.QueueClaim] sets.
+// Create them once with [NewLimits].
+type Limits struct{ lock, idle any } // strings, boxed once to avoid an allocation per message
 
-// NewLimits returns limits of which neither is ever off.
+// NewLimits returns limits of at least 1 ms each, so neither can be disabled.
 //
 // Lock bounds a claim's wait for a copy in flight elsewhere; the claim then
-// fails with SQLSTATE 55P03. The session's own value is back afterwards. Idle
-// is for how long the transaction may be idle before the server ends it, so
-// that a frozen process does not keep its claims.
+// fails with SQLSTATE 55P03. The session's own lock_timeout is restored
+// afterwards. Idle is how long the transaction may be idle before the server
+// ends it. This frees the claims of a frozen process.
 func NewLimits(lock, idle time.Duration) Limits {
 	return Limits{lock: milliseconds(lock), idle: milliseconds(idle)}
 }
 
-// Lock is the first of them as the setting lock_timeout takes it.
+// Lock returns the lock limit as a value for lock_timeout.
 func (l Limits) Lock() any { return l.lock }
 
-// QueueClaim queues the claims of entries on b, right behind
-// [pgx.Batch.BeginTx]. Again says that the caller holds these messages (a
-// replay): a row with outcome stored or dead is taken over.
+// QueueClaim queues the claims of entries on b, directly after
+// [pgx.Batch.BeginTx]. Set again if the caller already holds these messages, as
+// in a replay. The claim then takes over rows with outcome stored or dead.
 func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limits) {
 	sql := s.queries().sql("claim_timed")
 	if again {
@@ -95,8 +95,8 @@ func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limi
 	}
 }
 
-// ReadClaim reads the results of a batch of BEGIN and claims to their end:
-// claimed[i] tells whether the transaction owns entries[i].
+// ReadClaim reads and closes the results of a batch of BEGIN and claims. It
+// sets claimed[i] if the transaction owns entries[i].
 func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	_, err := results.Exec() // BEGIN
 	for i := 0; i < len(claimed) && err == nil; i++ {
@@ -111,7 +111,7 @@ func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	return err
 }
 
-// Seen is what the store knows of a message.
+// Seen is the stored record of a message.
 type Seen struct {
 	Found       bool
 	Outcome     handler.Outcome
@@ -122,14 +122,14 @@ type Seen struct {
 	AliasOf string
 }
 
-// Differs reports whether the message seen had another payload than one with
-// this fingerprint. An unknown fingerprint differs from none.
+// Differs reports whether the record has a different fingerprint. It returns
+// false if either fingerprint is unknown.
 func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 	return s.Fingerprint.Valid && fingerprint.Valid && s.Fingerprint.Int64 != fingerprint.Int64
 }
 
-// QueueSeen queues the look at a message on b; seen is filled when b is closed.
-// It must be a later statement than the claim.
+// QueueSeen queues on b a query for the record of a message. Closing b fills
+// seen. The query must follow the claim.
 func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
 	b.Queue(s.queries().sql("seen"), consumerID, id).Query(func(rows pgx.Rows) error {
 		for rows.Next() {

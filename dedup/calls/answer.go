@@ -9,32 +9,32 @@ import (
 	"github.com/semel-go/semel/internal/replay"
 )
 
-// judge sets the outcome of an attempt that returned err under callCtx. An answer
+// classify sets the outcome of an attempt that returned err under callCtx. An answer
 // proves something about its own attempt only.
-func (l *Ledger) judge(ctx, callCtx context.Context, t *try, err error) {
+func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	refused := handler.IsPermanent(err)
 	switch {
 	case t.sentNothing(err):
-		t.ended = t.notSent(err)
+		t.outcome = t.notSent(err)
 	case errors.Is(err, handler.ErrCallUnknown):
-		t.ended = t.unknown(err)
+		t.outcome = t.unknown(err)
 	case refused && t.opts.IsDuplicate != nil && t.opts.IsDuplicate(err):
 		// A No would contradict the refusal.
 		reason := fmt.Errorf("the provider reports a duplicate: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case refused && !t.unresolved() && !t.resent():
-		t.ended = ended{state: Failed, err: err}
+		t.outcome = outcome{state: Failed, err: err}
 	case awaitsCredentials(err):
-		t.ended = t.inconclusive(callCtx, err)
+		t.outcome = t.inconclusive(callCtx, err)
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
-		l.clarify(ctx, t, reason, ended{state: Failed, err: err})
+		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
 	case replay.Marked(err):
 		// A No is not final here: Stripe may complete a request later that it answered with 500.
 		reason := fmt.Errorf("the provider replays a stored error: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	default:
-		t.ended = t.inconclusive(callCtx, err)
+		t.outcome = t.inconclusive(callCtx, err)
 	}
 }
 
@@ -51,35 +51,35 @@ func isNotSent(err error) bool {
 func (t *try) resent() bool { return t.requests.Load() > 1 }
 
 // inconclusive is the outcome of an attempt that may have had an effect.
-func (t *try) inconclusive(callCtx context.Context, err error) ended {
+func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 	if errors.Is(context.Cause(callCtx), ErrTimeout) {
 		err = fmt.Errorf("%w within %s: %w", ErrTimeout, t.opts.Timeout, err)
 	}
-	return ended{state: Started, err: fmt.Errorf("%s, whose end is unknown now: %w", t.call.name(), err), said: err}
+	return outcome{state: Started, err: fmt.Errorf("%s has an unknown outcome: %w", t.call.name(), err), reason: err}
 }
 
 // clarify asks the provider, or else an operator, after a final answer that leaves the
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
-func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ended) {
+func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
 	if !t.resent() {
 		// This attempt has ended. If it extended the deadline, each repeat would
 		// postpone the question again.
-		t.back.deadline = t.before.deadline
+		t.onRelease.deadline = t.before.deadline
 		t.call.Deadline = timeOf(t.before.deadline)
 	}
-	t.before = t.back // if the question fails, the call stays started
+	t.before = t.onRelease // if the question fails, the call stays started
 	switch {
 	case t.opts.WasItDone == nil:
-		t.ended = t.unknown(reason)
-	case underWay(t.now, t.call):
+		t.outcome = t.unknown(reason)
+	case inProgress(t.now, t.call):
 		// The lease outlasts the deadline and stops further repeats. Each of them
 		// could lose its answer and extend the deadline.
-		t.ended = t.awaitDeadline()
-		t.ended.keepLease = true
+		t.outcome = t.awaitDeadline()
+		t.outcome.keepLease = true
 	case l.ask(ctx, t):
-		t.ended = ifNotDone
-	case t.ended.state == Unknown:
-		t.ended = t.unknown(fmt.Errorf("%w; %w", reason, t.ended.said))
+		t.outcome = ifNotDone
+	case t.outcome.state == Unknown:
+		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))
 	}
 }
 

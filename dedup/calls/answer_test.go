@@ -50,7 +50,7 @@ func TestAnswer_RetryRefused(t *testing.T) {
 	_, err := b.do(t, calls.Options{})
 
 	require.ErrorIs(t, err, handler.ErrCallUnknown)
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1, "an answered attempt is not under way")
+	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1, "an answered attempt is not in progress")
 }
 
 // Case A8: The HTTP client resends a request whose answer was lost, within one attempt.

@@ -17,18 +17,18 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	result, answer, err := t.opts.WasItDone(askCtx, t.call)
 	switch {
 	case err != nil && t.askedTooLong(err):
-		t.ended = t.unknown(fmt.Errorf("ask the provider: %w", err))
+		t.outcome = t.unknown(fmt.Errorf("ask the provider: %w", err))
 	case err != nil:
-		t.ended = ended{state: t.before.state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
+		t.outcome = outcome{state: t.before.state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
 	case answer == Yes:
-		t.ended = ended{state: Done, result: result}
+		t.outcome = outcome{state: Done, result: result}
 	case answer == No:
 		t.notDone = true
 		return true
 	case t.unsent():
-		t.ended = ended{state: t.before.state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before anything is sent: the provider cannot tell", t.call.name()))}
+		t.outcome = outcome{state: t.before.state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's answer is unclear", t.call.name()))}
 	default:
-		t.ended = t.unknown(errors.New("the provider was asked, and cannot tell"))
+		t.outcome = t.unknown(errors.New("the provider's answer is unclear"))
 	}
 	return false
 }

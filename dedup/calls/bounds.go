@@ -29,7 +29,7 @@ const (
 
 // boundRepeats gives the call to an operator when its free repeats are used up.
 func (t *try) boundRepeats(callCtx context.Context) {
-	err := t.ended.err
+	err := t.outcome.err
 	if t.call.Attempt < maxFreeAttempts || !isFreeRepeat(err) || t.sentNothing(err) {
 		return
 	}
@@ -38,11 +38,11 @@ func (t *try) boundRepeats(callCtx context.Context) {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {
-	case t.ended.state == Failed: // each repeat has a new key, so it has no age
-		t.ended.err = handler.Permanent(counted(err))
-	case t.ended.keepLease && !t.resent(): // the next try asks the provider
+	case t.outcome.state == Failed: // each repeat has a new key, so it has no age
+		t.outcome.err = handler.Permanent(counted(err))
+	case t.outcome.keepLease && !t.resent(): // the next try asks the provider
 	case age >= max(limit, t.lease):
-		t.ended = t.unknown(fmt.Errorf("no result after %d attempts in %s: %w", t.call.Attempt, age.Round(time.Second), err))
+		t.outcome = t.unknown(fmt.Errorf("no result after %d attempts in %s: %w", t.call.Attempt, age.Round(time.Second), err))
 	}
 }
 

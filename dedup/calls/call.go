@@ -6,10 +6,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// Call is one call to the outside, as the ledger knows it while it is made.
+// Call describes an external call in progress.
 type Call struct {
-	// Consumer, MessageID and Step are who makes it, for which message, and what it
-	// is. Message is the id as the producer wrote it.
+	// Consumer, MessageID and Step identify the call. Message is the message id as
+	// the producer wrote it.
 	Consumer  string
 	Message   string
 	MessageID dedup.ID
@@ -19,63 +19,65 @@ type Call struct {
 	// It is empty while [Options.Key] derives it.
 	Key string
 
-	// Generation is 1, and one more after each failure that the provider has told or
-	// a person decided.
+	// Generation starts at 1. It increases when the call is made again after the
+	// provider or an operator reported that it was not done.
 	Generation int
 
-	// Attempt numbers the times it was sent, from 1. 0: it was not.
+	// Attempt is the number of the latest attempt, or 0 before the first.
 	Attempt int
 
-	// SentFirst is when the provider saw Key first, at the earliest. Zero: it did not.
+	// SentFirst is the earliest time at which the provider may have seen Key. It
+	// is zero if Key was never sent.
 	SentFirst time.Time
 
-	// Deadline is when the last attempt has ended for certain.
+	// Deadline is the latest time at which the last attempt can end.
 	Deadline time.Time
 }
 
-// Point is a moment of [Ledger.Do] at which a crash means something of its own.
+// Point is a stage of [Ledger.Do] that is reported to [Config.Trace].
 type Point string
 
-// The points, in the order in which a call meets them.
+// The points that a call passes.
 const (
 	// BeforeIntent: nothing is written yet.
 	BeforeIntent Point = "before-intent"
-	// AfterIntent: it is committed that the call will be made.
+	// AfterIntent: the intent to make the call is committed.
 	AfterIntent Point = "after-intent"
 	// BeforeAsk: [Options.WasItDone] is asked next.
 	BeforeAsk Point = "before-ask"
 	// BeforeCall: the call is made next.
 	BeforeCall Point = "before-call"
-	// AfterAnswer: the call has returned, whatever it said.
+	// AfterAnswer: the call has returned, with or without an error.
 	AfterAnswer Point = "after-answer"
-	// BeforeResult: what came of it is known, and written nowhere.
+	// BeforeResult: the outcome is not recorded yet.
 	BeforeResult Point = "before-result"
-	// AfterResult: what came of it is committed.
+	// AfterResult: the outcome is committed.
 	AfterResult Point = "after-result"
 )
 
-// State is how a call stands.
+// State is the state of a call in the ledger.
 type State int16
 
 // The states. The numbers are stored; they never change.
 const (
-	// Started: it was sent, or was about to be, and nobody has told its end yet.
+	// Started: the call was sent or is about to be sent, and has no outcome yet.
 	Started State = 1
-	// Done: the provider has done it.
+	// Done: the provider has performed the call.
 	Done State = 2
-	// Failed: the provider, or a person, has said that it was not done. It is made
-	// under a new key when the message is tried again.
+	// Failed: the provider or an operator reported that the call was not done. A
+	// retry of the message makes the call under a new key.
 	Failed State = 3
-	// Unknown: nobody can tell whether it was done. A person has to look.
+	// Unknown: the ledger cannot determine the outcome. An operator must resolve
+	// it.
 	Unknown State = 4
-	// Ready: it may be made under its key: nothing was sent, or a person wants it
-	// again.
+	// Ready: the call may be made under its current key, because nothing was sent
+	// or an operator requested a retry.
 	Ready State = 5
 )
 
 var stateNames = [...]string{Started: "started", Done: "done", Failed: "failed", Unknown: "unknown", Ready: "ready"}
 
-// String returns the state's name as it stands in SQL, logs and metrics.
+// String returns the name of the state as used in SQL, logs and metrics.
 func (s State) String() string {
 	if s > 0 && int(s) < len(stateNames) {
 		return stateNames[s]

@@ -15,15 +15,14 @@ import (
 	"github.com/semel-go/semel/internal/replay"
 )
 
-// Do makes the call of one step of a message, unless it is done already, and returns
-// its result, stored. It is for Config.Prepare of the engine, and belongs in no
-// transaction: each of its statements commits by itself. A second Do of the same step
-// and message returns the stored result and calls nothing, so a message that makes
-// two calls needs two steps.
+// Do makes the call for one step of a message, stores the result and returns
+// it. Call it from Config.Prepare of the inbox, outside any transaction: each
+// of its statements commits separately. If the step is already done for this
+// message, Do returns the stored result without calling. A message that makes
+// two calls therefore needs two steps.
 //
-// What comes back besides a result says how the message goes on: see the table in
-// the documentation of the package. A call that is under way when ctx ends is
-// unknown, like one that was not answered.
+// The error determines how the inbox treats the message; see the package
+// documentation. If ctx ends during the call, the outcome is unknown.
 func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call Func, o Options) ([]byte, error) {
 	if err := l.Check(step, o); err != nil {
 		return nil, err
@@ -35,7 +34,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	defer l.letGo(ctx, t)
+	defer l.releaseIfHeld(ctx, t)
 	// The intent commits first, so a crash cannot leave a call without a record.
 	if err := l.take(ctx, t); err != nil {
 		return nil, err
@@ -46,7 +45,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	return l.settle(ctx, t)
 }
 
-// try is one Do.
+// try is the state of one invocation of Do.
 type try struct {
 	call       Call
 	opts       Options
@@ -55,36 +54,37 @@ type try struct {
 	owner      pgtype.UUID
 	epoch      int64
 	lease      time.Duration
-	began      time.Time // before the statement by which it was last taken: the database's lease ends later than one from here
+	began      time.Time // read before the latest lease statement, so the lease outlasts began + lease
 
-	now    time.Time // of the database
+	now    time.Time // database time
 	taken  bool
-	fresh  bool // its row is new
-	before standing
-	stored stored // if it is not ours
+	fresh  bool // take inserted the row
+	before rowState
+	stored stored // used if the call was not taken
 
 	notDone  bool         // the provider answered No in this try
 	requests atomic.Int32 // HTTP requests that carried the key in this try
 
-	held  bool     // to be given back as back
-	back  standing // how it stands if nothing else is told
-	ended ended
+	held      bool     // the lease must still be released
+	onRelease rowState // written on release, unless the outcome overrides it
+	outcome   outcome
 }
 
-// standing is how a call stands. Times go back into the row as they came.
-type standing struct {
+// rowState is the state of a call's row. The times keep their database type so
+// that they are written back unchanged.
+type rowState struct {
 	state     State
 	sentFirst pgtype.Timestamptz
 	deadline  pgtype.Timestamptz
 }
 
-// ended is what came of a try.
-type ended struct {
-	state  State  // Done: of result; else what err means for the call
-	known  bool   // it stands in the ledger already
-	result []byte // of Done
-	err    error
-	said   error // what the ledger notes of it, whose row says what call it is; nil: err
+// outcome is the outcome of a try.
+type outcome struct {
+	state    State
+	recorded bool   // the ledger already holds the result
+	result   []byte // set if state is Done
+	err      error
+	reason   error // error to record, without the name of the call; nil means err
 
 	keepLease bool // the row stays as it is until its lease expires
 }
@@ -92,7 +92,7 @@ type ended struct {
 func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, o Options) (*try, error) {
 	cause := handler.CauseFrom(ctx)
 	if cause == nil || cause.Consumer == "" {
-		return nil, fmt.Errorf("call %q: its context is not that of a consumer's Prepare: hand on the one that Prepare was given", step)
+		return nil, fmt.Errorf("call %q: context has no consumer: pass the context that Prepare received", step)
 	}
 	t := &try{opts: o, consumerID: dedup.ConsumerID(cause.Consumer), lease: l.cfg.Lease}
 	if t.lease == 0 {
@@ -112,7 +112,7 @@ func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, 
 	return t, nil
 }
 
-// messageID is under what the message is claimed.
+// messageID returns the id under which the message is claimed.
 func messageID(cause *handler.Cause, msg *handler.Message) dedup.ID {
 	if id := dedup.ID(cause.MessageID); id != (dedup.ID{}) {
 		return id
@@ -120,51 +120,51 @@ func messageID(cause *handler.Cause, msg *handler.Message) dedup.ID {
 	return dedup.MessageID(msg.ID)
 }
 
-// name is the call in an error.
+// name identifies the call in error texts.
 func (c Call) name() string { return fmt.Sprintf("call %q of message %s", c.Step, c.MessageID) }
 
-// work does with a call that was taken, or was not, what its row asks for.
+// work performs the next action for the call and sets the outcome of the try.
 func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	if !t.taken {
-		return l.notOurs(ctx, t)
+		return l.notTaken(ctx, t)
 	}
 	switch t.next(l.cfg.Grace) {
 	case sendIntended:
 		l.send(ctx, t, call)
 	case sendAgain:
-		return l.again(ctx, t, call)
-	case sendAnew:
-		if err := t.renew(); err != nil {
+		return l.intendAndSend(ctx, t, call)
+	case sendNewKey:
+		if err := t.nextGeneration(); err != nil {
 			return err
 		}
-		return l.again(ctx, t, call)
+		return l.intendAndSend(ctx, t, call)
 	case ask:
 		if t.before.state == Failed {
-			if err := t.renew(); err != nil {
+			if err := t.nextGeneration(); err != nil {
 				return err
 			}
 		}
 		if l.ask(ctx, t) {
-			return l.again(ctx, t, call)
+			return l.intendAndSend(ctx, t, call)
 		}
 	case wait:
-		t.ended = t.awaitDeadline()
+		t.outcome = t.awaitDeadline()
 	case giveUp:
-		t.ended = t.unknown(errors.New("the provider does not remember its key, and cannot be asked"))
+		t.outcome = t.unknown(errors.New("the idempotency key is expired or unsupported, and WasItDone is not set"))
 	}
 	return nil
 }
 
-// notOurs is for a call that is done, in somebody else's hand, or of a message that
-// is settled.
-func (l *Ledger) notOurs(ctx context.Context, t *try) error {
+// notTaken handles a call that is done, is leased by another worker, or belongs
+// to a settled message.
+func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 	switch {
 	case t.stored.found && t.before.state == Done:
 		result, err := t.stored.decode(ctx, l.cfg.Codec)
 		if err != nil {
 			return fmt.Errorf("result of %s: %w", t.call.name(), err)
 		}
-		t.ended = ended{state: Done, known: true, result: result}
+		t.outcome = outcome{state: Done, recorded: true, result: result}
 		return nil
 	case t.stored.settled:
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrSettled))
@@ -173,8 +173,8 @@ func (l *Ledger) notOurs(ctx context.Context, t *try) error {
 	}
 }
 
-// again commits the intent of a call whose row is older, and makes it.
-func (l *Ledger) again(ctx context.Context, t *try, call Func) error {
+// intendAndSend commits the intent in an existing row, then makes the call.
+func (l *Ledger) intendAndSend(ctx context.Context, t *try, call Func) error {
 	ours, err := l.intend(ctx, t)
 	switch {
 	case err != nil:
@@ -187,7 +187,7 @@ func (l *Ledger) again(ctx context.Context, t *try, call Func) error {
 	return nil
 }
 
-// send makes the call, and says what its answer means.
+// send makes the call and sets the outcome of the try.
 func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	l.trace(ctx, AfterIntent, t.call)
 	l.trace(ctx, BeforeCall, t.call)
@@ -195,11 +195,12 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	defer cancel()
 	switch {
 	case ctx.Err() != nil:
-		t.ended = t.notSent(context.Cause(ctx))
+		t.outcome = t.notSent(context.Cause(ctx))
 		return
 	case callCtx.Err() != nil || wallSince(t.began) >= t.opts.Timeout:
-		// Stopped behind the intent: another one may have taken over.
-		t.ended = t.notSent(handler.InFlight(fmt.Errorf("%s: this process stood still for %s before it was sent: %w",
+		// The process stalled after the intent, so another worker may have taken
+		// over.
+		t.outcome = t.notSent(handler.InFlight(fmt.Errorf("%s: process stalled for %s before sending: %w",
 			t.call.name(), wallSince(t.began).Round(time.Millisecond), ErrInHand)))
 		return
 	}
@@ -209,40 +210,40 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	result, err := call(countRequests(callCtx, t.call.Key, &t.requests), t.call.Key)
 	l.trace(ctx, AfterAnswer, t.call)
 	if err == nil {
-		t.ended = ended{state: Done, result: result}
+		t.outcome = outcome{state: Done, result: result}
 		return
 	}
-	l.judge(ctx, callCtx, t, err)
+	l.classify(ctx, callCtx, t, err)
 	t.boundRepeats(callCtx)
 }
 
-// wallSince is by the clock on the wall, which goes on while a machine sleeps.
+// wallSince uses the wall clock, which advances while the machine is suspended.
 func wallSince(began time.Time) time.Duration { return time.Now().Round(0).Sub(began.Round(0)) }
 
 // awaitDeadline makes the message wait until the provider may be asked.
-func (t *try) awaitDeadline() ended {
-	return ended{state: t.before.state, err: handler.InFlight(fmt.Errorf("%s: its last attempt may be under way until %s: %w",
+func (t *try) awaitDeadline() outcome {
+	return outcome{state: t.before.state, err: handler.InFlight(fmt.Errorf("%s: the last attempt may be in progress until %s: %w",
 		t.call.name(), t.call.Deadline.UTC().Format(time.RFC3339), ErrInHand))}
 }
 
 // notSent leaves the call as it was before this attempt.
-func (t *try) notSent(err error) ended {
-	t.back = t.before
+func (t *try) notSent(err error) outcome {
+	t.onRelease = t.before
 	if t.before.state == Failed { // this generation is new
-		t.back.state, t.back.sentFirst = Ready, pgtype.Timestamptz{}
+		t.onRelease.state, t.onRelease.sentFirst = Ready, pgtype.Timestamptz{}
 	}
-	return ended{state: t.back.state, err: err}
+	return outcome{state: t.onRelease.state, err: err}
 }
 
-// unknown puts the call in front of a person.
-func (t *try) unknown(err error) ended {
-	return ended{state: Unknown, err: handler.Permanent(fmt.Errorf("%s: %w: %w; look at the provider, then decide with semel calls resolve", t.call.name(), handler.ErrCallUnknown, counted(err))), said: err}
+// unknown returns the outcome of a call that an operator must resolve.
+func (t *try) unknown(err error) outcome {
+	return outcome{state: Unknown, err: handler.Permanent(fmt.Errorf("%s: %w: %w; check with the provider, then run semel calls resolve", t.call.name(), handler.ErrCallUnknown, counted(err))), reason: err}
 }
 
-// renew begins a generation.
-func (t *try) renew() (err error) {
-	if t.call.Generation == math.MaxInt32 { // somebody has written that
-		return handler.Permanent(fmt.Errorf("%s: its generation %d is the last one that there can be", t.call.name(), t.call.Generation))
+// nextGeneration advances the generation and derives its key.
+func (t *try) nextGeneration() (err error) {
+	if t.call.Generation == math.MaxInt32 { // only after a manual edit
+		return handler.Permanent(fmt.Errorf("%s: generation %d is the maximum", t.call.name(), t.call.Generation))
 	}
 	t.call.Generation++
 	t.call.Attempt, t.call.SentFirst = 0, time.Time{}

@@ -1,6 +1,7 @@
-// Package calls makes calls to the outside take effect once: a payment, an invoice, a
-// mail. They are in no transaction of ours, and a call that gets no answer may have
-// been done or not. So each stands in a ledger: the intent before, the result after.
+// Package calls makes external calls, such as payments, invoices and emails,
+// take effect once. Such a call is outside the database transaction, and
+// without an answer its outcome is unknown. A ledger therefore records the
+// intent before each call and the result after it.
 //
 //	prepare := func(ctx context.Context, msg *handler.Message) error { // inbox.Config.Prepare
 //		_, err := ledger.Do(ctx, msg, "create-invoice", func(ctx context.Context, key string) ([]byte, error) {
@@ -23,40 +24,48 @@
 //     stored error, so a repeat cannot resolve the call.
 //   - an error with a method NotSent() bool that returns true, as that of an open
 //     breaker: the provider has seen nothing.
-//   - any other, a panic, and a crash: its end is unknown. A timeout is of this kind,
-//     and our own shutdown.
+//   - any other error, a panic or a crash: the outcome is unknown. This
+//     includes a timeout and a shutdown.
 //
-// # How an unknown end is resolved
+// # How an unknown outcome is resolved
 //
-// With the message's next attempt, by the first of these that can be had: the stored
-// result; the same call under the same key, while the provider remembers it
-// ([Options.KeyTTL]); a question to the provider ([Options.WasItDone]), asked once
-// the last attempt has ended for certain; a person, by [handler.ErrCallUnknown] and
-// semel calls resolve.
+// The next attempt of the message uses the first of these that is available:
 //
-// An answer proves something about its own attempt only. If the provider refuses the
-// repeat or replays a stored error, the ledger asks the provider or a person. Repeats
-// that cost the message no attempt have bounds, which docs/calls.md lists.
+//   - The stored result.
+//   - A repeat under the same key, while the provider remembers it
+//     ([Options.KeyTTL]).
+//   - A question to the provider ([Options.WasItDone]), after the deadline of
+//     the last attempt.
+//   - An operator: Do returns [handler.ErrCallUnknown], and the operator runs
+//     semel calls resolve.
 //
-// # What Do returns
+// An answer proves something about its own attempt only. If the provider
+// refuses the repeat or replays a stored error, the ledger asks the provider or
+// an operator. Repeats that cost the message no attempt have bounds, which
+// docs/calls.md lists.
 //
-// Besides the error of the call, with what it was marked: an error marked by
-// [handler.InFlight] while somebody else has the call in hand (the message waits and
-// spends no attempt), by [handler.Outage] where a statement of the ledger failed, and
-// by [handler.Permanent] where a person has to look.
+// # Errors of Do
 //
-// # What it does not do
+// Do returns the error of the call with its marks. The ledger marks its own
+// errors as follows:
 //
-// It cannot make a provider remember: one that has no keys and cannot be asked is left
-// to a person after every answer that is lost. A call that goes on after the end of
-// its context and its grace ([Config.Grace]) may meet the next one. Calls are kept as
-// long as their messages: a message that comes after its record was purged makes its
-// calls again.
+//   - [handler.InFlight]: another worker holds the lease. The message waits and
+//     spends no attempt.
+//   - [handler.Outage]: a statement of the ledger failed.
+//   - [handler.Permanent]: an operator must resolve the call.
+//
+// # Limits
+//
+// If a provider has no idempotency keys and cannot be asked, every lost answer
+// needs an operator. A call that outlasts its context by more than
+// [Config.Grace] may overlap the next attempt. Calls are kept as long as their
+// messages. A message that arrives after its record was purged makes its calls
+// again.
 //
 // # Concurrency and shutdown
 //
-// One process at a time has a call in hand, for a lease that is longer than the call;
-// all times are the database's. What a process says after its lease counts only where
-// it is true for everybody: that the call was done. A call that a shutdown cuts off is
-// given back at once, and resolved by the next attempt.
+// One worker at a time holds the lease of a call. The lease outlasts the call
+// and uses the database's clock. A worker that has lost its lease can record
+// only a success. If a shutdown interrupts a call, the worker releases the
+// lease immediately and the next attempt resolves the call.
 package calls

@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// consumer is a process of a consumer that calls the provider and writes down what it
-// said. Its first failed attempt is its last.
+// consumer returns an inbox that calls the provider and records the result. It
+// allows one attempt.
 func (b *testBundle) consumer(t *testing.T, o calls.Options, configure ...func(*calls.Config)) *inbox.Inbox {
 	t.Helper()
 	ledger := b.newLedger(t, configure...)
@@ -46,7 +46,8 @@ func setupEngine(t *testing.T) *testBundle {
 	return b
 }
 
-// requireOneEffect asserts that the provider and the handler have done it once.
+// requireOneEffect asserts that the provider and the handler each had one
+// effect.
 func (b *testBundle) requireOneEffect(t *testing.T) {
 	t.Helper()
 	require.Equal(t, 1, b.provider.effects(), "PROMISE BROKEN: effects at the provider")
@@ -54,11 +55,11 @@ func (b *testBundle) requireOneEffect(t *testing.T) {
 	require.NoError(t, err)
 	results, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
-	require.Equal(t, []string{"invoice 1"}, results, "PROMISE BROKEN: effects here")
+	require.Equal(t, []string{"invoice 1"}, results, "PROMISE BROKEN: effects in the database")
 }
 
-// A copy in another process waits for the call, spends none of its one attempt, and
-// is a duplicate.
+// A copy in another process waits for the call without spending an attempt, and
+// ends as a duplicate.
 func TestEngine_CopyWaits(t *testing.T) {
 	t.Parallel()
 
@@ -84,7 +85,7 @@ func TestEngine_CopyWaits(t *testing.T) {
 	go process(first)
 	<-calling
 	go process(second)
-	for range 3 { // it asks again and again
+	for range 3 { // the copy polls for the lease
 		<-asked
 	}
 	require.Empty(t, outcomes)
@@ -116,8 +117,7 @@ func TestEngine_Shutdown(t *testing.T) {
 	require.Len(t, b.provider.requests(), 2)
 }
 
-// Each end of a call that is for a person has its reason in the dead letter, and
-// none is repeated by a replay before somebody has decided.
+// The reason of the dead letter reflects the outcome of the call.
 func TestEngine_DeadLetters(t *testing.T) {
 	t.Parallel()
 

@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A provider without idempotency keys is asked for our own number of the invoice,
-// and gets it only if it does not have it.
+// The provider has no idempotency keys. The ledger looks up the invoice number
+// first, and sends the invoice only if the provider does not have it.
 func ExampleOptions_askFirst() {
 	pool, done := exampledb.Open()
 	defer done()
@@ -20,7 +20,7 @@ func ExampleOptions_askFirst() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	provider := map[string]string{"R-42": "sent"} // by somebody else
+	provider := map[string]string{"R-42": "sent"} // sent earlier
 	options := calls.Options{
 		AskFirst: true,
 		Key:      func(c calls.Call) string { return "R-" + c.Message },
@@ -39,7 +39,7 @@ func ExampleOptions_askFirst() {
 
 	for _, id := range []string{"42", "43"} {
 		msg := &handler.Message{ID: id}
-		// What the engine gives to Prepare.
+		// The inbox passes such a context to Prepare.
 		ctx := handler.WithCause(context.Background(), &handler.Cause{Consumer: "billing", Message: msg, MessageID: dedup.MessageID(id)})
 		result, err := ledger.Do(ctx, msg, "send-invoice", send, options)
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// An invoice is made at a provider that knows idempotency keys, before the
-// transaction; its number is written in the transaction.
+// Prepare creates an invoice at a provider that supports idempotency keys. The
+// handler stores the invoice number in its transaction.
 func ExampleLedger_Do() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -58,7 +58,7 @@ func ExampleLedger_Do() {
 	// INV-7
 }
 
-// createInvoice stands for an HTTP request.
+// createInvoice simulates an HTTP request.
 func createInvoice(_ context.Context, key string, _ []byte) ([]byte, error) {
 	fmt.Println("POST /invoices, Idempotency-Key:", key)
 	return []byte("INV-7"), nil

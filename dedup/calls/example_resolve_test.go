@@ -12,7 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A person has looked at the provider, as with semel calls resolve.
+// An operator has checked with the provider and records the result, as semel
+// calls resolve does.
 func ExampleStore_Resolve() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -28,7 +29,7 @@ func ExampleStore_Resolve() {
 	fmt.Println(errors.Is(err, handler.ErrCallUnknown), handler.IsPermanent(err))
 
 	store := calls.Store{}
-	if _, err := pool.Exec(ctx, `UPDATE semel.calls SET deadline = now()`); err != nil { // the call may be under way for a while
+	if _, err := pool.Exec(ctx, `UPDATE semel.calls SET deadline = now()`); err != nil { // skip the wait for the deadline
 		log.Fatal(err)
 	}
 	open, err := store.List(ctx, pool, calls.Filter{Open: true})

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// recorder keeps the statements of a pool with their arguments, one of each.
+// recorder records each distinct statement of a pool with its arguments.
 type recorder struct {
 	mu   sync.Mutex
 	sent map[string][]any
@@ -32,8 +32,7 @@ func (r *recorder) TraceQueryStart(ctx context.Context, _ *pgx.Conn, d pgx.Trace
 }
 func (*recorder) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// However many calls there are, none of these statements reads the table, whether it
-// is planned for its arguments or once for all.
+// No statement scans the table, with a custom or a generic plan.
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -54,7 +53,7 @@ func TestPlans(t *testing.T) {
 	b.ledger, err = calls.New(pool, calls.Config{Schema: b.Schema})
 	require.NoError(t, err)
 
-	b.lost(t, calls.Options{})        // take, give back
+	b.lost(t, calls.Options{})        // take, release
 	_, err = b.do(t, calls.Options{}) // intend, finish
 	require.NoError(t, err)
 	require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error { // result
@@ -78,7 +77,7 @@ func TestPlans(t *testing.T) {
 		}
 	}
 
-	// What waits for a person is found among all calls.
+	// The filters that operators use need no table scan either.
 	clear(r.sent)
 	for _, f := range []calls.Filter{{Open: true}, {State: calls.Unknown}, {Consumer: consumer, Message: "evt_1"}} {
 		_, err = b.store().List(t.Context(), pool, f)

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The rights of an application carry all that the ledger does.
+// The application role has all privileges that the ledger needs.
 func TestGrants(t *testing.T) {
 	t.Parallel()
 

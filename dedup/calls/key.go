@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// keyOf is the idempotency key of a generation of a call. What a row has already is
-// kept, see [keyAgain].
+// keyOf derives the idempotency key for the generation of c. A key that is
+// already stored for that generation takes precedence.
 func (o *Options) keyOf(c Call) (string, error) {
 	c.Key = ""
 	if o.Key == nil {
@@ -26,7 +26,8 @@ func (o *Options) keyOf(c Call) (string, error) {
 	return key, nil
 }
 
-// defaultKey is short enough for every provider, and holds nothing of the message.
+// defaultKey is short enough for every provider and reveals nothing about the
+// message.
 func defaultKey(c Call) string {
 	return dedup.HashID([]byte(c.Consumer), c.MessageID[:], []byte(c.Step), []byte(strconv.Itoa(c.Generation))).String()
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The key is a hash in the form of a UUID, which every provider takes. Nothing of
-// the message can be read in it, in a provider's logs for one.
+// The key is a hash formatted as a UUID, which every provider accepts. It does
+// not leak the message id into the provider's logs.
 func TestKey(t *testing.T) {
 	t.Parallel()
 
@@ -40,7 +40,7 @@ func TestKey(t *testing.T) {
 	}
 }
 
-// A vector: who changes how keys are made makes every call under way a second time.
+// A change to the key derivation could repeat calls that are in progress.
 func TestKey_NeverChanges(t *testing.T) {
 	t.Parallel()
 
@@ -50,9 +50,9 @@ func TestKey_NeverChanges(t *testing.T) {
 	require.Equal(t, []string{"0854ba94-5d0c-8dff-8984-8156e7a83396"}, b.provider.requests())
 }
 
-// A user's own key is asked for once in a generation: code that derives another one
-// tomorrow does not repeat what is under way today under it.
-func TestKey_OfTheUser(t *testing.T) {
+// A custom key is fixed for its generation, even if a deployment changes
+// Options.Key.
+func TestKey_Custom(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

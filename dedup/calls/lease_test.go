@@ -14,14 +14,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// outcome is what a Do in another goroutine comes to.
+// outcome holds the results of a Do in another goroutine.
 type outcome struct {
 	result []byte
 	err    error
 }
 
-// frozen begins a call that answers once thaw is called, and not before: its
-// process stands still.
+// frozen simulates a stalled process: it starts a call that returns only when
+// thaw is called.
 func (b *testBundle) frozen(t *testing.T, o calls.Options, result []byte, err error) (thaw func() outcome) {
 	t.Helper()
 	sent, answers, done := make(chan struct{}), make(chan struct{}), make(chan outcome, 1)
@@ -44,7 +44,7 @@ func (b *testBundle) frozen(t *testing.T, o calls.Options, result []byte, err er
 	}
 }
 
-func TestLease_InHand(t *testing.T) {
+func TestLease_Held(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -61,7 +61,7 @@ func TestLease_InHand(t *testing.T) {
 	require.Empty(t, b.provider.requests())
 }
 
-// Many copies in several processes: one calls.
+// Of many concurrent copies in several processes, only one makes the call.
 func TestLease_ManyAtOnce(t *testing.T) {
 	t.Parallel()
 
@@ -92,12 +92,12 @@ func TestLease_ManyAtOnce(t *testing.T) {
 	require.Equal(t, int64(1), made.Load())
 }
 
-// A crash leaves the intent and its lease: nobody comes near before that is over.
+// After a crash, other workers wait until the lease expires.
 func TestLease_AfterACrash(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, func(cfg *calls.Config) { cfg.Lease = time.Minute })
-	thaw := b.frozen(t, calls.Options{}, nil, errReset) // never heard of again, before the end of this test
+	thaw := b.frozen(t, calls.Options{}, nil, errReset) // stalled until the test ends
 	defer thaw()
 
 	b.age(t, 59*time.Second)
@@ -109,23 +109,23 @@ func TestLease_AfterACrash(t *testing.T) {
 	require.Equal(t, row{State: "done", Generation: 1, Attempts: 2, Sent: true}, b.row(t))
 }
 
-// The lease of a process that stands still is taken over; then both get their answer.
+// A worker takes over the lease of a stalled process. Then both get an answer.
 func TestLease_LateOwner(t *testing.T) {
 	t.Parallel()
 
 	done := func(b *testBundle) calls.Func { return b.provider.call }
 	tests := []struct {
 		name   string
-		next   func(b *testBundle) calls.Func // what the new owner's call does, before the late answer
+		next   func(b *testBundle) calls.Func // the new owner's call, made before the late answer
 		result []byte                         // the late answer
 		err    error
-		want   string // what the late owner returns
+		want   string // the late owner's result
 		is     error
 		state  string
 	}{
 		{name: "BothDone", next: done, result: []byte("late"), want: "invoice 1", state: "done"}, // one result for both
 		{name: "LateDone", next: fails(errReset), result: []byte("late"), want: "late", state: "done"},
-		{name: "LateDoneAfterAPerson", next: fails(handler.ErrCallUnknown), result: []byte("late"), want: "late", state: "done"},
+		{name: "LateDoneAfterUnknown", next: fails(handler.ErrCallUnknown), result: []byte("late"), want: "late", state: "done"},
 		{name: "LateRefusal", next: done, err: handler.Permanent(errReset), is: calls.ErrInHand, state: "done"},
 		{name: "LateRefusalOfUnknown", next: fails(errReset), err: handler.Permanent(errReset), is: calls.ErrInHand, state: "started"},
 		{name: "LateUnknown", next: done, err: handler.ErrCallUnknown, is: calls.ErrInHand, state: "done"},
@@ -146,7 +146,7 @@ func TestLease_LateOwner(t *testing.T) {
 			require.Equal(t, tt.state, b.row(t).State)
 			if tt.is != nil {
 				require.ErrorIs(t, late.err, tt.is)
-				require.False(t, handler.IsPermanent(late.err), "what came of the message is not for a late owner to say")
+				require.False(t, handler.IsPermanent(late.err), "a late owner must not dead-letter the message")
 				return
 			}
 			require.NoError(t, late.err)
@@ -164,7 +164,7 @@ func fails(err error) func(*testBundle) calls.Func {
 	}
 }
 
-// The new owner's call is under way when the late answer comes: it is true for both.
+// The late answer arrives during the new owner's call. Both owners return it.
 func TestLease_LateAnswerDuringTheNextCall(t *testing.T) {
 	t.Parallel()
 
@@ -177,8 +177,8 @@ func TestLease_LateAnswerDuringTheNextCall(t *testing.T) {
 	require.Equal(t, outcome{result: []byte("late")}, thawNext())
 }
 
-// What a person decided stands, whatever a late owner says; it is not lost either.
-func TestLease_APersonWins(t *testing.T) {
+// An operator's decision takes precedence over a late answer.
+func TestLease_OperatorWins(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -189,9 +189,9 @@ func TestLease_APersonWins(t *testing.T) {
 		want  string
 		state string
 	}{
-		{name: "Done", r: calls.Resolution{Decision: calls.WasDone, Result: []byte("person's")}, late: []byte("late"), want: "person's", state: "done"},
+		{name: "Done", r: calls.Resolution{Decision: calls.WasDone, Result: []byte("manual")}, late: []byte("late"), want: "manual", state: "done"},
 		{name: "NotDone", r: calls.Resolution{Decision: calls.NotDone}, late: []byte("late"), state: "failed"},
-		{name: "Retry", r: calls.Resolution{Decision: calls.Retry}, late: []byte("late"), want: "late", state: "done"}, // needs no more
+		{name: "Retry", r: calls.Resolution{Decision: calls.Retry}, late: []byte("late"), want: "late", state: "done"}, // the retry becomes unnecessary
 		{name: "DoneRefused", r: calls.Resolution{Decision: calls.WasDone}, err: handler.Permanent(errReset), state: "done"},
 		{name: "RetryRefused", r: calls.Resolution{Decision: calls.Retry}, err: handler.Permanent(errReset), state: "ready"},
 	}
@@ -201,7 +201,7 @@ func TestLease_APersonWins(t *testing.T) {
 
 			b := setup(t, func(cfg *calls.Config) { cfg.Logger = slog.New(slog.DiscardHandler) })
 			thaw := b.frozen(t, calls.Options{}, tt.late, tt.err)
-			require.Empty(t, b.resolve(t, tt.r), "it is under way")
+			require.Empty(t, b.resolve(t, tt.r), "it is in progress")
 			b.age(t, callTime)
 			require.Len(t, b.resolve(t, tt.r), 1)
 
@@ -219,9 +219,9 @@ func TestLease_APersonWins(t *testing.T) {
 	}
 }
 
-// A process that stood still between its intent and its call sends nothing: another
-// one may have taken over.
-func TestLease_StoodStillBeforeTheCall(t *testing.T) {
+// A process that stalled between the intent and the call sends nothing, because
+// another worker may have taken over.
+func TestLease_StalledBeforeCall(t *testing.T) {
 	t.Parallel()
 
 	stops := func(cfg *calls.Config) {
@@ -236,14 +236,14 @@ func TestLease_StoodStillBeforeTheCall(t *testing.T) {
 	_, err := b.do(t, calls.Options{Timeout: 10 * time.Millisecond})
 
 	require.True(t, handler.IsInFlight(err))
-	require.ErrorContains(t, err, "this process stood still for")
+	require.ErrorContains(t, err, "process stalled for")
 	require.Empty(t, b.provider.requests())
 	require.Equal(t, row{State: "ready", Generation: 1, Attempts: 1}, b.row(t))
 }
 
-// One that stood still before its intent, so long that the provider has forgotten the
-// key, repeats nothing under it, also if nobody has taken over.
-func TestLease_StoodStillBeforeTheIntent(t *testing.T) {
+// A process stalls before the intent until the key has expired. It must not
+// repeat the call, even if no other worker took over.
+func TestLease_StalledBeforeIntent(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -254,7 +254,7 @@ func TestLease_StoodStillBeforeTheIntent(t *testing.T) {
 			if p != calls.BeforeIntent {
 				return
 			}
-			if intents++; intents == 2 { // it has the call in hand
+			if intents++; intents == 2 { // the lease is held
 				b.age(t, 25*hour)
 			}
 		}
@@ -269,7 +269,7 @@ func TestLease_StoodStillBeforeTheIntent(t *testing.T) {
 	require.Len(t, b.provider.requests(), 1)
 }
 
-// The same while it asks.
+// A process that loses its lease during WasItDone sends nothing.
 func TestLease_LostWhileAsking(t *testing.T) {
 	t.Parallel()
 
@@ -298,7 +298,6 @@ func TestLease_LostWhileAsking(t *testing.T) {
 	require.Len(t, b.provider.requests(), 2)
 }
 
-// The points come in their order.
 func TestTrace(t *testing.T) {
 	t.Parallel()
 

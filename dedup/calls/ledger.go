@@ -20,36 +20,36 @@ const (
 	defaultStatementTimeout = 5 * time.Second
 )
 
-// Config is everything about a ledger that has a default. The zero value works.
+// Config holds the optional settings of a [Ledger]. The zero value works.
 type Config struct {
 	// Schema holds the tables. Defaults to [schema.Default].
 	Schema string
 
-	// Lease is for how long a process has a call in hand before another one may take
-	// it over. It must not be shorter than the timeout of a call and Grace. Defaults
-	// to just that.
+	// Lease is how long a worker holds a call before another worker may take it
+	// over. It must be at least [Options.Timeout] plus Grace. Defaults to that
+	// sum.
 	Lease time.Duration
 
-	// Grace is how long after its timeout a call has ended for certain: for a request
-	// that is still on its way to the provider, or being worked on there. Defaults to 5 s.
+	// Grace is how long after its timeout a request may still be in transit or
+	// running at the provider. Defaults to 5 s.
 	Grace time.Duration
 
-	// MaxResult bounds a result, in bytes. Defaults to 1 MiB. The call of one that is
-	// larger is done and is not repeated, see [ErrNotKept].
+	// MaxResult is the maximum size of a result, in bytes. A call with a larger
+	// result is done and is not repeated; see [ErrNotKept]. Defaults to 1 MiB.
 	MaxResult int
 
 	// StatementTimeout bounds each statement of the ledger. Defaults to 5 s.
 	StatementTimeout time.Duration
 
-	// Codec makes results unreadable while they are stored. Nil: they are stored as
-	// they are.
+	// Codec encodes stored results, usually to encrypt them. If it is nil, results
+	// are stored unchanged.
 	Codec handler.Codec
 
-	// Logger is told what a person may want to know. Defaults to [slog.Default].
+	// Logger receives warnings and errors. Defaults to [slog.Default].
 	Logger *slog.Logger
 
-	// Trace, if set, is told how far a call is, on its path. It must be safe for
-	// concurrent use.
+	// Trace, if set, is called synchronously at each [Point] of a call. It must be
+	// safe for concurrent use.
 	Trace func(ctx context.Context, p Point, c Call)
 }
 
@@ -91,15 +91,15 @@ func (c Config) validate() error {
 	return errors.Join(errs...)
 }
 
-// Ledger makes calls to the outside that take effect once. It is safe for concurrent
-// use.
+// Ledger makes external calls take effect once. It is safe for concurrent use.
 type Ledger struct {
 	pool *pgxpool.Pool
 	cfg  Config
 	sql  sqlfiles.Set
 }
 
-// New returns a ledger on a pool, whose life stays with the caller. It does no I/O.
+// New returns a ledger that uses pool, or an error if pool is nil or cfg is
+// invalid. It does no I/O. The caller closes the pool.
 func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 	cfg = cfg.withDefaults()
 	err := cfg.validate()
@@ -107,7 +107,7 @@ func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 		err = errors.Join(errors.New("pool is nil"), err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("configure ledger of calls: %w", err)
+		return nil, fmt.Errorf("configure call ledger: %w", err)
 	}
 	return &Ledger{pool: pool, cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema)}, nil
 }
@@ -118,8 +118,8 @@ func (l *Ledger) trace(ctx context.Context, p Point, c Call) {
 	}
 }
 
-// bounded is the context of one statement, which a cancelled message does not cut
-// off: nobody would know whether it was done.
+// bounded returns the context for one statement. It ignores the cancellation of
+// ctx, which would leave it unknown whether the statement committed.
 func (l *Ledger) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), l.cfg.StatementTimeout)
 }

@@ -17,21 +17,21 @@ import (
 // ErrNotFound is returned by [Store.Load] when there is no such call.
 var ErrNotFound = errors.New("no such call")
 
-// defaultPage is how many calls are listed.
+// defaultPage is the default of [Filter.Limit].
 const defaultPage = 100
 
-// Ref names a call.
+// Ref identifies a call.
 type Ref struct {
 	ConsumerID int32
 	MessageID  dedup.ID
 	Step       string
 }
 
-// Record is a call as it stands in the ledger.
+// Record is a call as stored in the ledger.
 type Record struct {
 	Ref
 
-	// Consumer is the name of the consumer. Empty: it is not registered.
+	// Consumer is the name of the consumer, or empty if it is not registered.
 	Consumer string
 
 	// Message is the message's id as the producer wrote it.
@@ -39,63 +39,65 @@ type Record struct {
 
 	State      State
 	Generation int
-	Attempts   int    // how often its intent was committed
-	Key        string // its idempotency key
+	Attempts   int    // number of committed intents
+	Key        string // idempotency key
 
 	CreatedAt time.Time
 	UpdatedAt time.Time
 
-	// SentFirst is when the provider saw Key first, at the earliest. Zero: it did not.
-	// A time that somebody has set by hand to one without end reads as the end of the
-	// year 9999 here and below, one without beginning as that of the year 1.
+	// SentFirst is the earliest time at which the provider may have seen Key. It
+	// is zero if Key was never sent. In all times of a Record, infinity reads as
+	// the end of year 9999, and -infinity as the start of year 1.
 	SentFirst time.Time
 
-	// Deadline is when its last attempt has ended for certain.
+	// Deadline is the latest time at which the last attempt can end.
 	Deadline time.Time
 
-	// LeaseUntil is until when somebody has it in hand. Zero: nobody has.
+	// LeaseUntil is when the lease expires, or zero if there is no lease.
 	LeaseUntil time.Time
 
-	// UnderWay reports that somebody has it in hand, or that its last attempt may not
-	// have ended yet.
+	// UnderWay reports whether a worker holds the lease or the last attempt may be
+	// in progress.
 	UnderWay bool
 
-	// Error is what the last attempt said. Of a call that is [Done]: why its result
-	// was not kept.
+	// Error is the error of the last attempt. For a call that is [Done], it is the
+	// reason why the result was not kept.
 	Error string
 
-	// ResolvedBy is who decided on it last.
+	// ResolvedBy names the operator who last resolved the call.
 	ResolvedBy string
 
-	// LetterID and LetterState are of the message's dead letter. 0: it has none.
+	// LetterID and LetterState describe the message's dead letter. LetterID is 0
+	// if there is none.
 	LetterID    int64
 	LetterState string
 
-	// Result is what a call that is done came to. A list leaves it out. Encoded says
-	// that it stands as a codec encoded it, with the key KeyID.
+	// Result is the result of a call that is [Done]. [Store.List] omits it.
+	// Encoded reports whether Result is still encoded by a codec, under the key
+	// KeyID.
 	Result  []byte
 	Encoded bool
 	KeyID   string
 }
 
-// Filter says which calls to list. The zero value is all.
+// Filter selects the calls to list. The zero value matches all calls.
 type Filter struct {
-	// Consumer is a consumer's name. Empty: of every consumer.
+	// Consumer is a consumer's name. Empty matches all consumers.
 	Consumer string
 
-	// State and Step must be equal where they are not zero.
+	// State and Step must match exactly, unless they are zero.
 	State State
 	Step  string
 
-	// Open leaves only those of which nobody knows the end, and that nobody has in
-	// hand, or for ever.
+	// Open selects [Started] and [Unknown] calls without an active lease. It
+	// includes calls whose lease was manually set never to expire.
 	Open bool
 
-	// Message is the id of a message, or the UUID under which it is claimed. Empty:
-	// of all messages.
+	// Message is the id of a message, or the UUID under which it is claimed. Empty
+	// matches all messages.
 	Message string
 
-	// Limit is how many to list at most. Defaults to 100.
+	// Limit is the maximum number of calls. Defaults to 100.
 	Limit int
 }
 
@@ -153,10 +155,10 @@ func (s Store) Load(ctx context.Context, q querier, ref Ref) (*Record, error) {
 	return &r, nil
 }
 
-// CountUnknown returns how many calls are [Unknown]: a person has to look.
+// CountUnknown returns the number of [Unknown] calls, which need an operator.
 func (s Store) CountUnknown(ctx context.Context, q querier) (n int64, err error) {
 	if err := q.QueryRow(ctx, s.queries().sql("count")).Scan(&n); err != nil {
-		return 0, fmt.Errorf("count calls of which nobody knows the end: %w", err)
+		return 0, fmt.Errorf("count calls with an unknown outcome: %w", err)
 	}
 	return n, nil
 }

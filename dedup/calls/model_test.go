@@ -17,19 +17,19 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// world is a provider with a clock of its own, which loses answers.
-type world struct {
+// modelProvider is a provider that has its own clock and loses answers.
+type modelProvider struct {
 	mu      sync.Mutex
 	now     time.Duration
-	keys    bool                     // it knows idempotency keys, for a day
-	seen    map[string]time.Duration // when it saw a key first
-	effects map[string]int           // of messages
-	number  map[string]int           // by key, or by message if it has none
+	keys    bool                     // supports idempotency keys, which last a day
+	seen    map[string]time.Duration // first use of each key
+	effects map[string]int           // by message
+	number  map[string]int           // by key, or by message without key support
 	numbers int
 }
 
-// work does what a request asks for.
-func (w *world) work(msg, key string) []byte {
+// work performs a request.
+func (w *modelProvider) work(msg, key string) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.keys {
@@ -45,29 +45,28 @@ func (w *world) work(msg, key string) []byte {
 	return fmt.Appendf(nil, "%d", w.numbers)
 }
 
-// done is what it says when it is asked by a machine or by a person.
-func (w *world) done(msg string) bool {
+// done reports whether the message has had an effect.
+func (w *modelProvider) done(msg string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.effects[msg] > 0
 }
 
-// Whatever goes wrong between a service and a provider, in whatever order, at the
-// end each message is done once: answers are lost, requests are, the provider refuses
-// for a while, processes freeze and wake up later, days pass.
+// Each message has one effect after any sequence of faults: lost answers, lost
+// requests, temporary refusals, stalled processes and expired keys.
 func TestModel(t *testing.T) {
 	t.Parallel()
 
 	kinds := []struct {
 		name string
 		keys bool
-		o    func(w *world) calls.Options
+		o    func(w *modelProvider) calls.Options
 	}{
-		{name: "Keys", keys: true, o: func(*world) calls.Options { return calls.Stripe() }},
-		{name: "KeysAndAsked", keys: true, o: func(w *world) calls.Options { return calls.Options{WasItDone: w.ask} }},
-		{name: "AskedFirst", o: func(w *world) calls.Options { return calls.Options{AskFirst: true, WasItDone: w.ask} }},
-		{name: "AskedAfterwards", o: func(w *world) calls.Options { return calls.Options{KeyTTL: -1, WasItDone: w.ask} }},
-		{name: "Nothing", o: func(*world) calls.Options { return calls.Options{KeyTTL: -1} }},
+		{name: "Keys", keys: true, o: func(*modelProvider) calls.Options { return calls.Stripe() }},
+		{name: "KeysAndAsked", keys: true, o: func(w *modelProvider) calls.Options { return calls.Options{WasItDone: w.ask} }},
+		{name: "AskedFirst", o: func(w *modelProvider) calls.Options { return calls.Options{AskFirst: true, WasItDone: w.ask} }},
+		{name: "AskedAfterwards", o: func(w *modelProvider) calls.Options { return calls.Options{KeyTTL: -1, WasItDone: w.ask} }},
+		{name: "OperatorOnly", o: func(*modelProvider) calls.Options { return calls.Options{KeyTTL: -1} }},
 	}
 	for _, kind := range kinds {
 		t.Run(kind.name, func(t *testing.T) {
@@ -76,7 +75,7 @@ func TestModel(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
 			r := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // a test
-			w := &world{keys: kind.keys, seen: map[string]time.Duration{}, effects: map[string]int{}, number: map[string]int{}}
+			w := &modelProvider{keys: kind.keys, seen: map[string]time.Duration{}, effects: map[string]int{}, number: map[string]int{}}
 			b := setup(t, func(cfg *calls.Config) { cfg.Logger = slog.New(slog.DiscardHandler) })
 			o := kind.o(w)
 			const messages = 12
@@ -94,9 +93,9 @@ func TestModel(t *testing.T) {
 				case n < 6:
 					_, err := b.doWith(t, w.call(b.msg.ID, r.IntN(6)), o)
 					if errors.Is(err, handler.ErrCallUnknown) && r.IntN(2) == 0 {
-						b.looks(t, w)
+						b.resolveAsOperator(t, w)
 					}
-				case n < 7: // a process freezes in its call, which the provider does
+				case n < 7: // a process stalls after the provider performed its call
 					msg := b.msg.ID
 					if thaw, began := b.freezes(t, o, func(key string) []byte { return w.work(msg, key) }); began {
 						frozen = append(frozen, thaw)
@@ -111,13 +110,13 @@ func TestModel(t *testing.T) {
 			for _, thaw := range frozen {
 				_ = thaw()
 			}
-			for i := range messages { // all goes well at last
+			for i := range messages { // finish without faults
 				b.msg = &handler.Message{ID: fmt.Sprintf("evt_%d", i)}
 				for range 4 {
 					pass(callTime)
 					_, err := b.doWith(t, w.call(b.msg.ID, 0), o)
 					if errors.Is(err, handler.ErrCallUnknown) {
-						b.looks(t, w)
+						b.resolveAsOperator(t, w)
 						continue
 					}
 					require.NoError(t, err)
@@ -130,14 +129,14 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// call is a request that goes wrong in one of several ways; 0 and 1 go well.
-func (w *world) call(msg string, how int) calls.Func {
+// call returns a request with the fault that how selects. 0 and 1 succeed.
+func (w *modelProvider) call(msg string, how int) calls.Func {
 	return func(_ context.Context, key string) ([]byte, error) {
 		switch how {
 		case 2: // the answer is lost
 			w.work(msg, key)
 			return nil, errReset
-		case 3: // the request is
+		case 3: // the request is lost
 			return nil, errReset
 		case 4: // refused, even if an earlier attempt did the work
 			return nil, handler.Permanent(errReset)
@@ -148,15 +147,15 @@ func (w *world) call(msg string, how int) calls.Func {
 	}
 }
 
-func (w *world) ask(_ context.Context, c calls.Call) ([]byte, calls.Answer, error) {
+func (w *modelProvider) ask(_ context.Context, c calls.Call) ([]byte, calls.Answer, error) {
 	if w.done(c.Message) {
 		return []byte("asked"), calls.Yes, nil
 	}
 	return nil, calls.No, nil
 }
 
-// looks has a person look at the provider and decide.
-func (b *testBundle) looks(t *testing.T, w *world) {
+// resolveAsOperator resolves the call according to the provider's records.
+func (b *testBundle) resolveAsOperator(t *testing.T, w *modelProvider) {
 	t.Helper()
 	d := calls.NotDone
 	if w.done(b.msg.ID) {
@@ -165,8 +164,8 @@ func (b *testBundle) looks(t *testing.T, w *world) {
 	b.resolve(t, calls.Resolution{Decision: d, By: "ann"})
 }
 
-// freezes begins a call that is done at once and answers once thaw is called; it did
-// not begin if there was nothing to call.
+// freezes starts a call that takes effect immediately and returns when thaw is
+// called. began is false if Do made no call.
 func (b *testBundle) freezes(t *testing.T, o calls.Options, work func(key string) []byte) (thaw func() outcome, began bool) {
 	t.Helper()
 	sent, answers, done := make(chan struct{}), make(chan struct{}), make(chan outcome, 1)

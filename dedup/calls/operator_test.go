@@ -22,7 +22,7 @@ func (b *testBundle) ref() calls.Ref {
 	return calls.Ref{ConsumerID: dedup.ConsumerID(consumer), MessageID: dedup.MessageID(b.msg.ID), Step: step}
 }
 
-// resolve decides on the call of the message.
+// resolve applies r to the call of the message.
 func (b *testBundle) resolve(t *testing.T, r calls.Resolution) []calls.Ref {
 	t.Helper()
 	changed, err := b.store().Resolve(t.Context(), b.Pool, r, b.ref())
@@ -30,7 +30,7 @@ func (b *testBundle) resolve(t *testing.T, r calls.Resolution) []calls.Ref {
 	return changed
 }
 
-// unknown makes a call that is in front of a person.
+// unknown creates a call in state Unknown.
 func (b *testBundle) unknown(t *testing.T) {
 	t.Helper()
 	b.lost(t, calls.Options{KeyTTL: -1})
@@ -79,7 +79,7 @@ func TestResolve(t *testing.T) {
 
 			require.Equal(t, []calls.Ref{b.ref()}, b.resolve(t, tt.r))
 			require.Equal(t, tt.after, b.row(t))
-			require.Empty(t, b.resolve(t, tt.r), "a second person comes too late")
+			require.Empty(t, b.resolve(t, tt.r), "a second decision has no effect")
 			r, err := b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
 			require.Equal(t, "ann", r.ResolvedBy)
@@ -98,8 +98,8 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-// A person's yes to one more call under the same key is for one: if nobody knows its
-// end either, the person is asked again.
+// Retry permits one more attempt. If that answer is lost too, the call returns
+// to the operator.
 func TestResolve_RetryIsForOneCall(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +108,7 @@ func TestResolve_RetryIsForOneCall(t *testing.T) {
 	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
 	none := calls.Options{KeyTTL: -1}
 
-	b.provider.fails = []error{unsent{errReset}} // not made: the yes stands
+	b.provider.fails = []error{unsent{errReset}} // an unsent attempt does not use up the retry
 	_, err := b.do(t, none)
 	require.ErrorIs(t, err, unsent{errReset})
 	b.lost(t, none)
@@ -119,7 +119,7 @@ func TestResolve_RetryIsForOneCall(t *testing.T) {
 	require.Len(t, b.provider.requests(), 3)
 }
 
-func TestResolve_TwoPersons(t *testing.T) {
+func TestResolve_Concurrent(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -144,17 +144,17 @@ func TestResolve_TwoPersons(t *testing.T) {
 	require.Equal(t, 1, sum)
 }
 
-// What a person may decide on: not what is under way, nor what is known.
-func TestResolve_Which(t *testing.T) {
+// Resolve skips calls that are in progress or have a known outcome.
+func TestResolve_EligibleStates(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name string
-		make func(b *testBundle) error // one call, and what it says
+		make func(b *testBundle) error // the provider's answer
 		age  time.Duration
 		want bool
 	}{
-		{name: "UnderWay", make: func(*testBundle) error { return errReset }, age: callTime - time.Second},
+		{name: "InProgress", make: func(*testBundle) error { return errReset }, age: callTime - time.Second},
 		{name: "Started", make: func(*testBundle) error { return errReset }, age: callTime, want: true},
 		{name: "Done", make: func(*testBundle) error { return nil }, age: hour},
 		{name: "Failed", make: func(*testBundle) error { return handler.Permanent(errReset) }, age: hour},
@@ -173,14 +173,14 @@ func TestResolve_Which(t *testing.T) {
 			}
 		})
 	}
-	t.Run("Nowhere", func(t *testing.T) {
+	t.Run("NotFound", func(t *testing.T) {
 		t.Parallel()
 		require.Empty(t, setup(t).resolve(t, calls.Resolution{Decision: calls.WasDone}))
 	})
 }
 
-// A result that was not kept can be put in by a person; a call that is done is never
-// made to be one that is not.
+// An operator can supply a result that was not kept, but cannot reopen a done
+// call.
 func TestResolve_ResultAfterwards(t *testing.T) {
 	t.Parallel()
 
@@ -198,7 +198,7 @@ func TestResolve_ResultAfterwards(t *testing.T) {
 	require.Len(t, b.provider.requests(), 1)
 }
 
-func TestResolve_Refused(t *testing.T) {
+func TestResolve_InvalidResolution(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -206,11 +206,11 @@ func TestResolve_Refused(t *testing.T) {
 		r    calls.Resolution
 		want string
 	}{
-		{calls.Resolution{}, "there is no decision \"\", but: done, not-done, retry"},
+		{calls.Resolution{}, "unknown decision \"\": use done, not-done or retry"},
 		{calls.Resolution{Decision: calls.Retry, Result: []byte("x")}, "a result is only for a call that was done"},
 		{calls.Resolution{Decision: calls.WasDone, Result: make([]byte, 1<<20+1)}, "the result has 1048577 bytes"},
-		{calls.Resolution{Decision: calls.WasDone, By: strings.Repeat("x", 256)}, "the name of who decides"},
-		{calls.Resolution{Decision: calls.WasDone, By: "a\nb"}, "the name of who decides"},
+		{calls.Resolution{Decision: calls.WasDone, By: strings.Repeat("x", 256)}, "operator name must be"},
+		{calls.Resolution{Decision: calls.WasDone, By: "a\nb"}, "operator name must be"},
 	}
 	for _, tt := range tests {
 		_, err := b.store().Resolve(t.Context(), b.Pool, tt.r, b.ref())
@@ -230,7 +230,7 @@ func TestList(t *testing.T) {
 		b.provider.fails = []error{m.err}
 		_, _ = b.do(t, calls.Options{})
 	}
-	b.msg = &handler.Message{ID: "under way"}
+	b.msg = &handler.Message{ID: "in progress"}
 	thaw := b.frozen(t, calls.Options{}, nil, nil)
 	defer thaw()
 	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, fingerprint, reason, state)
@@ -245,8 +245,8 @@ func TestList(t *testing.T) {
 		}
 		return found
 	}
-	require.Equal(t, []string{"under way started", "unknown unknown", "unsent ready", "started started", "failed failed", "done done"}, list(calls.Filter{}))
-	require.Equal(t, []string{"under way started", "unknown unknown"}, list(calls.Filter{Limit: 2, Consumer: consumer, Step: step}))
+	require.Equal(t, []string{"in progress started", "unknown unknown", "unsent ready", "started started", "failed failed", "done done"}, list(calls.Filter{}))
+	require.Equal(t, []string{"in progress started", "unknown unknown"}, list(calls.Filter{Limit: 2, Consumer: consumer, Step: step}))
 	require.Equal(t, []string{"unknown unknown", "started started"}, list(calls.Filter{Open: true}))
 	require.Equal(t, []string{"unknown unknown"}, list(calls.Filter{State: calls.Unknown}))
 	require.Equal(t, []string{"failed failed"}, list(calls.Filter{Message: "failed"}))
@@ -271,7 +271,7 @@ func TestList(t *testing.T) {
 	require.ErrorIs(t, err, calls.ErrNotFound)
 }
 
-// Nobody who reads the table reads a result that a codec has encoded.
+// With a codec, the table holds no plaintext result.
 func TestCodec(t *testing.T) {
 	t.Parallel()
 
@@ -293,7 +293,7 @@ func TestCodec(t *testing.T) {
 		func() ([]byte, error) { return b.do(t, calls.Options{}) },
 		func() ([]byte, error) { return b.result(t) },
 	} {
-		keys.Add("key-2") // the old one is needed still
+		keys.Add("key-2") // the old key is still needed
 		result, err := get()
 		require.NoError(t, err)
 		require.Equal(t, "invoice 1", string(result))
@@ -303,7 +303,7 @@ func TestCodec(t *testing.T) {
 		keys.Add("key-1")
 	}
 
-	// A person's result is readable for the ledger.
+	// The ledger can decode a result that an operator supplied.
 	b.msg = &handler.Message{ID: "evt_2"}
 	b.unknown(t)
 	changed, err := b.store().WithCodec(keys).Resolve(t.Context(), b.Pool, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7")}, b.ref())
@@ -314,7 +314,7 @@ func TestCodec(t *testing.T) {
 	require.Equal(t, "invoice 7", string(result))
 }
 
-// The call is done, whatever the codec says: it is not made again.
+// A codec failure does not cause a repeat of the call.
 func TestCodec_CannotEncode(t *testing.T) {
 	t.Parallel()
 

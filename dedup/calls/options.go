@@ -17,18 +17,20 @@ const (
 	maxKey  = 255
 )
 
-// Func makes the call, with key as its idempotency key. result is kept, nil and
-// empty told apart. What an error means is said in the documentation of the package.
+// Func makes the call, with key as its idempotency key. The ledger stores
+// result and distinguishes nil from empty. The package documentation explains
+// how errors are interpreted.
 //
-// It must obey ctx: after its end it must send nothing any more.
+// A Func must send nothing after ctx ends.
 type Func func(ctx context.Context, key string) (result []byte, err error)
 
-// Answer is whether a call was done.
+// Answer is the provider's statement on whether a call was done.
 type Answer int
 
 // The answers of [Options.WasItDone].
 const (
-	// Unclear: the provider cannot tell. A person is asked, unless nothing was sent.
+	// Unclear: the provider cannot tell. The call goes to an operator, unless
+	// nothing was sent.
 	Unclear Answer = iota
 	// No: it was not done, and never will be.
 	No
@@ -36,34 +38,34 @@ const (
 	Yes
 )
 
-// Options is everything about one call that has a default. [Stripe], [Adyen],
-// [PayPal] and [Mollie] return the options for those providers.
+// Options holds the optional settings of one call. [Stripe], [Adyen], [PayPal]
+// and [Mollie] return the options for those providers.
 type Options struct {
-	// Timeout is how long the call may take, also one of WasItDone; the context ends
-	// then. It should be longer than the provider can take to do the work.
-	// Defaults to 10 s.
+	// Timeout limits the context of the call, and that of WasItDone. It should
+	// exceed the provider's longest processing time. Defaults to 10 s.
 	Timeout time.Duration
 
-	// KeyTTL is how long the provider remembers an idempotency key: for so long a
-	// call whose end is unknown is repeated under the same one. Negative: it has no
-	// such keys. Defaults to 1 h, the shortest lifetime among the known providers.
+	// KeyTTL is how long the provider remembers an idempotency key. Within this
+	// time, a call with an unknown outcome is repeated under the same key. A
+	// negative value means that the provider has no idempotency keys. Defaults to
+	// 1 h, the shortest lifetime among the known providers.
 	KeyTTL time.Duration
 
-	// WasItDone asks the provider whether a call was done whose end is unknown, and
-	// that a repeat under its key cannot resolve; with Yes it returns the result too. It
-	// is asked when the call has ended for certain ([Call.Deadline]). After an error
-	// it is asked again with the next attempt. Nil: a person is asked.
+	// WasItDone asks the provider about a call whose unknown outcome a repeat
+	// cannot resolve. With Yes it also returns the result. The ledger calls it
+	// after [Call.Deadline]. If it fails, the next attempt calls it again. If it
+	// is nil, such calls go to an operator.
 	WasItDone func(ctx context.Context, c Call) (result []byte, answer Answer, err error)
 
-	// AskFirst has WasItDone asked before anything is sent, the first time too, and
-	// never repeats a call without: for providers that have no idempotency keys but
-	// can be asked for our own number of the thing.
+	// AskFirst makes the ledger call WasItDone before every attempt, including the
+	// first. Use it for a provider that has no idempotency keys but can look up
+	// your own reference, such as an invoice number.
 	AskFirst bool
 
-	// Key derives the idempotency key from the other fields of the call; it must give
-	// the same for the same. 1 to 255 printable ASCII characters. Nil: a hash of
-	// consumer, message id, step and generation, in the form of a UUID, which holds
-	// nothing of the message.
+	// Key derives the idempotency key from the other fields of the call. It must
+	// be deterministic and return 1 to 255 printable ASCII characters. Defaults to
+	// a hash of consumer, message id, step and generation, formatted as a UUID.
+	// The hash reveals nothing about the message.
 	Key func(c Call) string
 
 	// IsDuplicate reports whether a permanent error of the call means that the provider
@@ -83,8 +85,8 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Check reports what [Ledger.Do] would refuse of a step and its options, so that a
-// program can find out when it starts.
+// Check validates a step and its options as [Ledger.Do] does, so that a program
+// can detect mistakes at startup.
 func (l *Ledger) Check(step string, o Options) error {
 	statedTTL := o.KeyTTL > 0 // a call may outlast the default: it is then never repeated
 	o = o.withDefaults()
@@ -93,17 +95,17 @@ func (l *Ledger) Check(step string, o Options) error {
 		errs = append(errs, err)
 	}
 	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("its timeout is %s; it must be positive", o.Timeout))
+		errs = append(errs, fmt.Errorf("timeout is %s; it must be positive", o.Timeout))
 	}
 	whole := o.Timeout + l.cfg.Grace
 	if l.cfg.Lease > 0 && l.cfg.Lease < whole {
-		errs = append(errs, fmt.Errorf("its timeout %s and the grace %s are longer than the lease %s: make the lease longer or the timeout shorter", o.Timeout, l.cfg.Grace, l.cfg.Lease))
+		errs = append(errs, fmt.Errorf("timeout %s plus grace %s exceeds the lease %s: increase the lease or reduce the timeout", o.Timeout, l.cfg.Grace, l.cfg.Lease))
 	}
 	if statedTTL && o.KeyTTL <= whole {
-		errs = append(errs, fmt.Errorf("the provider remembers keys for %s, which is no longer than one call may take, %s: say with a negative one that it has none", o.KeyTTL, whole))
+		errs = append(errs, fmt.Errorf("KeyTTL is %s; it must exceed timeout plus grace (%s), or be negative if the provider has no idempotency keys", o.KeyTTL, whole))
 	}
 	if o.AskFirst && o.WasItDone == nil {
-		errs = append(errs, errors.New("it is to be asked for first, but nothing is given to ask with"))
+		errs = append(errs, errors.New("AskFirst requires WasItDone"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("call %.64q: %w", step, err)
@@ -114,11 +116,11 @@ func (l *Ledger) Check(step string, o Options) error {
 func checkStep(step string) error {
 	switch {
 	case strings.TrimSpace(step) == "":
-		return errors.New("a step needs a name")
+		return errors.New("step name is empty")
 	case len(step) > maxStep:
-		return fmt.Errorf("the name of a step has %d bytes, at most %d are allowed", len(step), maxStep)
+		return fmt.Errorf("step name has %d bytes, at most %d are allowed", len(step), maxStep)
 	case !utf8.ValidString(step) || strings.IndexByte(step, 0) >= 0:
-		return errors.New("the name of a step must be UTF-8 without NUL")
+		return errors.New("step name must be UTF-8 without NUL")
 	}
 	return nil
 }

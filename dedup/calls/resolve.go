@@ -12,22 +12,23 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// Decision is what a person found out of a call.
+// Decision is an operator's decision on a call with an unknown outcome.
 type Decision string
 
 // The decisions.
 const (
-	// WasDone: the provider has done it. The message goes on with the result that the
-	// person gives, or with none.
+	// WasDone: the provider has performed the call. The message continues with
+	// [Resolution.Result].
 	WasDone Decision = "done"
-	// NotDone: the provider has not done it and will not: it is made under a new key.
+	// NotDone: the provider has not performed the call and never will. The call is
+	// made again under a new key.
 	NotDone Decision = "not-done"
-	// Retry: the provider recognises the key, or it does not matter: it is made again
-	// under the same one.
+	// Retry: the provider recognises the key, or a second effect is acceptable.
+	// The call is made again under the same key.
 	Retry Decision = "retry"
 )
 
-// state is how the call stands then; 0: there is no such decision.
+// state returns the state that d leads to, or 0 if d is invalid.
 func (d Decision) state() State {
 	switch d {
 	case WasDone:
@@ -40,42 +41,44 @@ func (d Decision) state() State {
 	return 0
 }
 
-// maxBy bounds the name of who decides, in bytes.
+// maxBy is the maximum length of [Resolution.By], in bytes.
 const maxBy = 255
 
-// Resolution is a decision and who made it.
+// Resolution is a decision with its details.
 type Resolution struct {
 	Decision Decision
 
-	// Result is for [WasDone]: what the handler gets. Nil: nothing.
+	// Result is the result that the handler receives. It is optional, and allowed
+	// only with [WasDone].
 	Result []byte
 
-	// By is who decided, to be noted. Empty: nobody knows.
+	// By is the operator's name, which the ledger records. It may be empty.
 	By string
 }
 
 func (r Resolution) check() error {
 	switch {
 	case r.Decision.state() == 0:
-		return fmt.Errorf("there is no decision %q, but: %s, %s, %s", r.Decision, WasDone, NotDone, Retry)
+		return fmt.Errorf("unknown decision %q: use %s, %s or %s", r.Decision, WasDone, NotDone, Retry)
 	case r.Result != nil && r.Decision != WasDone:
 		return fmt.Errorf("a result is only for a call that was done, not for %q", r.Decision)
 	case len(r.Result) > defaultMaxResult:
 		return fmt.Errorf("the result has %d bytes, at most %d are allowed", len(r.Result), defaultMaxResult)
 	case len(r.By) > maxBy || !utf8.ValidString(r.By) || strings.ContainsFunc(r.By, unicode.IsControl):
-		return fmt.Errorf("the name of who decides is text without control characters, of at most %d bytes", maxBy)
+		return fmt.Errorf("operator name must be UTF-8 without control characters and at most %d bytes long", maxBy)
 	}
 	return nil
 }
 
-// Resolve decides on calls of which nobody knows the end: [Unknown], or [Started] by
-// somebody who is gone. It returns those that it changed: not those that are or may be
-// under way, unless somebody has parked them by hand for ever, and not those that another
-// person decided on first. The result of a call that is done can be given later, where it
-// was not kept.
+// Resolve applies r to calls that are [Unknown], or [Started] and abandoned. It
+// returns the calls that it changed. It skips calls that another operator
+// resolved first, and calls that may be in progress. It ignores a lease or
+// deadline that was manually set never to expire. With [WasDone], it can also
+// supply a result that was not kept.
 //
-// The message does not go on by that: its dead letter is to be replayed. With an error,
-// what was changed before stays so. q is a pool, a connection or a transaction.
+// Resolve does not resume the message: replay its dead letter afterwards. An
+// error does not undo earlier changes. q is a pool, a connection or a
+// transaction.
 func (s Store) Resolve(ctx context.Context, q querier, r Resolution, refs ...Ref) (changed []Ref, err error) {
 	if err := r.check(); err != nil {
 		return nil, fmt.Errorf("resolve calls: %w", err)
@@ -84,7 +87,7 @@ func (s Store) Resolve(ctx context.Context, q querier, r Resolution, refs ...Ref
 	if err != nil {
 		return nil, fmt.Errorf("resolve calls: %w", err)
 	}
-	for _, ref := range refs { // one at a time: nobody waits for two of its rows
+	for _, ref := range refs { // one row per statement, to avoid deadlocks
 		tag, err := q.Exec(ctx, s.queries().sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, int16(r.Decision.state()),
 			p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, r.By)
 		if err != nil {

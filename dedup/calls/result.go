@@ -14,13 +14,13 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// Result returns what the call of a step came to, as [Ledger.Do] has stored it. It is
-// for the handler: tx is its transaction. The error wraps [ErrNotDone] if there is no
-// such call, or if it is not done.
+// Result returns the result that [Ledger.Do] stored for a step. Call it from
+// the handler, with the handler's transaction. The error wraps [ErrNotDone] if
+// the call does not exist or is not done.
 func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, step string) ([]byte, error) {
 	cause := handler.CauseFrom(ctx)
 	if cause == nil || cause.Consumer == "" {
-		return nil, fmt.Errorf("result of call %.64q: its context is not that of a consumer's handler: hand on the one that the handler was given", step)
+		return nil, fmt.Errorf("result of call %.64q: context has no consumer: pass the context that the handler received", step)
 	}
 	t := &try{consumerID: dedup.ConsumerID(cause.Consumer), call: Call{MessageID: messageID(cause, msg), Step: step}}
 	s, state, err := l.load(ctx, tx, t)
@@ -30,7 +30,7 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 	case !s.found:
 		return nil, fmt.Errorf("result of %s: %w: it was not made", t.call.name(), ErrNotDone)
 	case state != Done:
-		return nil, fmt.Errorf("result of %s: %w: it is %s", t.call.name(), ErrNotDone, state)
+		return nil, fmt.Errorf("result of %s: %w: its state is %s", t.call.name(), ErrNotDone, state)
 	}
 	result, err := s.decode(ctx, l.cfg.Codec)
 	if err != nil {
@@ -39,7 +39,6 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 	return result, nil
 }
 
-// load reads how a call stands.
 func (l *Ledger) load(ctx context.Context, db querier, t *try) (s stored, state State, err error) {
 	err = db.QueryRow(ctx, l.sql("result"), t.consumerID, t.call.MessageID, t.call.Step).Scan(&state, pgscan.Bytes(&s.result), &s.codec, &s.lost)
 	switch {
@@ -52,13 +51,13 @@ func (l *Ledger) load(ctx context.Context, db querier, t *try) (s stored, state 
 	return s, state, nil
 }
 
-// stored is what the ledger knows of a call that is not ours.
+// stored is the result of a call in its stored form.
 type stored struct {
 	found   bool
-	settled bool // its message is
+	settled bool // the message is settled
 	result  []byte
-	codec   pgtype.Text // the key it is encoded under; NULL: it is not
-	lost    pgtype.Text // why the result of a call that is done was not kept
+	codec   pgtype.Text // id of the codec's key; NULL if not encoded
+	lost    pgtype.Text // why the result was not kept
 }
 
 func (s stored) decode(ctx context.Context, codec handler.Codec) ([]byte, error) {
@@ -68,9 +67,9 @@ func (s stored) decode(ctx context.Context, codec handler.Codec) ([]byte, error)
 	return msgrow.Payload{Bytes: s.result, KeyID: s.codec.String, Encoded: s.codec.Valid}.Decode(ctx, codec)
 }
 
-// encoded is a result as it is to be stored. What cannot be stored is not kept: the
-// call is done all the same.
-func (l *Ledger) encoded(ctx context.Context, result []byte) (stored, error) {
+// encode returns the stored form of result. It drops a result that is too
+// large, because the call must still be recorded as done.
+func (l *Ledger) encode(ctx context.Context, result []byte) (stored, error) {
 	if len(result) > l.cfg.MaxResult {
 		return stored{lost: errorText(fmt.Errorf("it has %d bytes, at most %d are allowed", len(result), l.cfg.MaxResult))}, nil
 	}

@@ -21,17 +21,18 @@ func TestResult_NotDone(t *testing.T) {
 	b.lost(t, calls.Options{})
 	_, err = b.result(t)
 	require.ErrorIs(t, err, calls.ErrNotDone)
-	require.ErrorContains(t, err, "it is started")
+	require.ErrorContains(t, err, "its state is started")
 	require.False(t, handler.IsPermanent(err))
 
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 		_, err = b.ledger.Result(t.Context(), tx, b.msg, step)
 		return nil
 	}))
-	require.ErrorContains(t, err, "its context is not that of a consumer's handler")
+	require.ErrorContains(t, err, "context has no consumer: pass the context that the handler received")
 }
 
-// A statement that fails in the handler's transaction says so as one of Semel's own.
+// A failed ledger statement in the handler's transaction is marked as an
+// outage.
 func TestResult_Outage(t *testing.T) {
 	t.Parallel()
 

@@ -12,10 +12,10 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// settle commits what came of a try, and returns what Do does.
+// settle commits the outcome of a try and returns the results of Do.
 func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
-	e := t.ended
-	if e.known {
+	e := t.outcome
+	if e.recorded {
 		return e.result, nil
 	}
 	if e.keepLease {
@@ -27,23 +27,23 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	if e.state == Done {
 		return l.done(ctx, t)
 	}
-	s := t.back
+	s := t.onRelease
 	s.state = e.state
-	said := e.err
-	if handler.IsInFlight(e.err) { // of us, not of the call
-		said = nil
-	} else if e.said != nil {
-		said = e.said
+	reason := e.err
+	if handler.IsInFlight(e.err) { // a wait, not an error of the call
+		reason = nil
+	} else if e.reason != nil {
+		reason = e.reason
 	}
-	ours, err := l.giveBack(ctx, t, s, said)
+	ours, err := l.release(ctx, t, s, reason)
 	switch {
 	case err != nil && e.state == Unknown:
 		return nil, err // decided again by the next attempt
 	case err != nil:
-		l.cfg.Logger.WarnContext(ctx, "how a call ended is not in the ledger: after its lease it counts as unknown", slog.String("step", t.call.Step),
+		l.cfg.Logger.WarnContext(ctx, "call outcome not recorded: it is unknown after the lease expires", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
 	case !ours && (e.state == Failed || e.state == Unknown):
-		return nil, handler.InFlight(fmt.Errorf("%s: %w since its lease ended: what came of it is theirs to say", t.call.name(), ErrInHand))
+		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInHand))
 	}
 	return nil, e.err
 }
@@ -51,27 +51,27 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 // done stores the result. The call is done whatever happens here.
 func (l *Ledger) done(ctx context.Context, t *try) ([]byte, error) {
 	t.held = false
-	s, written, err := l.keep(ctx, t)
+	s, written, err := l.storeResult(ctx, t)
 	switch {
 	case err != nil:
 		return nil, err
 	case written && s.lost.Valid:
 		_, err := s.decode(ctx, nil)
-		l.cfg.Logger.ErrorContext(ctx, "a call is done and its result could not be kept: somebody has to put it in", slog.String("step", t.call.Step),
+		l.cfg.Logger.ErrorContext(ctx, "call done, but its result was not kept", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.String("reason", s.lost.String))
 		return nil, fmt.Errorf("%s: %w", t.call.name(), err)
 	case written:
-		return t.ended.result, nil
+		return t.outcome.result, nil
 	}
 	return l.doneLate(ctx, t)
 }
 
-// keep encodes and writes the result. What fails is tried again for a while: without
-// its record a call that is done is one that nobody knows the end of.
-func (l *Ledger) keep(ctx context.Context, t *try) (s stored, written bool, err error) {
+// storeResult encodes and writes the result. It retries for [Config.Grace],
+// because the outcome of the call is unknown without this record.
+func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written bool, err error) {
 	pause := jitter.New(50*time.Millisecond, time.Second)
 	for began := time.Now(); ; {
-		s, err = l.encodedNow(ctx, t, time.Since(began) > l.cfg.Grace)
+		s, err = l.encodeOrDrop(ctx, t, time.Since(began) > l.cfg.Grace)
 		if err == nil {
 			written, err = l.finish(ctx, t, s)
 		}
@@ -82,19 +82,19 @@ func (l *Ledger) keep(ctx context.Context, t *try) (s stored, written bool, err 
 	}
 }
 
-// encodedNow is encoded, but for a codec that cannot: its keys may be back in a
-// moment, unless this is the last try.
-func (l *Ledger) encodedNow(ctx context.Context, t *try, last bool) (stored, error) {
+// encodeOrDrop drops a result that the codec cannot encode. If the codec is
+// unavailable and a retry will follow, it returns the error instead.
+func (l *Ledger) encodeOrDrop(ctx context.Context, t *try, last bool) (stored, error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
-	s, err := l.encoded(bounded, t.ended.result)
+	s, err := l.encode(bounded, t.outcome.result)
 	if err != nil && (last || !msgrow.IsAway(err)) {
 		return stored{lost: errorText(err)}, nil
 	}
 	return s, err
 }
 
-// doneLate is for a call that is done and whose row says something newer.
+// doneLate handles a successful call whose row has changed in the meantime.
 func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -109,7 +109,7 @@ func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
 		}
 		return result, nil
 	}
-	l.cfg.Logger.ErrorContext(ctx, "a call was done after it was decided that it was not: look whether it was done twice", slog.String("step", t.call.Step),
+	l.cfg.Logger.ErrorContext(ctx, "call succeeded after it was recorded as not done: possible duplicate effect", slog.String("step", t.call.Step),
 		slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Int("generation", t.call.Generation))
-	return nil, handler.InFlight(errors.Join(fmt.Errorf("%s was done, but it was decided meanwhile that it was not", t.call.name()), ErrInHand))
+	return nil, handler.InFlight(errors.Join(fmt.Errorf("%s succeeded after it was recorded as not done", t.call.name()), ErrInHand))
 }

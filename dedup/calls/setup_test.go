@@ -39,7 +39,7 @@ func setup(t *testing.T, configure ...func(*calls.Config)) *testBundle {
 	return b
 }
 
-// newLedger is that of a further process.
+// newLedger returns a ledger that simulates another process.
 func (b *testBundle) newLedger(t *testing.T, configure ...func(*calls.Config)) *calls.Ledger {
 	t.Helper()
 	cfg := calls.Config{Schema: b.Schema}
@@ -51,7 +51,7 @@ func (b *testBundle) newLedger(t *testing.T, configure ...func(*calls.Config)) *
 	return l
 }
 
-// context is what the engine gives to Prepare.
+// context returns the context that the engine passes to Prepare.
 func (b *testBundle) context(ctx context.Context) context.Context {
 	return handler.WithCause(ctx, &handler.Cause{Consumer: consumer, Message: b.msg, MessageID: dedup.MessageID(b.msg.ID)})
 }
@@ -67,7 +67,7 @@ func (b *testBundle) doWith(t *testing.T, call calls.Func, o calls.Options) ([]b
 	return b.ledger.Do(b.context(t.Context()), b.msg, step, call, o)
 }
 
-// result reads what the handler would.
+// result reads the result as a handler would.
 func (b *testBundle) result(t *testing.T) (result []byte, err error) {
 	t.Helper()
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
@@ -83,21 +83,22 @@ func (b *testBundle) exec(t *testing.T, sql string, args ...any) {
 	require.NoError(t, err)
 }
 
-// settled writes that the message has an outcome.
+// settled records an outcome for the message.
 func (b *testBundle) settled(t *testing.T, outcome handler.Outcome) {
 	t.Helper()
 	b.exec(t, `INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome) VALUES (consumer_id($1), message_id($2), $2, $3)`,
 		consumer, b.msg.ID, int16(outcome))
 }
 
-// age moves all times of the calls into the past: time passes.
+// age simulates elapsed time by moving all timestamps of the calls into the
+// past.
 func (b *testBundle) age(t *testing.T, by time.Duration) {
 	t.Helper()
 	b.exec(t, `UPDATE calls SET lease_until = lease_until - $1::interval, deadline = deadline - $1::interval,
 		sent_first_at = sent_first_at - $1::interval, created_at = created_at - $1::interval, updated_at = updated_at - $1::interval`, by)
 }
 
-// row is a call as it stands, for comparison.
+// row holds the columns of a call that tests compare.
 type row struct {
 	State      string
 	Generation int
@@ -113,14 +114,14 @@ func (b *testBundle) row(t *testing.T) (r row) {
 	return r
 }
 
-// provider does each thing once for each key, as one that has idempotency keys.
+// provider simulates a provider with idempotency keys: each key has one effect.
 type provider struct {
 	mu     sync.Mutex
 	keys   []string          // of all requests, in order
-	done   map[string][]byte // what it did, by key
-	fails  []error           // what the next requests get; nil: the answer
-	works  bool              // it does the work also where it fails
-	before func()            // called before it does anything
+	done   map[string][]byte // results by key
+	fails  []error           // errors of the next requests; nil is success
+	works  bool              // failing requests take effect too
+	before func()            // called at the start of each request
 }
 
 func (p *provider) call(_ context.Context, key string) ([]byte, error) {

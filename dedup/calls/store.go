@@ -18,11 +18,11 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// Store is the ledger as people look at it and decide on it. The zero value is that
-// of the default schema, [schema.Default]. It is safe for concurrent use.
+// Store lets operators list and resolve calls. The zero value uses
+// [schema.Default]. It is safe for concurrent use.
 type Store struct {
-	q     *storeQueries // nil: the default schema's
-	codec handler.Codec // nil: results are read and written as they are
+	q     *storeQueries // nil means the default schema
+	codec handler.Codec // nil leaves results unchanged
 }
 
 type storeQueries struct {
@@ -37,11 +37,11 @@ func newStoreQueries(schemaName string) *storeQueries {
 	}
 }
 
-// NewStore returns the store of another schema than the default.
+// NewStore returns the store for the named schema.
 func NewStore(schemaName string) Store { return Store{q: newStoreQueries(schemaName)} }
 
-// WithCodec returns a store that reads and writes results through codec, the one
-// that the ledger has.
+// WithCodec returns a store that reads and writes results through codec, which
+// must match the ledger's [Config.Codec].
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s

@@ -6,9 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// timeOf is a time of a row; only NULL is the zero time. One that somebody has set by
-// hand to what no clock shows is far from all others: the zero time would say that
-// nothing was sent.
+// timeOf converts a stored timestamp. Only NULL becomes the zero time, which
+// means that nothing was sent. Infinite timestamps become extreme finite times.
 func timeOf(t pgtype.Timestamptz) time.Time {
 	switch {
 	case !t.Valid:

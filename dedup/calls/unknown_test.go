@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// lookup is how a provider is asked, and what it says.
+// lookup is a fake WasItDone that records its calls.
 type lookup struct {
 	asked  []calls.Call
 	result []byte
@@ -38,7 +38,7 @@ func (b *testBundle) lost(t *testing.T, o calls.Options) {
 	require.ErrorIs(t, err, errReset)
 }
 
-// A key is trusted until a call could reach the provider after it was forgotten.
+// A key is reused only if the request must arrive before the key expires.
 func TestUnknown_KeyIsRemembered(t *testing.T) {
 	t.Parallel()
 
@@ -76,16 +76,15 @@ func TestUnknown_KeyIsRemembered(t *testing.T) {
 			require.True(t, handler.IsPermanent(err))
 			require.Equal(t, row{State: "unknown", Generation: 1, Attempts: 1, Sent: true}, b.row(t))
 			require.Len(t, b.provider.requests(), 1)
-			_, err = b.do(t, o) // replayed, and nobody has decided
+			_, err = b.do(t, o) // a replay without an operator's decision
 			require.ErrorIs(t, err, handler.ErrCallUnknown)
 			require.Len(t, b.provider.requests(), 1)
 		})
 	}
 }
 
-// The provider remembers a key from when it saw it first: a repetition does not
-// prolong that.
-func TestUnknown_KeyIsRememberedFromTheFirstTimeOn(t *testing.T) {
+// A repeat does not extend the lifetime of a key.
+func TestUnknown_KeyLifetimeStartsAtFirstUse(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -161,9 +160,9 @@ func TestUnknown_WasItDone(t *testing.T) {
 	}
 }
 
-// While the first call may still be under way the provider's answer would be out of
-// date as soon as it is given: the message waits.
-func TestUnknown_NotAskedWhileUnderWay(t *testing.T) {
+// While the first attempt may be in progress, the provider's answer could be
+// stale. The message waits instead.
+func TestUnknown_NotAskedWhileInProgress(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -174,11 +173,11 @@ func TestUnknown_NotAskedWhileUnderWay(t *testing.T) {
 	_, err := b.do(t, o)
 	require.ErrorIs(t, err, calls.ErrInHand)
 	require.True(t, handler.IsInFlight(err))
-	require.ErrorContains(t, err, "its last attempt may be under way until")
+	require.ErrorContains(t, err, "the last attempt may be in progress until")
 	require.Empty(t, l.asked)
 	require.Equal(t, row{State: "started", Generation: 1, Attempts: 1, Sent: true}, b.row(t))
 
-	b.age(t, 10*time.Minute) // the grace runs
+	b.age(t, 10*time.Minute) // within the grace period
 	_, err = b.do(t, o)
 	require.ErrorIs(t, err, calls.ErrInHand)
 	b.age(t, 5*time.Second)
@@ -188,9 +187,8 @@ func TestUnknown_NotAskedWhileUnderWay(t *testing.T) {
 	require.Len(t, b.provider.requests(), 2)
 }
 
-// A deploy may bring a way to ask: what was in front of a person is asked when the
-// person replays it.
-func TestUnknown_AskedAfterAll(t *testing.T) {
+// If a deployment adds WasItDone, a replay uses it to resolve an Unknown call.
+func TestUnknown_AskedOnReplay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -206,8 +204,7 @@ func TestUnknown_AskedAfterAll(t *testing.T) {
 	require.Equal(t, "invoice 7", string(result))
 }
 
-// The call itself may know that nobody can know.
-func TestUnknown_SaysTheCall(t *testing.T) {
+func TestUnknown_ReportedByCall(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -235,7 +232,7 @@ func TestAskFirst(t *testing.T) {
 		require.Equal(t, b.provider.requests()[0], l.asked[0].Key)
 		require.Equal(t, row{State: "done", Generation: 1, Attempts: 1, Sent: true}, b.row(t))
 	})
-	t.Run("There", func(t *testing.T) {
+	t.Run("Present", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -263,7 +260,7 @@ func TestAskFirst(t *testing.T) {
 		l := &lookup{answer: calls.No}
 		o := calls.Options{AskFirst: true, WasItDone: l.ask}
 		b.lost(t, o)
-		_, err := b.do(t, o) // its key would be remembered, if it had any
+		_, err := b.do(t, o) // AskFirst applies even within KeyTTL
 		require.ErrorIs(t, err, calls.ErrInHand)
 		require.Len(t, l.asked, 1)
 		b.age(t, callTime)
@@ -288,9 +285,9 @@ func TestAskFirst(t *testing.T) {
 		require.Equal(t, b.provider.requests()[1], l.asked[1].Key)
 		require.Equal(t, row{State: "done", Generation: 2, Attempts: 2, Sent: true}, b.row(t))
 	})
-	// What refused the call may have done it, "there already" for one: nobody stands
-	// still for that.
-	t.Run("ThereAfterARefusal", func(t *testing.T) {
+	// A refusal such as "already exists" may mean that the call was done. The
+	// message must not get stuck then.
+	t.Run("PresentAfterARefusal", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -306,8 +303,8 @@ func TestAskFirst(t *testing.T) {
 		require.Len(t, b.provider.requests(), 1)
 		require.Equal(t, row{State: "done", Generation: 1, Attempts: 1, Sent: true}, b.row(t))
 	})
-	// A person said that it was not done, and the provider knows better.
-	t.Run("ThereAfterADecision", func(t *testing.T) {
+	// The provider's Yes overrides an operator's NotDone.
+	t.Run("PresentAfterADecision", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)

@@ -23,7 +23,7 @@ func newOwner() (pgtype.UUID, error) {
 	return u, err
 }
 
-// take takes the row of a call, or finds out why it cannot.
+// take acquires the lease of a call if it can, and loads the row into t.
 func (l *Ledger) take(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
 	bounded, cancel := l.bounded(ctx)
@@ -33,7 +33,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		ends = interval(t.opts.Timeout + l.cfg.Grace)
 	}
 	var (
-		outcome, state       pgtype.Int2
+		msgOutcome, state    pgtype.Int2
 		taken                pgtype.Bool
 		generation, attempts pgtype.Int4
 		epoch                pgtype.Int8
@@ -43,33 +43,33 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key}
 	err := l.begin(bounded, t, l.sql("take"), args,
-		&outcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
+		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
 		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
 	if err != nil {
 		return handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}
 	t.now = now.Time
-	if outcome.Valid {
-		o := handler.Outcome(outcome.Int16)
+	if msgOutcome.Valid {
+		o := handler.Outcome(msgOutcome.Int16)
 		t.stored.settled = o != handler.Stored && o != handler.Dead
 	}
 	t.stored.found = state.Valid
 	if t.stored.found {
 		t.call.Generation, t.call.Attempt, t.call.Key = int(generation.Int32), int(attempts.Int32), key.String
 		t.call.SentFirst, t.call.Deadline = timeOf(sentFirst), timeOf(deadline)
-		t.before = standing{State(state.Int16), sentFirst, deadline}
+		t.before = rowState{State(state.Int16), sentFirst, deadline}
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
 	t.fresh = t.taken && t.epoch == 1
-	t.back = t.before
+	t.onRelease = t.before
 	if t.fresh && !t.opts.AskFirst {
-		t.before = standing{state: Ready} // before this attempt nothing was sent
+		t.before = rowState{state: Ready} // before this attempt nothing was sent
 	}
 	return nil
 }
 
-// intend commits that a call will be made whose row is older. It reports false if
-// the row is in somebody else's hand, or could be.
+// intend commits the intent in an existing row. It reports false if the lease
+// has expired or was taken over.
 func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	l.trace(ctx, BeforeIntent, t.call)
 	bounded, cancel := l.bounded(ctx)
@@ -81,18 +81,18 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	}
 	err = l.begin(bounded, t, l.sql("intend"), args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
 	switch {
-	case err == pgx.ErrNoRows: //nolint:errorlint // as the row returns it
+	case err == pgx.ErrNoRows: //nolint:errorlint // Scan returns it unwrapped
 		return false, nil
 	case err != nil:
-		return false, handler.Outage(fmt.Errorf("note that %s will be made: %w", t.call.name(), err))
+		return false, handler.Outage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
 	}
 	t.call.SentFirst, t.call.Deadline = timeOf(sentFirst), timeOf(deadline)
-	t.back = standing{Started, sentFirst, deadline}
+	t.onRelease = rowState{Started, sentFirst, deadline}
 	return true, nil
 }
 
-// begin sends a statement from which the time of a try runs. The wait for a connection
-// is not part of that.
+// begin runs a statement and starts the timeout of the try. The wait for a
+// connection does not count towards the timeout.
 func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targets ...any) error {
 	conn, err := l.pool.Acquire(ctx)
 	if err != nil {
@@ -103,29 +103,30 @@ func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targ
 	return conn.QueryRow(ctx, sql, args...).Scan(targets...)
 }
 
-// giveBack lets others have the call, as it stands. It reports false if they have it
-// already.
-func (l *Ledger) giveBack(ctx context.Context, t *try, s standing, cause error) (ours bool, err error) {
+// release writes s and releases the lease. It reports false if the lease was
+// already lost.
+func (l *Ledger) release(ctx context.Context, t *try, s rowState, cause error) (ours bool, err error) {
 	t.held = false
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
-	tag, err := l.pool.Exec(bounded, l.sql("give_back"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
+	tag, err := l.pool.Exec(bounded, l.sql("release"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		int16(s.state), s.sentFirst, s.deadline, errorText(cause))
 	if err != nil {
-		return false, handler.Outage(fmt.Errorf("give back %s: %w", t.call.name(), err))
+		return false, handler.Outage(fmt.Errorf("release %s: %w", t.call.name(), err))
 	}
 	return tag.RowsAffected() == 1, nil
 }
 
-// letGo is for a try that a panic ends, or an error before anything was told.
-func (l *Ledger) letGo(ctx context.Context, t *try) {
+// releaseIfHeld releases the lease after a panic or an early error.
+func (l *Ledger) releaseIfHeld(ctx context.Context, t *try) {
 	if t.held {
-		_, _ = l.giveBack(ctx, t, t.back, nil) // else the lease runs out
+		_, _ = l.release(ctx, t, t.onRelease, nil) // on failure the lease expires
 	}
 }
 
-// finish writes the result of a call that is done. It reports false if the ledger
-// knows better.
+// finish writes the result of a successful call. It reports false if an
+// existing result, an operator's decision or a later generation takes
+// precedence.
 func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, err error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -141,7 +142,7 @@ func interval(d time.Duration) pgtype.Interval {
 	return pgtype.Interval{Microseconds: d.Microseconds(), Valid: true}
 }
 
-// errorText is err as the ledger shows it to people; NULL: there is none.
+// errorText returns err as valid, truncated text, or NULL if err is nil.
 func errorText(err error) pgtype.Text {
 	if err == nil {
 		return pgtype.Text{}

@@ -1,6 +1,7 @@
 -- The engine's claim, with the transaction's settings folded in so that they cost no round trip.
--- One row: claimed, and the session's own lock_timeout is back. No row: settled before; the claim's
--- lock_timeout stays until the ROLLBACK that follows. 55P03: in flight elsewhere.
+-- One row: claimed, and the session's lock_timeout is restored. No row: already
+-- settled; the claim's lock_timeout stays until the ROLLBACK that follows.
+-- 55P03: in flight elsewhere.
 -- idle_in_transaction_session_timeout stays: the server frees the claim of a frozen process.
 -- default_transaction_read_only is a marker without effect on a running transaction. The server
 -- reports its changes, so the client learns when this transaction ends. The last two columns

@@ -1,4 +1,4 @@
--- At most $2 entities of consumer $1 that versions are missing of.
+-- Returns up to $2 entities of consumer $1 with missing versions.
 -- Locks: nothing. Index: key_versions_consumer_id_idx.
 SELECT k.kind, k.key, k.version, k.gaps, k.message_id, timestamptz_send(k.updated_at)
 FROM semel.key_versions AS k

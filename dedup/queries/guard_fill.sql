@@ -1,4 +1,4 @@
--- Version $3 of entity $2 came late: it is no gap any more, if it was one.
+-- Removes late version $3 from the gap count of entity $2, if it was counted.
 -- Locks: the entity's row, which the guard holds. Index: key_versions_pkey.
 UPDATE semel.key_versions AS k
 SET gaps = greatest(k.gaps, 1) - 1

@@ -1,5 +1,5 @@
--- Deletes at most $4 rows of before $3, of the blocks from $1 on and before $2, of
--- consumer $5 (NULL: of all), and notes how far that goes. Calls go with their messages.
+-- Deletes up to $4 records older than $3 in the TID range [$1, $2), for
+-- consumer $5 (NULL: all). Also deletes their calls and advances the watermark.
 -- Returns how many records it found and how many it deleted.
 -- The relation purgeable is internal/purgeable/purgeable.sql.
 -- Locks: the rows it deletes, in the order of the table, then those of their
@@ -16,9 +16,9 @@ WITH old AS MATERIALIZED (
 ), gone AS (
     DELETE FROM semel.processed_messages AS p
     WHERE p.ctid = ANY (ARRAY(SELECT old.place FROM old))
-      AND p.processed_at < $3 -- again: a replay may have claimed it anew meanwhile
+      AND p.processed_at < $3 -- recheck: a replay may have claimed the row meanwhile
     RETURNING p.consumer_id, p.message_id, p.processed_at, p.outcome, p.message_text
-), called AS MATERIALIZED ( -- one look for each message: OFFSET keeps it from becoming a scan of all calls
+), called AS MATERIALIZED ( -- one index lookup per message: OFFSET prevents a scan of all calls
     SELECT k.place
     FROM gone AS g
     CROSS JOIN LATERAL (
@@ -37,7 +37,7 @@ WITH old AS MATERIALIZED (
     SELECT g.consumer_id, max(g.processed_at) AS processed_at
     FROM gone AS g
     GROUP BY g.consumer_id
-), locked AS MATERIALIZED ( -- in one order: two purges must not wait for each other
+), locked AS MATERIALIZED ( -- a fixed order prevents deadlocks between purges
     SELECT c.id
     FROM semel.consumers AS c
     WHERE c.id IN (SELECT l.consumer_id FROM latest AS l)

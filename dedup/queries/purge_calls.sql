@@ -1,8 +1,7 @@
--- Deletes at most $4 calls of before $3, of the blocks from $1 on and before $2, of
--- consumer $5 (NULL: of all), whose messages have no row: those of the others go with
--- it. One of which nobody knows the end, that somebody has in hand, or has dated by
--- hand before 2000, stays. Returns how many it found, and how many of them nobody else
--- has changed or deleted.
+-- Deletes up to $4 calls older than $3 in the TID range [$1, $2), for consumer
+-- $5 (NULL: all). Keeps calls that have a message record, an unknown outcome, a
+-- lease, or a date before 2000 (a manual edit). Returns the numbers found and
+-- deleted, which differ after concurrent changes.
 -- Locks: the rows it deletes. Index: none, a TID range scan; processed_messages_pkey.
 WITH old AS MATERIALIZED (
     SELECT o.ctid AS place
@@ -13,7 +12,7 @@ WITH old AS MATERIALIZED (
       AND o.updated_at >= '2000-01-01'
       AND ($5::int IS NULL OR o.consumer_id = $5)
       AND o.state NOT IN (1, 4) -- started, unknown
-      AND coalesce(o.lease_until, o.updated_at) < $3 -- in nobody's hand
+      AND coalesce(o.lease_until, o.updated_at) < $3 -- not leased
       AND NOT EXISTS (
           SELECT
           FROM semel.processed_messages AS p
@@ -24,7 +23,7 @@ WITH old AS MATERIALIZED (
 ), gone AS (
     DELETE FROM semel.calls AS c
     WHERE c.ctid = ANY (ARRAY(SELECT old.place FROM old))
-      AND c.updated_at < $3 -- again: somebody may have taken it in hand meanwhile
+      AND c.updated_at < $3 -- recheck: a worker may have leased the call meanwhile
       AND c.state NOT IN (1, 4)
       AND coalesce(c.lease_until, c.updated_at) < $3
     RETURNING 1

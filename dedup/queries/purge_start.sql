@@ -1,5 +1,5 @@
--- Where a purge begins: the moment before which rows are old, and how many blocks
--- table $3 of schema $2 has. What is claimed later is not old.
+-- Returns the cutoff time of a purge and the number of blocks in table $3 of
+-- schema $2. Rows claimed later are newer than the cutoff.
 -- Locks: nothing.
 SELECT
     timestamptz_send(clock_timestamp() - $1::interval),

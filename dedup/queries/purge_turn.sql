@@ -1,6 +1,7 @@
--- Takes the turn to purge what consumer $1 handled. One row: go ahead. No row:
--- somebody began, or was still at it, less than $2 ago; a new consumer has
--- nothing old. A time ahead of the clock is another machine's, and says nothing.
+-- Takes the turn to purge the records of consumer $1. One row: go ahead. No
+-- row: within the last $2, the turn was taken or renewed, or the consumer was
+-- created. A time in the future comes from another server's clock and is
+-- ignored.
 -- Locks: the consumer's row, which no claim takes. Index: consumers_pkey.
 UPDATE semel.consumers AS c
 SET purging_at = clock_timestamp()

@@ -1,8 +1,8 @@
--- Deletes at most $4 rows of before $3, of the blocks from $1 on and before $2, of
--- consumer $5 (NULL: of all), but for what somebody has dated by hand before 2000.
--- Returns how many it found, and how many of them nobody else has deleted or brought a
--- newer version to.
--- Locks: the rows it deletes; it passes over one that a handler has, whose entity is not old.
+-- Deletes up to $4 rows older than $3 in the TID range [$1, $2), for consumer
+-- $5 (NULL: all). Keeps rows manually dated before 2000. Returns the numbers
+-- found and deleted, which differ after concurrent changes.
+-- Locks: the rows it deletes. It skips rows that a handler has locked, because
+-- those entities are in use.
 -- Index: none, a TID range scan.
 WITH old AS MATERIALIZED (
     SELECT o.ctid AS place

@@ -1,5 +1,5 @@
--- The claim of one who holds a message that is stored or dead (a replay): takes the row over and sets
--- its outcome and time anew. No row: settled elsewhere.
+-- Claims a stored or dead message that the caller holds, as in a replay. Takes
+-- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
 -- Locks: the row, until the transaction ends; a second claimant waits, then sees the new outcome.
 -- Index: processed_messages_pkey.

@@ -1,4 +1,4 @@
--- Makes a message that a person decided against one that waits in the inbox.
+-- Changes the outcome of a message from skipped to stored.
 -- No row: it has another outcome.
 -- Locks: the row, until the transaction ends. Index: processed_messages_pkey.
 INSERT INTO semel.processed_messages AS p (consumer_id, message_id, fingerprint, message_text, outcome)

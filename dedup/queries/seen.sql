@@ -1,5 +1,5 @@
--- How a message that could not be claimed ended, and what it looked like.
--- A statement of its own behind the claim: its snapshot must follow the claim's wait.
+-- Returns the record of a message that could not be claimed.
+-- A separate statement, because its snapshot must follow the claim's wait.
 -- Locks: nothing. Index: processed_messages_pkey.
 SELECT
     outcome,

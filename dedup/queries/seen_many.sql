@@ -1,5 +1,5 @@
--- How messages ended that could not be claimed, and what they looked like.
--- A statement of its own behind the claims: its snapshot must follow their wait.
+-- Returns the records of messages that could not be claimed.
+-- A separate statement, because its snapshot must follow the claim's wait.
 -- Locks: nothing. Index: processed_messages_pkey.
 SELECT
     message_id,

@@ -1,6 +1,6 @@
--- Notes how consumer $1 is configured, unless that stands there already and is
--- not over a day old: a consumer that starts often writes once a day. A time ahead
--- of the clock is another machine's, and says nothing.
+-- Records the settings of consumer $1 if they have changed or are over a day
+-- old. A time in the future comes from another server's clock and counts as
+-- old.
 -- Locks: the consumer's row, which no claim takes. Index: consumers_pkey.
 UPDATE semel.consumers AS c
 SET settings = $2::jsonb,

@@ -1,5 +1,5 @@
 -- Counts the messages among $2 that have no visible record.
--- A statement of its own behind the claim: its snapshot must follow the claim's wait.
+-- A separate statement, because its snapshot must follow the claim's wait.
 -- Locks: nothing. Index: processed_messages_pkey.
 SELECT count(*)
 FROM unnest($2::uuid[]) AS m (message_id)

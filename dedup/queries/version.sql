@@ -1,4 +1,5 @@
--- What consumer $1 knows of entity $2. Locks: nothing. Index: key_versions_pkey.
+-- Returns the record of entity $2 for consumer $1.
+-- Locks: nothing. Index: key_versions_pkey.
 SELECT k.kind, k.key, k.version, k.gaps, k.message_id, timestamptz_send(k.updated_at)
 FROM semel.key_versions AS k
 WHERE k.consumer_id = $1

@@ -1,6 +1,6 @@
--- How far the purge of a consumer has come: what it handled before may be forgotten.
--- A statement of its own behind the claim: its snapshot must follow the claim's
--- wait for a purge that deletes the row at this moment.
+-- Returns a consumer's watermark: older records may have been purged. A
+-- separate statement, because its snapshot must follow the claim's wait for a
+-- concurrent purge.
 -- Locks: nothing. Index: consumers_pkey.
 SELECT timestamptz_send(c.purged_before)
 FROM semel.consumers AS c

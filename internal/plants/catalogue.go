@@ -93,7 +93,7 @@ func catalogue() []plant {
 			clients("before-intent", 1),
 		}},
 		{"asked-while-running", []proof{ // was it done, asked while it is being done
-			unit("./dedup/calls", "TestUnknown_NotAskedWhileUnderWay"),
+			unit("./dedup/calls", "TestUnknown_NotAskedWhileInProgress"),
 			clients("after-send", 3),
 		}},
 		{"delete-before-verify", []proof{ // what is about to be archived is deleted

@@ -1,4 +1,4 @@
--- How many calls a person has to look at.
+-- Counts the calls that need an operator.
 -- Locks: nothing. Index: calls_open_idx.
 SELECT count(*)
 FROM semel.calls AS c

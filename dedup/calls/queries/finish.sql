@@ -1,8 +1,9 @@
--- Records that a call was done in generation $4. That is true whoever has it in hand
--- now, so an owner whose lease is over may say so too, also if the next one was told
--- no; but it changes nothing that is done already, that a person decided, or that
--- belongs to a later generation. Owner $8 that has it in hand under epoch $9 knows all
--- that, and may have asked before a generation began. No row: so it is.
+-- Records that a call was done in generation $4. An owner whose lease has
+-- expired may record this too, even if the provider refused the next owner. It
+-- cannot override a stored result, an operator's decision or a later
+-- generation: no row is updated then. The current owner ($8, epoch $9) is
+-- exempt, because it may have asked the provider before storing a new
+-- generation.
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = 2, -- done

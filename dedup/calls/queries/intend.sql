@@ -1,7 +1,7 @@
--- The intent of a call whose row owner $4 has in hand under epoch $5: it is made (again)
--- in generation $6 under key $7, the lease runs for $8, and after $9 it has ended for
--- certain. The provider remembers a key from the first time on. No row: somebody else
--- has it in hand, or could have: what was decided when it was taken is too old.
+-- Records the intent to send a call in generation $6 under key $7. Owner $4
+-- must hold the lease with epoch $5. The lease then lasts $8, and the attempt
+-- ends within $9. A key's lifetime starts at its first use. No row: the lease
+-- is lost or expired, so the decision to send is stale.
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = 1, -- started

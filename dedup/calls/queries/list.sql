@@ -1,9 +1,8 @@
--- Calls for people, newest first; an empty filter matches all. Results stay behind.
--- under_way: somebody has it in hand, or its last attempt may not have ended yet. $3
--- leaves those of which nobody knows the end and that nobody has in hand. No process
--- can take one for 300 years: somebody has parked it by hand, and it needs a person.
--- Locks: nothing. Index: calls_open_idx for those of which nobody knows the end,
--- calls_pkey for those of one message, else it reads the table.
+-- Lists calls, newest first, without results. An empty filter matches all. $3
+-- selects started and unknown calls without an active lease. A lease of over
+-- 300 years can only be a manual edit, so $3 selects that call too.
+-- Locks: nothing. Index: calls_open_idx for started and unknown calls,
+-- calls_pkey for one message, otherwise a table scan.
 SELECT
     c.consumer_id, c.message_id, c.step, coalesce(n.name, ''), coalesce(c.message_text, c.message_id::text),
     c.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),

@@ -1,14 +1,14 @@
--- What a person decided on a call of which nobody knows the end, or whose result was
--- not kept: state $4 and, of one that is done, the result. No row: it is not such a
--- one (any more), or it may be under way. What is so for 300 years somebody has
--- parked by hand: a person's decision ends that. An earlier owner's epoch is over. $7
--- is not NULL, also where nobody knows who it was.
+-- Records an operator's decision: state $4 and, for a done call, the result. It
+-- applies to calls with an unknown outcome or a result that was not kept. No
+-- row: the call needs no decision or may be in progress. A lease or deadline
+-- over 300 years ahead is a manual edit and is cleared. The new epoch
+-- invalidates earlier owners. $7 is never NULL, even for an unnamed operator.
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = $4::smallint,
     result = $5::bytea,
     result_codec = $6::text,
-    error = CASE WHEN $4::smallint <> 2 THEN c.error END, -- of one that is done it says that there is no result
+    error = CASE WHEN $4::smallint <> 2 THEN c.error END, -- on a done call, an error means that the result was not kept
     resolved_by = $7::text,
     epoch = least(greatest(c.epoch, 1), 9223372036854775806) + 1,
     lease_owner = NULL,

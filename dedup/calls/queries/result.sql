@@ -1,4 +1,4 @@
--- What came of a call.
+-- Returns the state and result of a call.
 -- Locks: nothing. Index: calls_pkey.
 SELECT c.state, c.result, c.result_codec, c.error
 FROM semel.calls AS c

@@ -1,11 +1,12 @@
--- Takes a call in hand: the row of consumer $1, message $2 and step $3 gets owner $5
--- for $6. A new row is the intent too, under key $8: its call has ended for certain
--- after $7. $7 is NULL if the provider is asked before anything is sent.
--- Always one row: how the message ended (NULL: it has not), and the call as it stands
--- now. taken says whether it is ours: not if it is done, if somebody has it in hand,
--- or if the message is settled. All NULL: somebody took it at this moment. Epoch 1 is
--- that of a new row alone, whatever somebody has written into an older one; at the end
--- of the numbers the owner tells one from the other.
+-- Leases the call of consumer $1, message $2 and step $3 to owner $5 for $6. A
+-- new row also records the intent, with key $8 and a deadline after $7. $7 is
+-- NULL if the provider is asked before anything is sent.
+-- Always returns one row: the message's outcome (NULL if it has none) and the
+-- call. taken is false if the call is done or leased, or the message is
+-- settled. The call's columns are NULL if another worker inserted it
+-- concurrently.
+-- Only a new row has epoch 1, even after manual edits. At the maximum epoch,
+-- the owner alone distinguishes leases.
 -- Locks: the row, for as long as the statement runs.
 -- Index: calls_pkey, processed_messages_pkey.
 WITH seen AS MATERIALIZED (
@@ -13,7 +14,7 @@ WITH seen AS MATERIALIZED (
     FROM semel.processed_messages AS p
     WHERE p.consumer_id = $1::int
       AND p.message_id = $2::uuid
-      AND (p.outcome = 2 AND starts_with(p.message_text, 'alias of ')) IS NOT TRUE -- an alias is no outcome
+      AND (p.outcome = 2 AND starts_with(p.message_text, 'alias of ')) IS NOT TRUE -- an alias is not an outcome
 ), taken AS (
     INSERT INTO semel.calls AS c (
         consumer_id, message_id, step, message_text, lease_owner, lease_until,

@@ -11,14 +11,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Somebody sets by hand how far the purge of a consumer has come. Without end, all is
-// purged: a message is too old however young it is, and not the other way round.
-func TestQueueWatermark_ByHand(t *testing.T) {
+// The watermark is edited manually. Infinity makes every message too old, and
+// -infinity none.
+func TestQueueWatermark_ManualEdit(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		before string
-		want   string // of messages of yesterday
+		want   string // for a message from yesterday
 	}{
 		{before: "infinity", want: "too old"},
 		{before: "20000-01-01", want: "too old"},
@@ -47,9 +47,9 @@ func TestQueueWatermark_ByHand(t *testing.T) {
 	}
 }
 
-// Somebody writes into the settings of one consumer what is none: those of the others
-// are read all the same, and of the one it is told.
-func TestLoadSettings_ByHand(t *testing.T) {
+// Invalid settings are reported for their consumer and do not affect the
+// others.
+func TestLoadSettings_ManualEdit(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -73,12 +73,12 @@ func TestLoadSettings_ByHand(t *testing.T) {
 	require.NoError(t, b.store.NoteSettings(t.Context(), b.Pool, "billing", someSettings()))
 	got, err = b.store.LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
-	require.Equal(t, someSettings(), got[0].Settings, "the next start puts it right")
+	require.Equal(t, someSettings(), got[0].Settings, "the next start repairs the settings")
 }
 
-// Somebody dates records by hand to what is no time of ours. Nobody knows how old they
-// are, and what is deleted runs a second time: they stay, and others do not.
-func TestPurge_DatedByHand(t *testing.T) {
+// A record with an implausible date has an unknown age. The purge keeps it,
+// because deleting it could run the message twice.
+func TestPurge_ImplausibleDates(t *testing.T) {
 	t.Parallel()
 
 	b := setupPurge(t)
@@ -110,10 +110,9 @@ func TestPurge_DatedByHand(t *testing.T) {
 	require.Len(t, b.callsLeft(t), 5)
 }
 
-// Somebody writes into the gaps of an entity what leaves no room to count: a statement
-// that fails would count as a database that is away, and all messages of the consumer
-// would wait for it.
-func TestVersionGuard_GapsByHand(t *testing.T) {
+// A manually edited gap count must not overflow. A failing statement would
+// count as an outage and block all messages of the consumer.
+func TestVersionGuard_ExtremeGapCount(t *testing.T) {
 	t.Parallel()
 
 	for _, gaps := range []string{"9223372036854775807", "-9223372036854775808"} {
@@ -121,18 +120,18 @@ func TestVersionGuard_GapsByHand(t *testing.T) {
 			t.Parallel()
 
 			b := setupGuard(t)
-			h := b.store.VersionGuard(dedup.GuardConfig{CountGaps: true})(noteRun)
-			b.sends(t, h, 2, handler.Processed)
-			byHand := func() {
+			h := b.store.VersionGuard(dedup.GuardConfig{CountGaps: true})(recordRun)
+			b.requireOutcome(t, h, 2, handler.Processed)
+			setGaps := func() {
 				_, err := b.Pool.Exec(t.Context(), `UPDATE key_versions SET gaps = `+gaps)
 				require.NoError(t, err)
 			}
-			byHand()
-			b.sends(t, h, 9, handler.Processed)
-			byHand()
-			b.sends(t, h, 5, handler.Superseded)
+			setGaps()
+			b.requireOutcome(t, h, 9, handler.Processed)
+			setGaps()
+			b.requireOutcome(t, h, 5, handler.Superseded)
 
-			require.Equal(t, int64(9), b.knows(t).Version)
+			require.Equal(t, int64(9), b.entity(t).Version)
 		})
 	}
 }

@@ -1,6 +1,6 @@
--- Gives a call back that owner $4 has in hand under epoch $5: how it stands, since when
--- the provider knows its key, when its last attempt has ended for certain, and what
--- that said. No row: somebody else has it in hand, or a person has decided.
+-- Releases the lease of owner $4 with epoch $5, and records the state, times
+-- and error of the call. No row: another worker took over, or an operator
+-- resolved it.
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c
 SET state = $6::smallint,

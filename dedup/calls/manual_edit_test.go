@@ -10,10 +10,10 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A call was sent, and nobody knows its end. Then somebody writes into its row what
-// no ledger writes. Whatever that is, the provider may have forgotten the key, and a
-// call that is sent again unasked is paid twice: the provider is asked, or a person.
-func TestByHand_SentIsNotUnsent(t *testing.T) {
+// The row of a call with an unknown outcome is edited manually. The provider
+// may have forgotten the key, so a repeat could charge twice. The ledger must
+// ask the provider or an operator.
+func TestManualEdit_NoBlindRepeat(t *testing.T) {
 	t.Parallel()
 
 	for _, change := range []string{
@@ -56,8 +56,8 @@ func TestByHand_SentIsNotUnsent(t *testing.T) {
 	}
 }
 
-// AskFirst goes by the same: what was sent is asked for only when it has ended.
-func TestByHand_AskFirst(t *testing.T) {
+// After such an edit, AskFirst still waits for the deadline before it asks.
+func TestManualEdit_AskFirst(t *testing.T) {
 	t.Parallel()
 
 	for _, change := range []string{`sent_first_at = 'infinity'`, `sent_first_at = '-infinity'`, `sent_first_at = NULL`} {
@@ -83,9 +83,9 @@ func TestByHand_AskFirst(t *testing.T) {
 	}
 }
 
-// A deadline without end is not over: an answer of the provider would be out of date
-// as soon as it is given. A person sees the call, and can decide on it.
-func TestByHand_DeadlineWithoutEnd(t *testing.T) {
+// An infinite deadline never passes, so the provider is not asked. An operator
+// can list and resolve the call.
+func TestManualEdit_InfiniteDeadline(t *testing.T) {
 	t.Parallel()
 
 	for _, deadline := range []string{"infinity", "20000-01-01"} {
@@ -98,7 +98,7 @@ func TestByHand_DeadlineWithoutEnd(t *testing.T) {
 			b.lost(t, o)
 			b.exec(t, `UPDATE calls SET deadline = $1::text::timestamptz`, deadline)
 
-			for range 2 { // what it gives back stands as it stood
+			for range 2 { // the release must preserve the deadline
 				_, err := b.do(t, o)
 				require.ErrorIs(t, err, calls.ErrInHand)
 			}
@@ -117,9 +117,9 @@ func TestByHand_DeadlineWithoutEnd(t *testing.T) {
 	}
 }
 
-// Somebody keeps a call in hand for ever: nobody makes it, everybody sees it, and a
-// person who has looked at the provider ends that. Not while it runs, though.
-func TestByHand_LeaseWithoutEnd(t *testing.T) {
+// An infinite lease blocks all workers. An operator can list the call, and
+// resolve it after its deadline.
+func TestManualEdit_InfiniteLease(t *testing.T) {
 	t.Parallel()
 
 	for _, until := range []string{"infinity", "20000-01-01"} {
@@ -141,7 +141,7 @@ func TestByHand_LeaseWithoutEnd(t *testing.T) {
 			_, err = b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
 
-			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), "its last attempt may be under way")
+			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), "its last attempt may be in progress")
 			b.exec(t, `UPDATE calls SET deadline = deadline - $1::interval`, callTime)
 			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
 			_, err = b.do(t, calls.Options{})
@@ -150,9 +150,9 @@ func TestByHand_LeaseWithoutEnd(t *testing.T) {
 	}
 }
 
-// Numbers at their ends: a statement that fails would count as a database that is
-// away, and all messages of the consumer would wait for it.
-func TestByHand_Numbers(t *testing.T) {
+// Counters must not overflow. A failing statement would count as an outage and
+// block all messages of the consumer.
+func TestManualEdit_ExtremeCounters(t *testing.T) {
 	t.Parallel()
 
 	for _, change := range []string{
