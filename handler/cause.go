@@ -2,25 +2,25 @@ package handler
 
 import "context"
 
-// Cause is what a handler runs for: what it writes and sends while it runs is
-// caused by this message. The engine puts it into the context of the handler and
-// of what prepares it; the outbox takes from it what its events do not say
-// themselves, the ledger of calls under what its call is made.
+// Cause identifies the message and the attempt that a handler runs for. The
+// engine puts it into the context of Prepare and of the handler. The outbox
+// uses it to fill unset fields of events, and the call ledger to identify
+// calls. It is not safe for concurrent modification.
 type Cause struct {
 	// Consumer is the name of the consumer whose handler runs.
 	Consumer string
 
-	// Message is what it handles.
+	// Message is the message being handled.
 	Message *Message
 
-	// MessageID is under what the message is claimed. Zero: the hash of its id, or
-	// that id where it is a UUID.
+	// MessageID is the id under which the message is claimed. If it is zero,
+	// dedup.MessageID of the message's id applies.
 	MessageID [16]byte
 
-	// Attempt numbers the attempts of the message, from 1. 0: unknown.
+	// Attempt is the number of this attempt, starting at 1, or 0 if unknown.
 	Attempt int
 
-	// Replay reports that a person has the message handled again.
+	// Replay reports whether an operator is replaying the message.
 	Replay bool
 
 	kept        any
@@ -28,24 +28,24 @@ type Cause struct {
 	afterCommit []func()
 }
 
-// Keep hands value from what prepares a message to its handler: to that of the same
-// attempt, which begins when Prepare has returned nil. What must outlive the attempt
-// belongs into the ledger of calls.
+// Keep passes value from Prepare to the handler of the same attempt, which
+// starts after Prepare returns nil. Use the call ledger for values that must
+// outlive the attempt.
 func (c *Cause) Keep(value any) { c.kept = value }
 
-// Kept returns what Prepare has kept, nil if that is nothing.
+// Kept returns the value passed to [Cause.Keep], or nil.
 func (c *Cause) Kept() any { return c.kept }
 
-// End has the message end with another outcome than [Processed], if what runs for
-// it returns nil: [Superseded] or [Skipped]. Any other is ignored. It may be called
-// while the handler runs, by its goroutine; what prepares it decides nothing.
+// End replaces the outcome [Processed] with [Superseded] or [Skipped], provided
+// that the handler returns nil. It ignores other outcomes. Call it from the
+// handler's goroutine while the handler runs. It has no effect in Prepare.
 func (c *Cause) End(outcome Outcome) {
 	if outcome == Superseded || outcome == Skipped {
 		c.outcome = outcome
 	}
 }
 
-// Outcome is how the message ends when what runs for it returns nil.
+// Outcome returns the outcome that the message gets if the handler returns nil.
 func (c *Cause) Outcome() Outcome {
 	if c.outcome == 0 {
 		return Processed
@@ -53,12 +53,13 @@ func (c *Cause) Outcome() Outcome {
 	return c.outcome
 }
 
-// AfterCommit has f called once the handler's transaction is committed, and
-// never if it is not. It may be called while the handler runs, by its
-// goroutine. f must be quick.
+// AfterCommit registers f to run after the handler's transaction commits.
+// Without a commit, f never runs. Call it from the handler's goroutine while
+// the handler runs. f must return quickly.
 func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
 
-// Committed calls what was given to AfterCommit. It is the engine's to call.
+// Committed runs the functions registered with [Cause.AfterCommit]. Only the
+// engine should call it.
 func (c *Cause) Committed() {
 	for _, f := range c.afterCommit {
 		f()
@@ -68,12 +69,12 @@ func (c *Cause) Committed() {
 
 type causeKey struct{}
 
-// WithCause returns a context for a handler that runs for cause.
+// WithCause returns a copy of ctx that carries cause.
 func WithCause(ctx context.Context, cause *Cause) context.Context {
 	return context.WithValue(ctx, causeKey{}, cause)
 }
 
-// CauseFrom returns what the handler of ctx runs for, nil outside of one.
+// CauseFrom returns the Cause in ctx, or nil if there is none.
 func CauseFrom(ctx context.Context) *Cause {
 	cause, _ := ctx.Value(causeKey{}).(*Cause)
 	return cause

@@ -24,5 +24,5 @@ func TestCause(t *testing.T) {
 	cause.Committed()
 	require.Equal(t, []int{1, 2}, called)
 	cause.Committed()
-	require.Len(t, called, 2, "once")
+	require.Len(t, called, 2, "each function runs once")
 }

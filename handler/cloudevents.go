@@ -13,9 +13,9 @@ import (
 type cloudEvent struct{ id, source, kind, time string }
 
 // readCloudEvent reads the attributes of a CloudEvents message in binary mode:
-// "ce_" on Kafka, "cloudEvents_" or "cloudEvents:" on AMQP. It is one only when
-// all four required attributes are there. Its id is unique per source, so the
-// two together are the identity.
+// "ce_" on Kafka, "cloudEvents_" or "cloudEvents:" on AMQP. It reports false
+// unless all four required attributes are present. An id is unique only per
+// source, so both form the identity.
 func readCloudEvent(h Headers) (cloudEvent, bool) {
 	for _, prefix := range [...]string{"ce_", "cloudEvents_", "cloudEvents:"} {
 		if h.text(prefix+"specversion") == "" {

@@ -5,40 +5,41 @@ import (
 	"errors"
 )
 
-// Codec makes payloads unreadable while they are stored, in the inbox, in the
-// dead letters and in the outbox: whoever reads the tables, or a backup of
-// them, sees none. Handlers and publishers see what was before.
+// Codec encodes the payloads stored in the inbox, the dead letters and the
+// outbox, so that tables and backups hold no plaintext. Handlers and publishers
+// see the original payload.
 //
-// Only payloads are encoded. Ids, types, keys, headers and the texts of errors
-// are stored as they are, because people and the engine look for them.
+// Only payloads are encoded. Ids, types, keys, headers and error texts are
+// stored unchanged, because operators and the engine query them.
 //
-// It must be safe for concurrent use, and quick: it may be called while a
-// transaction is open. Where keys come from a service, keep them for a while.
-// ctx bounds the wait for one.
+// A Codec must be safe for concurrent use. It must be fast, because it may be
+// called while a transaction is open. Cache keys that come from a service. ctx
+// bounds the wait for a key.
 type Codec interface {
-	// Encode returns payload as it is to be stored, and the id of the key it
-	// took: text of at most 255 bytes, kept beside the payload for everybody to
-	// see. payload may be empty; it is never nil, since a tombstone stays one.
-	// It must be left as it is, and what is returned must not change later.
+	// Encode returns the stored form of payload and the id of the key used. The
+	// key id is text of at most 255 bytes and is stored unencrypted. payload may
+	// be empty but is never nil, because tombstones are not encoded. Encode must
+	// not modify payload, or modify stored after returning.
 	//
-	// What cannot be encoded is not stored: its message stays unsettled and the
-	// writer of an event gets the error. The error must not hold the payload.
+	// If Encode fails, nothing is stored: the message stays unsettled, or the
+	// writer of the event gets the error. The error must not contain the payload.
 	Encode(ctx context.Context, payload []byte) (stored []byte, keyID string, err error)
 
-	// Decode returns the payload that Encode stored under this key id, perhaps
-	// long ago: an old key is needed for as long as something is stored with it.
+	// Decode returns the payload that Encode stored under keyID. An old key must
+	// stay available as long as any payload is stored under it.
 	//
-	// An error marked by [Unavailable] says that the key cannot be had now; one
-	// marked by [Permanent] that no key will ever help. Nothing is lost by either.
+	// An error marked by [Unavailable] means that the key is temporarily
+	// unavailable. An error marked by [Permanent] means that no key can decode the
+	// payload. The stored data is kept in both cases.
 	Decode(ctx context.Context, stored []byte, keyID string) (payload []byte, err error)
 }
 
-// ErrCodec is wrapped by the error of a payload that could not be encoded or
-// decoded: the [Codec] said no, or there is none.
+// ErrCodec is wrapped by the error for a payload that could not be encoded or
+// decoded. Either the [Codec] failed or none is configured.
 var ErrCodec = errors.New("codec of stored payloads")
 
-// HeaderKeyID is the header of a stored message, in the tables only, that names
-// the key of its payload. It is taken off again before anybody gets the message.
-// A header of this name from outside is a header like any other: the tables tell
-// the two apart by the tag, in which ours has an asterisk and no other can.
+// HeaderKeyID is the header that names the key of a stored payload. It exists
+// only in the tables and is removed when the message is loaded. An incoming
+// header with this name is treated as an ordinary header. The internal one has
+// a reserved tag, an asterisk.
 const HeaderKeyID = "semel-key-id"

@@ -1,31 +1,29 @@
-// Package handler holds what every room of Semel agrees on: the message, the
-// handler that works on it, and the contract between a source of messages and
-// the engine that handles them.
+// Package handler defines the types that all Semel packages share: messages,
+// handlers, and the contract between a message source and the engine.
 //
-// A handler is one function. The transaction is an argument, so writing
-// outside it is the unusual thing to do:
+// A handler is a function that receives the transaction as an argument:
 //
 //	h := handler.JSON(func(ctx context.Context, tx pgx.Tx, order Order, msg *handler.Message) error {
 //		_, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order.ID)
 //		return err
 //	})
 //
-// # What a handler promises
+// # Rules for handlers
 //
-// It writes through tx and through nothing else, it neither commits nor rolls
-// back, and it is done with tx when it returns. It may run more than once for
-// one message (after a rollback or a crash); its writes take effect once.
+// A handler writes only through tx. It neither commits nor rolls back, and does
+// not use tx after returning. After a rollback or a crash it may run again for
+// the same message, but its writes take effect once.
 //
-// # What its error means
+// # Errors
 //
-// nil commits. [Permanent] sends the message to the dead letters at once.
-// [RetryAfter] asks for a pause before the next attempt. Anything else is a
-// failed attempt, tried again within the consumer's budget. Retries belong to
-// the engine, never to a middleware.
+// Returning nil commits. [Permanent] sends the message to the dead letters
+// immediately. [RetryAfter] requests a delay before the next attempt. Any other
+// error is a failed attempt, which the engine retries within the consumer's
+// limits. A middleware must not retry.
 //
 // # Concurrency
 //
-// A [Func] is called from many goroutines at once. A [Message] is read only:
-// the engine needs it as it came for the next attempt and for the dead letter.
-// A middleware that changes something passes a changed copy on.
+// A [Func] is called from many goroutines concurrently. A [Message] is
+// read-only, because the engine needs the original for retries and dead
+// letters. To change a message, a middleware passes on a modified copy.
 package handler

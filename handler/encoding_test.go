@@ -44,7 +44,7 @@ func TestJSON_Encodings(t *testing.T) {
 }
 
 // Case B9: a producer writes message-version as a binary integer.
-// It is read as that number, and text that is no number stays unknown.
+// It is read as that number, and non-numeric text gives no version.
 func TestReadHeaders_BinaryVersion(t *testing.T) {
 	t.Parallel()
 

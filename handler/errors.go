@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Permanent marks err as one that no further attempt can mend: the message
-// goes to the dead letters at once. Permanent(nil) is nil.
+// Permanent marks err as a failure that a retry cannot fix. The message goes to
+// the dead letters immediately. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -21,9 +21,9 @@ func IsPermanent(err error) bool {
 	return errors.As(err, &p)
 }
 
-// Unavailable marks err as the absence of something the handler depends on (a
-// payment API that does not answer). While no circuit breaker backs it, it is
-// a failed attempt like any other. Unavailable(nil) is nil.
+// Unavailable marks err as caused by an unavailable dependency, such as a
+// payment API that does not answer. Without a circuit breaker, it counts as an
+// ordinary failed attempt. Unavailable(nil) is nil.
 func Unavailable(err error) error {
 	if err == nil {
 		return nil
@@ -38,10 +38,10 @@ func IsUnavailable(err error) bool {
 	return errors.As(err, &u)
 }
 
-// RetryAfter marks err as a failed attempt that should not be tried again
-// before delay has passed, as a Retry-After answer asks for. It is obeyed also
-// beyond the longest delay of the consumer's schedule: the message waits in the
-// inbox. RetryAfter(d, nil) is nil; a negative delay counts as 0.
+// RetryAfter marks err as a failed attempt that must not be retried before
+// delay has passed, like an HTTP Retry-After header. The delay may exceed the
+// consumer's maximum retry delay; the message waits in the inbox. RetryAfter(d,
+// nil) is nil. A negative delay counts as 0.
 func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		return nil
@@ -76,11 +76,11 @@ func IsInFlight(err error) bool {
 	return errors.As(err, &f)
 }
 
-// Outage marks err as one of a statement on Semel's own tables, whatever it says. If
-// a look at the database shows that it is away, or if a table or the right to it is
-// missing, the message waits and spends no attempt; else the attempt has failed.
-// The wait for a table or a right is bounded: twenty such errors over at least two
-// minutes count as one failed attempt. Outage(nil) is nil.
+// Outage marks err as the failure of a statement on Semel's own tables. If a
+// probe finds the database unavailable, the message waits and spends no
+// attempt. It also waits if a table or a privilege is missing, but that wait is
+// bounded. Twenty such errors over at least two minutes count as one failed
+// attempt. In all other cases the attempt has failed. Outage(nil) is nil.
 func Outage(err error) error {
 	if err == nil {
 		return nil
@@ -94,9 +94,9 @@ func IsOutage(err error) bool {
 	return errors.As(err, &o)
 }
 
-// ErrCallUnknown is wrapped by the error of a message whose call to the outside
-// nobody can tell whether it was done: a person has to look. Mark it by [Permanent].
-var ErrCallUnknown = errors.New("nobody can tell whether the call was done")
+// ErrCallUnknown is wrapped by the error for an external call with an unknown
+// outcome, which an operator must resolve. Mark it with [Permanent].
+var ErrCallUnknown = errors.New("call outcome is unknown")
 
 type permanentError struct{ err error }
 

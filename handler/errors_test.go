@@ -55,7 +55,7 @@ func TestErrorKinds(t *testing.T) {
 	}
 }
 
-// A handler may mark what a call returned without looking at it first.
+// A handler may mark an error without checking it for nil first.
 func TestErrorKinds_NilStaysNil(t *testing.T) {
 	t.Parallel()
 
@@ -64,7 +64,7 @@ func TestErrorKinds_NilStaysNil(t *testing.T) {
 	require.NoError(t, handler.RetryAfter(time.Minute, nil))
 }
 
-// The mark adds no words: people read the cause in the dead letter.
+// Marks do not change the error text that operators read in the dead letter.
 func TestErrorKinds_KeepTheText(t *testing.T) {
 	t.Parallel()
 

@@ -13,13 +13,13 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// keyring is a codec: AES-256-GCM, with the keys that are or were in use.
+// keyring is an AES-256-GCM codec that holds the current and earlier keys.
 type keyring struct {
-	keys    map[string]cipher.AEAD // by id; not changed while it is in use
-	current string                 // encodes
+	keys    map[string]cipher.AEAD // by id; read-only while in use
+	current string                 // id of the key that Encode uses
 }
 
-// add adds a key of 32 bytes, from the service that keeps them.
+// add adds a 32-byte key, typically from a key management service.
 func (k *keyring) add(id string, key []byte) error {
 	block, err := aes.NewCipher(key)
 	if err != nil {
@@ -41,7 +41,7 @@ func (k *keyring) Encode(_ context.Context, payload []byte) (stored []byte, keyI
 func (k *keyring) Decode(_ context.Context, stored []byte, keyID string) ([]byte, error) {
 	aead := k.keys[keyID]
 	if aead == nil {
-		return nil, fmt.Errorf("there is no key %q", keyID) // somebody may bring it back
+		return nil, fmt.Errorf("there is no key %q", keyID) // an operator may restore it
 	}
 	n := aead.NonceSize()
 	if len(stored) < n {
@@ -49,14 +49,14 @@ func (k *keyring) Decode(_ context.Context, stored []byte, keyID string) ([]byte
 	}
 	payload, err := aead.Open(nil, stored[:n], stored[n:], []byte(keyID))
 	if err != nil {
-		return nil, handler.Permanent(err) // somebody has changed it: no key helps
+		return nil, handler.Permanent(err) // the data was modified: no key can decode it
 	}
 	return payload, nil
 }
 
-// A codec with AES-GCM, for inbox.Config.Codec, outbox.Writer.WithCodec and
-// outbox.RelayConfig.Codec. A new key encodes from now on; what is stored under the
-// old one is read for as long as that is kept.
+// An AES-GCM codec for inbox.Config.Codec, outbox.Writer.WithCodec and
+// outbox.RelayConfig.Codec. After a key rotation, old payloads stay readable as
+// long as the old key is kept.
 func ExampleCodec() {
 	ctx := context.Background()
 	ring := &keyring{keys: map[string]cipher.AEAD{}, current: "2026-01"}
@@ -70,8 +70,7 @@ func ExampleCodec() {
 	}
 	fmt.Println(oldKey, bytes.Contains(old, []byte("4111")))
 
-	// A year later there is another key. First every process gets to know it; then
-	// it encodes.
+	// To rotate, first add the new key in every process, then make it current.
 	if err := ring.add("2027-01", bytes.Repeat([]byte{2}, 32)); err != nil {
 		log.Fatal(err)
 	}

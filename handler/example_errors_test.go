@@ -8,8 +8,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// No attempt can mend it: it goes to the dead letters at once. Errors may be
-// wrapped before and after.
+// A permanent error sends the message to the dead letters immediately. The mark
+// survives wrapping.
 func ExamplePermanent() {
 	errUnknown := errors.New("no such warehouse")
 
@@ -22,7 +22,7 @@ func ExamplePermanent() {
 	// true true
 }
 
-// The next attempt waits as long as the other side asked for.
+// The next attempt waits for the delay that the remote service requested.
 func ExampleRetryAfter() {
 	err := handler.RetryAfter(200*time.Millisecond, errors.New("too many requests"))
 

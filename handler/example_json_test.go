@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A payload that cannot be decoded never reaches the handler: it goes to the
-// dead letters, and its error says where it is wrong without showing it.
+// A payload that cannot be decoded goes to the dead letters without reaching
+// the handler. The error gives the position but does not quote the payload.
 func ExampleJSON() {
 	type Order struct {
 		ID    int64  `json:"id"`

@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A middleware of one's own: what belongs to another tenant does not reach the
-// handler. It runs in the transaction and may write through it too.
+// A custom middleware filters out the messages of other tenants. It runs in the
+// transaction and may also write through it.
 func ExampleMiddleware() {
 	only := func(tenant string) handler.Middleware {
 		return func(next handler.Func) handler.Func {

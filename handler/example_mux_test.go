@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// One consumer, several message types; what it does not care about is ignored.
+// One consumer handles several message types and ignores the others.
 func ExampleMux() {
 	say := func(text string) handler.Func {
 		return func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {

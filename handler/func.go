@@ -6,9 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Func handles one message. Its writes go through tx, which the engine has
-// begun and will end; the claim of the message is already in it. See the
-// package comment for what its error means.
+// Func handles one message. Its writes go through tx, which already holds the
+// claim of the message. The engine begins and ends tx. The package
+// documentation explains how errors are treated.
 //
 // It must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
 // returns nil after ctx has ended, or after a statement that failed or was not

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrUndecodable is returned by a typed handler such as [JSON] for a payload
-// that is not what its type says. It is always [Permanent].
+// that does not decode into its type. It is always [Permanent].
 var ErrUndecodable = errors.New("payload cannot be decoded")
 
 // JSON returns a handler that decodes the payload into a new T before h sees
@@ -42,8 +42,8 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 	}
 }
 
-// whereJSONFails says what is wrong and where, without the payload's own
-// words: the standard library's messages quote characters and numbers from it.
+// whereJSONFails describes err and its position. It avoids the text of err,
+// which may quote the payload.
 func whereJSONFails(err error, skipped int64) string {
 	var syntax *json.SyntaxError
 	var mistyped *json.UnmarshalTypeError
@@ -51,10 +51,10 @@ func whereJSONFails(err error, skipped int64) string {
 	case errors.As(err, &syntax):
 		return fmt.Sprintf("not JSON at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &mistyped):
-		kind, _, _ := strings.Cut(mistyped.Value, " ") // "number 12.50": only the word
+		kind, _, _ := strings.Cut(mistyped.Value, " ") // drop the value from "number 12.50"
 		return fmt.Sprintf("a JSON %s where %s has a %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
 	default:
-		return fmt.Sprintf("refused by %T", err) // a type's own UnmarshalJSON: its text may quote
+		return fmt.Sprintf("refused by %T", err) // a custom unmarshaler's error may quote the payload
 	}
 }
 

@@ -29,18 +29,18 @@ type order struct {
 	Card card `json:"card"`
 }
 
-// card refuses its text and quotes it, as many types do.
+// card quotes invalid input in its error, as many types do.
 type card string
 
 func (c *card) UnmarshalText(text []byte) error {
 	if !bytes.HasPrefix(text, []byte("tok_")) {
-		return fmt.Errorf("card %q is no token", text)
+		return fmt.Errorf("card %q is not a token", text)
 	}
 	*c = card(text)
 	return nil
 }
 
-func TestJSON_HandsTheValueOver(t *testing.T) {
+func TestJSON_PassesValue(t *testing.T) {
 	t.Parallel()
 
 	msg := &handler.Message{ID: "evt_1", Payload: []byte(`{"id":42,"unknown":true}`)}
@@ -64,7 +64,7 @@ func TestJSON_NullIsTheZeroValue(t *testing.T) {
 	require.Equal(t, errCause, h(t.Context(), nil, &handler.Message{Payload: []byte("null")}))
 }
 
-// A value is new for each message: a map would keep what the one before put in.
+// Each message gets a new value. A reused map would keep earlier entries.
 func TestJSON_ValuesAreNotShared(t *testing.T) {
 	t.Parallel()
 
@@ -123,8 +123,8 @@ func TestJSON_NilHandler(t *testing.T) {
 	require.Panics(t, func() { handler.JSON[order](nil) })
 }
 
-// FuzzJSON looks for a payload whose words get into the error: errors are
-// logged and kept, payloads hold card numbers.
+// FuzzJSON checks that errors never quote the payload. Errors are logged and
+// stored, and payloads may hold card numbers.
 func FuzzJSON(f *testing.F) {
 	const marker = "424242424242" // a number, a word, a key
 	for _, around := range [][2]string{

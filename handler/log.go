@@ -8,10 +8,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Log returns a middleware that logs each run of a handler at debug level:
-// the message's id and type, how long it took, and its error. Nil is
-// [slog.Default]. It logs no payload. What a failure means for the message is
-// logged by the engine.
+// Log returns a middleware that logs each run of a handler at debug level, with
+// message id, type, duration and error. It never logs the payload. A nil logger
+// means [slog.Default]. The engine separately logs the consequence of a
+// failure.
 func Log(logger *slog.Logger) Middleware {
 	return func(next Func) Func {
 		return func(ctx context.Context, tx pgx.Tx, msg *Message) error {

@@ -40,7 +40,7 @@ func TestMaxPayload(t *testing.T) {
 	}
 }
 
-func TestMaxPayload_SaysTheSizes(t *testing.T) {
+func TestMaxPayload_ErrorReportsSizes(t *testing.T) {
 	t.Parallel()
 
 	h := handler.MaxPayload(4)(func(context.Context, pgx.Tx, *handler.Message) error { return nil })

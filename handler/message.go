@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Message is one thing that happened, as a producer told it. The same message
-// may arrive many times; [Message.ID] is how the copies are recognised.
+// Message is an event as a producer sent it. The same message may arrive many
+// times; [Message.ID] identifies the copies.
 //
 // The zero value of every field but ID means "not given".
 type Message struct {
@@ -23,8 +23,8 @@ type Message struct {
 	// Type says what happened, for example "order.paid". A [Mux] routes by it.
 	Type string
 
-	// Key is the ordering key: messages of one key are handled one after the
-	// other. Nil and empty mean that the message waits for no other.
+	// Key is the ordering key: messages with the same key are handled serially. A
+	// message with a nil or empty key waits for no other message.
 	Key []byte
 
 	// Version is the sequence number of the aggregate the message is about.
@@ -42,17 +42,18 @@ type Message struct {
 	// ContentType is the media type of Payload.
 	ContentType string
 
-	// OccurredAt is when it happened, as the producer says.
+	// OccurredAt is the time of the event, according to the producer.
 	OccurredAt time.Time
 
-	// Payload is the body as it came. Nil is a tombstone where the source has
-	// such a thing (Kafka), and otherwise the same as empty. For an unwrapped
-	// CloudEvent it is the event's data.
+	// Payload is the body as received. Nil is a tombstone if the source supports
+	// them (Kafka), and otherwise the same as empty. For an unwrapped CloudEvent
+	// it is the event's data.
 	Payload []byte
 
-	// Stable is the part of Payload that is the same in every copy of the message,
-	// where the source knows that a producer changes the rest when it sends again.
-	// Copies are compared by it, and it is not stored. Nil: all of Payload.
+	// Stable is the part of Payload that is identical in every copy of the
+	// message. A source sets it if the producer changes the rest when resending.
+	// Copies are compared by Stable, or by all of Payload if Stable is nil. The
+	// field is not stored.
 	Stable []byte
 
 	// Variant names the shape of Payload if a producer sends one message in several
@@ -66,7 +67,8 @@ type Message struct {
 	// Envelope instead of this message. The field is not stored.
 	Envelope *Message
 
-	// Headers are all headers as they came, also those that fill the fields above.
+	// Headers are all received headers, including those that fill the fields
+	// above.
 	Headers Headers
 
 	// Origin says where this delivery came from. It is zero for a message that
@@ -82,14 +84,14 @@ type Origin struct {
 	// Topic is the topic or queue the message was taken from.
 	Topic string
 
-	// Partition and Offset are the message's place in its topic, where the
-	// transport has such places. They mean nothing while Position is empty.
+	// Partition and Offset locate the message in its topic, if the transport
+	// supports that. They are meaningless if Position is empty.
 	Partition int32
 	Offset    int64
 
-	// Position names the message's one place in the source, the same for every
-	// redelivery and never used again (Kafka: topic id, partition, offset).
-	// Empty where the transport has none.
+	// Position uniquely identifies the message's location in the source (Kafka:
+	// topic id, partition, offset). It is the same for every redelivery and is
+	// never reused. It is empty if the transport has no positions.
 	Position string
 
 	// Exchange and RoutingKey are how a RabbitMQ message reached its queue.
@@ -100,9 +102,9 @@ type Origin struct {
 	// timestamp). Zero where the transport has none.
 	Time time.Time
 
-	// Redelivered reports that the transport says it delivered this before, or that
-	// somebody may have had it in hand when a process died. Such a message is
-	// journaled before it runs, so that one that kills its process is found.
+	// Redelivered reports whether the transport delivered the message before, or a
+	// crashed process may have held it. The engine journals such a message before
+	// running it, to detect messages that crash the process.
 	Redelivered bool
 }
 
@@ -117,7 +119,7 @@ type Header struct {
 	Tag byte
 }
 
-// Headers is a list of headers in the order they came, repeats kept.
+// Headers is a list of headers in their received order. Names may repeat.
 type Headers []Header
 
 // First returns the value of the first header called name. Names are compared
@@ -142,7 +144,7 @@ func (h Headers) All(name string) [][]byte {
 	return values
 }
 
-// text is the value of the first header called name that has one.
+// text returns the first non-empty value of the headers called name.
 func (h Headers) text(name string) string {
 	for i := range h {
 		if h[i].Name == name && len(h[i].Value) > 0 {

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrUnknownType is returned by [Mux] for a message whose type has no route.
-// It is always [Permanent]: redelivery cannot bring a route.
+// It is always [Permanent]: redelivery cannot add a route.
 var ErrUnknownType = errors.New("unknown message type")
 
 // Mux returns a handler that routes a message by its type. A message whose
@@ -38,8 +38,8 @@ func Mux(routes map[string]Func, fallback Func) Func {
 	}
 }
 
-// Skip is a handler that does nothing: the message ends as [Skipped]. It is for
-// routes, and the fallback of a [Mux], whose messages a consumer has no part in.
+// Skip is a handler that does nothing: the message ends as [Skipped]. Use it as
+// a route or fallback of a [Mux] for types that the consumer ignores.
 func Skip(ctx context.Context, _ pgx.Tx, _ *Message) error {
 	if cause := CauseFrom(ctx); cause != nil {
 		cause.End(Skipped)

@@ -26,7 +26,7 @@ func TestMux(t *testing.T) {
 	}{
 		{name: "Route", kind: "order.paid", want: errPaid},
 		{name: "RouteBeforeFallback", kind: "order.paid", fallback: failing(errFallback), want: errPaid},
-		{name: "NoTypeIsATypeToo", kind: "", want: errUntyped},
+		{name: "EmptyType", kind: "", want: errUntyped},
 		{name: "TypesAreExact", kind: "Order.Paid", want: handler.ErrUnknownType},
 		{name: "Unknown", kind: "order.refunded", want: handler.ErrUnknownType},
 		{name: "Fallback", kind: "order.refunded", fallback: failing(errFallback), want: errFallback},
@@ -43,7 +43,7 @@ func TestMux(t *testing.T) {
 	}
 }
 
-func TestMux_UnknownTypeSaysWhatToDo(t *testing.T) {
+func TestMux_UnknownTypeErrorText(t *testing.T) {
 	t.Parallel()
 
 	h := handler.Mux(nil, nil)
@@ -51,7 +51,7 @@ func TestMux_UnknownTypeSaysWhatToDo(t *testing.T) {
 	require.EqualError(t, h(t.Context(), nil, &handler.Message{Type: "order.paid", Payload: []byte("secret")}),
 		`route message of type "order.paid": unknown message type: add a route, or handler.Skip as the fallback`)
 
-	// A type is data from outside: its text is quoted and cut.
+	// The type is untrusted input, so the error quotes and truncates it.
 	err := h(t.Context(), nil, &handler.Message{Type: "line\nbreak" + strings.Repeat("x", 100_000)})
 	require.NotContains(t, err.Error(), "\n")
 	require.Less(t, len(err.Error()), 500)

@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The numbers stand in users' databases.
+// The numbers are stored in users' databases.
 func TestOutcome_NumbersAndNames(t *testing.T) {
 	t.Parallel()
 

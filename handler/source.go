@@ -8,27 +8,27 @@ import (
 // Source is where messages come from: a Kafka group member, a RabbitMQ
 // consumer, a queue in memory.
 //
-// Run delivers messages to sink until ctx ends. Then it takes no more, waits
-// until every [Delivery] it handed out is settled or returned, acknowledges
-// what is settled, and returns nil. It returns an error when it cannot go on:
-// the topic is forbidden, the configuration is impossible. What it can wait
-// out (a broker that is away) it waits out.
+// Run delivers messages to sink until ctx ends. Then it stops fetching and
+// waits until every [Delivery] is settled or returned. It acknowledges the
+// settled ones and returns nil. It waits out temporary failures, such as an
+// unavailable broker. It returns an error for permanent ones, such as a
+// forbidden topic or an invalid configuration.
 //
-// Run must not acknowledge a message before its Settled was called, and must
-// deliver a message again that was returned: at once if it still can, else
-// through the broker's own redelivery.
+// Run must not acknowledge a message before its Settled was called. It must
+// redeliver a returned message: immediately if possible, otherwise through the
+// broker's redelivery.
 type Source interface {
 	Run(ctx context.Context, sink Sink) error
 }
 
 // Sink is the engine's side of a [Source].
 //
-// Deliver takes a delivery over. It blocks while the engine is full or paused.
-// When it returns nil, exactly one of Settled and Returned will be called,
-// once, from any goroutine, possibly before Deliver returns. When it returns
-// an error (ctx ended, the engine is draining) neither will be called and the
-// message was not taken: the source offers it again after a pause, or lets it
-// come again. It is safe for concurrent use.
+// Deliver takes ownership of a delivery. It blocks while the engine is full or
+// paused. If it returns nil, exactly one of Settled and Returned is called
+// once, from any goroutine, possibly before Deliver returns. If it returns an
+// error (ctx ended, or the engine is draining), neither is called. The source
+// must then offer the message again later or let the broker redeliver it.
+// Deliver is safe for concurrent use.
 type Sink interface {
 	Deliver(ctx context.Context, d *Delivery) error
 }
@@ -48,17 +48,18 @@ type Delivery struct {
 	// settled or returned.
 	Message *Message
 
-	// Settled says that the message's outcome is committed: acknowledge it, in
-	// the source's own order. It must be quick and must not call the sink.
+	// Settled is called when the message's outcome is committed. The source then
+	// acknowledges it, in its own order. Settled must return quickly and must not
+	// call the sink.
 	Settled func()
 
-	// Returned says that the message was not settled (the engine drains, its
-	// database is away, the delivery was revoked): it must come again.
+	// Returned is called when the message was not settled and must be redelivered.
+	// Causes include a drain, an unavailable database and a revoked delivery.
 	Returned func(error)
 
-	// Revoked, once closed, tells the engine not to start this delivery any
-	// more; if it runs already, it is left to finish. Nil: never revoked. All
-	// deliveries of one assignment share one channel.
+	// Revoked, once closed, tells the engine not to start this delivery. A running
+	// delivery may finish. Nil means never revoked. All deliveries of one
+	// assignment share one channel.
 	Revoked <-chan struct{}
 
 	// NearLimit reports that the broker may drop the message after a few more
@@ -67,41 +68,46 @@ type Delivery struct {
 	NearLimit bool
 }
 
-// Pauser is a [Source] that can stop taking messages while the engine waits
-// for something, and keep its place: Kafka pauses its partitions, RabbitMQ
-// cancels its consumer. Both methods return at once and may be called in any
-// state, repeatedly, from any goroutine. A source that is paused before Run
-// starts paused. A paused source may still deliver redelivered messages that it
-// has already fetched: see [Delivery.NearLimit].
+// Pauser is a [Source] that can stop fetching without losing its position.
+// Kafka pauses its partitions, and RabbitMQ cancels its consumer. Both methods
+// return immediately and may be called in any state, repeatedly, from any
+// goroutine. A source that is paused before Run starts paused. A paused source
+// may still deliver redelivered messages that it has already fetched: see
+// [Delivery.NearLimit].
 type Pauser interface {
 	Pause()
 	Resume()
 }
 
-// RecallingPauser is a [Pauser] whose Pause takes back what it has handed out, as far
-// as it was not started: it closes Revoked, at once or when the pause has lasted a while.
+// RecallingPauser is a [Pauser] whose Pause revokes the deliveries that have
+// not started. It closes Revoked immediately or after a delay.
 //
-// PauseRecalls reports that it does. The engine may keep what it has started, which
-// can be settled all the same, so that it has something at hand to try with whether
-// it may go on: else each trial would have to be fetched from the broker, with all
-// that the broker sends along.
+// PauseRecalls reports whether Pause does so. The engine may keep deliveries
+// that it has started, and can still settle them. It uses them to probe whether
+// it can resume. Otherwise each probe would need a new fetch, with all the
+// messages that the broker sends along.
 type RecallingPauser interface {
 	Pauser
 	PauseRecalls() bool
 }
 
-// OrderedSource is a [Source] that can keep the order of a key, which ordering
-// Strict asks for.
+// OrderedSource is a [Source] that can keep the order of each key, as Strict
+// ordering requires.
 //
-// KeepsOrder returns nil when messages of one key reach one Run at a time, in
-// the order the broker received them, and when those that were out come again
-// in that order, before any that was not: after a return, a pause, a lost
-// connection, at a drain and a death, to this Run or the next. Else its error
-// says why not, and what to do. It does no I/O: what only the broker knows is
-// looked at by Run, which returns an error when it is not so.
+// KeepsOrder returns nil if the source guarantees both of the following:
 //
-// For that, whoever returns a delivery must start none of its key that came
-// after it, and return these too.
+//   - Messages of one key reach one Run at a time, in the order in which the
+//     broker received them.
+//   - Unsettled messages are redelivered in that order, before any new ones, to
+//     this Run or the next. This holds after a return, a pause, a lost
+//     connection, a drain or a crash.
+//
+// Otherwise its error gives the reason and the remedy. KeepsOrder does no I/O.
+// Run checks the conditions that need the broker, and returns an error if they
+// do not hold.
+//
+// A sink that returns a delivery must also return all later deliveries of that
+// key, without starting them.
 type OrderedSource interface {
 	Source
 	KeepsOrder() error
@@ -109,27 +115,27 @@ type OrderedSource interface {
 
 // Publisher sends messages to a broker.
 //
-// Publish returns one result for each message, in the same order; nil only
-// when the broker has confirmed that it keeps the message. An error for which
-// [IsPermanent] is true will not go away by trying again. Every other error
-// leaves open whether the broker has the message: publishing it again under
-// the same id is right. It is safe for concurrent use.
+// Publish returns one result for each message, in the same order. A result is
+// nil only if the broker has confirmed that it stored the message. A retry
+// cannot fix an error for which [IsPermanent] is true. After any other error
+// the broker may or may not have the message; publish it again under the same
+// id. Publish is safe for concurrent use.
 type Publisher interface {
 	Publish(ctx context.Context, msgs []*Message) []error
 }
 
-// OrderedPublisher is a [Publisher] that may be given several messages of one
-// key at once: they reach the broker in order, and if one of them fails, those
-// that follow it in the same call fail too. A publisher that cannot say so is
-// given one at a time.
+// OrderedPublisher is a [Publisher] that accepts several messages of one key in
+// one call. If KeepsOrder returns true, they must reach the broker in order. If
+// one fails, the later ones in that call must fail too. Other publishers get
+// one message per key at a time.
 type OrderedPublisher interface {
 	Publisher
 	KeepsOrder() bool
 }
 
-// LimitedPublisher is a [Publisher] that sends only so many messages at once: one
-// that is given more has the rest wait for their turn, in time that was meant for
-// sending. AtOnce must be at least 1, and always the same.
+// LimitedPublisher is a [Publisher] that sends at most AtOnce messages
+// concurrently. Further messages wait, which uses up the time of their attempt.
+// AtOnce must return a constant of at least 1.
 type LimitedPublisher interface {
 	Publisher
 	AtOnce() int

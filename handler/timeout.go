@@ -15,10 +15,10 @@ import (
 var ErrRouteTimeout = errors.New("route timeout")
 
 // Timeout returns a middleware that gives its route less time than the
-// consumer's handler timeout. It cancels the context after limit; a handler
-// that ignores its context is not stopped by it (the engine's watchdog is).
-// A handler that returns after the limit fails with [ErrRouteTimeout], even if it
-// returns nil: its last statements may not have been sent.
+// consumer's handler timeout. It cancels the context after limit. A handler
+// that ignores its context is left to the engine's watchdog. A handler that
+// returns after the limit fails with [ErrRouteTimeout], even if it returns nil:
+// its last statements may not have been sent.
 //
 // It panics if limit is not positive.
 func Timeout(limit time.Duration) Middleware {

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// untilEnd waits for the end of its context, as a call that hangs does.
+// untilEnd blocks until ctx ends, like a call that hangs.
 func untilEnd(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
 	<-ctx.Done()
 	return ctx.Err()
@@ -35,7 +35,7 @@ func TestTimeout_CancelsTheRoute(t *testing.T) {
 	})
 }
 
-func TestTimeout_LeavesTheRestAlone(t *testing.T) {
+func TestTimeout_WithinLimit(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -67,7 +67,7 @@ func TestTimeout_LeavesTheRestAlone(t *testing.T) {
 }
 
 // A shutdown is not a failure of the route.
-func TestTimeout_ParentsEndIsNotOurs(t *testing.T) {
+func TestTimeout_ParentCancelled(t *testing.T) {
 	t.Parallel()
 
 	errDrain := errors.New("drain time is over")
@@ -83,7 +83,7 @@ func TestTimeout_ParentsEndIsNotOurs(t *testing.T) {
 
 	require.ErrorIs(t, err, context.Canceled)
 	require.NotErrorIs(t, err, handler.ErrRouteTimeout)
-	require.Equal(t, errDrain, cause, "the route sees why")
+	require.Equal(t, errDrain, cause, "the route sees the parent's cause")
 }
 
 func TestTimeout_ImpossibleLimit(t *testing.T) {

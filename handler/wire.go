@@ -28,14 +28,18 @@ const (
 // the message id.
 const headerDebeziumID = "id"
 
-// ReadHeaders fills the fields of m that are still empty from its headers. A
-// source calls it once, after it has set what its transport carries outside
-// the headers (a record key, AMQP properties).
+// ReadHeaders fills the empty fields of m from its headers. A source calls it
+// once, after setting the fields that its transport carries outside the headers
+// (a record key, AMQP properties).
 //
-// The id is looked for in this order: message-id; what the source has set
-// already; a CloudEvents id in binary mode (source, one space, id); Debezium's
-// id. A header that cannot be read leaves its field empty: headers are data
-// from outside and never fail a message.
+// The id is the first of these that is present:
+//
+//   - The header message-id.
+//   - The id that the source has already set.
+//   - A CloudEvents id in binary mode (source, one space, id).
+//   - Debezium's header id.
+//
+// An unreadable header leaves its field empty and never fails the message.
 //
 // If none of these gives an id and m is a CloudEvent in structured mode
 // (application/cloudevents+json), m is converted to binary mode. Its data becomes
@@ -83,9 +87,9 @@ func (m *Message) readFields() {
 	}
 }
 
-// WriteHeaders returns the headers a publisher sends for m: m's own, with
-// those that carry its fields put in or replaced, so that a field that is set
-// stands there once.
+// WriteHeaders returns the headers that a publisher sends for m: m.Headers and
+// one header for each field that is set. A field replaces existing headers of
+// the same name.
 func (m *Message) WriteHeaders() Headers {
 	fields := [...]struct{ name, value string }{
 		{HeaderID, m.ID},

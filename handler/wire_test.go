@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// texts makes headers of names and values in turn.
+// texts builds headers from alternating names and values.
 func texts(pairs ...string) handler.Headers {
 	var h handler.Headers
 	for i := 0; i < len(pairs); i += 2 {
@@ -35,7 +35,7 @@ func TestMessage_ReadHeaders_ID(t *testing.T) {
 
 	tests := []struct {
 		name      string
-		sourceSet string // what the transport carries outside the headers
+		sourceSet string // the id that the transport carries outside the headers
 		headers   handler.Headers
 		want      string
 	}{
@@ -47,8 +47,8 @@ func TestMessage_ReadHeaders_ID(t *testing.T) {
 		{name: "CloudEventBeforeDebezium", headers: with(kafkaEvent, "id", "debezium"), want: "/shop 7"},
 		{name: "Debezium", headers: texts("id", "debezium"), want: "debezium"},
 		{name: "FirstOfRepeats", headers: texts("message-id", "a", "message-id", "b"), want: "a"},
-		{name: "EmptyIsNone", headers: texts("message-id", "", "id", "debezium"), want: "debezium"},
-		{name: "NilIsNone", headers: handler.Headers{{Name: "message-id"}, {Name: "id", Value: []byte("debezium")}}, want: "debezium"},
+		{name: "EmptyIsIgnored", headers: texts("message-id", "", "id", "debezium"), want: "debezium"},
+		{name: "NilIsIgnored", headers: handler.Headers{{Name: "message-id"}, {Name: "id", Value: []byte("debezium")}}, want: "debezium"},
 		{name: "NamesAreExact", headers: texts("Message-Id", "a", "ID", "b"), want: ""},
 		{name: "NothingIsTrimmed", headers: texts("message-id", " a\n"), want: " a\n"},
 		{name: "BytesAreKept", headers: texts("message-id", "\xff\x00"), want: "\xff\x00"},
@@ -95,7 +95,7 @@ func TestMessage_ReadHeaders_Fields(t *testing.T) {
 		want    handler.Message
 	}{
 		{name: "All", headers: all, want: full},
-		{name: "WhatTheSourceSetStays", before: set, headers: all, want: set},
+		{name: "SourceFieldsAreKept", before: set, headers: all, want: set},
 		{name: "CloudEvent", headers: event, want: handler.Message{ID: "/shop 7", Type: "order.paid", Source: "/shop", OccurredAt: occurred}},
 		{
 			name: "OursBeforeCloudEvent", headers: append(texts("message-type", "a", "source", "b", "occurred-at", "2024-02-29T12:30:15Z", "ce_time", "2020-01-01T00:00:00Z"), event...),
@@ -107,7 +107,7 @@ func TestMessage_ReadHeaders_Fields(t *testing.T) {
 		},
 		{name: "UnreadableStaysEmpty", headers: texts("message-version", "seven", "occurred-at", "yesterday"), want: handler.Message{}},
 		{name: "VersionTooLarge", headers: texts("message-version", "9223372036854775808"), want: handler.Message{}},
-		{name: "EmptyKeyIsNone", headers: texts("message-key", ""), want: handler.Message{}},
+		{name: "EmptyKeyIsIgnored", headers: texts("message-key", ""), want: handler.Message{}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestMessage_ReadHeaders_Fields(t *testing.T) {
 			msg.Headers = tt.headers
 			msg.ReadHeaders()
 
-			require.Equal(t, tt.headers, msg.Headers, "headers stay as they came")
+			require.Equal(t, tt.headers, msg.Headers, "headers are unchanged")
 			require.True(t, tt.want.OccurredAt.Equal(msg.OccurredAt))
 			msg.Headers, msg.OccurredAt, tt.want.OccurredAt = nil, time.Time{}, time.Time{}
 			require.Equal(t, tt.want, msg)
@@ -139,7 +139,7 @@ func TestMessage_WriteHeaders(t *testing.T) {
 		{name: "FieldsReplace", msg: handler.Message{ID: "new", Headers: texts("message-id", "old", "x", "y", "message-id", "older")}, want: texts("x", "y", "message-id", "new")},
 		{name: "EmptyFieldReplacesNothing", msg: handler.Message{Headers: texts("message-type", "paid")}, want: texts("message-type", "paid")},
 		{name: "TimeInUTC", msg: handler.Message{OccurredAt: time.Date(2024, 2, 29, 13, 30, 15, 5, time.FixedZone("", 3600))}, want: texts("occurred-at", "2024-02-29T12:30:15.000000005Z")},
-		{name: "YearThatHasNoText", msg: handler.Message{OccurredAt: time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)}, want: handler.Headers{}},
+		{name: "YearOutOfRange", msg: handler.Message{OccurredAt: time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)}, want: handler.Headers{}},
 		{name: "TraceStays", msg: handler.Message{ID: "evt_1", Headers: texts("traceparent", "00-1")}, want: texts("traceparent", "00-1", "message-id", "evt_1")},
 	}
 	for _, tt := range tests {
@@ -149,14 +149,13 @@ func TestMessage_WriteHeaders(t *testing.T) {
 			before := append(handler.Headers(nil), tt.msg.Headers...)
 
 			require.Equal(t, tt.want, tt.msg.WriteHeaders())
-			require.Equal(t, before, tt.msg.Headers, "the message's own are not changed")
+			require.Equal(t, before, tt.msg.Headers, "the message's headers are unchanged")
 		})
 	}
 }
 
-// FuzzReadHeaders reads any two headers beside all that a CloudEvent needs,
-// writes the message again and reads that: nothing panics, and what was
-// understood once is understood again.
+// FuzzReadHeaders adds two arbitrary headers to a valid CloudEvent. The parsed
+// fields must survive a round trip through WriteHeaders.
 func FuzzReadHeaders(f *testing.F) {
 	f.Add("message-id", []byte("evt_1"), "id", []byte("x"))
 	f.Add("message-version", []byte("007"), "occurred-at", []byte("2024-02-29T13:30:15+01:00"))
@@ -180,7 +179,8 @@ func FuzzReadHeaders(f *testing.F) {
 	})
 }
 
-// FuzzWriteHeaders: a message that was written arrives as it was.
+// FuzzWriteHeaders checks that all fields survive a round trip through the
+// headers.
 func FuzzWriteHeaders(f *testing.F) {
 	f.Add("evt_1", "order.paid", []byte("order_42"), int64(7), "corr", "evt_0", "/shop", "application/json", int64(1_709_209_815))
 	f.Add("", "", []byte(nil), int64(0), "", "", "", "", int64(0))
