@@ -27,7 +27,7 @@ func TestNewRelay_Refused(t *testing.T) {
 		config outbox.RelayConfig
 		want   string
 	}{
-		{"Schema", outbox.RelayConfig{Schema: "a\nb"}, "impossible schema name"},
+		{"Schema", outbox.RelayConfig{Schema: "a\nb"}, "invalid schema name"},
 		{"Batch", outbox.RelayConfig{Batch: -1}, "Batch is -1"},
 		{"Window", outbox.RelayConfig{Window: 10_001}, "Window is 10001"},
 		{"MaxBlocked", outbox.RelayConfig{MaxBlocked: -1}, "MaxBlocked is -1"},

@@ -12,16 +12,15 @@ import (
 //go:embed queries/access.sql
 var accessSQL string
 
-// CheckAccess reports whether the database role of db may do with the tables
-// what a program of this part does. The error wraps [ErrForbidden] and names
-// the GRANT for each missing right. Call [Check] first: it tells whether the
-// tables are there at all.
+// CheckAccess verifies that the database role of db has the privileges that
+// role needs. The error wraps [ErrForbidden] and names the GRANT for each
+// missing privilege. Call [Check] first to verify that the tables exist.
 func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err error) {
 	if err := CheckName(schemaName); err != nil {
 		return err
 	}
 	var relations, privileges []string
-	for _, r := range rightsOf[role] {
+	for _, r := range grantsOf[role] {
 		if r.unchecked {
 			continue
 		}
@@ -31,7 +30,7 @@ func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err 
 	}
 	tx, err := db.Begin(ctx)
 	if err != nil {
-		return fmt.Errorf("check the rights on schema %s: %w", quote(schemaName), err)
+		return fmt.Errorf("check privileges on schema %s: %w", quote(schemaName), err)
 	}
 	defer rollback(ctx, tx, &err)
 
@@ -41,10 +40,10 @@ func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err 
 		grants, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}
 	if err != nil {
-		return fmt.Errorf("check the rights on schema %s: %w", quote(schemaName), err)
+		return fmt.Errorf("check privileges on schema %s: %w", quote(schemaName), err)
 	}
 	if len(grants) > 0 {
-		return fmt.Errorf("check the rights on schema %s: %w: %s", quote(schemaName), ErrForbidden, strings.Join(grants, "; "))
+		return fmt.Errorf("check the rights on schema %s: %w: %s", quote(schemaName), ErrForbidden, strings.Join(grants, "check privileges on schema %s: %w: %s"))
 	}
 	return nil
 }

@@ -1,25 +1,23 @@
-// Package schema holds the tables: versioned migrations, embedded, up and
-// down, and printable for those who run DDL with a tool of their own.
+// Package schema creates and migrates Semel's tables. The versioned up and down
+// migrations are embedded, and can be printed for another migration tool.
 //
 //	applied, err := schema.Up(ctx, pool, schema.Default, 0) // to the newest
 //	...
-//	err = schema.Check(ctx, pool, schema.Default) // what a program does at start
+//	err = schema.Check(ctx, pool, schema.Default) // at startup
 //
-// Table names live here and nowhere else. A query elsewhere says
-// "semel.table"; [Qualify] puts the configured schema in, once, when the
-// store that runs it is built.
+// Queries refer to tables as "semel.table". [Qualify] substitutes the
+// configured schema name.
 //
 // # Rolling deploys
 //
-// Each migration records the oldest binary that may still run beside it. A
-// program refuses to start only where that says so, or where a migration it
-// needs is missing; a newer schema alone is no reason. So the tables may be
-// migrated before the programs are replaced, and a program may be rolled back
-// without its tables.
+// Each migration records the oldest compatible binary. A program refuses to
+// start only if it is older than that, or if a required migration is missing.
+// You can therefore migrate before a deploy, and roll back a program without
+// reverting its migrations.
 //
 // # Concurrency
 //
-// Any number of processes may migrate at once: each migration is one
-// transaction behind a transaction-level advisory lock on the schema's name,
-// which also works behind PgBouncer in transaction mode.
+// Any number of processes may migrate at once. Each migration is one
+// transaction that holds a transaction-level advisory lock on the schema name.
+// This also works behind PgBouncer in transaction mode.
 package schema

@@ -12,16 +12,16 @@ var (
 	// than this binary needs. Migrate up.
 	ErrOutdated = errors.New("the schema is older than this program")
 
-	// ErrTooNew is returned by [Check] when a migration was applied that this
-	// binary may not run beside. Deploy a newer one.
+	// ErrTooNew is returned by [Check] when an applied migration is
+	// incompatible with this binary. Deploy a newer binary.
 	ErrTooNew = errors.New("the schema is too new for this program")
 
-	// ErrForbidden is returned when the database role lacks a right.
-	ErrForbidden = errors.New("the database role lacks a right")
+	// ErrForbidden is returned when the database role lacks a privilege.
+	ErrForbidden = errors.New("the database role lacks a privilege")
 )
 
-// explain adds what to do to a refusal by the database; every other error only
-// gets its context.
+// explain wraps err with the operation. A permission error also gets
+// [ErrForbidden] and the remedy.
 func explain(doing string, err error, remedy string) error {
 	if sqlstate.Is(err, sqlstate.Forbidden) {
 		return fmt.Errorf("%s: %w: %w: %s", doing, ErrForbidden, err, remedy)

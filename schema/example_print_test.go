@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The SQL for a DBA to read and run, up or down. Of what makes the first tables
-// these are some lines.
+// Print writes SQL for a DBA to review and run. This example shows only the
+// CREATE TABLE lines of the first migration.
 func ExamplePrint() {
 	var sql strings.Builder
 	if err := schema.Print(&sql, "shop", 0, 1); err != nil {
@@ -28,13 +28,13 @@ func ExamplePrint() {
 	// CREATE TABLE "shop".dead_letters (
 }
 
-// The rights of the people on call: they see what is dead and change nothing.
+// Read-only privileges for the on-call team.
 func ExampleGrants() {
 	if err := schema.Grants(os.Stdout, schema.Default, schema.Operator, "oncall"); err != nil {
 		log.Fatal(err)
 	}
 	// Output:
-	// -- What the operator needs, at schema version 7.
+	// -- Privileges of the operator, at schema version 7.
 	// GRANT USAGE ON SCHEMA "semel" TO "oncall";
 	// GRANT SELECT ON "semel".schema_migrations TO "oncall";
 	// GRANT SELECT ON "semel".consumers TO "oncall";
@@ -61,7 +61,7 @@ func ExampleGrants() {
 	// GRANT EXECUTE ON FUNCTION "semel".shard(text, text) TO "oncall";
 }
 
-// Queries say "semel.table", wherever the tables are.
+// Queries use "semel.table" regardless of the configured schema.
 func ExampleQualify() {
 	fmt.Println(schema.Qualify(`SELECT count(*) FROM semel.dead`, "shop"))
 	// Output:

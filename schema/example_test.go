@@ -9,8 +9,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// A service that makes its tables itself, when it starts. Any number of
-// processes may do so at once.
+// A service can migrate at startup. Any number of processes may do so at once.
 func ExampleUp() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

@@ -11,21 +11,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Role is a part that a database role plays. It gets the rights of that part
-// and no others.
+// Role names the minimal set of database privileges for one kind of program.
 type Role string
 
-// The parts there are.
+// The roles that [Grants] and [CheckAccess] accept.
 const (
-	// Application runs consumers, writes events, purges what was handled long ago,
-	// and decides on dead letters.
+	// Application runs consumers, writes events, purges old records, and
+	// replays or discards dead letters.
 	Application Role = "application"
 
-	// Operator looks at what was handled, what is dead and what was published,
-	// and changes nothing.
+	// Operator has read-only access to messages, dead letters, calls and
+	// events.
 	Operator Role = "operator"
 
-	// Relay publishes events, and archives and purges what was published.
+	// Relay publishes, archives and purges events.
 	Relay Role = "relay"
 
 	// Writer writes events and does nothing else: a service without a consumer, or
@@ -33,16 +32,16 @@ const (
 	Writer Role = "writer"
 )
 
-// ErrRole is returned by [Grants] for a part that there is not, and for a name
-// that cannot be a database role's.
-var ErrRole = errors.New("impossible role")
+// ErrRole is returned by [Grants] for an unknown [Role] or an invalid database
+// role name.
+var ErrRole = errors.New("invalid role")
 
-// Grants writes the GRANT statements by which the database role of this name
-// may play a part in a schema. The role must exist. A role may play several
-// parts. After a migration run them anew: it may have brought tables.
+// Grants writes the GRANT statements that give the database role name the
+// privileges of role in a schema. The database role must exist, and may combine
+// several roles. Run the statements again after a migration, which may add
+// tables.
 //
-// None of these roles may change or drop the tables, so migrations are run by
-// another one, their owner.
+// No [Role] may alter or drop the tables. Run migrations as their owner.
 func Grants(w io.Writer, schemaName string, role Role, name string) error {
 	if err := CheckName(schemaName); err != nil {
 		return err
@@ -52,41 +51,41 @@ func Grants(w io.Writer, schemaName string, role Role, name string) error {
 	}
 	quoted := pgx.Identifier{name}.Sanitize()
 	var b strings.Builder
-	fmt.Fprintf(&b, "-- What the %s needs, at schema version %d.\n", role, Version)
-	rights, ok := rightsOf[role]
+	fmt.Fprintf(&b, "-- Privileges of the %s, at schema version %d.\n", role, Version)
+	grants, ok := grantsOf[role]
 	if !ok {
-		return fmt.Errorf("%w %q: it is %s, %s, %s or %s", ErrRole, role, Application, Operator, Relay, Writer)
+		return fmt.Errorf("%w %q: must be %s, %s, %s or %s", ErrRole, role, Application, Operator, Relay, Writer)
 	}
 	fmt.Fprintf(&b, "GRANT USAGE ON SCHEMA %s TO %s;\n", quote(schemaName), quoted)
-	for _, r := range rights {
+	for _, r := range grants {
 		fmt.Fprintf(&b, "GRANT %s ON %s TO %s;\n", r.privileges, Qualify(r.on(), schemaName), quoted)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// right is an object that a part works on, and how.
-type right struct {
+// grant is a set of privileges on one table, sequence or function.
+type grant struct {
 	privileges string // "SELECT, INSERT"
 	object     string // "outbox", or "shard(text, text)"
-	unchecked  bool   // a program of this part can do without: its start check does not ask for it
+	unchecked  bool   // optional: CheckAccess does not require it
 }
 
-// on is the object as GRANT names it.
-func (r right) on() string {
+// on returns the object in the syntax of GRANT.
+func (r grant) on() string {
 	if strings.HasSuffix(r.object, ")") {
 		return "FUNCTION semel." + r.object
 	}
 	return "semel." + r.object
 }
 
-func execute(function string) right {
-	return right{privileges: "EXECUTE", object: function, unchecked: true}
+func execute(function string) grant {
+	return grant{privileges: "EXECUTE", object: function, unchecked: true}
 }
 
-// rightsOf is what each part needs. Functions may be run by everybody unless a
-// careful DBA has taken that away.
-var rightsOf = map[Role][]right{
+// grantsOf lists the grants of each role. EXECUTE matters only if a DBA has
+// revoked it from PUBLIC.
+var grantsOf = map[Role][]grant{
 	Application: {
 		{privileges: "SELECT", object: "schema_migrations", unchecked: true}, // Check reads it
 		{privileges: "SELECT, INSERT", object: "consumers"},
@@ -94,7 +93,7 @@ var rightsOf = map[Role][]right{
 		{privileges: "SELECT, INSERT, UPDATE", object: "dead_letters"},
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "inbox_messages"},
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "attempt_journal"},
-		{privileges: "SELECT, INSERT, UPDATE", object: "calls", unchecked: true}, // not every application calls
+		{privileges: "SELECT, INSERT, UPDATE", object: "calls", unchecked: true}, // not every application makes calls
 		{privileges: "SELECT, INSERT, UPDATE", object: "key_versions", unchecked: true},
 		{privileges: "DELETE", object: "calls", unchecked: true},
 		{privileges: "DELETE", object: "key_versions", unchecked: true},
@@ -161,7 +160,7 @@ func checkRoleName(name string) error {
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return fmt.Errorf("%w %q: it must be text without control characters", ErrRole, name)
 	case name == "public", name == "none": // reserved, in quotes too
-		return fmt.Errorf("%w %q: to PostgreSQL this is no role but everybody or nobody", ErrRole, name)
+		return fmt.Errorf("%w %q: the name is reserved by PostgreSQL", ErrRole, name)
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 )
 
 // grants returns the statements for a role, one each.
-func (b *testBundle) grants(t *testing.T, part schema.Role, role string) []string {
+func (b *testBundle) grants(t *testing.T, kind schema.Role, role string) []string {
 	t.Helper()
 	var sql strings.Builder
-	require.NoError(t, schema.Grants(&sql, b.name, part, role))
+	require.NoError(t, schema.Grants(&sql, b.name, kind, role))
 	var statements []string
 	for line := range strings.Lines(sql.String()) {
 		if strings.HasPrefix(line, "GRANT ") {
@@ -26,20 +26,20 @@ func (b *testBundle) grants(t *testing.T, part schema.Role, role string) []strin
 	return statements
 }
 
-// asPart returns a pool of a role that may do what Grants gives to a part, in a
-// database where nobody may do anything unasked.
-func (b *testBundle) asPart(t *testing.T, part schema.Role) (pool *pgxpool.Pool, role string) {
+// withGrants returns a pool whose database role has only the privileges from
+// Grants.
+func (b *testBundle) withGrants(t *testing.T, kind schema.Role) (pool *pgxpool.Pool, role string) {
 	t.Helper()
 	b.exec(t, "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA "+pgx.Identifier{b.name}.Sanitize()+" FROM PUBLIC")
 	pool, role = b.asRole(t)
-	for _, grant := range b.grants(t, part, role) {
+	for _, grant := range b.grants(t, kind, role) {
 		_, err := b.pool.Exec(t.Context(), grant)
 		require.NoError(t, err, grant)
 	}
 	return pool, role
 }
 
-// refused requires that the role lacks the right to run each statement.
+// refused requires a permission error from each statement.
 func (b *testBundle) refused(t *testing.T, pool *pgxpool.Pool, statements ...string) {
 	t.Helper()
 	for _, sql := range statements {
@@ -50,7 +50,7 @@ func (b *testBundle) refused(t *testing.T, pool *pgxpool.Pool, statements ...str
 	}
 }
 
-// ddl is what no part may do.
+// ddl lists statements that no role may run.
 var ddl = [...]string{
 	`CREATE TABLE semel.mine (id int)`,
 	`ALTER TABLE semel.processed_messages ADD COLUMN mine int`,
@@ -63,25 +63,25 @@ var ddl = [...]string{
 	`UPDATE semel.schema_migrations SET oldest_binary = 9`,
 }
 
-// That these rights carry the whole engine is tested in inbox.
+// Package inbox tests that these privileges are sufficient.
 func TestGrants_Application(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.up(t)
-	app, role := b.asPart(t, schema.Application)
+	app, role := b.withGrants(t, schema.Application)
 	b.refused(t, app, ddl[:]...)
 	b.refused(t, app, `UPDATE semel.consumers SET name = 'mine'`, `SELECT FROM semel.dead`, `SELECT FROM semel.processed`, `SELECT FROM semel.stored`)
 	b.requireAllChecked(t, app, schema.Application, role)
 }
 
-// That the commands of an operator work with these rights is tested in cmd/semel.
+// The tests of cmd/semel show that these privileges are sufficient.
 func TestGrants_Operator(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.up(t)
-	operator, _ := b.asPart(t, schema.Operator)
+	operator, _ := b.withGrants(t, schema.Operator)
 
 	for _, sql := range []string{
 		`SELECT * FROM semel.dead`,
@@ -102,13 +102,13 @@ func TestGrants_Operator(t *testing.T) {
 		`INSERT INTO semel.dead_letters (consumer_id, message_id, reason) VALUES (1, gen_random_uuid(), 'permanent')`)
 }
 
-// That these rights carry a whole relay is tested in outbox.
+// Package outbox tests that these privileges are sufficient.
 func TestGrants_Relay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.up(t)
-	relay, role := b.asPart(t, schema.Relay)
+	relay, role := b.withGrants(t, schema.Relay)
 
 	b.requireAllChecked(t, relay, schema.Relay, role)
 	b.refused(t, relay, `CREATE TABLE semel.mine (id int)`, `DROP TABLE semel.outbox`, `TRUNCATE semel.outbox`,
@@ -116,23 +116,23 @@ func TestGrants_Relay(t *testing.T) {
 		`DELETE FROM semel.relay_leases`, `SELECT FROM semel.processed_messages`, `SELECT FROM semel.dead_letters`)
 }
 
-// requireAllChecked requires that the start check misses each right that Grants
-// gives to the part, but for those that a program may do without.
-func (b *testBundle) requireAllChecked(t *testing.T, pool *pgxpool.Pool, part schema.Role, role string) {
+// requireAllChecked revokes each mandatory grant in turn and requires that the
+// startup check fails.
+func (b *testBundle) requireAllChecked(t *testing.T, pool *pgxpool.Pool, kind schema.Role, role string) {
 	t.Helper()
 	check := func() error {
 		if err := schema.Check(t.Context(), pool, b.name); err != nil {
 			return err
 		}
-		return schema.CheckAccess(t.Context(), pool, b.name, part)
+		return schema.CheckAccess(t.Context(), pool, b.name, kind)
 	}
 	require.NoError(t, check())
-	for _, grant := range b.grants(t, part, role) {
+	for _, grant := range b.grants(t, kind, role) {
 		switch {
 		case strings.Contains(grant, "FUNCTION"),
-			part == schema.Application && (strings.Contains(grant, ".outbox ") || strings.Contains(grant, ".calls ") || strings.Contains(grant, ".key_versions ") || strings.HasPrefix(grant, "GRANT DELETE") || strings.Contains(grant, "(purged_before, ")):
+			kind == schema.Application && (strings.Contains(grant, ".outbox ") || strings.Contains(grant, ".calls ") || strings.Contains(grant, ".key_versions ") || strings.HasPrefix(grant, "GRANT DELETE") || strings.Contains(grant, "(purged_before, ")):
 			continue // not every application writes events, calls, guards versions, or purges
-		case part == schema.Relay && strings.Contains(grant, ".archive_batches "):
+		case kind == schema.Relay && strings.Contains(grant, ".archive_batches "):
 			continue // not every relay archives
 		}
 		revoke := strings.Replace(strings.Replace(grant, "GRANT ", "REVOKE ", 1), " TO ", " FROM ", 1)
@@ -151,18 +151,18 @@ func TestGrants_Refused(t *testing.T) {
 	tests := []struct {
 		name   string
 		schema string
-		part   schema.Role
+		kind   schema.Role
 		role   string
 		want   error
 	}{
-		{name: "Schema", schema: "a\nb", part: schema.Application, role: "app", want: schema.ErrName},
-		{name: "NoSuchPart", part: "owner", role: "app", want: schema.ErrRole},
-		{name: "NoName", part: schema.Application, want: schema.ErrRole},
-		{name: "NameTooLong", part: schema.Application, role: strings.Repeat("x", 64), want: schema.ErrRole},
-		{name: "NameWithLineEnd", part: schema.Relay, role: "app\nDROP TABLE x;", want: schema.ErrRole},
-		{name: "NameNotUTF8", part: schema.Application, role: "\xff", want: schema.ErrRole},
-		{name: "Everybody", part: schema.Application, role: "public", want: schema.ErrRole},
-		{name: "Nobody", part: schema.Application, role: "none", want: schema.ErrRole},
+		{name: "Schema", schema: "a\nb", kind: schema.Application, role: "app", want: schema.ErrName},
+		{name: "UnknownRole", kind: "owner", role: "app", want: schema.ErrRole},
+		{name: "NoName", kind: schema.Application, want: schema.ErrRole},
+		{name: "NameTooLong", kind: schema.Application, role: strings.Repeat("x", 64), want: schema.ErrRole},
+		{name: "NameWithLineEnd", kind: schema.Relay, role: "app\nDROP TABLE x;", want: schema.ErrRole},
+		{name: "NameNotUTF8", kind: schema.Application, role: "\xff", want: schema.ErrRole},
+		{name: "ReservedPublic", kind: schema.Application, role: "public", want: schema.ErrRole},
+		{name: "ReservedNone", kind: schema.Application, role: "none", want: schema.ErrRole},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestGrants_Refused(t *testing.T) {
 
 			var sql strings.Builder
 
-			err := schema.Grants(&sql, tt.schema, tt.part, tt.role)
+			err := schema.Grants(&sql, tt.schema, tt.kind, tt.role)
 
 			require.ErrorIs(t, err, tt.want)
 			require.Empty(t, sql.String())

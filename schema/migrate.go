@@ -14,14 +14,14 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// DB is what migrations need of a database: *pgxpool.Pool and *pgx.Conn have it.
+// DB begins transactions. *pgxpool.Pool and *pgx.Conn implement it.
 type DB interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 }
 
-// The bookkeeping. The lock comes first: what is read behind it is what the
-// process before has committed. Reads name the catalog, which anybody may see,
-// so that a missing table and a missing right are told apart.
+// Bookkeeping statements. The lock is taken first, so that reads see the
+// commits of its previous holder. The existence checks use the public catalog,
+// to distinguish a missing table from a missing privilege.
 const (
 	readCommitted = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED`
 	takeLock      = `SELECT pg_catalog.pg_advisory_xact_lock($1)`
@@ -34,9 +34,9 @@ const (
 
 const cleanupTimeout = 5 * time.Second
 
-// Up applies the migrations up to target, 0 for the newest, each in a
-// transaction of its own, and returns those it applied. It creates the schema
-// if that is missing. Where nothing is missing it does nothing.
+// Up applies the missing migrations up to target, or all if target is 0, and
+// returns them. Each runs in its own transaction. Up creates the schema if
+// necessary.
 func Up(ctx context.Context, db DB, schemaName string, target int) ([]Migration, error) {
 	if target == 0 {
 		target = Version
@@ -44,9 +44,9 @@ func Up(ctx context.Context, db DB, schemaName string, target int) ([]Migration,
 	return migrate(ctx, db, schemaName, target, (*run).up)
 }
 
-// Down takes back the migrations above target, newest first, each in a
-// transaction of its own, and returns those it took back. With target 0 all
-// tables are dropped with what is in them; the empty schema stays.
+// Down reverts the migrations above target, newest first, and returns them.
+// Each runs in its own transaction. Target 0 drops all tables and their data,
+// and leaves the empty schema.
 func Down(ctx context.Context, db DB, schemaName string, target int) ([]Migration, error) {
 	return migrate(ctx, db, schemaName, target, (*run).down)
 }
@@ -92,7 +92,8 @@ func (r *run) locked(ctx context.Context, db DB, step func(*run, context.Context
 	}
 	defer rollback(ctx, tx, &err)
 
-	// A snapshot from before the wait would not see what the process before did.
+	// A snapshot taken before the wait would miss the previous lock holder's
+	// commit.
 	if _, err = tx.Exec(ctx, readCommitted); err != nil {
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func (r *run) locked(ctx context.Context, db DB, step func(*run, context.Context
 	return m, nil
 }
 
-// up applies the next migration, nil if there is none.
+// up applies the next migration. It returns nil if there is none.
 func (r *run) up(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 	applied, err := readApplied(ctx, tx, r.schemaName)
 	if err != nil {
@@ -134,8 +135,8 @@ func (r *run) up(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 	return &m, nil
 }
 
-// createSchema creates the schema if it is missing. IF NOT EXISTS would ask
-// for the right to create schemas even where it exists.
+// createSchema creates the schema if it is missing. IF NOT EXISTS would require
+// the CREATE privilege on the database even if the schema exists.
 func (r *run) createSchema(ctx context.Context, tx pgx.Tx) error {
 	exists, err := found(ctx, tx, schemaExists, r.schemaName)
 	if err != nil || exists {
@@ -147,7 +148,8 @@ func (r *run) createSchema(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// down takes back the newest migration, nil if there is none above the target.
+// down reverts the newest migration. It returns nil if none is above the
+// target.
 func (r *run) down(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 	applied, err := readApplied(ctx, tx, r.schemaName)
 	if err != nil {
@@ -158,15 +160,15 @@ func (r *run) down(ctx context.Context, tx pgx.Tx) (*Migration, error) {
 		return nil, nil
 	}
 	if last > len(r.known) {
-		return nil, fmt.Errorf("it is at version %d, and this program knows how to take back versions up to %d: use the newer program", last, len(r.known))
+		return nil, fmt.Errorf("it is at version %d, and this program can only revert versions up to %d: use the newer program", last, len(r.known))
 	}
 	m := r.known[last-1]
 	remedy := "run it as the owner of the tables, or let a DBA run the output of `semel migrate print -down`"
 	if _, err := tx.Exec(ctx, Qualify(recordDown, r.schemaName), pgx.QueryExecModeExec, m.Version); err != nil {
-		return nil, explain(fmt.Sprintf("record that migration %d (%s) is taken back", m.Version, m.Name), err, remedy)
+		return nil, explain(fmt.Sprintf("delete the record of migration %d (%s)", m.Version, m.Name), err, remedy)
 	}
 	if _, err := tx.Exec(ctx, Qualify(m.down, r.schemaName)); err != nil {
-		return nil, explain(fmt.Sprintf("take back migration %d (%s)", m.Version, m.Name), err, remedy)
+		return nil, explain(fmt.Sprintf("revert migration %d (%s)", m.Version, m.Name), err, remedy)
 	}
 	return &m, nil
 }
@@ -182,14 +184,14 @@ func readApplied(ctx context.Context, tx pgx.Tx, schemaName string) ([]Migration
 	if err == nil {
 		applied, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (Migration, error) {
 			m := Migration{Applied: true}
-			var at pgtype.Timestamptz // one without end must not keep every program from its start
+			var at pgtype.Timestamptz // an infinite value must not prevent startup
 			err := row.Scan(&m.Version, &m.Name, &m.OldestBinary, pgscan.Time(&at))
 			m.AppliedAt = at.Time
 			return m, err
 		})
 	}
 	if err != nil {
-		return nil, explain("read which migrations were applied", err,
+		return nil, explain("read applied migrations", err,
 			fmt.Sprintf("GRANT USAGE ON SCHEMA %[1]s and SELECT ON %[1]s.schema_migrations to it", quote(schemaName)))
 	}
 	return applied, nil
@@ -198,7 +200,7 @@ func readApplied(ctx context.Context, tx pgx.Tx, schemaName string) ([]Migration
 func found(ctx context.Context, tx pgx.Tx, sql, name string) (bool, error) {
 	var n int
 	if err := tx.QueryRow(ctx, sql, pgx.QueryExecModeExec, name).Scan(&n); err != nil {
-		return false, fmt.Errorf("look into the catalog: %w", err)
+		return false, fmt.Errorf("query the catalog: %w", err)
 	}
 	return n > 0, nil
 }

@@ -32,7 +32,7 @@ func TestUpAndDown(t *testing.T) {
 			+ (SELECT count(*) FROM pg_proc WHERE pronamespace = to_regnamespace(quote_ident($1)))`, b.name)
 	}
 
-	for range 2 { // what comes back after a way down is whole again
+	for range 2 { // Up must also work after Down
 		require.Zero(t, objects())
 		done, err := schema.Up(t.Context(), b.pool, b.name, 0)
 		require.NoError(t, err)
@@ -54,9 +54,9 @@ func TestUpAndDown(t *testing.T) {
 	require.Zero(t, objects())
 }
 
-// The tables of version 2, with rows and at work, get their purge turns: nothing
-// is rewritten, an outbox that was there counts as purged just now, and a consumer
-// as one that was never purged. The way back leaves the tables as they were.
+// Migration 3 adds purge turns to populated tables without rewriting them. An
+// existing outbox counts as just purged, and a consumer as never purged. Down
+// restores the previous columns.
 func TestUp_AddsPurgeTurns(t *testing.T) {
 	t.Parallel()
 
@@ -91,7 +91,7 @@ func TestUp_AddsPurgeTurns(t *testing.T) {
 	require.Equal(t, int64(7), query[int64](t, b, `SELECT epoch FROM semel.relay_leases WHERE lo = 0`))
 }
 
-func TestMigrate_ImpossibleTarget(t *testing.T) {
+func TestMigrate_InvalidTarget(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -153,7 +153,7 @@ func TestUp_NeedsNoSession(t *testing.T) {
 	b := setup(t)
 	conn, err := pgx.ConnectConfig(t.Context(), b.pool.Config().ConnConfig)
 	require.NoError(t, err)
-	defer conn.Close(t.Context()) //nolint:errcheck // nothing hangs on it
+	defer conn.Close(t.Context()) //nolint:errcheck // test cleanup
 
 	_, err = schema.Up(t.Context(), conn, b.name, 0)
 	require.NoError(t, err)
@@ -166,8 +166,8 @@ func TestUp_NeedsNoSession(t *testing.T) {
 	require.Zero(t, left)
 }
 
-// A migration that fails leaves nothing of itself.
-func TestUp_FailsWhole(t *testing.T) {
+// A failed migration is rolled back completely.
+func TestUp_FailsAtomically(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -183,28 +183,28 @@ func TestUp_FailsWhole(t *testing.T) {
 	require.Equal(t, 1, query[int](t, b, `SELECT count(*) FROM pg_class WHERE relnamespace = to_regnamespace(quote_ident($1))`, b.name))
 }
 
-func TestUp_WithoutTheRight(t *testing.T) {
+func TestUp_WithoutPrivilege(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	stranger, _ := b.asRole(t)
+	unprivileged, _ := b.asRole(t)
 
-	_, err := schema.Up(t.Context(), stranger, b.name, 0)
+	_, err := schema.Up(t.Context(), unprivileged, b.name, 0)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "create the schema")
 	require.ErrorContains(t, err, "migrate print")
 
 	b.exec(t, "CREATE SCHEMA "+pgx.Identifier{b.name}.Sanitize())
-	_, err = schema.Up(t.Context(), stranger, b.name, 0)
+	_, err = schema.Up(t.Context(), unprivileged, b.name, 0)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "apply migration 1")
 
 	b.up(t)
-	_, err = schema.Down(t.Context(), stranger, b.name, 0)
+	_, err = schema.Down(t.Context(), unprivileged, b.name, 0)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 }
 
-// A role that owns the schema needs no right on the database.
+// A role that owns the schema needs no privilege on the database.
 func TestUp_InASchemaMadeByTheDBA(t *testing.T) {
 	t.Parallel()
 
@@ -233,7 +233,7 @@ func TestDown_OfANewerSchema(t *testing.T) {
 	require.Empty(t, done)
 }
 
-// What a DBA runs by hand is the same as what the program does.
+// The printed SQL has the same effect as Up and Down.
 func TestPrint(t *testing.T) {
 	t.Parallel()
 

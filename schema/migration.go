@@ -17,33 +17,33 @@ const Version = 7
 //go:embed migrations/*.sql
 var files embed.FS
 
-// Migrations returns the migration files, for those who run them with a tool
-// of their own. They say "semel.table", see [Qualify].
+// Migrations returns the migration files, for use with another migration tool.
+// They refer to tables as "semel.table"; see [Qualify].
 func Migrations() fs.FS {
 	sub, err := fs.Sub(files, "migrations")
 	if err != nil {
-		panic(err) // only a path that is no path; ours is a constant
+		panic(err) // unreachable: the path is a valid constant
 	}
 	return sub
 }
 
 // Migration is one step of the schema.
 type Migration struct {
-	// Version numbers the steps from 1 on.
+	// Version is the number of the migration, starting at 1.
 	Version int
 
-	// Name says what the step does.
+	// Name describes the migration, for example "create_tables".
 	Name string
 
 	// OldestBinary is the oldest [Version] a program may have been built with
 	// and still run once this step is applied.
 	OldestBinary int
 
-	// Applied reports that it is applied.
+	// Applied reports whether the migration is applied.
 	Applied bool
 
-	// AppliedAt is when it was applied; zero while it is not, and where somebody
-	// has changed that by hand to what is no time.
+	// AppliedAt is when the migration was applied. It is zero if the migration
+	// is not applied or the stored timestamp is infinite.
 	AppliedAt time.Time
 
 	up, down string // empty for a step that only a newer binary knows

@@ -14,15 +14,15 @@ import (
 // configured.
 const Default = "semel"
 
-// maxName is PostgreSQL's limit; it cuts longer names silently, so that two
-// schemas could become one.
+// maxName is PostgreSQL's identifier limit. Longer names are silently truncated
+// and could collide.
 const maxName = 63
 
-// ErrName is returned for a schema name that PostgreSQL cannot hold.
-var ErrName = errors.New("impossible schema name")
+// ErrName is returned for an invalid schema name.
+var ErrName = errors.New("invalid schema name")
 
-// CheckName reports whether name can be the name of a schema, with an error
-// that wraps [ErrName]. Empty means [Default].
+// CheckName returns an error that wraps [ErrName] if name is not a valid schema
+// name. Empty means [Default].
 func CheckName(name string) error {
 	switch {
 	case len(name) > maxName:
@@ -30,16 +30,16 @@ func CheckName(name string) error {
 	case !utf8.ValidString(name):
 		return fmt.Errorf("%w %q: not UTF-8", ErrName, name)
 	case strings.ContainsFunc(name, unicode.IsControl):
-		return fmt.Errorf("%w %q: it holds a control character", ErrName, name)
+		return fmt.Errorf("%w %q: contains a control character", ErrName, name)
 	case strings.HasPrefix(name, "pg_"):
-		return fmt.Errorf("%w %q: PostgreSQL keeps the prefix pg_ for itself", ErrName, name)
+		return fmt.Errorf("%w %q: PostgreSQL reserves the prefix pg_", ErrName, name)
 	}
 	return nil
 }
 
-// Qualify returns sql with every "semel." in it replaced by the quoted
-// schemaName, outside of literals and comments. Empty means [Default]. It is
-// called once for each query, when the store that runs it is built.
+// Qualify replaces every "semel." in sql with the quoted schemaName, except in
+// literals and comments. Empty means [Default]. Call it once per query and keep
+// the result.
 func Qualify(sql, schemaName string) string {
 	prefix := quote(schemaName) + "."
 	var out strings.Builder

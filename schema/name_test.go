@@ -65,8 +65,8 @@ func TestCheckName(t *testing.T) {
 		{name: "Strange", schema: `é "quoted'; --`},
 		{name: "TooLong", schema: strings.Repeat("x", 64), want: "64 bytes, PostgreSQL allows 63"},
 		{name: "TooLongInBytes", schema: strings.Repeat("é", 32), want: "64 bytes"},
-		{name: "NUL", schema: "a\x00b", want: `"a\x00b": it holds a control character`},
-		{name: "Newline", schema: "a\nb", want: "it holds a control character"},
+		{name: "NUL", schema: "a\x00b", want: `"a\x00b": contains a control character`},
+		{name: "Newline", schema: "a\nb", want: "contains a control character"},
 		{name: "NotUTF8", schema: "a\xff", want: "not UTF-8"},
 		{name: "Reserved", schema: "pg_semel", want: "the prefix pg_"},
 	}

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Print writes the SQL that brings a schema from one version to another, up or
-// down, for a DBA to read and run: plain statements, one transaction for each
-// migration, with the bookkeeping that [Check] reads.
+// Print writes the SQL that migrates a schema up or down between two versions,
+// for a DBA to review and run. Each migration is one transaction and includes
+// the bookkeeping that [Check] reads.
 func Print(w io.Writer, schemaName string, from, to int) error {
 	if err := CheckName(schemaName); err != nil {
 		return err
@@ -42,7 +42,7 @@ func printUp(b *strings.Builder, m Migration, schemaName string) {
 
 func printDown(b *strings.Builder, m Migration, schemaName string) {
 	record := Qualify("DELETE FROM semel.schema_migrations WHERE version =", schemaName)
-	fmt.Fprintf(b, "-- Takes back migration %d: %s\n\nBEGIN;\n\n%s\n%s %d;\n\n%s\nCOMMIT;\n",
+	fmt.Fprintf(b, "-- Reverts migration %d: %s\n\nBEGIN;\n\n%s\n%s %d;\n\n%s\nCOMMIT;\n",
 		m.Version, m.Name, lockStatement(schemaName), record, m.Version, Qualify(m.down, schemaName))
 }
 

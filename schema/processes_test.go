@@ -20,7 +20,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// migrateEnv makes this test program one that migrates the schema it names.
+// migrateEnv names a schema. If it is set, the test binary only migrates that
+// schema.
 const migrateEnv = "SEMEL_TEST_MIGRATE"
 
 func TestMain(m *testing.M) {
@@ -35,8 +36,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// migrateChild connects, says so, waits for its input to end and prints what it
-// applied.
+// migrateChild connects, prints "ready" and waits for EOF on stdin. It then
+// migrates and prints the applied versions.
 func migrateChild(name string) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -56,8 +57,8 @@ func migrateChild(name string) (err error) {
 	return errors.Join(err, schema.Check(ctx, conn, name))
 }
 
-// Ten processes of a deployment start at once, each of which migrates first:
-// each migration is applied by one of them, and all go on.
+// Ten processes migrate at once. Each migration is applied once, and all
+// processes succeed.
 func TestUp_TenProcesses(t *testing.T) {
 	t.Parallel()
 

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// testBundle is a schema name that nothing exists under yet.
+// testBundle holds the name of a schema that does not exist yet.
 type testBundle struct {
 	pool *pgxpool.Pool
 	name string
@@ -23,7 +23,7 @@ func setup(t *testing.T) *testBundle {
 	t.Helper()
 	pool, err := pgxpool.New(t.Context(), services.Postgres(t))
 	require.NoError(t, err)
-	name := `a "b'c; ` + rand.Text() // it must be quoted wherever it stands
+	name := `a "b'c; ` + rand.Text() // needs quoting everywhere
 	t.Cleanup(func() {
 		_, err := pool.Exec(context.WithoutCancel(t.Context()), "DROP SCHEMA IF EXISTS "+pgx.Identifier{name}.Sanitize()+" CASCADE")
 		require.NoError(t, err)
@@ -51,8 +51,7 @@ func query[T any](t *testing.T, b *testBundle, sql string, args ...any) (value T
 	return value
 }
 
-// asRole returns a pool whose connections act as a role that may do nothing
-// but what is granted to it.
+// asRole returns a pool that acts as a new role with only the given grants.
 func (b *testBundle) asRole(t *testing.T, grants ...string) (pool *pgxpool.Pool, role string) {
 	t.Helper()
 	role = "semel_test_" + rand.Text()

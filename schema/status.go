@@ -15,7 +15,7 @@ func Status(ctx context.Context, db DB, schemaName string) ([]Migration, error) 
 	if err != nil {
 		return nil, err
 	}
-	applied, err := look(ctx, db, schemaName)
+	applied, err := loadApplied(ctx, db, schemaName)
 	if err != nil {
 		return nil, err
 	}
@@ -29,15 +29,15 @@ func Status(ctx context.Context, db DB, schemaName string) ([]Migration, error) 
 	return all, nil
 }
 
-// Check reports whether this binary can run on the schema. A program calls it
-// at start. The error wraps [ErrOutdated], [ErrTooNew] or [ErrForbidden] and
-// says what to do. A newer schema is fine unless one of its migrations says
-// otherwise.
+// Check verifies that this binary can run on the schema. Call it at startup. A
+// mismatch or a missing privilege wraps [ErrOutdated], [ErrTooNew] or
+// [ErrForbidden] and names the remedy. A newer schema is accepted unless one of
+// its migrations requires a newer binary.
 func Check(ctx context.Context, db DB, schemaName string) error {
 	if err := CheckName(schemaName); err != nil {
 		return err
 	}
-	applied, err := look(ctx, db, schemaName)
+	applied, err := loadApplied(ctx, db, schemaName)
 	if err != nil {
 		return err
 	}
@@ -58,20 +58,20 @@ func Check(ctx context.Context, db DB, schemaName string) error {
 	return nil
 }
 
-// look reads the applied migrations in a transaction of its own.
-func look(ctx context.Context, db DB, schemaName string) (applied []Migration, err error) {
+// loadApplied reads the applied migrations in its own transaction.
+func loadApplied(ctx context.Context, db DB, schemaName string) (applied []Migration, err error) {
 	tx, err := db.Begin(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("look at schema %s: %w", quote(schemaName), err)
+		return nil, fmt.Errorf("inspect schema %s: %w", quote(schemaName), err)
 	}
 	defer rollback(ctx, tx, &err)
 	if applied, err = readApplied(ctx, tx, schemaName); err != nil {
-		return nil, fmt.Errorf("look at schema %s: %w", quote(schemaName), err)
+		return nil, fmt.Errorf("inspect schema %s: %w", quote(schemaName), err)
 	}
 	return applied, nil
 }
 
-// schemaFlag is how the command line is told the schema.
+// schemaFlag returns the -schema flag for a suggested command, if it needs one.
 func schemaFlag(schemaName string) string {
 	if orDefault(schemaName) == Default {
 		return ""

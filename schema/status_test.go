@@ -15,7 +15,7 @@ func TestCheck(t *testing.T) {
 
 	tests := []struct {
 		name  string
-		setup string // what was done to a migrated schema
+		setup string // SQL to run on the migrated schema
 		want  error
 		text  string
 	}{
@@ -65,7 +65,7 @@ func TestCheck_LeavesTheConnectionUsable(t *testing.T) {
 	b := setup(t)
 	conn, err := pgx.ConnectConfig(t.Context(), b.pool.Config().ConnConfig)
 	require.NoError(t, err)
-	defer conn.Close(t.Context()) //nolint:errcheck // nothing hangs on it
+	defer conn.Close(t.Context()) //nolint:errcheck // test cleanup
 
 	require.Error(t, schema.Check(t.Context(), conn, b.name))
 
@@ -73,22 +73,22 @@ func TestCheck_LeavesTheConnectionUsable(t *testing.T) {
 	require.NoError(t, conn.Ping(t.Context()))
 }
 
-func TestCheck_WithoutTheRight(t *testing.T) {
+func TestCheck_WithoutPrivilege(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.up(t)
 	quoted := pgx.Identifier{b.name}.Sanitize()
-	stranger, role := b.asRole(t)
+	unprivileged, role := b.asRole(t)
 
-	err := schema.Check(t.Context(), stranger, b.name)
+	err := schema.Check(t.Context(), unprivileged, b.name)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "GRANT USAGE ON SCHEMA "+quoted)
 
 	reader, _ := b.asRole(t, "GRANT USAGE ON SCHEMA "+quoted, "GRANT SELECT ON semel.schema_migrations")
 	require.NoError(t, schema.Check(t.Context(), reader, b.name))
 
-	err = schema.CheckAccess(t.Context(), stranger, b.name, schema.Application)
+	err = schema.CheckAccess(t.Context(), unprivileged, b.name, schema.Application)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "GRANT USAGE ON SCHEMA "+quoted+` TO "`+role+`"`)
 	require.ErrorContains(t, err, "GRANT UPDATE ON "+quoted+`.processed_messages TO "`+role+`"`)
@@ -98,7 +98,7 @@ func TestCheck_WithoutTheRight(t *testing.T) {
 	require.ErrorContains(t, schema.CheckAccess(t.Context(), b.pool, b.name, schema.Application), "table "+quoted+".consumers is missing")
 }
 
-// The rights that CheckAccess asks for are enough.
+// CheckAccess accepts a role with only the mandatory privileges.
 func TestCheckAccess_OfAConsumer(t *testing.T) {
 	t.Parallel()
 

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The vectors of the hashes, which Go computes too.
+// The Go implementations of these hashes use the same test vectors.
 func TestHashFunctions(t *testing.T) {
 	t.Parallel()
 
@@ -60,7 +60,7 @@ func TestFunctions_IgnoreTheSearchPath(t *testing.T) {
 	b.exec(t, `CREATE FUNCTION semel.convert_from(bytea, name) RETURNS text LANGUAGE sql AS $$ SELECT 'mine' $$`)
 	tx, err := b.pool.Begin(t.Context())
 	require.NoError(t, err)
-	defer tx.Rollback(t.Context()) //nolint:errcheck // nothing hangs on it
+	defer tx.Rollback(t.Context()) //nolint:errcheck // test cleanup
 	_, err = tx.Exec(t.Context(), `SELECT set_config('search_path', quote_ident($1) || ', pg_catalog', true)`, b.name)
 	require.NoError(t, err)
 
@@ -71,7 +71,7 @@ func TestFunctions_IgnoreTheSearchPath(t *testing.T) {
 	require.Equal(t, "a", text)
 }
 
-// The order is worth 8 to 10 bytes a row.
+// This column order saves 8 to 10 bytes of padding per row.
 func TestProcessedMessages_ColumnOrder(t *testing.T) {
 	t.Parallel()
 
@@ -95,7 +95,7 @@ func TestDeadLetters_Constraints(t *testing.T) {
 		{name: "AnotherPayload", sql: first + `1, 'permanent', 'open'), ` + first + `2, 'mismatch', 'open'), ` + first + `3, 'mismatch', 'open')`},
 		{name: "SameMessage", sql: first + `1, 'permanent', 'open'), ` + first + `2, 'exhausted', 'open')`, violates: "dead_letters_consumer_id_message_id_idx"},
 		{name: "SameMismatch", sql: first + `1, 'mismatch', 'open'), ` + first + `1, 'mismatch', 'open')`, violates: "dead_letters_consumer_id_message_id_fingerprint_idx"},
-		{name: "MismatchOfNothing", sql: first + `NULL, 'mismatch', 'open')`, violates: "dead_letters_mismatch_check"},
+		{name: "MismatchWithoutFingerprint", sql: first + `NULL, 'mismatch', 'open')`, violates: "dead_letters_mismatch_check"},
 		{name: "State", sql: first + `1, 'permanent', 'lost')`, violates: "dead_letters_state_check"},
 	}
 	b := setup(t)

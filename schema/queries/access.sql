@@ -1,5 +1,5 @@
--- Which rights the current role lacks in schema $1, as the GRANTs that give
--- them: relations $2, privileges $3. No row: it lacks none. Reads the catalog only.
+-- Returns a GRANT for each privilege that the current role lacks in schema $1.
+-- $2 lists the relations and $3 their privileges. Reads the catalog only.
 WITH needed (relation, privilege) AS (
     SELECT NULL, 'USAGE'
     UNION ALL

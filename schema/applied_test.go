@@ -8,10 +8,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Somebody changes when a migration was applied. Every consumer, relay and command
-// looks at that table first, and what no clock can say must not keep them from their
-// start, nor look as if the migration were not applied.
-func TestApplied_ByHand(t *testing.T) {
+// Every program reads schema_migrations at startup. An out-of-range applied_at
+// must not prevent the start or make the migration appear unapplied.
+func TestApplied_OutOfRangeTime(t *testing.T) {
 	t.Parallel()
 
 	for _, at := range []string{"infinity", "-infinity", "0044-03-15 BC", "0001-01-01 00:00Z", "20000-01-01"} {
