@@ -1,27 +1,27 @@
-// Package breaker stops what cannot succeed: after a few failures in a row a
-// circuit breaker opens, so that a broker or a service that is away is left
-// alone, and found again by single trials.
+// Package breaker provides a circuit breaker and a retry budget. After several
+// consecutive failures a breaker opens and rejects calls to its dependency. It
+// then admits single calls, called trials, to detect recovery.
 //
 //	err := b.Do(ctx, func(ctx context.Context) error { return client.Charge(ctx, order) })
 //
 // # States
 //
-//	closed     all calls go through; Failures in a row, or Refusals, open it
-//	open       none does, until RetryIn has passed
-//	half-open  one trial does: an answer closes it, a failure opens it for longer
+//	closed     admits all calls; consecutive Failures or Refusals open it
+//	open       rejects all calls until RetryIn has passed
+//	half-open  admits one trial: an answer closes it, a failure reopens it for longer
 //
-// What a call comes to, and what follows while the breaker is closed, or from a trial:
+// The result of a call has this effect:
 //
-//	an answer               counts anew         closes
-//	a failure               counts              opens
-//	credentials refused     counts, apart       opens if that is why it was open, else closes
-//	cancelled by its caller nothing             the next one may try
-//	its caller's deadline   a failure, if it    opens
-//	                        had Patience
-//	panic, Goexit           nothing             opens
-//	no answer at all        -                   after TrialTimeout the next one may try
+//	result                 while closed           as a trial
+//	answer                 resets the counts      closes
+//	failure                counts                 opens
+//	credentials refused    counts separately      opens if refusals opened it, else closes
+//	cancelled by caller    none                   admits the next trial
+//	caller's deadline      counts after Patience  opens
+//	panic, Goexit          none                   opens
+//	never returns          none                   admits the next trial after TrialTimeout
 //
-// An answer that comes when the breaker has moved on says nothing.
+// If the state changed during a call, its result does not affect the state.
 //
 // # Stored errors
 //
@@ -41,17 +41,18 @@ import (
 	"github.com/semel-go/semel/internal/jitter"
 )
 
-// State is what a breaker does with calls.
+// State determines which calls a breaker admits.
 type State string
 
 // The states.
 const (
-	Closed   State = "closed"    // all calls go through
-	Open     State = "open"      // none does
-	HalfOpen State = "half-open" // one does, to try
+	Closed   State = "closed"    // admits all calls
+	Open     State = "open"      // rejects all calls
+	HalfOpen State = "half-open" // admits one trial
 )
 
-// maxHold bounds what a dependency may ask for: it is tried now and then.
+// maxHold caps HoldUntil, so that a dependency cannot postpone trials
+// indefinitely.
 const maxHold = 5 * time.Minute
 
 // Breaker protects one dependency. Make one with [New]. It is safe for
@@ -60,104 +61,107 @@ type Breaker struct {
 	name string
 	cfg  Config
 
-	mu         sync.Mutex                                 // guards what follows
-	two        *gobreaker.TwoStepCircuitBreaker[struct{}] // counts and moves; when it may is ours to say
-	state      State
-	generation uint64 // of the state: who began in an earlier one comes too late
-	since      time.Time
-	closedAt   time.Time
-	notBefore  time.Time // no trial before
-	hold       time.Time // nor before this: the dependency asked for it
-	trial      *Call     // the one that is out
-	futile     int       // trials in a row that did not close it
-	refusals   int       // of our credentials in a row, without an answer between
-	refused    bool      // that is why it opened
-	last       error     // failure
-	cause      error
-	changed    chan struct{}
-	news       []change // not yet told
-	telling    bool
-	stats      Stats
+	mu           sync.Mutex                                 // guards the fields below
+	circuit      *gobreaker.TwoStepCircuitBreaker[struct{}] // counts and changes state; Breaker controls the timing
+	state        State
+	generation   uint64 // incremented on each state change, to detect stale calls
+	since        time.Time
+	closedAt     time.Time
+	notBefore    time.Time // no trial before
+	hold         time.Time // no trial before this either; set by HoldUntil
+	trial        *Call     // the trial in progress, or nil
+	failedTrials int       // consecutive trials that did not close the breaker
+	refusals     int       // credential refusals since the last answer
+	refused      bool      // refusals opened the breaker
+	last         error     // most recent failure
+	cause        error
+	changed      chan struct{}
+	pending      []change // not yet passed to OnChange
+	notifying    bool
+	stats        Stats
 }
 
-// What gobreaker is told of a call that was not answered.
+// Results reported to gobreaker for a call without an answer.
 var (
 	errFailed  = errors.New("failed")
-	errIgnored = errors.New("says nothing")
+	errIgnored = errors.New("ignored")
 )
 
-// New returns a closed breaker. The name is for people.
+// New returns a closed breaker. The name appears in errors, logs and [Stats].
 func New(name string, cfg Config) *Breaker {
 	now := time.Now()
 	b := &Breaker{
 		name: name, cfg: cfg.withDefaults(),
 		state: Closed, since: now, closedAt: now, changed: make(chan struct{}),
 	}
-	b.two = gobreaker.NewTwoStepCircuitBreaker[struct{}](gobreaker.Settings{
+	b.circuit = gobreaker.NewTwoStepCircuitBreaker[struct{}](gobreaker.Settings{
 		Name:    name,
-		Timeout: 1, // notBefore says how long it is open
+		Timeout: 1, // notBefore controls how long it stays open
 		ReadyToTrip: func(c gobreaker.Counts) bool {
 			return b.refused || c.ConsecutiveFailures >= b.cfg.Failures
 		},
 		IsExcluded:    func(err error) bool { return errors.Is(err, errIgnored) },
-		OnStateChange: func(_ string, from, to gobreaker.State) { b.turn(State(from.String()), State(to.String())) },
+		OnStateChange: func(_ string, from, to gobreaker.State) { b.transition(State(from.String()), State(to.String())) },
 	})
 	return b
 }
 
-// Name is what the breaker was named.
+// Name returns the name given to [New].
 func (b *Breaker) Name() string { return b.name }
 
-// State says what the breaker does now. It stays open until somebody tries.
+// State returns the current state. An open breaker stays open until a trial
+// starts.
 func (b *Breaker) State() State {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.state
 }
 
-// Since is when the state last changed; at first, when the breaker was made.
+// Since returns the time of the last state change, or else the creation time.
 func (b *Breaker) Since() time.Time {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.since
 }
 
-// ClosedAt is when the breaker last closed; if it never opened, when it was made.
-// What failed before says nothing about the dependency as it is now.
+// ClosedAt returns when the breaker last closed, or its creation time if it
+// never opened. Earlier failures do not reflect the current health of the
+// dependency.
 func (b *Breaker) ClosedAt() time.Time {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.closedAt
 }
 
-// Cause is what opened the breaker last, nil if nothing did. It wraps
-// [ErrRefused] when that was one refusal of our credentials after the other.
+// Cause returns the error that last opened the breaker, or nil. It wraps
+// [ErrRefused] if consecutive credential refusals opened it.
 func (b *Breaker) Cause() error {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.cause
 }
 
-// RetryIn is how long there is no use in a call: 0 when it is closed or a trial
-// may go now. While a trial is out it is short, and [Breaker.Changed] tells sooner.
+// RetryIn returns how long to wait before the next call. It is 0 if the breaker
+// is closed or a trial may start. During a trial it is at most OpenFor, and
+// [Breaker.Changed] signals the result sooner.
 func (b *Breaker) RetryIn() time.Duration {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.retryIn(time.Now())
 }
 
-// Changed returns a channel that is closed at the next change: of the state, or
-// because a trial came to nothing and another may go. That time alone has passed
-// (a trial may go, or hangs) is not told: wait for RetryIn too.
+// Changed returns a channel that is closed when the state changes or a trial
+// ends without a result. No timer closes it when a trial becomes due or times
+// out, so also wait for [Breaker.RetryIn].
 func (b *Breaker) Changed() <-chan struct{} {
 	b.lock()
 	defer b.mu.Unlock()
 	return b.changed
 }
 
-// HoldUntil has no trial go before t, or five minutes from now if that is sooner:
-// the dependency asked for it. It does not open a closed breaker, but counts once
-// failures have.
+// HoldUntil postpones trials until t, by at most five minutes. Use it when the
+// dependency requests a delay. It does not open a closed breaker, but applies
+// once failures open it.
 func (b *Breaker) HoldUntil(t time.Time) {
 	b.lock()
 	defer b.mu.Unlock()
@@ -167,28 +171,28 @@ func (b *Breaker) HoldUntil(t time.Time) {
 	}
 }
 
-// lock takes mu, and looks whether a trial hangs.
+// lock acquires mu and expires an overdue trial.
 func (b *Breaker) lock() {
 	b.mu.Lock()
-	b.reap(time.Now())
+	b.expireTrial(time.Now())
 }
 
-// reap gives up a trial that hangs. The time it hung counts as waited. It is
-// called with mu held.
-func (b *Breaker) reap(now time.Time) {
+// expireTrial abandons a trial that exceeded TrialTimeout. Its duration counts
+// toward the open period. It is called with mu held.
+func (b *Breaker) expireTrial(now time.Time) {
 	hung := b.trial
 	if hung == nil || now.Sub(hung.began) < b.cfg.TrialTimeout {
 		return
 	}
 	b.fail(hung, errHung)
-	hung.report(errIgnored) // a failure would have to wait again
+	hung.report(errIgnored) // a failure would start a new open period
 	hung.ended, b.cause = true, errHung
 	b.notBefore = hung.began.Add(max(b.cfg.TrialTimeout, b.wait()))
-	b.free()
+	b.releaseTrial()
 }
 
-// free lets another trial go. It is called with mu held.
-func (b *Breaker) free() {
+// releaseTrial admits another trial. It is called with mu held.
+func (b *Breaker) releaseTrial() {
 	b.trial = nil
 	b.announce()
 }
@@ -207,8 +211,8 @@ func (b *Breaker) retryIn(now time.Time) time.Duration {
 	}
 }
 
-// turn follows gobreaker into another state. It is called with mu held.
-func (b *Breaker) turn(from, to State) {
+// transition records a state change of gobreaker. It is called with mu held.
+func (b *Breaker) transition(from, to State) {
 	b.state, b.since = to, time.Now()
 	b.generation++
 	switch to {
@@ -219,25 +223,25 @@ func (b *Breaker) turn(from, to State) {
 		}
 	case Closed:
 		b.closedAt, b.hold = b.since, time.Time{}
-		b.futile, b.refused = 0, false
+		b.failedTrials, b.refused = 0, false
 	}
 	if b.cfg.OnChange != nil {
-		b.news = append(b.news, change{from, to})
+		b.pending = append(b.pending, change{from, to})
 	}
 	b.announce()
 }
 
-// wait is how long the breaker is open now: at first OpenFor, then twice as long
-// after each trial, somewhere in the upper half of it.
+// wait returns the open period. It starts at OpenFor and doubles after each
+// failed trial, with jitter in the upper half.
 func (b *Breaker) wait() time.Duration {
 	if b.refused {
 		return b.cfg.RefusedFor
 	}
-	if b.futile == 0 {
+	if b.failedTrials == 0 {
 		return b.cfg.OpenFor
 	}
 	half := b.cfg.OpenMax / 2
-	if shift := b.futile - 1; shift < 62 && b.cfg.OpenFor <= half>>shift {
+	if shift := b.failedTrials - 1; shift < 62 && b.cfg.OpenFor <= half>>shift {
 		half = b.cfg.OpenFor << shift
 	}
 	return half + jitter.Draw(half, half, 1)

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Budget bounds retries by what is tried for the first time, so that retries do
-// not multiply the load on a dependency that fails at some of it: a bucket of
-// tokens, filled by first attempts and a little by time, emptied by retries. It
-// is safe for concurrent use.
+// Budget limits retries in proportion to first attempts, so that they do not
+// multiply the load on a failing dependency. It is a token bucket: first
+// attempts and elapsed time add tokens, and each retry takes one. It is safe
+// for concurrent use.
 type Budget struct {
 	cfg BudgetConfig
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	tokens float64
-	filled time.Time // until when
+	filled time.Time // time of the last refill
 }
 
 // BudgetConfig configures a [Budget]. The zero value is ready to use.
@@ -23,15 +23,15 @@ type BudgetConfig struct {
 	// negative: none.
 	Ratio float64
 
-	// PerSecond is how many retries are allowed besides. Defaults to 10;
-	// negative: none.
+	// PerSecond is how many additional retries are allowed per second. Defaults
+	// to 10; negative: none.
 	PerSecond float64
 
 	// Burst is how many tokens are kept at most. Defaults to 100, at least 1.
 	Burst float64
 }
 
-// NewBudget returns a budget with the tokens of one second.
+// NewBudget returns a budget that starts with PerSecond tokens, at most Burst.
 func NewBudget(cfg BudgetConfig) *Budget {
 	if cfg.Ratio == 0 {
 		cfg.Ratio = 0.1
@@ -46,7 +46,7 @@ func NewBudget(cfg BudgetConfig) *Budget {
 	return &Budget{cfg: cfg, tokens: min(cfg.PerSecond, cfg.Burst), filled: time.Now()}
 }
 
-// First notes a first attempt: it needs no token, and pays for retries.
+// First records a first attempt, which adds Ratio tokens.
 func (b *Budget) First() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -54,28 +54,29 @@ func (b *Budget) First() {
 	b.tokens = min(b.tokens+b.cfg.Ratio, b.cfg.Burst)
 }
 
-// Take takes the token of a retry. False: there is none, do not retry now.
+// Take takes a token for a retry. If it returns false, do not retry yet.
 func (b *Budget) Take() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.fill()
-	if b.tokens < enough {
+	if b.tokens < oneToken {
 		return false
 	}
 	b.tokens--
 	return true
 }
 
-// enough is a token, but for what adding tenths loses.
-const enough = 1 - 1e-9
+// oneToken is slightly below 1 to tolerate floating-point rounding.
+const oneToken = 1 - 1e-9
 
-// RetryIn is how long it takes until time alone has brought a token.
+// RetryIn returns the time until a token is available without further first
+// attempts, at most one minute.
 func (b *Budget) RetryIn() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.fill()
 	switch {
-	case b.tokens >= enough:
+	case b.tokens >= oneToken:
 		return 0
 	case b.cfg.PerSecond == 0:
 		return time.Second // a first attempt may have come by then
@@ -84,7 +85,7 @@ func (b *Budget) RetryIn() time.Duration {
 	}
 }
 
-// fill adds what time has brought. It is called with mu held.
+// fill adds the tokens for the elapsed time. It is called with mu held.
 func (b *Budget) fill() {
 	now := time.Now()
 	b.tokens = min(b.tokens+now.Sub(b.filled).Seconds()*b.cfg.PerSecond, b.cfg.Burst)

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 )
 
-// takeAll empties a budget and says how much was in it.
+// takeAll empties a budget and returns the number of tokens.
 func takeAll(b *breaker.Budget) (n int) {
 	for b.Take() {
 		n++
@@ -26,7 +26,7 @@ func TestBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := breaker.NewBudget(breaker.BudgetConfig{})
 		require.Zero(t, b.RetryIn())
-		require.Equal(t, 10, takeAll(b), "what a second brings")
+		require.Equal(t, 10, takeAll(b), "initial tokens of one second")
 		require.InDelta(t, 100*time.Millisecond, b.RetryIn(), float64(time.Millisecond))
 		time.Sleep(b.RetryIn())
 		require.Equal(t, 1, takeAll(b))
@@ -41,7 +41,7 @@ func TestBudget(t *testing.T) {
 		for range 1000 {
 			b.First()
 		}
-		require.Equal(t, 100, takeAll(b), "and no more are kept")
+		require.Equal(t, 100, takeAll(b), "capped at Burst")
 	})
 }
 

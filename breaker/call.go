@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/internal/replay"
 )
 
-// Call is one call that a breaker let through. Done, Withdraw or Abort must be
-// called; what comes after the first of them is ignored.
+// Call is a call that a breaker admitted. The caller must end it with Done,
+// Withdraw or Abort. Only the first of these has an effect.
 type Call struct {
 	breaker    *Breaker
 	report     func(error)
@@ -20,14 +20,14 @@ type Call struct {
 	ended      bool // guarded by the breaker's mu
 }
 
-// Start asks for a call that is no function, such as a request whose answer is
-// read later; see [Breaker.Do]. Its error is an [OpenError].
+// Start admits a call or returns an [OpenError]. Use it instead of [Breaker.Do]
+// when the call outlives a function, such as a response that is read later.
 func (b *Breaker) Start() (*Call, error) {
 	now := time.Now()
 	b.mu.Lock()
-	b.reap(now)
+	b.expireTrial(now)
 	call, err := b.start(now)
-	b.unlockAndTell()
+	b.unlockAndNotify()
 	return call, err
 }
 
@@ -38,8 +38,8 @@ func (b *Breaker) start(now time.Time) (*Call, error) {
 		b.stats.Refused++
 		return nil, &OpenError{Breaker: b, RetryIn: wait}
 	}
-	report, err := b.two.Allow()
-	if err != nil { // it goes by the same clock, but strictly
+	report, err := b.circuit.Allow()
+	if err != nil { // gobreaker uses the same clock with a strict comparison
 		b.stats.Refused++
 		return nil, &OpenError{Breaker: b}
 	}
@@ -52,9 +52,9 @@ func (b *Breaker) start(now time.Time) (*Call, error) {
 	return call, nil
 }
 
-// Allow asks for a call whose caller judges it. It returns an [ErrOpen] when
-// there must be none; otherwise done must be called, once, with whether the
-// dependency did its part.
+// Allow admits a call whose result the caller classifies, or returns an error
+// that wraps [ErrOpen]. The caller must call done once, with false if the
+// dependency failed.
 func (b *Breaker) Allow() (done func(ok bool), err error) {
 	call, err := b.Start()
 	if err != nil {
@@ -69,14 +69,14 @@ func (b *Breaker) Allow() (done func(ok bool), err error) {
 	}, nil
 }
 
-// Trial reports that the call tries whether the breaker may close.
+// Trial reports whether the call is the trial of a half-open breaker.
 func (c *Call) Trial() bool { return c.trial }
 
-// Done ends the call with its error, nil when it was answered. ctx is its
-// caller's: a call that is given up by it is no failure. It returns the error to
-// pass on: a [FailureError] if it counted, else err.
+// Done ends the call with its error, or nil on success. ctx is the caller's
+// context; its cancellation is not a failure. Done returns a [FailureError] if
+// err counted as a failure, and otherwise err.
 func (c *Call) Done(ctx context.Context, err error) error {
-	verdict := c.judge(ctx, err)
+	verdict := c.classify(ctx, err)
 	c.end(verdict, err)
 	if verdict == failed || verdict == refused && c.breaker.State() != Closed {
 		return &FailureError{Breaker: c.breaker, Err: err}
@@ -84,8 +84,8 @@ func (c *Call) Done(ctx context.Context, err error) error {
 	return err
 }
 
-// Abort ends a call that nobody can judge: it panicked, or its goroutine is gone.
-// Deferred, it does nothing after Done.
+// Abort ends a call that panicked or whose goroutine exited. It does nothing
+// after Done, so it can be deferred.
 func (c *Call) Abort() {
 	if c.trial {
 		c.end(failed, errAborted)
@@ -94,21 +94,21 @@ func (c *Call) Abort() {
 	c.end(unknown, nil)
 }
 
-// Withdraw ends a call that was not made after all, or failed through its caller's
-// own fault: it says nothing of the dependency, and another trial may go.
+// Withdraw ends a call that was not made, or that failed through the caller's
+// fault. The call is not counted, and another trial may start.
 func (c *Call) Withdraw() { c.end(unknown, nil) }
 
-// verdict is what a call tells about the dependency.
+// verdict classifies the result of a call.
 type verdict int8
 
 const (
-	unknown  verdict = iota // nothing
-	answered                // it did its part
-	failed                  // it did not
-	refused                 // it does not want our credentials
+	unknown  verdict = iota // no information about the dependency
+	answered                // the dependency works
+	failed                  // the dependency failed
+	refused                 // the dependency refused the credentials
 )
 
-func (c *Call) judge(ctx context.Context, err error) verdict {
+func (c *Call) classify(ctx context.Context, err error) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
 	case err == nil:
@@ -139,15 +139,15 @@ func (c *Call) judge(ctx context.Context, err error) verdict {
 func (c *Call) end(v verdict, err error) {
 	b := c.breaker
 	b.mu.Lock()
-	b.reap(time.Now())
+	b.expireTrial(time.Now())
 	if !c.ended {
 		c.ended = true
 		b.conclude(c, v, err)
 	}
-	b.unlockAndTell()
+	b.unlockAndNotify()
 }
 
-// conclude draws from a call what it tells. It is called with mu held.
+// conclude applies the verdict of a call. It is called with mu held.
 func (b *Breaker) conclude(c *Call, v verdict, err error) {
 	if b.trial == c {
 		b.trial = nil
@@ -174,18 +174,19 @@ func (b *Breaker) conclude(c *Call, v verdict, err error) {
 	}
 }
 
-// fail notes a failure. It is called with mu held.
+// fail records a failure. It is called with mu held.
 func (b *Breaker) fail(c *Call, err error) {
 	b.stats.Failures++
 	b.stats.LastError = kind(err)
 	b.last = err
 	if c.trial {
-		b.futile++
+		b.failedTrials++
 	}
 }
 
-// refuse counts a refusal of our credentials. A trial that finds them refused
-// where other things had failed has found the dependency. It is called with mu held.
+// refuse counts a credential refusal. If other failures opened the breaker, a
+// refused trial shows that the dependency is reachable again. It is called with
+// mu held.
 func (b *Breaker) refuse(c *Call, err error) {
 	b.stats.Denied++
 	b.stats.LastError = kind(ErrRefused)
@@ -198,7 +199,7 @@ func (b *Breaker) refuse(c *Call, err error) {
 		b.refused = true
 		b.last = fmt.Errorf("%w %d times in a row: %w", ErrRefused, b.refusals, err)
 		if c.trial {
-			b.futile++
+			b.failedTrials++
 		}
 		c.report(errFailed)
 	case c.trial:

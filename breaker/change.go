@@ -1,33 +1,33 @@
 package breaker
 
-// change is what OnChange is told.
+// change holds the arguments of one OnChange call.
 type change struct{ from, to State }
 
-// announce wakes who waits for a change. It is called with mu held.
+// announce wakes the receivers of Changed. It is called with mu held.
 func (b *Breaker) announce() {
 	close(b.changed)
 	b.changed = make(chan struct{})
 }
 
-// unlockAndTell gives mu back and tells OnChange what has changed meanwhile. The
-// one who tells tells all, so that the order is kept, also when OnChange itself
-// changes something.
-func (b *Breaker) unlockAndTell() {
+// unlockAndNotify releases mu and passes the pending changes to OnChange. One
+// goroutine at a time drains the queue, which keeps the order even if OnChange
+// causes another change.
+func (b *Breaker) unlockAndNotify() {
 	defer b.mu.Unlock()
-	for len(b.news) > 0 && !b.telling {
-		next := b.news[0]
-		b.news = b.news[1:]
-		b.telling = true
+	for len(b.pending) > 0 && !b.notifying {
+		next := b.pending[0]
+		b.pending = b.pending[1:]
+		b.notifying = true
 		b.mu.Unlock()
-		b.tell(next)
+		b.notify(next)
 	}
 }
 
-// tell returns with mu held, also by panicking.
-func (b *Breaker) tell(c change) {
+// notify calls OnChange and then acquires mu, even after a panic.
+func (b *Breaker) notify(c change) {
 	defer func() {
 		b.mu.Lock()
-		b.telling = false
+		b.notifying = false
 	}()
 	b.cfg.OnChange(c.from, c.to)
 }

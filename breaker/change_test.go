@@ -11,19 +11,19 @@ import (
 	"github.com/semel-go/semel/breaker"
 )
 
-// OnChange may call the breaker, also so that it changes again: all is told, in
+// OnChange may call the breaker and cause further changes. All are reported in
 // order, one at a time.
 func TestOnChange_CallsTheBreaker(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		var b *breaker.Breaker
-		var told []breaker.State
+		var reported []breaker.State
 		b = breaker.New("bank", breaker.Config{OnChange: func(from, to breaker.State) {
-			if len(told) > 0 {
-				require.Equal(t, told[len(told)-1], from)
+			if len(reported) > 0 {
+				require.Equal(t, reported[len(reported)-1], from)
 			}
-			told = append(told, to)
+			reported = append(reported, to)
 			if to == breaker.Open {
 				require.ErrorIs(t, b.Cause(), errDown)
 				time.Sleep(b.RetryIn() + 1)
@@ -34,22 +34,22 @@ func TestOnChange_CallsTheBreaker(t *testing.T) {
 		for range 3 {
 			require.ErrorIs(t, b.Do(t.Context(), fails), errDown)
 		}
-		require.Equal(t, []breaker.State{breaker.Open, breaker.HalfOpen, breaker.Closed}, told)
+		require.Equal(t, []breaker.State{breaker.Open, breaker.HalfOpen, breaker.Closed}, reported)
 	})
 }
 
 func TestOnChange_Panics(t *testing.T) {
 	t.Parallel()
 
-	var told int
+	var reported int
 	b := breaker.New("bank", breaker.Config{Failures: 1, OpenFor: time.Nanosecond, OpenMax: time.Nanosecond, OnChange: func(_, _ breaker.State) {
-		told++
+		reported++
 		panic("told")
 	}})
 	require.PanicsWithValue(t, "told", func() { _ = b.Do(t.Context(), fails) })
 	require.Eventually(t, func() bool { return b.RetryIn() == 0 }, time.Minute, time.Microsecond)
-	require.Panics(t, func() { _ = b.Do(t.Context(), succeeds) }, "it is told again")
-	require.GreaterOrEqual(t, told, 2)
+	require.Panics(t, func() { _ = b.Do(t.Context(), succeeds) }, "OnChange is called again")
+	require.GreaterOrEqual(t, reported, 2)
 }
 
 func TestOnChange_ManyAtOnce(t *testing.T) {

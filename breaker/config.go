@@ -4,43 +4,44 @@ import "time"
 
 // Config configures a [Breaker]. The zero value is ready to use.
 type Config struct {
-	// Failures is how many in a row open the breaker. Defaults to 3: the quick
-	// attempts of one message alone open it, before the message is put off.
+	// Failures is how many consecutive failures open the breaker. Defaults to
+	// 3, so that the quick retries of one message open it before that message
+	// is postponed.
 	Failures uint32
 
-	// Refusals is how many refusals of our credentials (see [Refused]) in a row,
-	// without an answer between, open the breaker. Defaults to 5; negative: never.
+	// Refusals is how many credential refusals (see [Refused]) without an
+	// answer in between open the breaker. Defaults to 5; negative: never.
 	Refusals int
 
-	// OpenFor is how long it stays open before one call may try. After each trial
-	// that fails it is twice as long, with jitter. Defaults to 2 s.
+	// OpenFor is how long the breaker stays open before a trial. The period
+	// doubles after each failed trial, with jitter. Defaults to 2 s.
 	OpenFor time.Duration
 
-	// OpenMax is the longest that grows to. Defaults to 30 s, at least OpenFor.
+	// OpenMax caps the open period. Defaults to 30 s, at least OpenFor.
 	OpenMax time.Duration
 
-	// RefusedFor is how long it stays open each time when our credentials were
-	// refused: only a person can help. Defaults to 30 s.
+	// RefusedFor is the fixed open period after credential refusals, which an
+	// operator must fix. Defaults to 30 s.
 	RefusedFor time.Duration
 
-	// TrialTimeout is how long a trial may take before it has failed and another
-	// one may go. Defaults to 30 s.
+	// TrialTimeout is the time after which a trial fails and another may start.
+	// Defaults to 30 s.
 	TrialTimeout time.Duration
 
-	// Patience is how long a call must have had when its caller's deadline passes
-	// for that to count as a failure: who comes with little time left learns
-	// nothing about the dependency. Defaults to 1 s; negative: it always counts.
+	// Patience is how long a call must have run for its caller's expired
+	// deadline to count as a failure. A shorter deadline is no evidence against
+	// the dependency. Defaults to 1 s; negative: it always counts.
 	Patience time.Duration
 
-	// IsFailure tells which errors of what [Breaker.Do] calls are the dependency's
-	// fault. Any other is an answer: it did its part, unless the error has a
-	// method NotSent() bool that says it was not even asked. A caller's
-	// cancellation, a refusal, and [ErrOpen] of another breaker are not asked
-	// about. Nil: all are.
+	// IsFailure reports whether the error of a call is the dependency's fault.
+	// Any other error counts as an answer, unless its method NotSent() bool
+	// returns true. IsFailure is not called for a caller's cancellation, a
+	// refusal, or [ErrOpen] of another breaker. If it is nil, all remaining
+	// errors are failures.
 	IsFailure func(err error) bool
 
-	// OnChange is told of each change of state, one after the other, in order. It
-	// must be quick. It may call the breaker.
+	// OnChange is called for each state change, sequentially and in order. It
+	// must return quickly. It may call the breaker's methods.
 	OnChange func(from, to State)
 }
 

@@ -2,14 +2,16 @@ package breaker
 
 import "context"
 
-// Do calls fn if the breaker lets it, and learns from how that ends. Its error is
+// Do calls fn if the breaker admits the call, and records the result. Its error
+// is
 //
-//   - an [OpenError] when fn was not called: wait, it costs no attempt;
-//   - a [FailureError] around fn's when that counted as the dependency's failure;
-//   - fn's own in all other cases.
+//   - an [OpenError] if fn was not called, which costs the message no attempt;
+//   - a [FailureError] that wraps the error of fn, if that counted as a
+//     failure;
+//   - the error of fn otherwise.
 //
-// The context of fn ends with ctx; a trial's also after TrialTimeout. When fn
-// panics or ends its goroutine, that goes on after the breaker was told.
+// The context of fn ends with ctx and, for a trial, after TrialTimeout. A panic
+// or Goexit in fn propagates after the breaker has recorded it.
 func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -53,14 +53,14 @@ func TestDo_Errors(t *testing.T) {
 		require.Equal(t, 2*time.Second, refused.RetryIn)
 		require.True(t, refused.NotSent())
 		require.Same(t, b, breaker.Of(err))
-		require.EqualError(t, err, "call bank: the circuit breaker is open: not asked, ask again in 2s")
+		require.EqualError(t, err, "call bank: the circuit breaker is open: not sent, retry in 2s")
 
 		require.Nil(t, breaker.Of(errDown))
 		require.Nil(t, breaker.Of(nil))
 	})
 }
 
-// What callers are cancelled by is never the dependency's fault: every deploy would
+// Cancellation by the caller is not a failure. Otherwise every deploy would
 // open every breaker.
 func TestDo_CallerCancels(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestDo_CallerCancels(t *testing.T) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			err := b.Do(ctx, func(ctx context.Context) error {
 				cancel(errors.New("drain"))
-				return context.Cause(ctx) // says nothing of a cancellation
+				return context.Cause(ctx) // does not wrap context.Canceled
 			})
 			require.EqualError(t, err, "drain")
 			require.Nil(t, breaker.Of(err))
@@ -94,7 +94,7 @@ func TestDo_CallersDeadline(t *testing.T) {
 		want     breaker.State
 	}{
 		{name: "LittleTimeLeft", left: 10 * time.Millisecond, want: breaker.Closed},
-		{name: "TimeEnough", left: time.Second, want: breaker.Open},
+		{name: "EnoughTime", left: time.Second, want: breaker.Open},
 		{name: "AlwaysEnough", patience: -1, left: 10 * time.Millisecond, want: breaker.Open},
 	}
 	for _, tt := range tests {
@@ -121,7 +121,7 @@ func hangs(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func TestDo_WhatCounts(t *testing.T) {
+func TestDo_Classification(t *testing.T) {
 	t.Parallel()
 
 	errNotFound := errors.New("not found")
@@ -131,9 +131,9 @@ func TestDo_WhatCounts(t *testing.T) {
 		want breaker.State // after one failure before and after each
 	}{
 		{name: "Failure", err: errDown, want: breaker.Open},
-		{name: "AnswerCountsAnew", err: errNotFound, want: breaker.Closed},
+		{name: "AnswerResetsCount", err: errNotFound, want: breaker.Closed},
 		{name: "AnotherBreakerIsOpen", err: fmt.Errorf("log in: %w", breaker.ErrOpen), want: breaker.Open},
-		{name: "NotEvenAsked", err: notSent{errNotFound}, want: breaker.Open},
+		{name: "NotSent", err: notSent{errNotFound}, want: breaker.Open},
 		{name: "Refused", err: breaker.Refused(errDown), want: breaker.Open},
 	}
 	for _, tt := range tests {
@@ -163,8 +163,8 @@ type notSent struct{ error }
 func (notSent) NotSent() bool   { return true }
 func (n notSent) Unwrap() error { return n.error }
 
-// Case P9: a call panics, or ends its goroutine. The breaker was told: nothing is
-// stuck, and no poisonous message opens it.
+// Case P9: a call panics or exits its goroutine. The breaker does not get
+// stuck, and a poison message does not open it.
 func TestDo_PanicAndGoexit(t *testing.T) {
 	t.Parallel()
 
@@ -179,7 +179,7 @@ func TestDo_PanicAndGoexit(t *testing.T) {
 		open(t, b)
 		time.Sleep(b.RetryIn() + 1)
 		exit(b)
-		require.Equal(t, breaker.Open, b.State(), "the trial has shown nothing good")
+		require.Equal(t, breaker.Open, b.State(), "an aborted trial fails")
 		time.Sleep(b.RetryIn() + 1)
 		require.Panics(t, func() { _ = b.Do(t.Context(), func(context.Context) error { panic("poison") }) })
 		require.Equal(t, breaker.Open, b.State())

@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// ErrOpen is wrapped by the error of a call that was refused: the breaker is
-// open, or tries whether it may close, or the retry budget is spent.
+// ErrOpen is wrapped by the error of a rejected call: the breaker is open, a
+// trial is in progress, or the retry budget is spent.
 var ErrOpen = errors.New("the circuit breaker is open")
 
 // ErrBudget is wrapped by the error of a retry that the [Budget] had no token for.
 var ErrBudget = errors.New("the retry budget is spent")
 
-// ErrRefused is wrapped by [Breaker.Cause] when the dependency refused our
-// credentials again and again: a person has to look at them.
+// ErrRefused is wrapped by [Breaker.Cause] when the dependency repeatedly
+// refused the credentials. An operator must check them.
 var ErrRefused = errors.New("credentials refused")
 
-// Why a trial failed that gave no error.
+// Causes for a trial that failed without returning an error.
 var (
-	errHung    = errors.New("the trial does not end")
+	errHung    = errors.New("the trial timed out")
 	errAborted = errors.New("the trial panicked, or its goroutine ended")
 )
 
-// OpenError is the error of a call that was refused. The dependency was not
-// asked, so no attempt is spent; errors.Is(err, [ErrOpen]) is true.
+// OpenError is the error of a rejected call. Nothing was sent, so no attempt is
+// spent. It matches [ErrOpen].
 type OpenError struct {
 	Breaker *Breaker
-	RetryIn time.Duration // about when to ask again
+	RetryIn time.Duration // approximate time until a retry is useful
 	Err     error         // [ErrBudget] if that was the reason, else nil
 }
 
@@ -36,15 +36,15 @@ func (e *OpenError) Error() string {
 	if e.Err != nil {
 		reason = e.Err
 	}
-	return fmt.Sprintf("call %s: %s: not asked, ask again in %s", e.Breaker.Name(), reason, e.RetryIn.Round(time.Millisecond))
+	return fmt.Sprintf("call %s: %s: not sent, retry in %s", e.Breaker.Name(), reason, e.RetryIn.Round(time.Millisecond))
 }
 
-// Is makes every OpenError an [ErrOpen].
+// Is reports whether target is [ErrOpen].
 func (e *OpenError) Is(target error) bool { return target == ErrOpen }
 
 func (e *OpenError) Unwrap() error { return e.Err }
 
-// NotSent reports that the dependency has seen nothing of the call.
+// NotSent returns true: the call did not reach the dependency.
 func (e *OpenError) NotSent() bool { return true }
 
 // FailureError is the error of a call that counted as a failure of the dependency.
@@ -59,8 +59,8 @@ func (e *FailureError) Unwrap() error { return e.Err }
 func (e *OpenError) about() *Breaker    { return e.Breaker }
 func (e *FailureError) about() *Breaker { return e.Breaker }
 
-// Of returns the breaker that err, or an error it wraps, is about: the outermost
-// [OpenError] or [FailureError]. Nil if there is none.
+// Of returns the breaker of the outermost [OpenError] or [FailureError] in the
+// chain of err, or nil.
 func Of(err error) *Breaker {
 	var of interface{ about() *Breaker }
 	if errors.As(err, &of) {
@@ -69,8 +69,8 @@ func Of(err error) *Breaker {
 	return nil
 }
 
-// Refused marks err as a refusal of our credentials: no failure, but many in a
-// row are no fault of the messages. Refused(nil) is nil.
+// Refused marks err as a credential refusal. Refusals are counted separately
+// from failures; see [Config.Refusals]. Refused(nil) is nil.
 func Refused(err error) error {
 	if err == nil {
 		return nil
@@ -88,7 +88,8 @@ func isRefused(err error) bool {
 	return errors.As(err, &r)
 }
 
-// isNotSent reports an error that says the dependency has seen nothing.
+// isNotSent reports whether err states that the call did not reach the
+// dependency.
 func isNotSent(err error) bool {
 	var n interface{ NotSent() bool }
 	return errors.As(err, &n) && n.NotSent()

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 )
 
-// Three failures in a row, and the bank is left alone.
+// After three consecutive failures, the breaker rejects calls to the bank.
 func ExampleBreaker_Do() {
 	bank := breaker.New("bank", breaker.Config{OpenFor: time.Minute})
 	charge := func(context.Context) error { return errors.New("connection reset") }
@@ -23,6 +23,6 @@ func ExampleBreaker_Do() {
 	// connection reset false
 	// connection reset false
 	// connection reset false
-	// call bank: the circuit breaker is open: not asked, ask again in 1m0s true
+	// call bank: the circuit breaker is open: not sent, retry in 1m0s true
 	// bank is open
 }

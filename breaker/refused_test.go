@@ -13,8 +13,9 @@ import (
 
 func refuses(context.Context) error { return breaker.Refused(errDown) }
 
-// A rotated secret must not empty a topic into the dead letters: after five
-// refusals in a row they are the dependency's failure, until somebody has helped.
+// A rotated secret must not turn a whole topic into dead letters. After five
+// consecutive refusals, they count as a dependency failure until the
+// credentials are fixed.
 func TestRefused_ManyInARow(t *testing.T) {
 	t.Parallel()
 
@@ -36,7 +37,7 @@ func TestRefused_ManyInARow(t *testing.T) {
 		require.Equal(t, breaker.Open, b.State())
 		require.ErrorIs(t, b.Cause(), breaker.ErrRefused)
 		require.EqualError(t, b.Cause(), "credentials refused 5 times in a row: down")
-		require.Same(t, b, breaker.Of(inFlight.Done(t.Context(), breaker.Refused(errDown))), "one more of them")
+		require.Same(t, b, breaker.Of(inFlight.Done(t.Context(), breaker.Refused(errDown))), "a refusal of a call in progress")
 		require.Equal(t, "credentials refused", b.Stats().LastError)
 		require.EqualValues(t, 10, b.Stats().Denied)
 		require.Zero(t, b.Stats().Failures)
@@ -50,15 +51,15 @@ func TestRefused_ManyInARow(t *testing.T) {
 		time.Sleep(30*time.Second + 1)
 		require.NoError(t, b.Do(t.Context(), succeeds))
 		require.Equal(t, breaker.Closed, b.State())
-		require.Nil(t, breaker.Of(b.Do(t.Context(), refuses)), "counted anew")
+		require.Nil(t, breaker.Of(b.Do(t.Context(), refuses)), "the count was reset")
 		open(t, b)
-		require.Equal(t, 2*time.Second, b.RetryIn(), "this is another trouble")
+		require.Equal(t, 2*time.Second, b.RetryIn(), "ordinary failures use OpenFor")
 		require.NotErrorIs(t, b.Cause(), breaker.ErrRefused)
 	})
 }
 
-// Answers and refusals from before it opened are not among those in a row.
-func TestRefused_FromBefore(t *testing.T) {
+// Calls that started before the breaker opened do not affect the refusal count.
+func TestRefused_StaleCalls(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {

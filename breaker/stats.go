@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// Stats is what a breaker has seen since it was made.
+// Stats holds the state of a breaker and its counters since creation.
 type Stats struct {
 	Name  string
 	State State
 	Since time.Time // when the state last changed
 
-	Calls    uint64 // let through, trials among them
-	Failures uint64 // of those
-	Denied   uint64 // of those: our credentials were refused
-	Refused  uint64 // not let through
+	Calls    uint64 // admitted calls, including trials
+	Failures uint64 // admitted calls that failed
+	Denied   uint64 // admitted calls whose credentials were refused
+	Refused  uint64 // calls that the breaker rejected
 	Trials   uint64
 	Opened   uint64 // how often it opened, failed trials not counted
 
-	// LastError is what kind the last failure was of: "timeout", "credentials
-	// refused", what its method Kind() string says, or the type at its root.
+	// LastError classifies the last failure: "timeout", "credentials refused",
+	// the result of its method Kind() string, or the type of its root cause.
 	LastError string
 }
 
@@ -34,7 +34,7 @@ func (b *Breaker) Stats() Stats {
 	return s
 }
 
-// kind tells failures apart without their texts: these may say too much.
+// kind classifies a failure without its text, which may contain secrets.
 func kind(err error) string {
 	var kinder interface{ Kind() string }
 	var timeout interface{ Timeout() bool }

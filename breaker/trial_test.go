@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case P4: a dependency is down for ten minutes while a hundred callers want
-// something of it all the time. It sees a trial now and then, one at a time, and is
-// used again from the first one that it answers.
+// Case P4: a dependency is down for ten minutes under constant load from a
+// hundred callers. It receives only single trials, and traffic resumes after
+// the first successful one.
 func TestTrial_LongOutage(t *testing.T) {
 	t.Parallel()
 
@@ -77,7 +77,7 @@ func TestTrial_WaitGrowsWithJitter(t *testing.T) {
 			for _, most := range []time.Duration{4, 8, 16, 30, 30, 30} {
 				time.Sleep(b.RetryIn() + 1)
 				require.Zero(t, b.RetryIn())
-				require.Equal(t, breaker.Open, b.State(), "until somebody tries")
+				require.Equal(t, breaker.Open, b.State(), "open until a trial starts")
 				require.ErrorIs(t, b.Do(t.Context(), fails), errDown)
 				require.LessOrEqual(t, b.RetryIn(), most*time.Second)
 				require.GreaterOrEqual(t, b.RetryIn(), most*time.Second/2)
@@ -86,11 +86,11 @@ func TestTrial_WaitGrowsWithJitter(t *testing.T) {
 			time.Sleep(b.RetryIn() + 1)
 			require.NoError(t, b.Do(t.Context(), succeeds))
 		}
-		require.Greater(t, len(waits), 500, "many services must not try in step")
+		require.Greater(t, len(waits), 500, "jitter must spread the trials")
 	})
 }
 
-// A trial that never ends must not keep the breaker half-open for ever.
+// A trial that never ends must not keep the breaker half-open forever.
 func TestTrial_Hangs(t *testing.T) {
 	t.Parallel()
 
@@ -111,14 +111,14 @@ func TestTrial_Hangs(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Zero(t, b.RetryIn())
 		<-changed
-		require.Equal(t, "the trial does not end", b.Stats().LastError)
+		require.Equal(t, "the trial timed out", b.Stats().LastError)
 		second, err := b.Start()
 		require.NoError(t, err)
 		require.True(t, second.Trial())
 
 		require.NoError(t, hung.Done(t.Context(), nil))
-		require.Equal(t, breaker.HalfOpen, b.State(), "its late answer says nothing")
-		require.ErrorIs(t, b.Do(t.Context(), succeeds), breaker.ErrOpen, "the second one is still out")
+		require.Equal(t, breaker.HalfOpen, b.State(), "the late answer is ignored")
+		require.ErrorIs(t, b.Do(t.Context(), succeeds), breaker.ErrOpen, "the second trial is still in progress")
 		require.NoError(t, second.Done(t.Context(), nil))
 		require.Equal(t, breaker.Closed, b.State())
 		require.ErrorIs(t, hung.Done(t.Context(), errDown), errDown)
@@ -126,7 +126,7 @@ func TestTrial_Hangs(t *testing.T) {
 	})
 }
 
-func TestTrial_HangingFunctionIsToldToEnd(t *testing.T) {
+func TestTrial_HangingFunctionIsCancelled(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -141,8 +141,7 @@ func TestTrial_HangingFunctionIsToldToEnd(t *testing.T) {
 	})
 }
 
-// A caller that goes away during its trial has learned nothing: the breaker
-// neither closes nor waits again.
+// A cancelled trial neither closes the breaker nor starts a new open period.
 func TestTrial_Cancelled(t *testing.T) {
 	t.Parallel()
 
@@ -162,7 +161,7 @@ func TestTrial_Cancelled(t *testing.T) {
 			require.ErrorIs(t, <-result, context.Canceled)
 			<-changed
 			require.Equal(t, breaker.HalfOpen, b.State())
-			require.Zero(t, b.RetryIn(), "the next one may go")
+			require.Zero(t, b.RetryIn(), "the next trial may start")
 		}
 		require.Equal(t, opened, b.ClosedAt())
 		require.NoError(t, b.Do(t.Context(), succeeds))
@@ -170,8 +169,9 @@ func TestTrial_Cancelled(t *testing.T) {
 	})
 }
 
-// A call from before the breaker opened ends later: it was an answer of before.
-func TestTrial_AnswersFromBefore(t *testing.T) {
+// Results of calls that started before the breaker opened do not change its
+// state.
+func TestTrial_StaleCalls(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestTrial_AnswersFromBefore(t *testing.T) {
 	})
 }
 
-// What the dependency asked for while it was down is over once it answers.
+// A successful trial clears the hold.
 func TestHoldUntil_AnsweredMeanwhile(t *testing.T) {
 	t.Parallel()
 
@@ -230,7 +230,7 @@ func TestHoldUntil(t *testing.T) {
 		want time.Duration
 	}{
 		{name: "Longer", hold: time.Minute, want: time.Minute},
-		{name: "ShorterThanItWaitsAnyway", hold: time.Second, want: 2 * time.Second},
+		{name: "ShorterThanOpenFor", hold: time.Second, want: 2 * time.Second},
 		{name: "Past", hold: -time.Hour, want: 2 * time.Second},
 		{name: "Bounded", hold: 1000 * time.Hour, want: 5 * time.Minute},
 	}
@@ -244,14 +244,14 @@ func TestHoldUntil(t *testing.T) {
 					hold := func() { b.HoldUntil(time.Now().Add(tt.hold)) }
 					if first {
 						hold()
-						require.Zero(t, b.RetryIn(), "it opens nothing")
+						require.Zero(t, b.RetryIn(), "a hold does not open the breaker")
 						require.NoError(t, b.Do(t.Context(), succeeds))
 					}
 					open(t, b)
 					if !first {
 						hold()
 					}
-					b.HoldUntil(time.Now()) // takes nothing back
+					b.HoldUntil(time.Now()) // must not shorten the hold
 					require.Equal(t, tt.want, b.RetryIn())
 					time.Sleep(tt.want - time.Nanosecond)
 					require.ErrorIs(t, b.Do(t.Context(), succeeds), breaker.ErrOpen)
@@ -259,7 +259,7 @@ func TestHoldUntil(t *testing.T) {
 					require.NoError(t, b.Do(t.Context(), succeeds))
 
 					open(t, b)
-					require.Equal(t, 2*time.Second, b.RetryIn(), "it was for that time only")
+					require.Equal(t, 2*time.Second, b.RetryIn(), "the hold applies to one outage")
 				})
 			})
 		}

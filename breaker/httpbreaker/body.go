@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// body is the body of an answer: its end is the end of the exchange.
+// body is a response body that finishes its exchange on EOF, error or Close.
 type body struct {
 	io.ReadCloser
 	x *exchange
@@ -33,7 +33,7 @@ func (b *body) Close() error {
 	return err
 }
 
-// upgraded is a connection that speaks another protocol from now on.
+// upgraded is the connection of a 101 Switching Protocols response.
 type upgraded struct {
 	io.ReadWriteCloser
 	x *exchange
@@ -45,7 +45,7 @@ func (u *upgraded) Close() error {
 	return err
 }
 
-// upload is the body of a request that may fail to be read.
+// upload is a request body that records whether a read failed.
 type upload struct {
 	io.ReadCloser
 	failed atomic.Bool

@@ -12,24 +12,24 @@ import (
 	"github.com/semel-go/semel/breaker"
 )
 
-// dependency is what is kept for each name.
+// dependency holds the breaker and the retry budget of one name.
 type dependency struct {
 	breaker *breaker.Breaker
 	budget  *breaker.Budget
-	pinned  bool // somebody holds the breaker: there must be no second one
+	pinned  bool // a caller holds the breaker, so it must not be evicted
 }
 
-// breakers are the dependencies by name. They are bounded: hosts may come from
-// messages.
+// breakers holds the dependencies by name. Their number is bounded, because
+// host names may come from messages.
 type breakers struct {
 	cfg Config
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	byName map[string]*dependency
-	others *dependency // of the names there is no room for
+	others *dependency // shared by the names beyond MaxBreakers
 }
 
-// othersName is the name of the breaker that they share.
+// othersName is the name of the shared breaker.
 const othersName = "(others)"
 
 func (bs *breakers) of(name string, pin bool) *dependency {
@@ -37,7 +37,7 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 	defer bs.mu.Unlock()
 	d := bs.byName[name]
 	if d == nil {
-		if len(bs.byName) >= bs.cfg.MaxBreakers && !bs.forgetOne() && !pin {
+		if len(bs.byName) >= bs.cfg.MaxBreakers && !bs.evictOne() && !pin {
 			if bs.others == nil {
 				bs.others = bs.newDependency(othersName)
 			}
@@ -50,9 +50,9 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 	return d
 }
 
-// forgetOne makes room: any one that is closed is as good as new. It is called with
-// mu held.
-func (bs *breakers) forgetOne() bool {
+// evictOne removes a closed, unpinned breaker, which is cheap to recreate. It
+// is called with mu held.
+func (bs *breakers) evictOne() bool {
 	for name, d := range bs.byName {
 		if !d.pinned && d.breaker.State() == breaker.Closed {
 			delete(bs.byName, name)
@@ -79,18 +79,18 @@ func (bs *breakers) newDependency(name string) *dependency {
 	return d
 }
 
-// log tells people, once for each outage.
+// log logs the start and the end of an outage, but not its trials.
 func (bs *breakers) log(b *breaker.Breaker, from, to breaker.State) {
 	ctx, logger := context.Background(), bs.cfg.Logger.With(slog.String("breaker", b.Name()))
 	switch cause := b.Cause(); {
 	case to == breaker.Open && errors.Is(cause, breaker.ErrRefused):
 		if from == breaker.Closed {
-			logger.ErrorContext(ctx, "requests wait: our credentials are refused, somebody must look at them", slog.Any("error", cause))
+			logger.ErrorContext(ctx, "circuit breaker opened: credentials refused", slog.Any("error", cause))
 		}
 	case from == breaker.Closed:
-		logger.WarnContext(ctx, "requests wait: the host is left alone but for single trials", slog.Any("error", cause))
+		logger.WarnContext(ctx, "circuit breaker opened: host unavailable", slog.Any("error", cause))
 	case to == breaker.Closed:
-		logger.InfoContext(ctx, "requests go out again")
+		logger.InfoContext(ctx, "circuit breaker closed")
 	}
 }
 

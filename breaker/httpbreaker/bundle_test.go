@@ -20,7 +20,7 @@ type testBundle struct {
 	client    *http.Client
 	breaker   *breaker.Breaker
 	url       string
-	logged    *strings.Builder // read it when nothing runs
+	logged    *strings.Builder // not safe to read during a request
 }
 
 // setup starts a server and makes a transport to it.
@@ -74,10 +74,10 @@ func answer(status int, header ...string) http.HandlerFunc {
 	}
 }
 
-// soon has a trial soon.
+// soon allows a trial after one millisecond.
 var soon = breaker.Config{OpenFor: time.Millisecond, OpenMax: time.Millisecond, RefusedFor: time.Millisecond}
 
-// mayTry waits until a trial may go.
+// mayTry waits until a trial may start.
 func (b *testBundle) mayTry(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool { return b.breaker.RetryIn() == 0 }, time.Minute, time.Millisecond)

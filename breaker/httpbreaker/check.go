@@ -9,15 +9,18 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Check returns nil for an answer 2xx, whose body is the caller's to read and close.
-// Of any other it reads and closes the body, and returns a [StatusError]
+// Check returns nil for a 2xx or 101 response, whose body the caller must read
+// and close. For any other response it reads and closes the body, and returns a
+// [StatusError]:
 //
-//   - that may be tried again for 408, 409, 425, 429 and 5xx, when Retry-After says
-//     so if it does ([handler.RetryAfter], 24 hours at most); for 429 and 5xx but
-//     501 and 505 in a [breaker.FailureError], if a [Transport] sent the request,
-//     and for these 5xx marked by [handler.Unavailable];
-//   - marked by [handler.Permanent] for all else, redirects included; but 401 and
-//     403 as a [breaker.FailureError] while so many of them keep the breaker open.
+//   - 408, 409, 425, 429 and 5xx are retryable. A Retry-After header sets the
+//     delay ([handler.RetryAfter]), at most 24 hours.
+//   - 429 and 5xx except 501 and 505 are wrapped in a [breaker.FailureError] if
+//     a [Transport] sent the request. These 5xx are also marked by
+//     [handler.Unavailable].
+//   - 401 and 403 are wrapped in a [breaker.FailureError] while the breaker is
+//     not closed.
+//   - All others, including redirects, are marked by [handler.Permanent].
 //
 // A stored answer (see the package documentation) is neither a FailureError nor
 // marked as unavailable.
@@ -26,16 +29,16 @@ func Check(resp *http.Response) error {
 	if isSuccess(status) {
 		return nil
 	}
-	said := statusError(resp)
-	var err error = said
-	failed := isFailure(status) && !said.replayed
+	statusErr := statusError(resp)
+	var err error = statusErr
+	failed := isFailure(status) && !statusErr.replayed
 	if x := exchangeOf(resp); x != nil {
 		failed = x.failed || x.refused && x.breaker.State() != breaker.Closed
 		if failed {
 			err = &breaker.FailureError{Breaker: x.breaker, Err: err}
 		}
 	}
-	said.Body = excerpt(resp.Body)
+	statusErr.Body = excerpt(resp.Body)
 	if !failed && !isRetryable(status) {
 		return handler.Permanent(err)
 	}
@@ -48,8 +51,8 @@ func Check(resp *http.Response) error {
 	return err
 }
 
-// excerpt reads the beginning of a body. It reads on so that its connection can be
-// used again, if that is not much.
+// excerpt returns the beginning of a body and closes it. It drains a small body
+// so that the connection can be reused.
 func excerpt(body io.ReadCloser) []byte {
 	if body == nil {
 		return nil
@@ -61,13 +64,13 @@ func excerpt(body io.ReadCloser) []byte {
 	return beginning
 }
 
-// isSuccess includes 101: the answer is a connection then.
+// isSuccess includes 101, whose body is the upgraded connection.
 func isSuccess(status int) bool {
 	return status/100 == 2 || status == http.StatusSwitchingProtocols
 }
 
-// isFailure reports a status that says the host does not do its part. 501 and 505
-// say that it never will what was asked.
+// isFailure reports whether status counts against the host. 501 and 505 only
+// mean that the host does not support this request.
 func isFailure(status int) bool {
 	switch status {
 	case http.StatusTooManyRequests:

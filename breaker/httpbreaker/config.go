@@ -11,25 +11,25 @@ import (
 
 // Config configures a [Transport]. The zero value is ready to use.
 type Config struct {
-	// Base sends the requests. Defaults to a clone of [http.DefaultTransport] with
-	// ConnectTimeout. One that is given keeps its own life.
+	// Base sends the requests. Defaults to a clone of [http.DefaultTransport]
+	// with ConnectTimeout. The caller keeps ownership of a custom Base.
 	Base http.RoundTripper
 
 	// ConnectTimeout bounds connecting, and the TLS handshake after it, of the
 	// default Base. Defaults to 3 s; negative: none.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout bounds a request from its start to the end of the answer's
-	// body. Defaults to 10 s; negative: only the context of the request does.
+	// RequestTimeout bounds a request from its start to the end of the response
+	// body. Defaults to 10 s; negative: only the request's context applies.
 	RequestTimeout time.Duration
 
-	// Name tells which breaker a request belongs to. Defaults to the host of its
-	// URL: in lower case, with the port unless it is the scheme's own.
+	// Name selects the breaker of a request. Defaults to the lower-case host of
+	// its URL, with the port unless that is the scheme's default.
 	Name func(req *http.Request) string
 
-	// MaxBreakers bounds how many there are. Beyond, one that is closed and was not
-	// asked for by name is forgotten; if there is none, new names share one.
-	// Defaults to 1000.
+	// MaxBreakers limits the number of breakers. At the limit, a closed breaker
+	// that [Transport.Breaker] never returned is evicted. If there is none, new
+	// names share one breaker. Defaults to 1000.
 	MaxBreakers int
 
 	// Breaker configures each breaker.
@@ -39,11 +39,10 @@ type Config struct {
 	// second and later attempts take a token.
 	Budget breaker.BudgetConfig
 
-	// OnChange is told of each change of state. It must be quick.
+	// OnChange is called for each state change. It must return quickly.
 	OnChange func(b *breaker.Breaker, from, to breaker.State)
 
-	// Logger is told when a breaker opens, and closes again. Defaults to
-	// [slog.Default].
+	// Logger logs when a breaker opens and closes. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

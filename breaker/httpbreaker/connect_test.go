@@ -49,7 +49,8 @@ func listen(t *testing.T, serve func(net.Conn)) (url string) {
 	return "http://" + l.Addr().String()
 }
 
-// What was certainly not sent says so: the ledger of calls may go on at once.
+// An error reports when the request was certainly not sent, so that the call
+// ledger can retry immediately.
 func TestNotSent(t *testing.T) {
 	t.Parallel()
 
@@ -65,7 +66,7 @@ func TestNotSent(t *testing.T) {
 			require.NoError(t, l.Close())
 			return "http://" + l.Addr().String()
 		}},
-		{name: "UnknownHost", want: true, url: func(*testing.T) string { return "http://nobody.invalid" }},
+		{name: "UnknownHost", want: true, url: func(*testing.T) string { return "http://unknown.invalid" }},
 		{name: "NoTLS", want: true, url: func(*testing.T) string { return strings.Replace(refusing, "http:", "https:", 1) }},
 		{name: "UntrustedCertificate", want: true, url: func(t *testing.T) string {
 			server := httptest.NewUnstartedServer(answer(200))
@@ -95,8 +96,8 @@ func TestNotSent(t *testing.T) {
 	}
 }
 
-// A base that does not tell net/http's traces may have sent anything.
-func TestNotSent_BaseThatTellsNothing(t *testing.T) {
+// A base transport without httptrace support may have sent the request.
+func TestNotSent_BaseWithoutTracing(t *testing.T) {
 	t.Parallel()
 
 	b := setupURL(t, "http://bank", httpbreaker.Config{Base: roundTrip(func(*http.Request) (*http.Response, error) {
@@ -107,7 +108,7 @@ func TestNotSent_BaseThatTellsNothing(t *testing.T) {
 	require.Same(t, b.breaker, breaker.Of(err))
 
 	b = setupURL(t, "http://bank", httpbreaker.Config{Base: roundTrip(func(*http.Request) (*http.Response, error) {
-		return nil, nil //nolint:nilnil // what a broken one may do
+		return nil, nil //nolint:nilnil // simulates a broken transport
 	})})
 	_, err = b.transport.RoundTrip(httptest.NewRequest(http.MethodGet, "http://bank/", nil))
 	require.Same(t, b.breaker, breaker.Of(err))
@@ -118,7 +119,7 @@ type roundTrip func(*http.Request) (*http.Response, error)
 func (f roundTrip) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
 // A request that cannot be sent is the message's fault.
-func TestRoundTrip_ImpossibleRequest(t *testing.T) {
+func TestRoundTrip_InvalidRequest(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, answer(200), httpbreaker.Config{})
@@ -134,7 +135,7 @@ func TestRoundTrip_ImpossibleRequest(t *testing.T) {
 	require.NoError(t, b.post(t))
 }
 
-// The body to send cannot be read: the host is not to blame.
+// An unreadable request body does not count against the host.
 func TestRoundTrip_BrokenUpload(t *testing.T) {
 	t.Parallel()
 
@@ -162,7 +163,7 @@ func TestRoundTrip_HangingHost(t *testing.T) {
 					_, _ = conn.Read(make([]byte, 1024))
 					_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nbegin")
 				}
-				_, _ = io.Copy(io.Discard, conn) // until the client has enough
+				_, _ = io.Copy(io.Discard, conn) // until the client disconnects
 			})
 			if at == "Connect" {
 				url = strings.Replace(url, "http:", "https:", 1) // the handshake hangs
@@ -170,7 +171,7 @@ func TestRoundTrip_HangingHost(t *testing.T) {
 			b := setupURL(t, url, httpbreaker.Config{RequestTimeout: time.Second})
 			for range 3 {
 				err := b.post(t)
-				require.ErrorContains(t, err, "no whole answer in time")
+				require.ErrorContains(t, err, "no complete response within the timeout")
 				require.True(t, handler.IsUnavailable(err))
 				require.Same(t, b.breaker, breaker.Of(err))
 				require.Equal(t, at == "Connect", isNotSent(err))
@@ -208,10 +209,11 @@ func TestRoundTrip_ResetInTheMiddle(t *testing.T) {
 		require.False(t, isNotSent(err))
 		require.Same(t, b.breaker, breaker.Of(err))
 	}
-	require.Equal(t, breaker.Open, b.breaker.State(), "headers alone are no answer")
+	require.Equal(t, breaker.Open, b.breaker.State(), "headers alone are not a success")
 }
 
-// What its caller cancels is no failure, neither before nor behind the headers.
+// Cancellation by the caller is not a failure, before or after the headers
+// arrive.
 func TestRoundTrip_CallerCancels(t *testing.T) {
 	t.Parallel()
 
@@ -241,8 +243,8 @@ func TestRoundTrip_CallerCancels(t *testing.T) {
 	}
 }
 
-// Case P4: a hundred at once want a host that is down: three requests have shown it,
-// and it is spared all the others.
+// Case P4: a hundred callers use a host that is down. After three failed
+// requests, no further request reaches it.
 func TestRoundTrip_ManyAtOnce(t *testing.T) {
 	t.Parallel()
 

@@ -13,36 +13,39 @@
 //	}
 //	defer resp.Body.Close()
 //
-// # What counts
+// # Failures
 //
-// The breaker of a host opens after three failures in a row: no connection, TLS, a
-// reset, no whole answer within RequestTimeout, status 429, or 5xx but 501 and 505.
-// Every other answer shows that it does its part, once its body is read or closed.
-// Answers 401 and 403 are counted apart: five in a row open it too, and somebody
-// has to look. What its caller cancels counts as nothing.
+// The breaker of a host opens after three consecutive failures. Failures are
+// connection and TLS errors, resets, an incomplete response after
+// RequestTimeout, status 429, and 5xx except 501 and 505. Status 401 and 403
+// are counted separately: five in a row also open the breaker, and an operator
+// must check the credentials. Any other response counts as a success once its
+// body is read or closed. A request that the caller cancels is not counted.
 //
 // A stored answer concerns one idempotency key and is no failure of the host. The header
 // "Idempotent-Replayed: true" marks it. While the breaker is closed, a 500 in answer to a
 // repeat by the ledger of calls does not count either.
 //
-// A Retry-After with 429 or 5xx keeps an open breaker from trying before.
+// A Retry-After header on 429 or 5xx postpones the next trial of an open
+// breaker.
 //
-// # What is not done
+// # Resending and redirects
 //
-// Nothing is sent twice. net/http resends a POST by itself when a connection that
-// it reuses turns out dead and the request has a header Idempotency-Key or
-// X-Idempotency-Key; the call ledger would not know. Our transport writes that
-// header in lower case, which is the same to every server (HTTP/2 knows no
-// other) and different to net/http, and to a [Config.Base] of yours that looks
-// for it. What net/http knows to be unsent, and GET and HEAD, it may still resend.
+// The transport does not resend requests. After a reused connection fails,
+// net/http normally resends a POST that has an Idempotency-Key or
+// X-Idempotency-Key header. The call ledger would miss that attempt, so the
+// transport hides these headers from net/http by writing their names in lower
+// case. Servers ignore the case, but a custom [Config.Base] must look up the
+// lower-case name. GET, HEAD and requests known to be unsent may still be
+// resent.
 //
-// Redirects are not followed: a RoundTripper does not, and [Transport.Client]
-// hands them back. A client of your own follows them unless its CheckRedirect
-// refuses; each hop is then a request of its own.
+// [Transport.Client] returns redirects instead of following them. Your own
+// client follows them unless its CheckRedirect refuses, and each hop then
+// counts as a separate request.
 //
 // # Secrets
 //
-// Our errors name method, host and path, never the query, a header or a body. A
-// client of net/http puts its whole URL in front of them: a secret does not
-// belong there.
+// Errors of this package name method, host and path, never the query, a header
+// or a body. An [net/http.Client] adds the full URL to them, so keep secrets
+// out of URLs.
 package httpbreaker

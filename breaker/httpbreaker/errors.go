@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// RequestError is the error of a request that got no answer, or not the whole of it.
+// RequestError is the error of a request whose response is missing or
+// incomplete.
 type RequestError struct {
 	Target
 	Err     error
@@ -17,17 +18,18 @@ type RequestError struct {
 func (e *RequestError) Error() string { return e.String() + ": " + e.Err.Error() }
 func (e *RequestError) Unwrap() error { return e.Err }
 
-// NotSent reports that no byte was written: there was no connection to write to.
+// NotSent reports whether the request failed before it had a connection, so
+// that no byte was written.
 func (e *RequestError) NotSent() bool { return e.notSent }
 
-// StatusError is the error of an answer that is no success.
+// StatusError is the error for a response with an unsuccessful status.
 type StatusError struct {
 	Target
 	StatusCode int
 
-	// Body is how the answer begins, at most 4 KB of it: often the reason. It is in
-	// no text of this error, since it may repeat what was sent; whoever knows what
-	// the provider writes there can add it.
+	// Body holds the first 4 KB of the response, which often give the reason.
+	// The error text omits it, because it may echo the request. Add it yourself
+	// if the provider's responses are safe to log.
 	Body []byte
 
 	replayed bool
@@ -41,7 +43,7 @@ func (e *StatusError) Error() string {
 	return text
 }
 
-// Kind is what [breaker.Stats] tell of it.
+// Kind returns the text for [breaker.Stats.LastError].
 func (e *StatusError) Kind() string { return fmt.Sprintf("status %d", e.StatusCode) }
 
 // HTTPStatusCode returns StatusCode, for packages that do not import this one.
@@ -61,7 +63,7 @@ func statusError(resp *http.Response) *StatusError {
 	}
 }
 
-// Target is where a request went, without what may be secret in it.
+// Target identifies a request without its query and credentials.
 type Target struct{ Method, Host, Path string }
 
 func targetOf(req *http.Request) Target {
@@ -79,15 +81,15 @@ func targetOf(req *http.Request) Target {
 	return t
 }
 
-// String is method, host and path.
+// String returns method, host and path.
 func (t Target) String() string { return strings.TrimSpace(t.Method + " " + t.Host + t.Path) }
 
-var errNoResponse = errors.New("the base transport returned neither an answer nor an error")
+var errNoResponse = errors.New("the base transport returned neither a response nor an error")
 
 // errTimeout ends a request after RequestTimeout.
 var errTimeout = timeoutError{}
 
 type timeoutError struct{}
 
-func (timeoutError) Error() string { return "no whole answer in time" }
+func (timeoutError) Error() string { return "no complete response within the timeout" }
 func (timeoutError) Timeout() bool { return true }

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A bank in maintenance is asked three times, then left alone.
+// Three 503 responses open the breaker of the bank.
 func ExampleTransport() {
 	bank := httpbreaker.New(httpbreaker.Config{
 		Logger: slog.New(slog.DiscardHandler),

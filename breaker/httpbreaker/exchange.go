@@ -15,11 +15,11 @@ import (
 	"github.com/semel-go/semel/internal/replay"
 )
 
-// exchange is one request and its answer. The call that it is to the breaker ends
-// with the answer's body: a host that sends headers and then stalls does not do its
-// part.
+// exchange is one request and its response. Its breaker call ends with the
+// response body, so that a host that stalls after the headers counts as
+// failing.
 type exchange struct {
-	caller  *http.Request // as it came
+	caller  *http.Request // the unmodified request
 	breaker *breaker.Breaker
 	call    *breaker.Call
 	upload  *upload // nil: its body cannot fail
@@ -28,12 +28,12 @@ type exchange struct {
 	cancel context.CancelCauseFunc
 	timer  *time.Timer // nil: no timeout
 
-	connecting, connected atomic.Bool // as net/http tells
-	answered, reading     atomic.Bool // the headers are here; somebody waits for the body
-	failed, refused       bool        // what the status meant
+	connecting, connected atomic.Bool // reported by httptrace
+	answered, reading     atomic.Bool // the headers have arrived; a Read of the body is in progress
+	failed, refused       bool        // classification of the status
 
-	over     sync.Once
-	err      error // of reading the body, once over
+	finished sync.Once
+	err      error // from reading the body; set by finish
 	returned bool
 }
 
@@ -57,8 +57,8 @@ func (x *exchange) begin(timeout time.Duration) *http.Request {
 	return out
 }
 
-// expire ends what takes too long. That nobody reads the body is no fault of who
-// sent it.
+// expire cancels the request at its timeout. A body that the caller is not
+// reading does not count against the host.
 func (x *exchange) expire() {
 	if x.answered.Load() && !x.reading.Load() {
 		_ = x.call.Done(x.caller.Context(), nil)
@@ -66,7 +66,7 @@ func (x *exchange) expire() {
 	x.cancel(errTimeout)
 }
 
-// stop lets go of what the exchange held.
+// stop releases the timer and the context.
 func (x *exchange) stop() {
 	if x.timer != nil {
 		x.timer.Stop()
@@ -74,7 +74,8 @@ func (x *exchange) stop() {
 	x.cancel(nil)
 }
 
-// unlessReturned is for a base that panics, or ends the goroutine.
+// unlessReturned aborts the call if the base transport panicked or called
+// Goexit.
 func (x *exchange) unlessReturned() {
 	if !x.returned {
 		x.call.Abort()
@@ -82,26 +83,27 @@ func (x *exchange) unlessReturned() {
 	}
 }
 
-// fail ends an exchange without an answer. Impossible: the request itself is at fault.
-func (x *exchange) fail(err error, impossible bool) error {
+// fail ends an exchange without a response. If invalid is set, the request
+// itself is at fault.
+func (x *exchange) fail(err error, invalid bool) error {
 	x.returned = true
 	defer x.stop()
 	e := x.describe(err)
 	e.notSent = x.connecting.Load() && !x.connected.Load()
 	switch {
 	case x.caller.Context().Err() != nil:
-	case impossible:
+	case invalid:
 		e.notSent = true
 		x.call.Withdraw()
 		return handler.Permanent(e)
 	case x.upload != nil && x.upload.failed.Load(), errors.Is(err, errLate):
-		x.call.Withdraw() // no fault of the host's
+		x.call.Withdraw() // not the host's fault
 		return e
 	}
-	return x.judge(e)
+	return x.recordError(e)
 }
 
-// answer looks at the headers, and leaves the rest to the body.
+// answer classifies the status and wraps the body, which finishes the exchange.
 func (x *exchange) answer(resp *http.Response) {
 	x.returned = true
 	if resp.Body == nil {
@@ -123,7 +125,7 @@ func (x *exchange) answer(resp *http.Response) {
 	case resp.StatusCode == http.StatusSwitchingProtocols:
 		_ = x.call.Done(ctx, nil)
 		if x.timer != nil {
-			x.timer.Stop() // it is a connection now
+			x.timer.Stop() // an upgraded connection has no timeout
 		}
 		if conn, ok := resp.Body.(io.ReadWriteCloser); ok {
 			resp.Body = &upgraded{ReadWriteCloser: conn, x: x}
@@ -141,22 +143,22 @@ func (x *exchange) answer(resp *http.Response) {
 // countFailure reports a failure status to the breaker. It returns false if the breaker
 // took it for a stored answer, which concerns one key and not the host.
 func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
-	said := statusError(resp)
-	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !said.replayed {
+	statusErr := statusError(resp)
+	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !statusErr.replayed {
 		x.breaker.HoldUntil(time.Now().Add(delay))
 	}
-	stored := said.replayed || replay.Suspected(ctx, said)
-	return breaker.Of(x.call.Done(ctx, said)) != nil || !stored
+	stored := statusErr.replayed || replay.Suspected(ctx, statusErr)
+	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored
 }
 
-// finish ends the exchange with the end of the answer, nil if it came whole or its
-// reader wants no more.
+// finish ends the exchange. err is nil if the body was read completely or
+// closed.
 func (x *exchange) finish(err error) error {
-	x.over.Do(func() {
+	x.finished.Do(func() {
 		if err == nil {
 			_ = x.call.Done(x.caller.Context(), nil)
 		} else {
-			x.err = x.judge(x.describe(err))
+			x.err = x.recordError(x.describe(err))
 		}
 		x.stop()
 	})
@@ -166,8 +168,8 @@ func (x *exchange) finish(err error) error {
 	return x.err
 }
 
-// judge ends the call with an error, and marks it as one for the engine.
-func (x *exchange) judge(e *RequestError) error {
+// recordError ends the call with e, and marks a counted failure as unavailable.
+func (x *exchange) recordError(e *RequestError) error {
 	err := x.call.Done(x.caller.Context(), e)
 	if breaker.Of(err) == x.breaker {
 		return handler.Unavailable(err)
@@ -175,7 +177,8 @@ func (x *exchange) judge(e *RequestError) error {
 	return err
 }
 
-// describe says whose error it is, and that it was the timeout if it was.
+// describe adds the target to err. It substitutes errTimeout if the timeout
+// cancelled the request.
 func (x *exchange) describe(err error) *RequestError {
 	if x.caller.Context().Err() == nil && errors.Is(context.Cause(x.ctx), errTimeout) {
 		err = errTimeout
@@ -185,7 +188,7 @@ func (x *exchange) describe(err error) *RequestError {
 
 type exchangeKey struct{}
 
-// exchangeOf finds the exchange of an answer that is no success.
+// exchangeOf returns the exchange of an unsuccessful response, or nil.
 func exchangeOf(resp *http.Response) *exchange {
 	if resp.Request == nil {
 		return nil

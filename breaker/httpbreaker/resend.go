@@ -5,10 +5,10 @@ import (
 	"net/http"
 )
 
-// sendOnce keeps net/http from resending a request that is not idempotent by its
-// method: it takes one of these headers for leave to do so, if it is written just
-// like this (Request.isReplayable). Servers do not mind how it is written. That the
-// body may be read again stays: what was certainly not written may be resent.
+// sendOnce keeps net/http from resending a request with a non-idempotent
+// method. Request.isReplayable recognizes idempotency headers only in canonical
+// case, while servers ignore case. GetBody stays, so an unsent request can
+// still be retried.
 func sendOnce(req *http.Request) {
 	switch req.Method {
 	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -20,7 +20,7 @@ func sendOnce(req *http.Request) {
 		if !ok {
 			continue
 		}
-		if !cloned { // the caller's is not ours to write to
+		if !cloned { // do not modify the caller's header
 			req.Header = maps.Clone(req.Header)
 			cloned = true
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A connection that is used again dies when the request has arrived: net/http sends
-// a POST with an idempotency key once more by itself, behind the ledger's back. A
-// plain transport is the control: it must show what we stop.
+// A reused connection closes after the request arrives. A plain transport, the
+// control, resends a POST with an idempotency key without the ledger's
+// knowledge. Transport must not.
 func TestResend_DeadReusedConnection(t *testing.T) {
 	t.Parallel()
 

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// longestDelay bounds what a Retry-After may ask for.
+// longestDelay caps Retry-After.
 const longestDelay = 24 * time.Hour
 
-// retryAfter reads the Retry-After of an answer: seconds, or a date. A date counts
-// from the answer's own one if there is one: their clock need not be ours.
+// retryAfter parses Retry-After as seconds or a date. A date is relative to the
+// Date header, if present, because the clocks may differ.
 func retryAfter(header http.Header, now time.Time) (delay time.Duration, ok bool) {
 	text := strings.TrimSpace(header.Get("Retry-After"))
 	if seconds, ok := parseSeconds(text); ok {
@@ -26,7 +26,7 @@ func retryAfter(header http.Header, now time.Time) (delay time.Duration, ok bool
 	return min(max(at.Sub(now), 0), longestDelay), true
 }
 
-// parseSeconds reads decimal digits, as many as there are.
+// parseSeconds parses any number of decimal digits, saturating at longestDelay.
 func parseSeconds(text string) (time.Duration, bool) {
 	if text == "" {
 		return 0, false

@@ -42,9 +42,9 @@ func TestCheck_Kinds(t *testing.T) {
 				require.Equal(t, !want.retryable, handler.IsPermanent(err))
 				require.Equal(t, want.counts && status != 429, handler.IsUnavailable(err))
 				require.Equal(t, want.counts, breaker.Of(err) == b.breaker)
-				var told *httpbreaker.StatusError
-				require.ErrorAs(t, err, &told)
-				require.Equal(t, status, told.StatusCode)
+				var statusErr *httpbreaker.StatusError
+				require.ErrorAs(t, err, &statusErr)
+				require.Equal(t, status, statusErr.StatusCode)
 				host := strings.TrimPrefix(b.url, "http://")
 				require.EqualError(t, err, strings.TrimSpace("POST "+host+"/charges: status "+strconv.Itoa(status)+" "+http.StatusText(status)))
 			}
@@ -73,7 +73,8 @@ func TestCheck_AnotherTransportsAnswer(t *testing.T) {
 	require.Equal(t, 7*time.Second, delay)
 }
 
-// Check leaves no body behind, and reads no more of it than a connection is worth.
+// Check closes the body of an unsuccessful response, and reads at most 64 KB of
+// it.
 func TestCheck_Body(t *testing.T) {
 	t.Parallel()
 
@@ -85,9 +86,9 @@ func TestCheck_Body(t *testing.T) {
 		require.Equal(t, max(0, size-64<<10), rest.Len())
 	}
 	err := httpbreaker.Check(&http.Response{StatusCode: 422, Body: io.NopCloser(strings.NewReader(strings.Repeat("no", 9000)))})
-	var told *httpbreaker.StatusError
-	require.ErrorAs(t, err, &told)
-	require.Equal(t, strings.Repeat("no", 2<<10), string(told.Body), "the reason, for who wants it")
+	var statusErr *httpbreaker.StatusError
+	require.ErrorAs(t, err, &statusErr)
+	require.Equal(t, strings.Repeat("no", 2<<10), string(statusErr.Body), "Body keeps the first 4 KB")
 	require.NotContains(t, err.Error(), "nono")
 
 	body := &closed{Reader: strings.NewReader("theirs")}
@@ -95,8 +96,8 @@ func TestCheck_Body(t *testing.T) {
 	require.False(t, body.closed)
 }
 
-// Case P5: told to come back in an hour, the message does, and the breaker tries
-// now and then, as it may be sooner.
+// Case P5: Retry-After asks for one hour. The message waits that long, but the
+// breaker allows a trial after five minutes.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 
@@ -157,7 +158,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Redirects are somebody's answer, not a second request.
+// The client returns a redirect without sending a second request.
 func TestClient_FollowsNoRedirect(t *testing.T) {
 	t.Parallel()
 

@@ -10,13 +10,14 @@ import (
 // Transport is an [http.RoundTripper] with a breaker for each host. It is safe for
 // concurrent use.
 //
-// RoundTrip returns every answer as it is: [Check] makes an error of one that is no
-// success. Its own errors are
+// RoundTrip returns responses of every status; [Check] converts unsuccessful
+// ones to errors. The errors of RoundTrip, and of reading the body, are
 //
-//   - a [breaker.OpenError]: nothing was sent, wait;
-//   - a [RequestError] in a [breaker.FailureError], marked by [handler.Unavailable]:
-//     no answer, or not the whole of it, which is then the error of reading the body;
-//   - a [RequestError] alone when its caller cancelled it, or the request is impossible.
+//   - a [breaker.OpenError] if the breaker rejected the request;
+//   - a [RequestError] in a [breaker.FailureError], marked by
+//     [handler.Unavailable], if the response is missing or incomplete;
+//   - a [RequestError] alone if the request is invalid or the caller cancelled
+//     it.
 type Transport struct {
 	cfg      Config
 	breakers *breakers
@@ -28,8 +29,8 @@ func New(cfg Config) *Transport {
 	return &Transport{cfg: cfg, breakers: &breakers{cfg: cfg, byName: make(map[string]*dependency)}}
 }
 
-// Client returns a client that sends by t and hands redirects back instead of
-// following them. It has no timeout of its own.
+// Client returns a client that uses t and does not follow redirects. It adds no
+// timeout.
 func (t *Transport) Client() *http.Client {
 	return &http.Client{
 		Transport:     t,
@@ -37,16 +38,17 @@ func (t *Transport) Client() *http.Client {
 	}
 }
 
-// Breaker returns the breaker of that name (see [Config]), also before there was a
-// request: for the gates of a consumer. It is kept from then on.
+// Breaker returns the breaker with this name (see [Config.Name]), creating it
+// if necessary. It is never evicted, so it can serve as a consumer's gate.
 func (t *Transport) Breaker(name string) *breaker.Breaker {
 	return t.breakers.of(name, true).breaker
 }
 
-// Stats returns a snapshot of each breaker, by name.
+// Stats returns a snapshot of each breaker, sorted by name.
 func (t *Transport) Stats() []breaker.Stats { return t.breakers.stats() }
 
-// CloseIdleConnections closes those of Base, if it can.
+// CloseIdleConnections closes the idle connections of Base, if Base supports
+// that.
 func (t *Transport) CloseIdleConnections() {
 	if c, ok := t.cfg.Base.(interface{ CloseIdleConnections() }); ok {
 		c.CloseIdleConnections()
@@ -59,7 +61,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	call, err := d.admit(handler.CauseFrom(req.Context()))
 	if err != nil {
 		if req.Body != nil {
-			_ = req.Body.Close() // a RoundTripper must
+			_ = req.Body.Close() // required of a RoundTripper
 		}
 		return nil, err
 	}
@@ -77,8 +79,8 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// admit asks the breaker, and the budget if it is a retry. A trial needs no token:
-// there is only one.
+// admit checks the breaker and, for a retry, the budget. A trial needs no
+// token, because only one runs at a time.
 func (d *dependency) admit(cause *handler.Cause) (*breaker.Call, error) {
 	retry := cause != nil && cause.Attempt > 1
 	if retry && d.breaker.State() == breaker.Closed && !d.budget.Take() {

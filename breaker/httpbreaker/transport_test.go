@@ -75,7 +75,7 @@ func TestTransport_BreakerByName(t *testing.T) {
 	require.Equal(t, breaker.Open, tr.Breaker("").State())
 }
 
-// Hosts may come from messages: their number is nobody's memory.
+// Host names may come from messages, so their number must not exhaust memory.
 func TestTransport_BreakersAreBounded(t *testing.T) {
 	t.Parallel()
 
@@ -93,7 +93,7 @@ func TestTransport_BreakersAreBounded(t *testing.T) {
 	require.Error(t, get(t, tr, "https://down9.example"))
 	require.ErrorIs(t, get(t, tr, "https://up2.example"), breaker.ErrOpen, "it shares one with down9")
 	require.Len(t, tr.Stats(), 11)
-	require.Equal(t, breaker.Open, tr.Breaker("down3.example").State(), "none that is open is forgotten")
+	require.Equal(t, breaker.Open, tr.Breaker("down3.example").State(), "an open breaker is never evicted")
 }
 
 // Retries beyond the budget are refused before anything is sent, and cost no
@@ -135,10 +135,10 @@ func TestTransport_RetryBudget(t *testing.T) {
 	require.ErrorIs(t, attempt(3), breaker.ErrBudget)
 	require.Equal(t, 3, sent)
 	require.NoError(t, attempt(1))
-	require.ErrorIs(t, attempt(2), breaker.ErrBudget, "half a token, and the retry has brought none")
+	require.ErrorIs(t, attempt(2), breaker.ErrBudget, "half a token: a retry adds none")
 }
 
-// A trial is bounded as it is: a host must be found again also by retries alone.
+// A trial needs no token, so that retries alone can detect a recovered host.
 func TestTransport_TrialNeedsNoToken(t *testing.T) {
 	t.Parallel()
 
@@ -158,7 +158,7 @@ func TestTransport_TrialNeedsNoToken(t *testing.T) {
 	require.EqualValues(t, 1, host.Stats().Trials)
 }
 
-// closed is a body that knows it was closed.
+// closed is a body that records Close.
 type closed struct {
 	io.Reader
 	closed bool
@@ -172,20 +172,19 @@ func (c *closed) Close() error {
 func TestTransport_OnChange(t *testing.T) {
 	t.Parallel()
 
-	var told []string
+	var reported []string
 	b := setup(t, answer(500), httpbreaker.Config{OnChange: func(b *breaker.Breaker, from, to breaker.State) {
-		told = append(told, fmt.Sprint(b.Name(), " ", from, " ", to))
+		reported = append(reported, fmt.Sprint(b.Name(), " ", from, " ", to))
 	}})
 	for range 5 {
 		require.Error(t, b.post(t))
 	}
-	require.Equal(t, []string{b.breaker.Name() + " closed open"}, told)
+	require.Equal(t, []string{b.breaker.Name() + " closed open"}, reported)
 	require.Contains(t, b.logged.String(), "level=WARN")
 	require.Contains(t, b.logged.String(), "status 500")
 }
 
-// A connection that changes its protocol belongs to its caller, for as long as it
-// takes.
+// An upgraded connection belongs to the caller and has no timeout.
 func TestTransport_SwitchingProtocols(t *testing.T) {
 	t.Parallel()
 
@@ -214,7 +213,7 @@ func TestTransport_SwitchingProtocols(t *testing.T) {
 	require.NoError(t, conn.Close())
 }
 
-func TestTransport_SwitchingProtocols_TakesItsTime(t *testing.T) {
+func TestTransport_SwitchingProtocols_NoTimeout(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -233,7 +232,7 @@ func TestTransport_SwitchingProtocols_TakesItsTime(t *testing.T) {
 	})
 }
 
-// The answer names the request as it came, whose context and headers are its caller's.
+// Response.Request is the caller's original request.
 func TestTransport_AnswerNamesTheRequest(t *testing.T) {
 	t.Parallel()
 
@@ -249,11 +248,11 @@ func TestTransport_AnswerNamesTheRequest(t *testing.T) {
 	require.Same(t, req, resp.Request)
 	require.NoError(t, sent.Context().Err())
 	require.NoError(t, resp.Body.Close())
-	require.Error(t, sent.Context().Err(), "nothing is left behind")
+	require.Error(t, sent.Context().Err(), "Close releases the context")
 	require.NoError(t, resp.Request.Context().Err())
 }
 
-// A cancelled request is not an impossible one: its message comes again.
+// A cancelled request is not a permanent error: its message is retried.
 func TestTransport_CancelledBeforeItIsSent(t *testing.T) {
 	t.Parallel()
 

@@ -17,8 +17,8 @@ import (
 
 var discardLog = log.New(io.Discard, "", 0)
 
-// The answer of a trial is never read nor closed: a mistake of its caller, for which
-// neither the breaker may be stuck nor the host be blamed.
+// The caller neither reads nor closes the response of a trial. The breaker must
+// not get stuck or count a failure.
 func TestTrial_BodyIsNeverClosed(t *testing.T) {
 	t.Parallel()
 
@@ -45,7 +45,7 @@ func TestTrial_BodyIsNeverClosed(t *testing.T) {
 	require.Eventually(t, func() bool { return b.breaker.State() == breaker.Closed }, time.Minute, time.Millisecond)
 	require.EqualValues(t, 3, b.breaker.Stats().Failures)
 	_, err = io.Copy(io.Discard, resp.Body)
-	require.ErrorContains(t, err, "no whole answer in time")
+	require.ErrorContains(t, err, "no complete response within the timeout")
 	require.NoError(t, resp.Body.Close())
 }
 
@@ -63,7 +63,7 @@ func TestTrial_BasePanics(t *testing.T) {
 	for range 5 {
 		require.PanicsWithValue(t, "broken", func() { _ = b.post(t) })
 	}
-	require.Equal(t, breaker.Closed, b.breaker.State(), "it says nothing of the host")
+	require.Equal(t, breaker.Closed, b.breaker.State(), "a panic does not count against the host")
 	panics = false
 	for range 3 {
 		require.Error(t, b.post(t))
@@ -76,7 +76,8 @@ func TestTrial_BasePanics(t *testing.T) {
 	}
 }
 
-// A host comes back while many want it: one at a time tries, then all go on.
+// A host recovers under load. Trials run one at a time, then all callers
+// continue.
 func TestTrial_ManyAtOnce(t *testing.T) {
 	t.Parallel()
 

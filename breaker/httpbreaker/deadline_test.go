@@ -16,18 +16,17 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 )
 
-// unaware is a context whose deadline has passed, and that has not noticed: what a
-// process sees that was stopped for long.
-type unaware struct {
+// staleContext is past its deadline but not cancelled, as in a process that was
+// just resumed.
+type staleContext struct {
 	context.Context
 	deadline time.Time
 }
 
-func (c unaware) Deadline() (time.Time, bool) { return c.deadline, true }
+func (c staleContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
-// A process is stopped between its last look at the clock and its call, and
-// wakes up when another one has made that. It sends nothing any more, and the host is
-// not to blame.
+// A process is suspended just before a call, and resumes after another process
+// has made it. It sends no body, and the error does not count against the host.
 func TestTransport_SendsNothingLate(t *testing.T) {
 	t.Parallel()
 
@@ -42,7 +41,7 @@ func TestTransport_SendsNothingLate(t *testing.T) {
 	transport := httpbreaker.New(httpbreaker.Config{Breaker: breaker.Config{Failures: 1}})
 	t.Cleanup(transport.CloseIdleConnections)
 	post := func(deadline time.Time) error {
-		r, err := http.NewRequestWithContext(unaware{t.Context(), deadline}, http.MethodPost, server.URL, strings.NewReader("one invoice"))
+		r, err := http.NewRequestWithContext(staleContext{t.Context(), deadline}, http.MethodPost, server.URL, strings.NewReader("one invoice"))
 		require.NoError(t, err)
 		resp, err := transport.RoundTrip(r)
 		if err == nil {
@@ -54,8 +53,8 @@ func TestTransport_SendsNothingLate(t *testing.T) {
 	require.NoError(t, post(time.Now().Add(time.Minute)))
 	require.Equal(t, int64(1), whole.Load())
 	err := post(time.Now().Add(-time.Second))
-	require.ErrorContains(t, err, "this process stood still")
+	require.ErrorContains(t, err, "the process was suspended")
 	require.Nil(t, breaker.Of(err))
 	require.Equal(t, breaker.Closed, transport.Breaker(strings.TrimPrefix(server.URL, "http://")).State())
-	require.Equal(t, int64(1), whole.Load(), "what came of it is not a whole request")
+	require.Equal(t, int64(1), whole.Load(), "the late request must not arrive complete")
 }

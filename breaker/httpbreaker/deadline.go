@@ -9,19 +9,18 @@ import (
 )
 
 // errLate ends a request whose deadline passed before its body was written.
-var errLate = errors.New("its deadline passed before it was sent: this process stood still")
+var errLate = errors.New("deadline passed before the request was sent: the process was suspended")
 
-// timely is a body that is not written after the deadline of its request. A process
-// that was stopped, or a machine that slept, must not wake up and send what somebody
-// else has sent since; the context may not have noticed yet.
-type timely struct {
+// deadlineBody is a request body that fails after the request's deadline. A
+// resumed process must not send a request that another process has since
+// repeated. The context's timer may not have fired yet.
+type deadlineBody struct {
 	io.ReadCloser
 	ctx context.Context //nolint:containedctx // that of the request
 }
 
-// Read asks the clocks first, also the one on the wall, which goes on while a machine
-// sleeps.
-func (b *timely) Read(p []byte) (int, error) {
+// Read also checks the wall clock, which advances while a machine sleeps.
+func (b *deadlineBody) Read(p []byte) (int, error) {
 	if deadline, ok := b.ctx.Deadline(); ok {
 		if now := time.Now(); now.After(deadline) || now.Round(0).After(deadline.Round(0)) {
 			return 0, errLate
@@ -30,13 +29,13 @@ func (b *timely) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// sendInTime makes the body of req timely, also when it is read again.
+// sendInTime wraps Body and the results of GetBody in a deadlineBody.
 func sendInTime(req *http.Request) {
 	if req.Body == nil || req.Body == http.NoBody {
 		return
 	}
 	ctx, again := req.Context(), req.GetBody
-	req.Body = &timely{ReadCloser: req.Body, ctx: ctx}
+	req.Body = &deadlineBody{ReadCloser: req.Body, ctx: ctx}
 	if again == nil {
 		return
 	}
@@ -45,6 +44,6 @@ func sendInTime(req *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return &timely{ReadCloser: body, ctx: ctx}, nil
+		return &deadlineBody{ReadCloser: body, ctx: ctx}, nil
 	}
 }
