@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// age is a flag that says how long ago: a duration, or days as in 14d.
+// age is a duration flag that also accepts days, as in 14d.
 type age time.Duration
 
 // Set implements [flag.Value].
@@ -23,7 +23,7 @@ func (a *age) Set(text string) error {
 		d, err = time.ParseDuration(text)
 	}
 	if err != nil || d < 0 {
-		return errors.New("it must be like 10m, 36h or 14d")
+		return errors.New("must be a duration such as 10m, 36h or 14d")
 	}
 	*a = age(d)
 	return nil
@@ -32,7 +32,7 @@ func (a *age) Set(text string) error {
 // String implements [flag.Value].
 func (a *age) String() string { return ageText(time.Duration(*a)) }
 
-// ageText is a duration for a person.
+// ageText formats a duration, truncated for display.
 func ageText(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= 2*day {

@@ -7,26 +7,26 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// archiveFlags are those of the commands that archive what they purge.
+// archiveFlags are the flags of the commands that can archive events.
 type archiveFlags struct {
 	dir    string
 	retain age
 }
 
-func (c *call) archiveFlags() *archiveFlags {
+func (c *invocation) archiveFlags() *archiveFlags {
 	f := &archiveFlags{retain: age(3650 * 24 * time.Hour)}
-	c.flags.Func("archive", "write what is purged to this `folder` first, and read it back", func(dir string) error {
-		if dir == "" { // a variable of the shell that is not set
-			return errors.New("it names no folder")
+	c.flags.Func("archive", "archive events in this `folder` and verify the files before purging", func(dir string) error {
+		if dir == "" { // probably an unset shell variable
+			return errors.New("the folder name is empty")
 		}
 		f.dir = dir
 		return nil
 	})
-	c.flags.Var(&f.retain, "retain", "with -archive: how long its files are to be kept, as their manifests say, as an `age`")
+	c.flags.Var(&f.retain, "retain", "with -archive: the retention `age` to record in the manifests")
 	return f
 }
 
-// store is nil without the flag.
+// store returns nil without -archive.
 func (f *archiveFlags) store() outbox.ArchiveStore {
 	if f.dir == "" {
 		return nil

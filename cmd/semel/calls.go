@@ -21,15 +21,15 @@ func callsCommands() []command {
 		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", do: callsShow},
 		{
 			name: "resolve", synopsis: " -consumer NAME MESSAGE... -done | -not-done | -retry -yes [flags]",
-			summary: "Decide on calls of which nobody knows the end.", note: resolveNote + "\n\n" + asApplication, do: callsResolve,
+			summary: "Resolve calls with an unknown outcome.", note: resolveNote + "\n\n" + asApplication, do: callsResolve,
 		},
 	}
 }
 
-// openCalls is what -state takes to mean calls that may need a person.
+// openCalls is the -state value for calls that may need an operator.
 const openCalls = "open"
 
-func callsList(ctx context.Context, c *call) error {
+func callsList(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	states := []string{openCalls}
 	for s := calls.Started; s <= calls.Ready; s++ {
@@ -37,10 +37,10 @@ func callsList(ctx context.Context, c *call) error {
 	}
 	states = append(states, allStates)
 	f := calls.Filter{}
-	c.flags.StringVar(&f.Consumer, "consumer", "", "only of the consumer of this `name`")
-	state := c.flags.String("state", openCalls, "only in this `state`: "+strings.Join(states, ", ")+"; open is unknown, and started by a process that is gone")
-	c.flags.StringVar(&f.Step, "step", "", "only of this `step`")
-	c.flags.IntVar(&f.Limit, "limit", 100, "how many to list")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
+	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, or started by a process that has exited")
+	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
+	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err
@@ -50,7 +50,7 @@ func callsList(ctx context.Context, c *call) error {
 	case f.Limit < 1:
 		return c.usage("-limit must be at least 1")
 	case at < 0:
-		return c.usage("-state %q: it is one of %s", *state, strings.Join(states, ", "))
+		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 	case *state == openCalls:
 		f.Open = true
 	case *state != allStates:
@@ -77,9 +77,9 @@ func callsList(ctx context.Context, c *call) error {
 	})
 }
 
-// withCalls runs do on a database that has the tables, and the consumer if one is
-// named.
-func (c *call) withCalls(ctx context.Context, consumer string, do func(conn *pgx.Conn, store calls.Store) error) error {
+// withCalls checks the schema and the consumer, if one is named, and then runs
+// do.
+func (c *invocation) withCalls(ctx context.Context, consumer string, do func(conn *pgx.Conn, store calls.Store) error) error {
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		if err := schema.Check(ctx, conn, c.schema); err != nil {
 			return err
@@ -93,13 +93,13 @@ func (c *call) withCalls(ctx context.Context, consumer string, do func(conn *pgx
 	})
 }
 
-func (c *call) printCalls(records []calls.Record) error {
+func (c *invocation) printCalls(records []calls.Record) error {
 	t := newTable(c.stdout, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "SENT FIRST", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		sent, letter := "", ""
 		if !r.SentFirst.IsZero() {
-			sent = whenOfCall(r.SentFirst)
+			sent = formatCallTime(r.SentFirst)
 		}
 		if r.LetterID != 0 {
 			letter = fmt.Sprintf("%d %s", r.LetterID, r.LetterState)
@@ -109,23 +109,23 @@ func (c *call) printCalls(records []calls.Record) error {
 	return t.flush()
 }
 
-// callState is the state for a person.
+// callState formats the state for display.
 func callState(r *calls.Record) string {
 	switch {
 	case r.UnderWay:
-		return r.State.String() + ", under way"
+		return r.State.String() + ", in progress"
 	case r.State == calls.Done && r.Error != "":
 		return "done, no result"
 	}
 	return r.State.String()
 }
 
-func callsShow(ctx context.Context, c *call) error {
+func callsShow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	f := calls.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer whose message made the calls")
 	c.flags.StringVar(&f.Step, "step", "", "only the call of this `step`")
-	asJSON := c.flags.Bool("json", false, "print JSON; bytes that are no text as base64")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	arguments, err := c.parse()
 	if err != nil {
 		return err
@@ -161,8 +161,8 @@ func callsShow(ctx context.Context, c *call) error {
 	})
 }
 
-// callsOf are the calls of one message, at least one.
-func (c *call) callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Filter) ([]calls.Record, error) {
+// callsOf returns the calls of one message, or an error if it has none.
+func (c *invocation) callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Filter) ([]calls.Record, error) {
 	records, err := store.List(ctx, conn, f)
 	if err == nil && len(records) == 0 {
 		of := ""
@@ -174,7 +174,6 @@ func (c *call) callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f
 	return records, err
 }
 
-// printCall shows a call to a person.
 func printCall(w io.Writer, r *calls.Record) {
 	field := fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
@@ -187,7 +186,7 @@ func printCall(w io.Writer, r *calls.Record) {
 	field("key", r.Key)
 	for _, at := range callTimes(r) {
 		if !at.time.IsZero() {
-			field(at.words, whenOfCall(at.time))
+			field(at.label, formatCallTime(at.time))
 		}
 	}
 	field("resolved by", r.ResolvedBy)

@@ -6,9 +6,9 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 )
 
-// callTime is something that may have happened to a call.
+// callTime is a timestamp of a call, with its text label and JSON key.
 type callTime struct {
-	words, column string
+	label, column string
 	time          time.Time
 }
 
@@ -17,21 +17,21 @@ func callTimes(r *calls.Record) []callTime {
 		{"written", "created_at", r.CreatedAt},
 		{"changed", "updated_at", r.UpdatedAt},
 		{"sent first", "sent_first_at", r.SentFirst},
-		{"ended by", "deadline", r.Deadline},
-		{"in hand until", "lease_until", r.LeaseUntil},
+		{"deadline", "deadline", r.Deadline},
+		{"leased until", "lease_until", r.LeaseUntil},
 	}
 }
 
-// whenOfCall is when, also for what somebody has set by hand to no time at all: see
+// formatCallTime formats t, including the values that represent infinity in a
 // [calls.Record].
-func whenOfCall(t time.Time) string {
+func formatCallTime(t time.Time) string {
 	switch t.UTC().Year() {
 	case 9999:
-		return "infinity, set by hand"
+		return "infinity, set manually"
 	case 1:
-		return "-infinity, set by hand"
+		return "-infinity, set manually"
 	}
-	return when(t)
+	return formatTime(t)
 }
 
 func callObjects(records []calls.Record) []object {
@@ -42,8 +42,8 @@ func callObjects(records []calls.Record) []object {
 	return objects
 }
 
-// callObject is a call without its result, for machines. The names are those of the
-// columns.
+// callObject returns the JSON form of a call without its result. The keys match
+// the column names.
 func callObject(r *calls.Record) object {
 	out := object{
 		"consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": r.MessageID.String(),

@@ -15,28 +15,28 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
-const resolveNote = `Look at the provider first: was it done?
+const resolveNote = `First ask the provider whether it executed the call.
 
-  -done      it was: the message goes on with the result in FILE, or with none
-  -not-done  it was not, and will not be: it is made again under a new key
-  -retry     make it again under the same key: the provider recognises it, or
-             doing it twice does no harm
+  -done      it did: the message continues with the result in FILE, or with none
+  -not-done  it did not and will not: repeat the call under a new key
+  -retry     repeat the call under the same key: the provider deduplicates it,
+             or a second execution is harmless
 
-Only calls are decided on whose end nobody knows and that nobody has in hand, and
-those that are done without a result. The message goes on when its dead letter is
+You can resolve a call that has an unknown outcome and is not in progress, or one
+that is done without a result. The message continues when its dead letter is
 replayed.`
 
-// maxResultFile is the size that a result may have, in bytes.
+// maxResultFile is the maximum size of a result, in bytes.
 const maxResultFile = 1 << 20
 
-func callsResolve(ctx context.Context, c *call) error {
+func callsResolve(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
 	step := c.flags.String("step", "", "only the call of this `step`; needed if a message waits for several")
-	done := c.flags.Bool("done", false, "the provider has done it")
-	notDone := c.flags.Bool("not-done", false, "the provider has not done it and will not")
-	retry := c.flags.Bool("retry", false, "make it again under the same key")
-	file := c.flags.String("result", "", "the result is in this `file`, byte for byte; with -done")
+	done := c.flags.Bool("done", false, "the provider executed the call")
+	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
+	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
+	file := c.flags.String("result", "", "with -done: the `file` that contains the exact result")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
 	messages, err := c.parse()
@@ -58,11 +58,11 @@ func callsResolve(ctx context.Context, c *call) error {
 	case len(messages) == 0 || *consumer == "":
 		return c.usage("%s needs -consumer and the ids of messages: see \"semel calls list\"", c.path)
 	case decisions != 1:
-		return c.usage("say what you found out: -done, -not-done or -retry")
+		return c.usage("give exactly one of -done, -not-done or -retry")
 	case *file != "" && (!*done || len(messages) > 1):
 		return c.usage("-result is for one message, with -done")
 	}
-	if r.By, err = c.who(*by); err != nil {
+	if r.By, err = c.operatorName(*by); err != nil {
 		return err
 	}
 	if *file != "" {
@@ -81,7 +81,7 @@ func callsResolve(ctx context.Context, c *call) error {
 				records = open
 			}
 			if len(records) > 1 {
-				return c.usage("message %.255q waits for several calls: say with -step which: %s", printable(message), steps(records))
+				return c.usage("message %.255q waits for several calls: choose one with -step: %s", printable(message), steps(records))
 			}
 			if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
 				chosen = append(chosen, records[0])
@@ -91,10 +91,10 @@ func callsResolve(ctx context.Context, c *call) error {
 	})
 }
 
-// resolve shows the calls, and with -yes decides on them.
-func (c *call) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
-	d := decision[string]{things: "calls", unchanged: "somebody was faster", objects: callObjects(records), why: map[string]string{}}
-	d.will, d.did = "takes for done", "taken for done"
+// resolve previews the calls and, with -yes, resolves them.
+func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
+	d := decision[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
+	d.will, d.did = "marks as done", "marked as done"
 	switch r.Decision {
 	case calls.WasDone:
 		if r.Result != nil {
@@ -103,9 +103,9 @@ func (c *call) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, c
 			d.will += ", without a result"
 		}
 	case calls.NotDone:
-		d.will, d.did = "takes for not done, and makes again under a new key", "taken for not done"
+		d.will, d.did = "marks as not done, to be repeated under a new key", "marked as not done"
 	case calls.Retry:
-		d.will, d.did = "makes again under the same key", "to be made again"
+		d.will, d.did = "allows a retry under the same key", "marked for retry"
 	}
 	byID := map[string]*calls.Record{}
 	var changed []string
@@ -141,18 +141,18 @@ func (c *call) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, c
 	err := decide(c, confirmed, d)
 	for _, id := range changed {
 		if !confirmed.asJSON {
-			c.printHowItGoesOn(byID[id])
+			c.printNextStep(byID[id])
 		}
 	}
 	return err
 }
 
-// isKnown reports whether nobody need decide on a call.
+// isKnown reports whether a call needs no resolution.
 func isKnown(r *calls.Record) bool {
 	return r.State == calls.Failed || r.State == calls.Ready || r.State == calls.Done && r.Error == ""
 }
 
-// whyNotResolved says why a call, as it stands now, was not changed.
+// whyNotResolved explains from its current state why a call was not changed.
 func whyNotResolved(r *calls.Record) string {
 	by := ""
 	if r.ResolvedBy != "" {
@@ -161,17 +161,18 @@ func whyNotResolved(r *calls.Record) string {
 	end := latest(r)
 	switch {
 	case r.UnderWay && !end.IsZero():
-		return "decide after " + when(end)
+		return "decide after " + formatTime(end)
 	case r.State == calls.Done && r.Error != "":
 		return "only -done can give it a result"
 	case r.State == calls.Failed || r.State == calls.Ready:
-		return "it is made again when its message is handled again" + by
+		return "the call is repeated on the next attempt of its message" + by
 	}
 	return "there is nothing to decide" + by
 }
 
-// latest is when a call that is under way has ended for certain. What no process
-// can have taken it for somebody has set by hand, and it keeps nobody from a decision.
+// latest returns the time by which a call in progress must have ended. It
+// ignores times in the far future, which were set manually and do not block a
+// resolution.
 func latest(r *calls.Record) (end time.Time) {
 	for _, t := range []time.Time{r.LeaseUntil, r.Deadline} {
 		if t.After(end) && t.Before(time.Now().AddDate(300, 0, 0)) {
@@ -181,13 +182,13 @@ func latest(r *calls.Record) (end time.Time) {
 	return end
 }
 
-// printHowItGoesOn says what has the message of a call handled again.
-func (c *call) printHowItGoesOn(r *calls.Record) {
+// printNextStep explains how the message of a resolved call continues.
+func (c *invocation) printNextStep(r *calls.Record) {
 	switch {
 	case r.LetterID == 0:
-		fmt.Fprintf(c.stdout, "%s has no dead letter: it goes on with its next attempt\n", printable(r.Message))
+		fmt.Fprintf(c.stdout, "%s has no dead letter: it continues with its next attempt\n", printable(r.Message))
 	case r.LetterState == string(dlq.Open):
-		fmt.Fprintf(c.stdout, "%s goes on when its dead letter is replayed: semel dlq replay %d -yes\n", printable(r.Message), r.LetterID)
+		fmt.Fprintf(c.stdout, "%s continues when its dead letter is replayed: semel dlq replay %d -yes\n", printable(r.Message), r.LetterID)
 	}
 }
 
@@ -202,9 +203,9 @@ func steps(records []calls.Record) string {
 	return text
 }
 
-// readResult reads a file that may not be too large to store.
+// readResult reads a file of at most maxResultFile bytes.
 func readResult(path string) ([]byte, error) {
-	f, err := os.Open(path) //nolint:gosec // the person at the command line says which
+	f, err := os.Open(path) //nolint:gosec // the operator chooses the file
 	if err != nil {
 		return nil, fmt.Errorf("read the result: %w", err)
 	}

@@ -30,7 +30,7 @@ func ledger(t *testing.T, db *pgtest.DB) {
 		`INSERT INTO calls (consumer_id, message_id, message_text, step, idempotency_key, state, generation, attempts, created_at, updated_at, sent_first_at, deadline, error, result, result_codec, resolved_by)
 		SELECT consumer_id('billing'), message_id(id), id, step, 'key-' || id, state, generation, 1, at::timestamptz, at::timestamptz + interval '1 minute', at::timestamptz, at::timestamptz + interval '15 seconds', error, result, codec, by
 		FROM (VALUES
-			('evt_1', 'create-invoice', 4, 1, '2026-03-01 12:00Z', E'nobody can tell whether the call was done: reset\x1b[2J', NULL::bytea, NULL, NULL),
+			('evt_1', 'create-invoice', 4, 1, '2026-03-01 12:00Z', E'call outcome unknown: reset\x1b[2J', NULL::bytea, NULL, NULL),
 			('evt_2', 'create-invoice', 1, 1, '2026-03-01 12:01Z', 'no answer', NULL, NULL, NULL),
 			('evt_3', 'create-invoice', 2, 1, '2026-03-01 12:02Z', NULL, '{"number":7}', NULL, NULL),
 			('evt_3', 'send-mail', 2, 1, '2026-03-01 12:03Z', 'it has 2000000 bytes, at most 1048576 are allowed', NULL, NULL, NULL),
@@ -51,9 +51,9 @@ func ledger(t *testing.T, db *pgtest.DB) {
 	}
 }
 
-// Somebody has parked a call by hand, for ever, and set its other times to what is
-// none: people see it among those that are open, and can decide on it.
-func TestCalls_ParkedByHand(t *testing.T) {
+// A call has an infinite lease and other infinite timestamps. It is listed as
+// open and can be resolved.
+func TestCalls_InfiniteLease(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
@@ -61,28 +61,28 @@ func TestCalls_ParkedByHand(t *testing.T) {
 	_, err := db.Pool.Exec(t.Context(), `UPDATE calls SET lease_until = 'infinity', created_at = 'infinity', updated_at = '-infinity', sent_first_at = 'infinity' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 
-	require.Regexp(t, `evt_2 +create-invoice +started, under way +1 +1 +infinity, set by hand`, works(t, db, "calls", "list"))
-	shown := works(t, db, "calls", "show", "-consumer", "billing", "evt_2")
-	require.Regexp(t, `written +infinity, set by hand\n`, shown)
-	require.Regexp(t, `changed +-infinity, set by hand\n`, shown)
-	require.Regexp(t, `in hand until +infinity, set by hand\n`, shown)
-	require.Contains(t, works(t, db, "calls", "show", "-json", "-consumer", "billing", "evt_2"), `"lease_until": "9999-12-31T23:59:59Z"`)
+	require.Regexp(t, `evt_2 +create-invoice +started, in progress +1 +1 +infinity, set manually`, mustRun(t, db, "calls", "list"))
+	shown := mustRun(t, db, "calls", "show", "-consumer", "billing", "evt_2")
+	require.Regexp(t, `written +infinity, set manually\n`, shown)
+	require.Regexp(t, `changed +-infinity, set manually\n`, shown)
+	require.Regexp(t, `leased until +infinity, set manually\n`, shown)
+	require.Contains(t, mustRun(t, db, "calls", "show", "-json", "-consumer", "billing", "evt_2"), `"lease_until": "9999-12-31T23:59:59Z"`)
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = clock_timestamp() + interval '1 hour' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
-	require.Regexp(t, `decide after 20[2-9]\d-`, r.stdout, "its last attempt may be under way")
+	require.Regexp(t, `decide after 20[2-9]\d-`, r.stdout, "its last attempt may be in progress")
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = 'infinity' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
-	require.Contains(t, works(t, db, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes"), "1 of 1 taken for not done")
+	require.Contains(t, mustRun(t, db, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes"), "1 of 1 marked as not done")
 }
 
-func TestCalls_Look(t *testing.T) {
+func TestCalls_ListAndShow(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	require.Equal(t, "no calls\n", works(t, db, "calls", "list"))
+	require.Equal(t, "no calls\n", mustRun(t, db, "calls", "list"))
 	ledger(t, db)
 
 	for name, args := range map[string][]string{
@@ -101,16 +101,16 @@ func TestCalls_Look(t *testing.T) {
 		"calls_show_binary.json":  {"calls", "show", "-json", "-consumer", "billing", "evt_5"},
 		"calls_show_encoded.json": {"calls", "show", "-json", "-consumer", "billing", "evt_6"},
 	} {
-		t.Run(name, func(t *testing.T) { requireGolden(t, name, works(t, db, args...)) })
+		t.Run(name, func(t *testing.T) { requireGolden(t, name, mustRun(t, db, args...)) })
 	}
 
-	// The id under which it is claimed names a message too.
-	require.Equal(t, works(t, db, "calls", "show", "-consumer", "billing", "evt_1"),
-		works(t, db, "calls", "show", "-consumer", "billing", dedup.MessageID("evt_1").String()))
+	// The claimed UUID also identifies a message.
+	require.Equal(t, mustRun(t, db, "calls", "show", "-consumer", "billing", "evt_1"),
+		mustRun(t, db, "calls", "show", "-consumer", "billing", dedup.MessageID("evt_1").String()))
 
-	operator := as(t, db, "-operator")
-	require.Contains(t, works(t, operator, "calls", "list"), "evt_1")
-	require.Contains(t, works(t, operator, "calls", "show", "-consumer", "billing", "evt_1"), "unknown")
+	operator := asRole(t, db, "-operator")
+	require.Contains(t, mustRun(t, operator, "calls", "list"), "evt_1")
+	require.Contains(t, mustRun(t, operator, "calls", "show", "-consumer", "billing", "evt_1"), "unknown")
 	r := semel(t, operator.URL, "calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "permission denied")
@@ -148,14 +148,14 @@ func TestCalls_Resolve(t *testing.T) {
 	require.Zero(t, r.code, r.stderr)
 	requireGolden(t, "calls_resolve.json", r.stdout)
 
-	// What there is nothing to decide about, or is under way, stays.
+	// Calls that have a known outcome or are in progress stay unchanged.
 	r = resolve("evt_1", "evt_2", "evt_4", "evt_5", "0193c000-0000-7000-8000-000000000001", "-done", "-yes")
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "5 of 5 calls were not changed")
 	requireGolden(t, "calls_resolve_refused.txt", r.stdout)
 }
 
-// Two persons decide at once, and differently: one of them does.
+// Of two conflicting concurrent resolutions, exactly one succeeds.
 func TestCalls_ResolveTwice(t *testing.T) {
 	t.Parallel()
 
@@ -193,15 +193,16 @@ func TestCalls_NotFound(t *testing.T) {
 	}
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_7", "-retry", "-yes", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
-	require.Contains(t, r.stderr, `message "evt_7" waits for several calls: say with -step which: send-mail, create-invoice`)
+	require.Contains(t, r.stderr, `message "evt_7" waits for several calls: choose one with -step: send-mail, create-invoice`)
 	r = semel(t, db.URL, "check", "-max-unknown-calls", "2", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
 	require.Equal(t, "OVER unknown calls 3, limit 2\n", r.stdout)
-	require.Equal(t, "ok   unknown calls 3, limit 3\n", works(t, db, "check", "-max-unknown-calls", "3"))
+	require.Equal(t, "ok   unknown calls 3, limit 3\n", mustRun(t, db, "check", "-max-unknown-calls", "3"))
 }
 
-// A call of which nobody knows the end is a dead letter with a reason of its own; a
-// person decides on the call, replays the message, and the provider has done it once.
+// A call with an unknown outcome causes a dead letter with reason call_unknown.
+// After an operator resolves the call and replays the message, its effect
+// happens once.
 func TestCalls_FromUnknownToProcessed(t *testing.T) {
 	t.Parallel()
 
@@ -239,7 +240,7 @@ func TestCalls_FromUnknownToProcessed(t *testing.T) {
 			require.Equal(t, "call_unknown", string(letter.Reason))
 			require.Equal(t, 1, made)
 
-			require.Eventually(t, func() bool { // the call may be under way for a moment
+			require.Eventually(t, func() bool { // the call may be in progress for a moment
 				r := s.semel(t, "calls", "resolve", "-consumer", "billing", "evt_1", name, "-yes")
 				return r.code == 0 && strings.Contains(r.stdout, "semel dlq replay 1 -yes")
 			}, time.Minute, tick)
@@ -250,7 +251,7 @@ func TestCalls_FromUnknownToProcessed(t *testing.T) {
 			require.Equal(t, want, made)
 
 			var list []map[string]any
-			require.NoError(t, json.Unmarshal([]byte(works(t, s.db, "calls", "list", "-json", "-state", "done")), &list))
+			require.NoError(t, json.Unmarshal([]byte(mustRun(t, s.db, "calls", "list", "-json", "-state", "done")), &list))
 			require.Len(t, list, 1)
 			require.Equal(t, "resolved", list[0]["dead_letter_state"])
 		})

@@ -16,12 +16,12 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// errOver is a check that found a limit passed. It has told so.
+// errOver means that a limit is exceeded. The details are already printed.
 var errOver = errors.New("over a limit")
 
-// check compares what waits with limits. Exit code 2 says that one is passed;
-// whatever keeps it from finding out, the command line too, is a 1.
-func check(ctx context.Context, c *call) error {
+// check compares the backlog with limits. Exit code 2 means that a limit is
+// exceeded. Every other error, including a usage error, gives exit code 1.
+func check(ctx context.Context, c *invocation) error {
 	err := c.check(ctx)
 	var usage *usageError
 	if errors.As(err, &usage) {
@@ -30,14 +30,14 @@ func check(ctx context.Context, c *call) error {
 	return err
 }
 
-func (c *call) check(ctx context.Context) error {
+func (c *invocation) check(ctx context.Context) error {
 	c.needsDatabase()
 	var maxAge age
-	c.flags.Var(&maxAge, "max-pending-age", "how long ago the oldest event may have been written that is to be published and not in quarantine: an `age` as 5m")
-	maxQuarantined := c.flags.Int64("max-quarantined", 0, "how many events may be in quarantine")
-	maxDead := c.flags.Int64("max-dead", 0, "how many dead letters may be open")
-	maxUnowned := c.flags.Int64("max-unowned", 0, "how many dead letters may be open that nobody looks after")
-	maxUnknown := c.flags.Int64("max-unknown-calls", 0, "how many calls to the outside there may be of which nobody can tell whether they were done")
+	c.flags.Var(&maxAge, "max-pending-age", "maximum `age` of an unpublished event that is not quarantined, such as 5m")
+	maxQuarantined := c.flags.Int64("max-quarantined", 0, "maximum number of quarantined events")
+	maxDead := c.flags.Int64("max-dead", 0, "maximum number of open dead letters")
+	maxUnowned := c.flags.Int64("max-unowned", 0, "maximum number of open dead letters without an owner")
+	maxUnknown := c.flags.Int64("max-unknown-calls", 0, "maximum number of external calls with an unknown outcome")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err
@@ -45,7 +45,7 @@ func (c *call) check(ctx context.Context) error {
 	asked := map[string]bool{}
 	c.flags.Visit(func(f *flag.Flag) { asked[f.Name] = true })
 	if !asked["max-pending-age"] && !asked["max-quarantined"] && !asked["max-dead"] && !asked["max-unowned"] && !asked["max-unknown-calls"] {
-		return c.usage("say what to check: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls")
+		return c.usage("give at least one limit: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls")
 	}
 	if *maxQuarantined < 0 || *maxDead < 0 || *maxUnowned < 0 || *maxUnknown < 0 {
 		return c.usage("-max-quarantined, -max-dead, -max-unowned and -max-unknown-calls must not be negative")
@@ -119,7 +119,7 @@ func compareCount(name string, n, limit int64) comparison {
 }
 
 // printComparisons returns errOver if a value exceeds its limit.
-func (c *call) printComparisons(results []comparison, asJSON bool) (over error) {
+func (c *invocation) printComparisons(results []comparison, asJSON bool) (over error) {
 	for _, r := range results {
 		verdict := "ok"
 		if r.Over {

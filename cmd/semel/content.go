@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// content is what a message carries. A payload that a codec has encoded is not
-// shown: nobody could read it.
+// content holds the headers and payload of a message. An encoded payload is
+// unreadable, so only its size and key id are shown.
 type content struct {
 	headers handler.Headers
 	payload []byte
@@ -16,7 +16,6 @@ type content struct {
 	keyID   string
 }
 
-// print shows it to a person.
 func (c content) print(w io.Writer) {
 	if len(c.headers) > 0 {
 		fmt.Fprint(w, "\nheaders\n")
@@ -40,7 +39,7 @@ func (c content) print(w io.Writer) {
 	}
 }
 
-// put sets it for machines.
+// put adds the content to a JSON object.
 func (c content) put(o object) {
 	if c.encoded {
 		o["payload_encoded"] = object{"key_id": c.keyID, "bytes": len(c.payload)}

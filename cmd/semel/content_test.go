@@ -19,8 +19,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// An operator has no key: of an encoded payload the program says that it is there,
-// and who could read it.
+// The command has no key, so it shows only the size and key id of an encoded
+// payload.
 func TestShow_Encoded(t *testing.T) {
 	t.Parallel()
 
@@ -51,15 +51,15 @@ func TestShow_Encoded(t *testing.T) {
 		{"dlq", "show", letter},
 		{"outbox", "show", event.ID},
 	} {
-		text := works(t, db, args...)
+		text := mustRun(t, db, args...)
 		require.Contains(t, text, "\nheaders\n  a: 1\n\npayload is encoded: 36 bytes under key id \"2026-11\"\n", args)
 		require.NotContains(t, text, handler.HeaderKeyID)
-		asJSON := works(t, db, append(args, "-json")...)
+		asJSON := mustRun(t, db, append(args, "-json")...)
 		require.Regexp(t, `"payload_encoded": \{\s+"bytes": 36,\s+"key_id": "2026-11"\s+\}`, asJSON, args)
 		require.NotContains(t, asJSON, `"payload":`)
 	}
 
-	works(t, db, "dlq", "replay", "-yes", letter) // needs no key
+	mustRun(t, db, "dlq", "replay", "-yes", letter) // needs no key
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- in.Work(ctx) }()

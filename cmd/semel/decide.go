@@ -8,35 +8,35 @@ import (
 	"strings"
 )
 
-// decision is what a person decides on rows: events, whose ids are texts, or dead
-// letters, whose ids are numbers.
+// decision is a change to events, dead letters, messages or calls that an
+// operator must confirm with -yes.
 type decision[ID comparable] struct {
-	things    string                                // what the rows are: "events"
-	will, did string                                // "never publishes", "discarded"
-	unchanged string                                // what to say of one that it cannot change
-	why       map[ID]string                         // and of those of which more is known
-	chosen    []ID                                  // those it is about
+	noun      string                                // plural noun for the rows: "events"
+	will, did string                                // headings of the preview and the report
+	unchanged string                                // default reason for an unchanged row
+	why       map[ID]string                         // specific reasons for unchanged rows
+	chosen    []ID                                  // the selected rows
 	skipped   []string                              // one line for each chosen row that -yes would not change
-	objects   []object                              // the same as JSON
-	print     func() error                          // and for a person
-	do        func(ids []ID) ([]ID, error)          // decides, and returns those that it changed
-	state     func(id ID) (state string, err error) // where one stands now, "gone" if nowhere
+	objects   []object                              // the preview as JSON
+	print     func() error                          // prints the preview as text
+	do        func(ids []ID) ([]ID, error)          // applies the change and returns the changed ids
+	state     func(id ID) (state string, err error) // current state of a row, or gone
 }
 
-// confirmation is the end of the command line of all decisions.
+// confirmation holds the flags that all decisions share.
 type confirmation struct{ yes, asJSON bool }
 
-func (c *call) confirmFlags(things string) *confirmation {
+func (c *invocation) confirmFlags(noun string) *confirmation {
 	f := &confirmation{}
-	c.flags.BoolVar(&f.yes, "yes", false, "do it; without it only show the "+things)
+	c.flags.BoolVar(&f.yes, "yes", false, "apply the change; without -yes, only show the "+noun)
 	c.flags.BoolVar(&f.asJSON, "json", false, "print JSON")
 	return f
 }
 
-// decide shows what is chosen, and with -yes does it.
-func decide[ID comparable](c *call, f *confirmation, d decision[ID]) error {
+// decide previews the decision and, with -yes, applies it.
+func decide[ID comparable](c *invocation, f *confirmation, d decision[ID]) error {
 	if len(d.chosen) == 0 && !f.asJSON {
-		fmt.Fprintf(c.stdout, "no %s\n", d.things)
+		fmt.Fprintf(c.stdout, "no %s\n", d.noun)
 		return nil
 	}
 	switch err := preview(c, f, d); {
@@ -52,7 +52,7 @@ func decide[ID comparable](c *call, f *confirmation, d decision[ID]) error {
 }
 
 // preview shows the rows that -yes changes and, in a dry run, the others.
-func preview[ID comparable](c *call, f *confirmation, d decision[ID]) error {
+func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) error {
 	switch {
 	case f.asJSON && f.yes:
 		return nil
@@ -70,8 +70,9 @@ func preview[ID comparable](c *call, f *confirmation, d decision[ID]) error {
 	return nil
 }
 
-// report says what was done, and why the rest was not.
-func report[ID comparable](c *call, f *confirmation, d decision[ID], changed []ID) error {
+// report prints the number of changed rows and the reason for each unchanged
+// row.
+func report[ID comparable](c *invocation, f *confirmation, d decision[ID], changed []ID) error {
 	objects := make([]object, 0, len(d.chosen))
 	if !f.asJSON {
 		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", len(changed), len(d.chosen), d.did)
@@ -97,10 +98,10 @@ func report[ID comparable](c *call, f *confirmation, d decision[ID], changed []I
 		}
 	}
 	if left := len(d.chosen) - len(changed); left > 0 {
-		return fmt.Errorf("%d of %d %s were not changed", left, len(d.chosen), d.things)
+		return fmt.Errorf("%d of %d %s were not changed", left, len(d.chosen), d.noun)
 	}
 	return nil
 }
 
-// gone is the state of what is no more.
+// gone is the state of a deleted row.
 const gone = "gone"

@@ -17,27 +17,27 @@ func dlqCommands() []command {
 	return []command{
 		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", do: dlqList},
 		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", do: dlqShow},
-		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Say who looks after dead letters.", note: asApplication, do: dlqAssign},
-		{name: "replay", synopsis: " ID... | -consumer NAME -reason REASON... -yes [flags]", summary: "Have dead letters handled again.", note: asApplication, do: dlqReplay},
-		{name: "discard", synopsis: " ID... -yes [flags]", summary: "Decide that dead letters are never handled.", note: asApplication, do: dlqDiscard},
-		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete dead letters, or their payloads, that a person was done with long ago.", note: asApplication, do: dlqPurge},
+		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, do: dlqAssign},
+		{name: "replay", synopsis: " ID... | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, do: dlqReplay},
+		{name: "discard", synopsis: " ID... -yes [flags]", summary: "Close dead letters without handling them.", note: asApplication, do: dlqDiscard},
+		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: asApplication, do: dlqPurge},
 	}
 }
 
-// allStates is what -state takes to mean no filter.
+// allStates is the -state value that disables the filter.
 const allStates = "all"
 
-func dlqList(ctx context.Context, c *call) error {
+func dlqList(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	states := []string{string(dlq.Open), string(dlq.Replaying), string(dlq.Resolved), string(dlq.Discarded), allStates}
 	f := dlq.Filter{}
-	c.flags.StringVar(&f.Consumer, "consumer", "", "only of the consumer of this `name`")
-	state := c.flags.String("state", string(dlq.Open), "only in this `state`: "+strings.Join(states, ", "))
+	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
+	state := c.flags.String("state", string(dlq.Open), "filter by `state`: "+strings.Join(states, ", "))
 	reason := c.reasonFlag()
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
-	c.flags.StringVar(&f.Owner, "owner", "", "only those that this `name` looks after")
-	c.flags.BoolVar(&f.Unowned, "unowned", false, "only those that nobody looks after")
-	c.flags.IntVar(&f.Limit, "limit", 100, "how many to list")
+	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
+	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
+	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may exceed 120 characters")
 	asJSON := c.flags.Bool("json", false, "print JSON")
@@ -48,10 +48,10 @@ func dlqList(ctx context.Context, c *call) error {
 		return c.usage("-limit must be at least 1 and -before not negative")
 	}
 	if f.Unowned && f.Owner != "" {
-		return c.usage("-owner and -unowned exclude each other")
+		return c.usage("-owner and -unowned are mutually exclusive")
 	}
 	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: it is one of %s", *state, strings.Join(states, ", "))
+		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 	}
 	if *state != allStates {
 		f.State = dlq.State(*state)
@@ -74,7 +74,7 @@ func dlqList(ctx context.Context, c *call) error {
 		if *asJSON {
 			objects := make([]object, 0, len(letters))
 			for i := range letters {
-				objects = append(objects, summary(&letters[i]))
+				objects = append(objects, letterObject(&letters[i]))
 			}
 			return writeJSON(c.stdout, objects)
 		}
@@ -86,8 +86,8 @@ func dlqList(ctx context.Context, c *call) error {
 	})
 }
 
-// withLetters runs do on a database that has the tables.
-func (c *call) withLetters(ctx context.Context, do func(conn *pgx.Conn, store dlq.Store) error) error {
+// withLetters checks the schema and then runs do.
+func (c *invocation) withLetters(ctx context.Context, do func(conn *pgx.Conn, store dlq.Store) error) error {
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		if err := schema.Check(ctx, conn, c.schema); err != nil {
 			return err
@@ -96,8 +96,9 @@ func (c *call) withLetters(ctx context.Context, do func(conn *pgx.Conn, store dl
 	})
 }
 
-// checkConsumer tells a consumer without dead letters from a name mistyped.
-func (c *call) checkConsumer(ctx context.Context, conn *pgx.Conn, store dlq.Store, name string) error {
+// checkConsumer returns an error for an unregistered name, so that a typo does
+// not look like an empty result.
+func (c *invocation) checkConsumer(ctx context.Context, conn *pgx.Conn, store dlq.Store, name string) error {
 	names, err := store.Consumers(ctx, conn)
 	if err != nil || slices.Contains(names, name) {
 		return err
@@ -105,7 +106,7 @@ func (c *call) checkConsumer(ctx context.Context, conn *pgx.Conn, store dlq.Stor
 	return noConsumer(name, names)
 }
 
-// noConsumer tells what a name could have meant.
+// noConsumer returns an error that lists the registered consumers.
 func noConsumer(name string, names []string) error {
 	if len(names) == 0 {
 		return fmt.Errorf("no consumer %q: none has run here yet", name)
@@ -113,7 +114,7 @@ func noConsumer(name string, names []string) error {
 	return fmt.Errorf("no consumer %q: there are %s", name, strings.Join(names, ", "))
 }
 
-func (c *call) printList(letters []dlq.Letter, total, before int64, wide bool) error {
+func (c *invocation) printList(letters []dlq.Letter, total, before int64, wide bool) error {
 	if len(letters) == 0 {
 		fmt.Fprintln(c.stdout, "no dead letters")
 		return nil
@@ -126,36 +127,36 @@ func (c *call) printList(letters []dlq.Letter, total, before int64, wide bool) e
 		return err
 	}
 	if before == 0 && total > int64(len(letters)) {
-		fmt.Fprintf(c.stdout, "\n%d of %d; go on with -before %d\n", len(letters), total, letters[len(letters)-1].ID)
+		fmt.Fprintf(c.stdout, "\n%d of %d; continue with -before %d\n", len(letters), total, letters[len(letters)-1].ID)
 	}
 	return nil
 }
 
-func (c *call) printLetters(letters []dlq.Letter) error {
+func (c *invocation) printLetters(letters []dlq.Letter) error {
 	columns := []column{{"ID", 0}, {"REASON", 3}, {"ERROR", 3}, {"CONSUMER", 1}, {"MESSAGE", 1}, {"STATE", 0}, {"OWNER", 1}, {"LAST FAILED", 0}}
 	rows := make([][]string, len(letters))
 	for i := range letters {
 		l := &letters[i]
 		rows[i] = []string{
 			strconv.FormatInt(l.ID, 10), string(l.Reason), firstOf(l.Errors), consumerName(l), l.Message.ID,
-			string(l.State), l.Owner, when(l.LastFailedAt),
+			string(l.State), l.Owner, formatTime(l.LastFailedAt),
 		}
 	}
 	return printFitted(c.stdout, columns, rows)
 }
 
-func (c *call) printWideLetters(letters []dlq.Letter) error {
+func (c *invocation) printWideLetters(letters []dlq.Letter) error {
 	t := newTable(c.stdout, "ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR")
 	for i := range letters {
 		l := &letters[i]
-		t.row(l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, when(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors))
+		t.row(l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, formatTime(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors))
 	}
 	return t.flush()
 }
 
 func consumerName(l *dlq.Letter) string { return nameOr(l.Consumer, l.ConsumerID) }
 
-// nameOr is the name of a consumer, or its number where it is not registered.
+// nameOr returns the name of a consumer, or its id if it is not registered.
 func nameOr(name string, id int32) string {
 	if name != "" {
 		return name

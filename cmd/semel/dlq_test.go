@@ -13,8 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// deadLetters fills the schema with one letter of each kind that is shown in
-// its own way, at fixed times.
+// deadLetters inserts one dead letter for each output format, with fixed times.
 func deadLetters(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	const shipping = 855548666
@@ -65,8 +64,8 @@ func TestDLQ(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	require.Equal(t, "no dead letters\n", works(t, db, "dlq", "list"))
-	require.Equal(t, "[]\n", works(t, db, "dlq", "list", "-json"))
+	require.Equal(t, "no dead letters\n", mustRun(t, db, "dlq", "list"))
+	require.Equal(t, "[]\n", mustRun(t, db, "dlq", "list", "-json"))
 	deadLetters(t, db)
 
 	tests := []struct {
@@ -92,7 +91,7 @@ func TestDLQ(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.golden, func(t *testing.T) {
-			got := works(t, db, append([]string{"dlq"}, tt.args...)...)
+			got := mustRun(t, db, append([]string{"dlq"}, tt.args...)...)
 
 			requireGolden(t, tt.golden, got)
 			for _, r := range got {
@@ -103,7 +102,7 @@ func TestDLQ(t *testing.T) {
 
 	t.Run("JSONIsJSON", func(t *testing.T) {
 		var letter map[string]any
-		require.NoError(t, json.Unmarshal([]byte(works(t, db, "dlq", "show", "5", "-json")), &letter))
+		require.NoError(t, json.Unmarshal([]byte(mustRun(t, db, "dlq", "show", "5", "-json")), &letter))
 		require.Equal(t, "right\u202eleft, C1 \u009b", letter["payload"])
 	})
 
@@ -134,7 +133,7 @@ func TestDLQ_Assign(t *testing.T) {
 		return l.Owner
 	}
 
-	// Without -yes it only says what.
+	// Without -yes, the command only prints a preview.
 	r := run("1", "3", "-to", "ann")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
@@ -150,7 +149,7 @@ func TestDLQ_Assign(t *testing.T) {
 	require.Equal(t, "open", shown[0].State)
 	require.Empty(t, owner(1))
 
-	// An id of none: nothing is done.
+	// An unknown id prevents all changes.
 	r = run("1", "99", "-to", "ann", "-yes")
 	require.Equal(t, result{"", "semel: load dead letter 99: no such dead letter\n", 1}, r)
 	require.Empty(t, owner(1))
@@ -162,9 +161,9 @@ func TestDLQ_Assign(t *testing.T) {
 	requireGolden(t, "assign_yes.txt", r.stdout)
 	require.Equal(t, []string{"bob", "ann"}, []string{owner(1), owner(4)})
 
-	require.JSONEq(t, `[{"id": 1, "changed": true, "state": "open"}]`, works(t, db, "dlq", "assign", "1", "-to", "", "-yes", "-json"))
+	require.JSONEq(t, `[{"id": 1, "changed": true, "state": "open"}]`, mustRun(t, db, "dlq", "assign", "1", "-to", "", "-yes", "-json"))
 	require.Empty(t, owner(1))
-	require.Contains(t, works(t, db, "dlq", "assign", "1", "-to", "", "-yes"), "1 of 1 assigned to nobody\n")
+	require.Contains(t, mustRun(t, db, "dlq", "assign", "1", "-to", "", "-yes"), "1 of 1 unassigned\n")
 }
 
 func TestDLQ_Purge(t *testing.T) {
@@ -176,30 +175,30 @@ func TestDLQ_Purge(t *testing.T) {
 		UPDATE dead_letters SET state = 'resolved', redacted_at = NULL, payload = '4111', resolved_at = clock_timestamp() - make_interval(days => id::int * 20) WHERE id > 1;
 		INSERT INTO consumers (id, name) VALUES (7, 'billing')`)
 	require.NoError(t, err)
-	what := func() (text string) {
+	remaining := func() (text string) {
 		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT string_agg(id || CASE WHEN redacted_at IS NULL THEN '' ELSE ' redacted' END, ', ' ORDER BY id) FROM dead_letters`).Scan(&text))
 		return text
 	}
-	require.Equal(t, "1, 2, 3, 4, 5, 6", what())
+	require.Equal(t, "1, 2, 3, 4, 5, 6", remaining())
 	const will = "deletes dead letters that were resolved or discarded more than 90d ago\n" +
 		"deletes payload and header values of dead letters that were resolved or discarded more than 50d ago\n"
 
 	r := semel(t, db.URL, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-schema", db.Schema)
 	require.Equal(t, result{will, "semel: nothing was done: add -yes to do it\n", 1}, r)
-	require.Equal(t, "1, 2, 3, 4, 5, 6", what())
+	require.Equal(t, "1, 2, 3, 4, 5, 6", remaining())
 
-	r = semel(t, db.URL, "dlq", "purge", "-older", "90d", "-consumer", "nobody", "-yes", "-schema", db.Schema)
-	require.Equal(t, result{"", "semel: no consumer \"nobody\": there are billing, shipping\n", 1}, r)
+	r = semel(t, db.URL, "dlq", "purge", "-older", "90d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
 	require.Equal(t, "deletes dead letters of consumer \"shipping\" that were resolved or discarded more than 30d ago\n1 deleted\n0 redacted\n",
-		works(t, db, "dlq", "purge", "-older", "30d", "-consumer", "shipping", "-yes"))
-	require.Equal(t, "1, 3, 4, 5, 6", what())
+		mustRun(t, db, "dlq", "purge", "-older", "30d", "-consumer", "shipping", "-yes"))
+	require.Equal(t, "1, 3, 4, 5, 6", remaining())
 
-	require.Equal(t, will+"2 deleted\n2 redacted\n", works(t, db, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-yes"))
-	require.Equal(t, "1, 3 redacted, 4 redacted", what())
+	require.Equal(t, will+"2 deleted\n2 redacted\n", mustRun(t, db, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-yes"))
+	require.Equal(t, "1, 3 redacted, 4 redacted", remaining())
 
-	require.Equal(t, "deletes payload and header values of dead letters that were resolved or discarded, or failed last and are OPEN STILL, more than 70d ago\n0 deleted\n1 redacted\n",
-		works(t, db, "dlq", "purge", "-redact-after", "70d", "-open", "-yes"))
-	require.Equal(t, "1 redacted, 3 redacted, 4 redacted", what())
-	require.JSONEq(t, `{"deleted": 2, "redacted": 0}`, works(t, db, "dlq", "purge", "-older", "70d", "-open", "-yes", "-json", "-batch", "1"))
-	require.Equal(t, "3 redacted", what())
+	require.Equal(t, "deletes payload and header values of dead letters that were resolved or discarded, or are STILL OPEN and last failed, more than 70d ago\n0 deleted\n1 redacted\n",
+		mustRun(t, db, "dlq", "purge", "-redact-after", "70d", "-open", "-yes"))
+	require.Equal(t, "1 redacted, 3 redacted, 4 redacted", remaining())
+	require.JSONEq(t, `{"deleted": 2, "redacted": 0}`, mustRun(t, db, "dlq", "purge", "-older", "70d", "-open", "-yes", "-json", "-batch", "1"))
+	require.Equal(t, "3 redacted", remaining())
 }

@@ -17,23 +17,24 @@ import (
 	"github.com/semel-go/semel/internal/doctor"
 )
 
-// managementVariable is where RabbitMQ's management API may be named instead of
-// -amqp-management, which others on the machine can read.
+// managementVariable is the alternative to -amqp-management. Other users of the
+// machine can read a command line.
 const managementVariable = "AMQP_MANAGEMENT_URL"
 
-// askTimeout bounds all that is asked of a Kafka cluster.
-const askTimeout = 30 * time.Second
+// kafkaTimeout bounds all Kafka checks together.
+const kafkaTimeout = 30 * time.Second
 
-// errProblem is a doctor who found one. It has told so.
+// errProblem means that doctor found a problem. The details are already
+// printed.
 var errProblem = errors.New("there is a problem")
 
-// errUnlooked is a doctor who found no problem, and could not look at all that
-// was asked for.
-var errUnlooked = errors.New("not everything that was asked for could be looked at: see what is not checked")
+// errIncomplete means that doctor found no problem, but a requested check
+// failed to run.
+var errIncomplete = errors.New("some requested checks could not run: see the findings marked \"not checked\"")
 
-// doctorCall is semel doctor with its command line.
-type doctorCall struct {
-	*call
+// doctorCommand is semel doctor with its command line.
+type doctorCommand struct {
+	*invocation
 	consumer, topics, group   string
 	management, vhost, queues string
 	retention                 age
@@ -42,19 +43,18 @@ type doctorCall struct {
 	asJSON                    bool
 }
 
-// examine looks for what would break the promise later. Exit code 2 says that
-// there is a problem; whatever keeps it from finding out, the command line too, is
-// a 1.
-func examine(ctx context.Context, c *call) error {
-	d := &doctorCall{call: c}
+// examine runs semel doctor. Exit code 2 means that it found a problem. Every
+// other error, including a usage error, gives exit code 1.
+func examine(ctx context.Context, c *invocation) error {
+	d := &doctorCommand{invocation: c}
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
-	c.flags.Var(&d.retention, "retention", "suppose that what was handled is remembered for this `age`, as 14d (default what each consumer noted when it started)")
-	c.flags.StringVar(&d.kafka.brokers, "kafka", "", "look at topics of Kafka too; the `addresses` of some of its brokers, host:port,... (default $"+kafkaVariable+")")
+	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
+	c.flags.StringVar(&d.kafka.brokers, "kafka", "", "also check Kafka topics; seed broker `addresses`, host:port,... (default $"+kafkaVariable+")")
 	c.kafkaSecurityFlags(&d.kafka)
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: these `topics`, a,b,... (default those that the consumer's group has read)")
 	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the group (default the consumer's)")
-	c.flags.StringVar(&d.management, "amqp-management", "", "look at queues of RabbitMQ too; the `URL` of its management API, http://user@host:15672; better set $"+managementVariable+", it holds a password")
+	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")
 	c.flags.StringVar(&d.vhost, "vhost", "/", "RabbitMQ: the `name` of the virtual host")
 	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: these `queues`, a,b,...")
 	c.flags.BoolVar(&d.asJSON, "json", false, "print JSON")
@@ -66,11 +66,11 @@ func examine(ctx context.Context, c *call) error {
 	return err
 }
 
-func (d *doctorCall) run(ctx context.Context) error {
+func (d *doctorCommand) run(ctx context.Context) error {
 	if err := d.parseNoArguments(); err != nil {
 		return err
 	}
-	withManagement := d.queues != "" // the variable alone asks for nothing
+	withManagement := d.queues != "" // the variable alone does not enable the check
 	if d.management == "" {
 		d.management = os.Getenv(managementVariable)
 	}
@@ -79,15 +79,15 @@ func (d *doctorCall) run(ctx context.Context) error {
 	d.flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	switch {
 	case d.topics != "" && d.group != "":
-		return d.usage("-topics and -group exclude each other")
+		return d.usage("-topics and -group are mutually exclusive")
 	case !withKafka && (d.topics != "" || d.group != ""):
 		return d.usage("no Kafka broker: give -kafka or set $%s, for example localhost:9092", kafkaVariable)
 	case withManagement && d.management == "":
 		return d.usage("-queues needs -amqp-management or $%s, for example http://user@localhost:15672", managementVariable)
 	case given["amqp-management"] && !withManagement:
-		return d.usage("say with -queues which queues to look at")
-	case d.topics != "" && len(list(d.topics)) == 0, withManagement && len(list(d.queues)) == 0:
-		return d.usage("-topics and -queues are names, as a,b")
+		return d.usage("name the queues to check with -queues")
+	case d.topics != "" && len(splitNames(d.topics)) == 0, withManagement && len(splitNames(d.queues)) == 0:
+		return d.usage("-topics and -queues take comma-separated names, such as a,b")
 	case given["retention"] && d.retention == 0:
 		return d.usage("-retention must be more than 0")
 	case d.consumer != "" && dedup.CheckConsumer(d.consumer) != nil:
@@ -107,9 +107,9 @@ func (d *doctorCall) run(ctx context.Context) error {
 			return err
 		}
 		d.seeds = seeds
-		kafka, err = kgo.NewClient(append(opts, kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(askTimeout/4))...)
+		kafka, err = kgo.NewClient(append(opts, kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))...)
 		if err != nil {
-			return d.usage("make a Kafka client for %s: %s", strings.Join(seeds, ","), err)
+			return d.usage("create a Kafka client for %s: %s", strings.Join(seeds, ","), err)
 		}
 		defer kafka.Close()
 	}
@@ -122,18 +122,17 @@ func (d *doctorCall) run(ctx context.Context) error {
 		findings = append(findings, d.examineKafka(ctx, kafka, consumers)...)
 	}
 	if management != nil {
-		findings = append(findings, doctor.Queues(ctx, management, d.vhost, list(d.queues), consumers)...)
+		findings = append(findings, doctor.Queues(ctx, management, d.vhost, splitNames(d.queues), consumers)...)
 	}
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
 	doctor.Sort(findings)
-	return d.tell(findings)
+	return d.report(findings)
 }
 
-// list are the parts of a flag that names several things. Names may have spaces
-// inside.
-func list(text string) []string {
+// splitNames splits a comma-separated flag value. Names may contain spaces.
+func splitNames(text string) []string {
 	var names []string
 	for name := range strings.SplitSeq(text, ",") {
 		if name = strings.TrimSpace(name); name != "" {
@@ -143,9 +142,9 @@ func list(text string) []string {
 	return names
 }
 
-// examineDatabase makes all checks that need no broker. An error is one that keeps
-// all of them from being made.
-func (d *doctorCall) examineDatabase(ctx context.Context) (findings []doctor.Finding, consumers []doctor.Consumer, err error) {
+// examineDatabase runs all checks that need no broker. It returns an error only
+// if none of them can run.
+func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.Finding, consumers []doctor.Consumer, err error) {
 	add := func(more ...doctor.Finding) { findings = append(findings, more...) }
 	pooler, found, err := d.examinePooler(ctx)
 	if err != nil {
@@ -156,21 +155,21 @@ func (d *doctorCall) examineDatabase(ctx context.Context) (findings []doctor.Fin
 		tables, usable := doctor.Schema(ctx, conn, d.schema)
 		add(tables)
 		add(doctor.Session(conn.PgConn().ParameterStatus)...)
-		var noted []dedup.ConsumerSettings
+		var recorded []dedup.ConsumerSettings
 		if usable {
 			add(doctor.Rights(ctx, conn, d.schema))
 			var err error
-			if noted, err = dedup.NewStore(d.schema).LoadSettings(ctx, conn); err != nil {
-				add(doctor.Unread("settings", "", err))
+			if recorded, err = dedup.NewStore(d.schema).LoadSettings(ctx, conn); err != nil {
+				add(doctor.QueryFailed("settings", "", err))
 			}
 		}
-		consumers = doctor.Consumers(noted, d.consumer, time.Duration(d.retention))
+		consumers = doctor.Consumers(recorded, d.consumer, time.Duration(d.retention))
 		if server, err := doctor.ReadServer(ctx, conn, d.schema); err != nil {
-			add(doctor.Unread("server", "", err))
+			add(doctor.QueryFailed("server", "", err))
 		} else {
 			add(server.Durability()...)
 			add(server.Vacuum()...)
-			add(server.Pools(consumers, pooler.Between)...)
+			add(server.Pools(consumers, pooler.Present)...)
 		}
 		add(doctor.Settings(consumers)...)
 		add(doctor.Retries(consumers)...)
@@ -185,16 +184,17 @@ func (d *doctorCall) examineDatabase(ctx context.Context) (findings []doctor.Fin
 	return findings, consumers, err
 }
 
-// examinePooler looks on connections of its own, which may be unfit afterwards.
-func (d *doctorCall) examinePooler(ctx context.Context) (doctor.Pooler, doctor.Finding, error) {
+// examinePooler uses separate connections, because the check may leave them
+// unusable.
+func (d *doctorCommand) examinePooler(ctx context.Context) (doctor.Pooler, doctor.Finding, error) {
 	config, _, err := d.config()
 	if err != nil {
 		return doctor.Pooler{}, doctor.Finding{}, err
 	}
 	var pooler doctor.Pooler
-	var looked error
+	var checkErr error
 	err = d.withDatabase(ctx, func(first *pgx.Conn) error {
-		looked = d.withDatabase(ctx, func(second *pgx.Conn) (err error) {
+		checkErr = d.withDatabase(ctx, func(second *pgx.Conn) (err error) {
 			pooler, err = doctor.FindPooler(ctx, first, second)
 			return err
 		})
@@ -203,22 +203,21 @@ func (d *doctorCall) examinePooler(ctx context.Context) (doctor.Pooler, doctor.F
 	if err != nil {
 		return pooler, doctor.Finding{}, err
 	}
-	if looked != nil {
-		return pooler, doctor.Unread("pooler", "", looked), nil
+	if checkErr != nil {
+		return pooler, doctor.QueryFailed("pooler", "", checkErr), nil
 	}
 	return pooler, pooler.Check(config.DefaultQueryExecMode), nil
 }
 
-// examineKafka looks at topics.
-func (d *doctorCall) examineKafka(ctx context.Context, client *kgo.Client, consumers []doctor.Consumer) []doctor.Finding {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (d *doctorCommand) examineKafka(ctx context.Context, client *kgo.Client, consumers []doctor.Consumer) []doctor.Finding {
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
-		return []doctor.Finding{doctor.Unasked("topic", "", fmt.Errorf("ask Kafka at %s: %w", strings.Join(d.seeds, ","), err), "see whether the brokers run, and whether -kafka names them")}
+		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("ask Kafka at %s: %w", strings.Join(d.seeds, ","), err), "check that the brokers are running and that -kafka names them")}
 	}
 	admin := kadm.NewClient(client)
 	if d.topics != "" {
-		return doctor.Topics(ctx, admin, list(d.topics), consumers)
+		return doctor.Topics(ctx, admin, splitNames(d.topics), consumers)
 	}
 	return doctor.GroupTopics(ctx, admin, d.group, consumers)
 }

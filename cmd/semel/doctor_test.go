@@ -22,8 +22,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// started makes db one in which consumers have started, all in the same way but
-// for how long they remember.
+// started registers consumers and records their settings with the given
+// retention.
 func started(t *testing.T, db *pgtest.DB, retention time.Duration, consumers ...string) {
 	t.Helper()
 	store := dedup.NewStore(db.Schema)
@@ -53,8 +53,8 @@ func doctor(t *testing.T, db *pgtest.DB, env []string, args ...string) result {
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// aTopic makes a topic that keeps its records for so long.
-func aTopic(t *testing.T, retention time.Duration) (admin *kadm.Client, name string) {
+// createTopic creates a topic with the given retention.
+func createTopic(t *testing.T, retention time.Duration) (admin *kadm.Client, name string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(services.Kafka(t)...))
 	require.NoError(t, err)
@@ -69,8 +69,7 @@ func aTopic(t *testing.T, retention time.Duration) (admin *kadm.Client, name str
 
 const day = 24 * time.Hour
 
-// What is right, what is not, and what is not known, as a person and as a machine
-// sees it.
+// Covers ok, warning and not-checked findings as text and as JSON.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 
@@ -91,8 +90,8 @@ func TestDoctor(t *testing.T) {
 	requireGolden(t, "doctor.json", r.stdout)
 }
 
-// All is well: nothing but that is said.
-func TestDoctor_Well(t *testing.T) {
+// A healthy setup produces no advice.
+func TestDoctor_Healthy(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
@@ -104,9 +103,9 @@ func TestDoctor_Well(t *testing.T) {
 	require.NotContains(t, r.stdout, "why:")
 }
 
-// Somebody has changed the settings of one consumer by hand to what is none: the
-// doctor says whose, and looks at the others.
-func TestDoctor_SettingsByHand(t *testing.T) {
+// The doctor names a consumer with malformed settings and still checks the
+// others.
+func TestDoctor_MalformedSettings(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
@@ -117,7 +116,7 @@ func TestDoctor_SettingsByHand(t *testing.T) {
 	r := doctor(t, db, nil)
 
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stderr, "not everything that was asked for could be looked at")
+	require.Contains(t, r.stderr, "some requested checks could not run")
 	require.Contains(t, r.stdout, `read the settings of consumer "billing": `)
 	require.Contains(t, r.stdout, "retries, consumer shipping: retries end with attempt 8 or after 24h")
 }
@@ -125,21 +124,21 @@ func TestDoctor_SettingsByHand(t *testing.T) {
 // Case D14: rows were purged, and then Kafka delivered their messages again
 // (wolverine#1725, NServiceBus outbox docs). The doctor refuses such a retention
 // before anything is purged, and before the consumer has started.
-func TestDoctor_TopicOutlivesWhatIsRemembered(t *testing.T) {
+func TestDoctor_TopicOutlastsRetention(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	admin, name := aTopic(t, 30*day)
+	admin, name := createTopic(t, 30*day)
 	brokers := "KAFKA_BROKERS=" + strings.Join(services.Kafka(t), ",")
 	const found = "the topic keeps records for 30d"
 
 	r := doctor(t, db, []string{brokers}, "-topics", name, "-consumer", "shipping", "-retention", "14d")
 	require.Equal(t, 2, r.code, r.stdout+r.stderr)
 	require.Empty(t, r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "problem topic "+name+", consumer shipping: "+found+", the consumer remembers for 14d")
+	require.Contains(t, oneSpaced(r.stdout), "problem topic "+name+", consumer shipping: "+found+", the consumer keeps ids for 14d")
 	require.Contains(t, oneSpaced(r.stdout), "do: raise Config.Retention to 31d or more, or lower retention.ms of the topic to at most 13d")
 
-	// By what the consumer noted, and by what its group has read.
+	// Without flags, it uses the recorded retention and the group's topics.
 	consumer := "shipping-" + strings.ToLower(rand.Text()[:12])
 	started(t, db, 14*day, consumer)
 	offsets := kadm.Offsets{}
@@ -148,20 +147,20 @@ func TestDoctor_TopicOutlivesWhatIsRemembered(t *testing.T) {
 	t.Cleanup(func() { _, _ = admin.DeleteGroups(context.WithoutCancel(t.Context()), consumer) })
 	r = doctor(t, db, []string{brokers}, "-json")
 	require.Equal(t, 2, r.code, r.stdout+r.stderr)
-	require.Contains(t, r.stdout, found+", the consumer remembers for 14d")
+	require.Contains(t, r.stdout, found+", the consumer keeps ids for 14d")
 	require.Contains(t, r.stdout, `"object": "`+name+`"`)
 
-	// Raised to what it says, all is well.
-	started(t, db, 61*day, consumer) // the segment takes as long as the topic keeps
+	// A sufficient retention clears the problem.
+	started(t, db, 61*day, consumer) // segment.ms equals retention.ms
 	r = doctor(t, db, []string{brokers})
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "ok topic "+name+", consumer "+consumer+": "+found+", the consumer remembers for 61d")
+	require.Contains(t, oneSpaced(r.stdout), "ok topic "+name+", consumer "+consumer+": "+found+", the consumer keeps ids for 61d")
 }
 
-// oneSpaced is text as one line.
+// oneSpaced collapses whitespace to single spaces.
 func oneSpaced(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// The queue keeps messages for longer than they are remembered, and drops some.
+// The queue's TTL exceeds the retention, and its delivery limit drops messages.
 func TestDoctor_Queues(t *testing.T) {
 	t.Parallel()
 
@@ -183,30 +182,30 @@ func TestDoctor_Queues(t *testing.T) {
 	} {
 		require.Equal(t, 2, r.code, r.stdout+r.stderr)
 		text := oneSpaced(r.stdout)
-		require.Contains(t, text, "problem queue payments: a message is delivered again 20 times at most, then it is dropped")
-		require.Contains(t, text, "problem queue payments, consumer shipping: the queue keeps messages for 30d, the consumer remembers for 14d")
+		require.Contains(t, text, "problem queue payments: a message is redelivered at most 20 times, then it is dropped")
+		require.Contains(t, text, "problem queue payments, consumer shipping: the queue keeps messages for 30d, the consumer keeps ids for 14d")
 		require.NotContains(t, r.stdout+r.stderr, "hunter2")
 	}
 
-	// What was asked for and cannot be looked at is no success.
+	// A requested check that cannot run gives exit code 1.
 	r := doctor(t, db, nil, "-amqp-management", management, "-queues", "other", "-vhost", "shop")
 	require.Equal(t, 1, r.code, r.stdout)
-	require.Contains(t, r.stdout, "it refuses user")
-	require.Contains(t, r.stderr, "not everything that was asked for could be looked at")
+	require.Contains(t, r.stdout, "access denied for user")
+	require.Contains(t, r.stderr, "some requested checks could not run")
 	require.NotContains(t, r.stdout+r.stderr, "hunter2")
 }
 
-// Brokers that are away are no success either, and the rest is looked at.
-func TestDoctor_KafkaAway(t *testing.T) {
+// Unreachable brokers give exit code 1. The database checks still run.
+func TestDoctor_KafkaUnavailable(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
 
-	r := doctor(t, db, nil, "-kafka", "127.0.0.1:1", "-topics", "payments") // port 1: nobody listens
+	r := doctor(t, db, nil, "-kafka", "127.0.0.1:1", "-topics", "payments") // port 1 is closed
 	require.Equal(t, 1, r.code, r.stdout)
 	require.Contains(t, oneSpaced(r.stdout), "not checked topic: ask Kafka at 127.0.0.1:1: ")
-	require.Contains(t, r.stdout, "what is committed is on the server's disk")
+	require.Contains(t, r.stdout, "commits are flushed to the server's disk")
 }
 
 func TestDoctor_PgBouncer(t *testing.T) {
@@ -217,13 +216,13 @@ func TestDoctor_PgBouncer(t *testing.T) {
 	for range 2 {
 		r := doctor(t, through, nil)
 		require.Equal(t, 2, r.code, r.stdout+r.stderr)
-		require.Contains(t, oneSpaced(r.stdout), "problem pooler: a pooler in transaction mode is between, and loses prepared statements")
+		require.Contains(t, oneSpaced(r.stdout), "problem pooler: the pooler is in transaction mode and loses prepared statements")
 		require.Contains(t, r.stdout, "default_query_exec_mode=cache_describe")
 	}
 	through.URL += "&default_query_exec_mode=cache_describe"
 	r := doctor(t, through, nil)
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "asks for no prepared statements")
+	require.Contains(t, oneSpaced(r.stdout), "disables prepared statements")
 }
 
 // The connection string may be that of an application's pool.
@@ -244,13 +243,13 @@ func TestDoctor_SynchronousCommit(t *testing.T) {
 	require.Contains(t, r.stdout, "synchronous_commit is off on this connection")
 }
 
-// Tables that are missing, or of another version, are a problem; what needs no
-// tables is looked at.
+// Missing or incompatible tables are a problem. Checks that need no tables
+// still run.
 func TestDoctor_NoTables(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	_, name := aTopic(t, 30*day)
+	_, name := createTopic(t, 30*day)
 	r := doctor(t, &pgtest.DB{Schema: db.Schema + "_missing", URL: db.URL}, nil,
 		"-kafka", strings.Join(services.Kafka(t), ","), "-topics", name, "-consumer", "shipping", "-retention", "14d")
 	require.Equal(t, 2, r.code, r.stdout+r.stderr)
@@ -259,15 +258,16 @@ func TestDoctor_NoTables(t *testing.T) {
 	require.Contains(t, r.stdout, "2 problems")
 }
 
-// Whoever may only look is told what cannot be seen so.
+// With a read-only role, the application's privileges are reported as not
+// checked.
 func TestDoctor_Operator(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
-	r := doctor(t, as(t, db, "-operator"), nil)
+	r := doctor(t, asRole(t, db, "-operator"), nil)
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, r.stdout, "this role may play operator and not application")
+	require.Contains(t, r.stdout, "this role has the privileges of operator but not of application")
 	require.Contains(t, r.stdout, "0 problems, 0 warnings, 1 not checked")
 }
 
@@ -279,12 +279,11 @@ func TestDoctor_Help(t *testing.T) {
 	requireGolden(t, "help_doctor.txt", r.stdout)
 }
 
-// A command line that cannot be understood is no problem of the patient: exit
-// code 1.
+// A usage error gives exit code 1, because 2 means that a problem was found.
 func TestDoctor_Refused(t *testing.T) {
 	t.Parallel()
 
-	const nowhere = "postgres://user:hunter2@127.0.0.1:1/db?sslmode=disable" // port 1: nobody listens
+	const nowhere = "postgres://user:hunter2@127.0.0.1:1/db?sslmode=disable" // port 1 is closed
 	tests := []struct {
 		name string
 		url  string
@@ -296,15 +295,15 @@ func TestDoctor_Refused(t *testing.T) {
 		{name: "UnknownFlag", args: []string{"-nope"}, want: "flag provided but not defined"},
 		{name: "Argument", args: []string{"shipping"}, want: "takes no argument"},
 		{name: "TopicsWithoutBrokers", args: []string{"-topics", "a"}, want: "no Kafka broker: give -kafka or set $KAFKA_BROKERS"},
-		{name: "TopicsAndGroup", args: []string{"-kafka", "a:1", "-topics", "a", "-group", "b"}, want: "-topics and -group exclude each other"},
+		{name: "TopicsAndGroup", args: []string{"-kafka", "a:1", "-topics", "a", "-group", "b"}, want: "-topics and -group are mutually exclusive"},
 		{name: "LoginWithoutSecret", args: []string{"-kafka", "a:1", "-kafka-login", "plain"}, want: "-kafka-login needs $KAFKA_USERNAME and $KAFKA_PASSWORD"},
 		{name: "QueuesWithoutBroker", args: []string{"-queues", "a"}, want: "-queues needs -amqp-management or $AMQP_MANAGEMENT_URL"},
-		{name: "BrokerWithoutQueues", args: []string{"-amqp-management", "http://a"}, want: "say with -queues which queues to look at"},
-		{name: "NoTopics", args: []string{"-kafka", "a:1", "-topics", ", "}, want: "-topics and -queues are names"},
-		{name: "NoQueues", args: []string{"-amqp-management", "http://a", "-queues", ","}, want: "-topics and -queues are names"},
-		{name: "BadManagement", args: []string{"-amqp-management", "amqp://user:hunter2@host", "-queues", "a"}, want: "it is not like http://user:password@host:15672"},
+		{name: "BrokerWithoutQueues", args: []string{"-amqp-management", "http://a"}, want: "name the queues to check with -queues"},
+		{name: "NoTopics", args: []string{"-kafka", "a:1", "-topics", ", "}, want: "-topics and -queues take comma-separated names"},
+		{name: "NoQueues", args: []string{"-amqp-management", "http://a", "-queues", ","}, want: "-topics and -queues take comma-separated names"},
+		{name: "BadManagement", args: []string{"-amqp-management", "amqp://user:hunter2@host", "-queues", "a"}, want: "expected the form http://user:password@host:15672"},
 		{name: "NoRetention", args: []string{"-retention", "0d"}, want: "-retention must be more than 0"},
-		{name: "BadRetention", args: []string{"-retention", "long"}, want: "it must be like 10m, 36h or 14d"},
+		{name: "BadRetention", args: []string{"-retention", "long"}, want: "must be a duration such as 10m, 36h or 14d"},
 		{name: "BadConsumer", args: []string{"-consumer", " "}, want: "-consumer: unusable consumer name"},
 	}
 	for _, tt := range tests {

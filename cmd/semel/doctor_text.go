@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/doctor"
 )
 
-// tell prints findings, worst first, and returns what they come to.
-func (d *doctorCall) tell(findings []doctor.Finding) error {
+// report prints the findings and returns the error that sets the exit code.
+func (d *doctorCommand) report(findings []doctor.Finding) error {
 	if d.asJSON {
 		if err := writeJSON(d.stdout, findingObjects(findings)); err != nil {
 			return err
@@ -21,7 +21,7 @@ func (d *doctorCall) tell(findings []doctor.Finding) error {
 	}
 	for i := range findings {
 		if findings[i].Failed {
-			return errUnlooked
+			return errIncomplete
 		}
 	}
 	return nil
@@ -42,14 +42,14 @@ func findingObjects(findings []doctor.Finding) []object {
 	return objects
 }
 
-// Where texts begin, and where their lines end.
+// Layout of the text output, in columns.
 const (
-	findingIndent = 13 // behind "not checked"
+	findingIndent = 13 // after "not checked"
 	adviceIndent  = findingIndent + 5
 	findingWidth  = 100
 )
 
-func (d *doctorCall) print(findings []doctor.Finding) {
+func (d *doctorCommand) print(findings []doctor.Finding) {
 	for i := range findings {
 		f := &findings[i]
 		head := f.Check
@@ -78,7 +78,7 @@ func counted(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// wrapped is a text behind its first words, on lines that begin below it.
+// wrapped word-wraps text after the prefix first, with a hanging indent.
 func wrapped(first, text string) string {
 	var b strings.Builder
 	indent := strings.Repeat(" ", len(first))

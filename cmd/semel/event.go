@@ -13,9 +13,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-func outboxShow(ctx context.Context, c *call) error {
+func outboxShow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	asJSON := c.flags.Bool("json", false, "print JSON; bytes that are no text as base64")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	arguments, err := c.parse()
 	if err != nil {
 		return err
@@ -39,30 +39,29 @@ func outboxShow(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) checkEventIDs(ids []string) error {
+func (c *invocation) checkEventIDs(ids []string) error {
 	for _, id := range ids {
 		if _, err := uuid.Parse(id); err != nil {
-			return c.usage("%q is no id of an event: it is a UUID, see \"semel outbox list\"", id)
+			return c.usage("invalid event id %q: must be a UUID, see \"semel outbox list\"", id)
 		}
 	}
 	return nil
 }
 
-// printEvent shows an event to a person.
 func printEvent(w io.Writer, r *outbox.Record) {
 	field := fields(w)
 	field("event", r.ID)
 	field("state", string(r.State))
-	field("written", when(r.CreatedAt))
+	field("written", formatTime(r.CreatedAt))
 	for _, at := range eventTimes(r) {
 		if !at.time.IsZero() {
-			field(at.words, when(at.time))
+			field(at.label, formatTime(at.time))
 		}
 	}
 	if r.Attempts > 0 {
 		field("failed attempts", strconv.Itoa(r.Attempts))
 	}
-	field("place", fmt.Sprintf("%d in shard %d", r.Seq, r.Shard))
+	field("seq", fmt.Sprintf("%d in shard %d", r.Seq, r.Shard))
 
 	fmt.Fprintln(w)
 	field("aggregate", r.AggregateType+" "+r.AggregateID)
@@ -75,7 +74,7 @@ func printEvent(w io.Writer, r *outbox.Record) {
 	field("source", r.Source)
 	field("content type", r.ContentType)
 	if !r.OccurredAt.IsZero() {
-		field("occurred", when(r.OccurredAt))
+		field("occurred", formatTime(r.OccurredAt))
 	}
 	if r.LastError != "" {
 		fmt.Fprintf(w, "\nlast error\n  %s\n", strings.ReplaceAll(printable(r.LastError), "\n", "\n    "))

@@ -9,28 +9,28 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// decideFunc decides on events, and returns those that it changed.
+// decideFunc applies a decision to events and returns the changed ids.
 type decideFunc func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error)
 
-func outboxRetry(ctx context.Context, c *call) error {
-	d := decision[string]{will: "tries again at once", did: "to be tried again", unchanged: "nothing holds it back"}
+func outboxRetry(ctx context.Context, c *invocation) error {
+	d := decision[string]{will: "retries immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
 	return c.decideEvents(ctx, d, func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error) {
 		return store.Retry(ctx, conn, ids...)
 	})
 }
 
-func outboxDiscard(ctx context.Context, c *call) error {
-	d := decision[string]{will: "never publishes", did: "discarded", unchanged: "it cannot be discarded"}
+func outboxDiscard(ctx context.Context, c *invocation) error {
+	d := decision[string]{will: "discards without publishing", did: "discarded", unchanged: "it cannot be discarded"}
 	return c.decideEvents(ctx, d, func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error) {
 		return store.Discard(ctx, conn, ids...)
 	})
 }
 
-func (c *call) decideEvents(ctx context.Context, d decision[string], do decideFunc) error {
+func (c *invocation) decideEvents(ctx context.Context, d decision[string], do decideFunc) error {
 	c.needsDatabase()
-	d.things = "events"
+	d.noun = "events"
 	f, quarantined := c.eventFilter()
-	confirmed := c.confirmFlags(d.things)
+	confirmed := c.confirmFlags(d.noun)
 	ids, err := c.parse()
 	if err != nil {
 		return err
@@ -72,7 +72,8 @@ func (c *call) decideEvents(ctx context.Context, d decision[string], do decideFu
 	})
 }
 
-// chosenEvents are the events that are named, or else those of a filter.
+// chosenEvents returns the events with these ids or, without ids, those that
+// match f.
 func chosenEvents(ctx context.Context, conn *pgx.Conn, store outbox.Store, ids []string, f outbox.Filter) ([]outbox.Record, error) {
 	if len(ids) == 0 {
 		return store.List(ctx, conn, f)

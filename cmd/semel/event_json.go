@@ -6,9 +6,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// eventTime is something that may have happened to an event.
+// eventTime is a timestamp with its text label and JSON key.
 type eventTime struct {
-	words, column string
+	label, column string
 	time          time.Time
 }
 
@@ -30,8 +30,8 @@ func eventObjects(records []outbox.Record) []object {
 	return objects
 }
 
-// eventObject is an event without payload and headers, for machines. The names
-// are those of the columns, but for the two of the aggregate.
+// eventObject returns the JSON form of an event without payload and headers.
+// The keys match the column names, except aggregate_type and aggregate_id.
 func eventObject(r *outbox.Record) object {
 	out := object{
 		"id": r.ID, "seq": r.Seq, "shard": r.Shard, "state": r.State, "attempts": r.Attempts,

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// as makes a database role and returns db as that role sees it.
-func as(t *testing.T, db *pgtest.DB, flag string) *pgtest.DB {
+// asRole creates a database role and returns db with its credentials.
+func asRole(t *testing.T, db *pgtest.DB, flag string) *pgtest.DB {
 	t.Helper()
 	role, password := "semel_test_"+strings.ToLower(rand.Text()[:16]), rand.Text()
 	_, err := db.Pool.Exec(t.Context(), `CREATE ROLE `+role+` LOGIN PASSWORD '`+password+`'`)
@@ -23,7 +23,7 @@ func as(t *testing.T, db *pgtest.DB, flag string) *pgtest.DB {
 		_, err := db.Pool.Exec(context.WithoutCancel(t.Context()), `DROP OWNED BY `+role+`; DROP ROLE `+role)
 		require.NoError(t, err)
 	})
-	_, err = db.Pool.Exec(t.Context(), works(t, db, "migrate", "grants", flag, role))
+	_, err = db.Pool.Exec(t.Context(), mustRun(t, db, "migrate", "grants", flag, role))
 	require.NoError(t, err)
 	u, err := url.Parse(db.URL)
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestMigrateGrants(t *testing.T) {
 	requireGolden(t, "grants.txt", r.stdout)
 }
 
-// An operator sees all that there is, and can migrate nothing.
+// An operator can read everything and change nothing.
 func TestMigrateGrants_Operator(t *testing.T) {
 	t.Parallel()
 
@@ -51,7 +51,7 @@ func TestMigrateGrants_Operator(t *testing.T) {
 	_, err = db.Pool.Exec(t.Context(), `INSERT INTO inbox_messages (consumer_id, message_id, message_text, ready_at, stored_at)
 		VALUES (855548666, message_id('evt_9'), 'evt_9', '2200-01-01', clock_timestamp() - interval '40 days')`)
 	require.NoError(t, err)
-	operator := as(t, db, "-operator")
+	operator := asRole(t, db, "-operator")
 
 	for _, args := range [][]string{
 		{"migrate", "status"},
@@ -66,12 +66,12 @@ func TestMigrateGrants_Operator(t *testing.T) {
 		{"inbox", "show", "-consumer", "shipping", "evt_9"},
 		{"check", "-max-dead", "9", "-max-unowned", "9", "-max-quarantined", "9"},
 	} {
-		require.Equal(t, works(t, db, args...), works(t, operator, args...))
+		require.Equal(t, mustRun(t, db, args...), mustRun(t, operator, args...))
 	}
 
 	r := semel(t, operator.URL, "migrate", "down", "-to", "0", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stderr, "the database role lacks a right")
+	require.Contains(t, r.stderr, "the database role lacks a privilege")
 	for _, args := range [][]string{
 		{"outbox", "retry", eventID(3), "-yes"},
 		{"outbox", "discard", eventID(3), "-yes"},
@@ -89,10 +89,10 @@ func TestMigrateGrants_Operator(t *testing.T) {
 		require.Equal(t, 1, r.code, args)
 		require.Contains(t, r.stderr, "permission denied")
 	}
-	require.Contains(t, works(t, db, "dlq", "list"), "evt_1")
+	require.Contains(t, mustRun(t, db, "dlq", "list"), "evt_1")
 }
 
-// An application may decide on what its consumers could not handle.
+// The application role may replay and discard dead letters.
 func TestMigrateGrants_ApplicationDecides(t *testing.T) {
 	t.Parallel()
 
@@ -100,10 +100,10 @@ func TestMigrateGrants_ApplicationDecides(t *testing.T) {
 	s.send(t, handler.Dead, "a", "a1")
 	s.send(t, handler.Dead, "b", "b1")
 	s.send(t, handler.Stored, "late", "d1")
-	application := as(t, s.db, "-application")
-	require.Contains(t, works(t, application, "dlq", "replay", "1", "-yes"), "1 of 1 are handled again\n")
-	require.Contains(t, works(t, application, "dlq", "replay", "-consumer", "shipping", "-yes"), "1 of 1 are handled again: ")
-	require.Contains(t, works(t, application, "dlq", "discard", "2", "-yes"), "1 of 1 discarded\n")
-	require.Contains(t, works(t, application, "dlq", "replay", "-reopen", "2", "-yes"), "1 of 1 are handled again as new messages\n")
-	require.Contains(t, works(t, application, "inbox", "run-now", "-consumer", "shipping", "d1", "-yes"), "1 of 1 made ready\n")
+	application := asRole(t, s.db, "-application")
+	require.Contains(t, mustRun(t, application, "dlq", "replay", "1", "-yes"), "1 of 1 queued for replay\n")
+	require.Contains(t, mustRun(t, application, "dlq", "replay", "-consumer", "shipping", "-yes"), "1 of 1 queued for replay: ")
+	require.Contains(t, mustRun(t, application, "dlq", "discard", "2", "-yes"), "1 of 1 discarded\n")
+	require.Contains(t, mustRun(t, application, "dlq", "replay", "-reopen", "2", "-yes"), "1 of 1 queued for replay as new messages\n")
+	require.Contains(t, mustRun(t, application, "inbox", "run-now", "-consumer", "shipping", "d1", "-yes"), "1 of 1 made ready\n")
 }

@@ -15,18 +15,18 @@ import (
 
 func inboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Show how much waits to be handled, and for what.", do: inboxStatus},
-		{name: "list", synopsis: " [flags]", summary: "List the messages that wait, in the order stored.", do: inboxList},
-		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one message that waits, with its payload.", do: inboxShow},
-		{name: "run-now", synopsis: " (-consumer NAME ID... | -seq N) -yes [flags]", summary: "Make messages ready that wait for their next attempt.", note: asApplication, do: inboxRunNow},
-		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Take out waiting messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete the records of messages that were handled long ago.", note: asApplication, do: inboxPurge},
+		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", do: inboxStatus},
+		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", do: inboxList},
+		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", do: inboxShow},
+		{name: "run-now", synopsis: " (-consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages ready immediately.", note: asApplication, do: inboxRunNow},
+		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Remove messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old records of handled messages.", note: asApplication, do: inboxPurge},
 	}
 }
 
-// withInbox runs do on a database that has the tables, and the consumer if one is
-// named.
-func (c *call) withInbox(ctx context.Context, consumer string, do func(conn *pgx.Conn, store inbox.Store) error) error {
+// withInbox checks the schema and the consumer, if one is named, and then runs
+// do.
+func (c *invocation) withInbox(ctx context.Context, consumer string, do func(conn *pgx.Conn, store inbox.Store) error) error {
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		if err := schema.Check(ctx, conn, c.schema); err != nil {
 			return err
@@ -40,7 +40,7 @@ func (c *call) withInbox(ctx context.Context, consumer string, do func(conn *pgx
 	})
 }
 
-func inboxStatus(ctx context.Context, c *call) error {
+func inboxStatus(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
@@ -58,9 +58,9 @@ func inboxStatus(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) printInboxStatus(st *inbox.Status) error {
+func (c *invocation) printInboxStatus(st *inbox.Status) error {
 	if len(st.Consumers) == 0 {
-		fmt.Fprintln(c.stdout, "nothing waits in the inbox")
+		fmt.Fprintln(c.stdout, "the inbox is empty")
 		return nil
 	}
 	t := newTable(c.stdout, "CONSUMER", "READY", "DELAYED", "TAKEN", "BEHIND", "PARKED", "READY FOR", "OLDEST", "NEXT DUE")
@@ -74,7 +74,7 @@ func (c *call) printInboxStatus(st *inbox.Status) error {
 			oldest = ageText(s.Oldest)
 		}
 		if !s.NextDue.IsZero() {
-			next = when(s.NextDue)
+			next = formatTime(s.NextDue)
 		}
 		t.row(nameOr(s.Consumer, s.ConsumerID), s.Ready, s.Delayed, s.Taken, s.Behind, s.Parked, readyFor, oldest, next)
 	}
@@ -82,23 +82,23 @@ func (c *call) printInboxStatus(st *inbox.Status) error {
 		return err
 	}
 	if st.AtLeast {
-		fmt.Fprintln(c.stdout, "\nthere is more than was counted")
+		fmt.Fprintln(c.stdout, "\ncounting stopped early: these are lower bounds")
 	}
 	return nil
 }
 
-func inboxList(ctx context.Context, c *call) error {
+func inboxList(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	states := []string{
 		string(inbox.StateReady), string(inbox.StateDelayed), string(inbox.StateTaken),
 		string(inbox.StateBehind), string(inbox.StateParked), allStates,
 	}
 	f := inbox.Filter{}
-	c.flags.StringVar(&f.Consumer, "consumer", "", "only of the consumer of this `name`")
-	state := c.flags.String("state", allStates, "only in this `state`: "+strings.Join(states, ", "))
+	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
+	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	key := c.flags.String("key", "", "only messages of this `key`")
-	c.flags.IntVar(&f.Limit, "limit", 100, "how many to list")
+	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.After, "after", 0, "only those with a greater `seq`: the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
@@ -108,7 +108,7 @@ func inboxList(ctx context.Context, c *call) error {
 		return c.usage("-limit must be at least 1 and -after not negative")
 	}
 	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: it is one of %s", *state, strings.Join(states, ", "))
+		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 	}
 	if *state != allStates {
 		f.State = inbox.State(*state)
@@ -133,30 +133,30 @@ func inboxList(ctx context.Context, c *call) error {
 			fmt.Fprintln(c.stdout, "\nfor a message without an id, use -seq SEQ with show, run-now or remove")
 		}
 		if len(records) == f.Limit {
-			fmt.Fprintf(c.stdout, "\nthere may be more: go on with -after %d\n", records[len(records)-1].Seq)
+			fmt.Fprintf(c.stdout, "\nthere may be more: continue with -after %d\n", records[len(records)-1].Seq)
 		}
 		return nil
 	})
 }
 
-func (c *call) printStored(records []inbox.Record) error {
+func (c *invocation) printStored(records []inbox.Record) error {
 	t := newTable(c.stdout, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		ready, letter := "", ""
 		if !r.ReadyAt.IsZero() {
-			ready = when(r.ReadyAt)
+			ready = formatTime(r.ReadyAt)
 		}
 		if r.DeadLetterID != 0 {
 			letter = fmt.Sprint(r.DeadLetterID)
 		}
-		t.row(r.Seq, nameOr(r.Consumer, r.ConsumerID), r.State, ready, string(r.Message.Key), r.Message.Type, r.Message.ID, r.Attempts, letter, trouble(r))
+		t.row(r.Seq, nameOr(r.Consumer, r.ConsumerID), r.State, ready, string(r.Message.Key), r.Message.Type, r.Message.ID, r.Attempts, letter, errorText(r))
 	}
 	return t.flush()
 }
 
-// trouble is what keeps a message from being handled, as far as its row tells.
-func trouble(r *inbox.Record) string {
+// errorText returns the damage of a row or else the last error of its message.
+func errorText(r *inbox.Record) string {
 	if len(r.Damage) > 0 {
 		return "DAMAGED: " + strings.Join(r.Damage, "; ")
 	}

@@ -22,11 +22,11 @@ import (
 
 const tick = 20 * time.Millisecond
 
-// shop is a consumer that keeps order and handles nothing of key "sad" until it is
-// mended.
+// shop is a consumer with strict ordering. Every message with a key fails until
+// repaired is set.
 type shop struct {
-	db     *pgtest.DB
-	mended atomic.Bool
+	db       *pgtest.DB
+	repaired atomic.Bool
 }
 
 func newShop(t *testing.T) *shop {
@@ -47,7 +47,7 @@ func (s *shop) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 		return err
 	}
 	switch {
-	case s.mended.Load() || len(msg.Key) == 0:
+	case s.repaired.Load() || len(msg.Key) == 0:
 		return nil
 	case string(msg.Key) == "late":
 		return errors.New("stock says later\x1b[2J")
@@ -55,7 +55,7 @@ func (s *shop) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 	return handler.Permanent(errors.New("no such order"))
 }
 
-// consumer makes a process of the consumer.
+// consumer returns a new instance of the consumer.
 func (s *shop) consumer(t *testing.T, pool *pgxpool.Pool) *inbox.Inbox {
 	t.Helper()
 	in, err := inbox.New(pool, "shipping", s.handle, inbox.Config{
@@ -67,8 +67,8 @@ func (s *shop) consumer(t *testing.T, pool *pgxpool.Pool) *inbox.Inbox {
 	return in
 }
 
-// works has a process work the inbox until stop is called, or the test ends.
-func (s *shop) works(t *testing.T) (stop func()) {
+// startWorker runs Work until stop is called or the test ends.
+func (s *shop) startWorker(t *testing.T) (stop func()) {
 	t.Helper()
 	in := s.consumer(t, s.db.NewPool(t, 5))
 	ctx, cancel := context.WithCancel(context.Background())
@@ -85,7 +85,7 @@ func (s *shop) works(t *testing.T) (stop func()) {
 	return stop
 }
 
-// send has messages handled, and says with what outcome.
+// send processes messages and requires the outcome want.
 func (s *shop) send(t *testing.T, want handler.Outcome, key string, ids ...string) {
 	t.Helper()
 	in := s.consumer(t, s.db.Pool)
@@ -118,8 +118,8 @@ func (s *shop) semel(t *testing.T, args ...string) result {
 	return semel(t, s.db.URL, append(args, "-schema", s.db.Schema)...)
 }
 
-// fixed gives the rows times that golden files can hold.
-func (s *shop) fixed(t *testing.T) {
+// fixTimes sets constant timestamps for the golden files.
+func (s *shop) fixTimes(t *testing.T) {
 	t.Helper()
 	s.exec(t, `UPDATE inbox_messages SET stored_at = '2026-03-01 12:00Z', first_failed_at = first_failed_at - first_failed_at + '2026-03-01 12:00Z'::timestamptz,
 		last_failed_at = last_failed_at - last_failed_at + '2026-03-01 12:00Z'::timestamptz, parked_at = parked_at - parked_at + '2026-03-01 12:01Z'::timestamptz,
@@ -131,10 +131,10 @@ func TestInbox(t *testing.T) {
 	t.Parallel()
 
 	s := newShop(t)
-	require.Equal(t, "nothing waits in the inbox\n", works(t, s.db, "inbox", "status"))
-	require.JSONEq(t, `{"consumers": [], "at_least": false}`, works(t, s.db, "inbox", "status", "-json"))
-	require.Equal(t, "no messages\n", works(t, s.db, "inbox", "list"))
-	require.Equal(t, "[]\n", works(t, s.db, "inbox", "list", "-json"))
+	require.Equal(t, "the inbox is empty\n", mustRun(t, s.db, "inbox", "status"))
+	require.JSONEq(t, `{"consumers": [], "at_least": false}`, mustRun(t, s.db, "inbox", "status", "-json"))
+	require.Equal(t, "no messages\n", mustRun(t, s.db, "inbox", "list"))
+	require.Equal(t, "[]\n", mustRun(t, s.db, "inbox", "list", "-json"))
 
 	s.send(t, handler.Stored, "late", "d1", "d2")
 	s.send(t, handler.Dead, "sad", "p1")
@@ -145,7 +145,7 @@ func TestInbox(t *testing.T) {
 	require.NoError(t, err)
 	s.exec(t, `UPDATE inbox_messages SET attempts = -3, header_names = ARRAY['h', NULL], header_values = NULL WHERE message_text = 'x1'`)
 	s.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, dead_letter_id, ready_at) VALUES (7, '00000000-0000-0000-0000-000000000007', 99, '2026-03-01')`)
-	s.fixed(t)
+	s.fixTimes(t)
 	s.exec(t, `UPDATE inbox_messages SET ready_at = 'infinity' WHERE message_text = 'x1'`)
 
 	tests := []struct {
@@ -167,7 +167,7 @@ func TestInbox(t *testing.T) {
 		t.Run(tt.golden, func(t *testing.T) {
 			var got string
 			if tt.args != nil {
-				got = works(t, s.db, append([]string{"inbox"}, tt.args...)...)
+				got = mustRun(t, s.db, append([]string{"inbox"}, tt.args...)...)
 			} else {
 				r := s.semel(t, "inbox", "run-now", "-consumer", "shipping", "d1", "d2", "r1", "p1", "b1", "d1")
 				require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
@@ -183,7 +183,7 @@ func TestInbox(t *testing.T) {
 	t.Run("Status", func(t *testing.T) {
 		s.exec(t, `UPDATE inbox_messages SET stored_at = clock_timestamp() - interval '40 days';
 			UPDATE inbox_messages SET ready_at = clock_timestamp() - interval '73 hours' WHERE ready_at < clock_timestamp()`)
-		requireGolden(t, "inbox_status.txt", works(t, s.db, "inbox", "status"))
+		requireGolden(t, "inbox_status.txt", mustRun(t, s.db, "inbox", "status"))
 		var st struct {
 			Consumers []struct {
 				Consumer                              string
@@ -192,7 +192,7 @@ func TestInbox(t *testing.T) {
 				NextDue                               *string  `json:"next_due"`
 			}
 		}
-		require.NoError(t, json.Unmarshal([]byte(works(t, s.db, "inbox", "status", "-json")), &st))
+		require.NoError(t, json.Unmarshal([]byte(mustRun(t, s.db, "inbox", "status", "-json")), &st))
 		require.Len(t, st.Consumers, 2)
 		require.Equal(t, "shipping", st.Consumers[0].Consumer)
 		require.Equal(t, []int{1, 2, 3, 1}, []int{st.Consumers[0].Ready, st.Consumers[0].Delayed, st.Consumers[0].Behind, st.Consumers[0].Parked})
@@ -201,7 +201,7 @@ func TestInbox(t *testing.T) {
 	})
 
 	t.Run("BySeq", func(t *testing.T) {
-		require.Equal(t, works(t, s.db, "inbox", "show", "-consumer", "shipping", "d1"), works(t, s.db, "inbox", "show", "-seq", "1"))
+		require.Equal(t, mustRun(t, s.db, "inbox", "show", "-consumer", "shipping", "d1"), mustRun(t, s.db, "inbox", "show", "-seq", "1"))
 	})
 
 	t.Run("Missing", func(t *testing.T) {
@@ -230,7 +230,7 @@ func TestDLQ_Replay(t *testing.T) {
 	s.send(t, handler.Stored, "sad", "p2")
 	s.send(t, handler.Dead, "x", "x1")
 	s.send(t, handler.Dead, "y", "y1")
-	s.fixed(t)
+	s.fixTimes(t)
 
 	r := s.semel(t, "dlq", "replay", "1", "2")
 	require.Equal(t, 1, r.code)
@@ -240,21 +240,21 @@ func TestDLQ_Replay(t *testing.T) {
 	require.Equal(t, result{"", "semel: load dead letter 99: no such dead letter\n", 1}, s.semel(t, "dlq", "replay", "1", "99", "-yes"))
 	require.Equal(t, dlq.Open, s.letter(t, 1).State)
 
-	// Nobody works the inbox: it waits.
+	// Without a worker, the replay waits.
 	r = s.semel(t, "dlq", "replay", "1", "-yes", "-by", "ann")
 	require.Zero(t, r.code, r.stderr)
 	requireGolden(t, "replay_yes.txt", r.stdout)
 	require.Equal(t, dlq.Replaying, s.letter(t, 1).State)
 	require.Equal(t, "ann", s.letter(t, 1).DecidedBy)
-	require.Contains(t, works(t, s.db, "inbox", "list", "-state", "ready"), "p1")
+	require.Contains(t, mustRun(t, s.db, "inbox", "list", "-state", "ready"), "p1")
 
 	s.exec(t, `UPDATE dead_letters SET redacted_at = clock_timestamp() WHERE id = 3`)
-	require.Contains(t, works(t, s.db, "dlq", "discard", "2", "-yes", "-by", "bob"), "1 of 1 discarded\n")
+	require.Contains(t, mustRun(t, s.db, "dlq", "discard", "2", "-yes", "-by", "bob"), "1 of 1 discarded\n")
 	r = s.semel(t, "dlq", "replay", "1", "2", "3", "-yes", "-by", "ann")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: 3 of 3 dead letters were not changed\n", r.stderr, r.stdout)
-	require.Contains(t, r.stdout, "\n0 of 3 are handled again\n"+
-		"1 is replaying: it is being handled again, decided by ann\n"+
+	require.Contains(t, r.stdout, "\n0 of 3 queued for replay\n"+
+		"1 is replaying: a replay is in progress, decided by ann\n"+
 		"2 is discarded: semel dlq replay -reopen 2 makes it a new message, decided by bob\n"+
 		"3 is open: its payload was deleted\n")
 	r = s.semel(t, "dlq", "discard", "2", "-yes", "-json")
@@ -263,20 +263,20 @@ func TestDLQ_Replay(t *testing.T) {
 	r = s.semel(t, "dlq", "replay", "-reopen", "1", "3", "-yes")
 	require.Contains(t, r.stdout, "3 is open: ")
 
-	s.mended.Store(true)
-	s.works(t)
+	s.repaired.Store(true)
+	s.startWorker(t)
 	require.Eventually(t, func() bool { return s.letter(t, 1).State == dlq.Resolved }, deadline, tick)
 	require.Eventually(t, func() bool { return len(s.effects(t)) == 2 }, deadline, tick)
 	require.Equal(t, []string{"p1", "p2"}, s.effects(t))
 	r = s.semel(t, "dlq", "discard", "1", "-yes")
-	require.Contains(t, r.stdout, "1 is resolved: a replay was faster, decided by ann\n")
+	require.Contains(t, r.stdout, "1 is resolved: it was already replayed, decided by ann\n")
 	r = s.semel(t, "dlq", "replay", "1", "-yes")
-	require.Contains(t, r.stdout, "1 is resolved: a replay was faster, decided by ann\n")
+	require.Contains(t, r.stdout, "1 is resolved: it was already replayed, decided by ann\n")
 
-	require.Contains(t, works(t, s.db, "dlq", "replay", "-reopen", "2", "-yes"), "1 of 1 are handled again as new messages\n")
+	require.Contains(t, mustRun(t, s.db, "dlq", "replay", "-reopen", "2", "-yes"), "1 of 1 queued for replay as new messages\n")
 	require.Eventually(t, func() bool { return s.letter(t, 2).State == dlq.Resolved }, deadline, tick)
 	require.Equal(t, []string{"p1", "p2", "x1"}, s.effects(t))
-	require.Contains(t, s.letter(t, 2).DecidedBy, "@", "who runs the program, and where")
+	require.Contains(t, s.letter(t, 2).DecidedBy, "@", "defaults to user@host")
 }
 
 func TestDLQ_ReplayMany(t *testing.T) {
@@ -290,20 +290,20 @@ func TestDLQ_ReplayMany(t *testing.T) {
 		s.send(t, handler.Dead, id, id)
 		want = append(want, id)
 	}
-	s.fixed(t)
+	s.fixTimes(t)
 	s.exec(t, `UPDATE dead_letters SET owner = 'ann' WHERE id <= 12`)
 
 	r := s.semel(t, "dlq", "replay", "-consumer", "shipping", "-reason", "permanent")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
 	requireGolden(t, "replay_many.txt", r.stdout)
-	require.Equal(t, result{"", "semel: no consumer \"nobody\": there are shipping\n", 1}, s.semel(t, "dlq", "replay", "-consumer", "nobody", "-yes"))
-	require.Equal(t, "no dead letters\n", works(t, s.db, "dlq", "replay", "-consumer", "shipping", "-reason", "exhausted"))
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are shipping\n", 1}, s.semel(t, "dlq", "replay", "-consumer", "unknown", "-yes"))
+	require.Equal(t, "no dead letters\n", mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-reason", "exhausted"))
 	r = s.semel(t, "dlq", "replay", "-owner", "ann", "-limit", "2", "-json")
 	require.JSONEq(t, `{"ids": [1, 2]}`, r.stdout)
 
-	// Nothing is mended: it stops before all are through.
-	stop := s.works(t)
+	// The handler still fails, so the replay stops early.
+	stop := s.startWorker(t)
 	r = s.semel(t, "dlq", "replay", "-consumer", "shipping", "-rate", "3/s", "-stop-after", "3", "-yes")
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "the replayed messages die again")
@@ -317,15 +317,15 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	require.Equal(t, 1, s.letter(t, n).Attempts, "the last one was not tried again")
 	stop()
 
-	// Mended, but nobody works the inbox.
-	s.mended.Store(true)
+	// The handler is repaired, but no worker is running.
+	s.repaired.Store(true)
 	require.JSONEq(t, `{"chosen": 12, "begun": [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12], "refused": [], "handled": 0, "superseded": 0, "skipped": 0, "died_again": 0, "waiting": 12, "stopped": false}`,
-		works(t, s.db, "dlq", "replay", "-owner", "ann", "-rate", "1000/s", "-yes", "-json"))
-	s.works(t)
+		mustRun(t, s.db, "dlq", "replay", "-owner", "ann", "-rate", "1000/s", "-yes", "-json"))
+	s.startWorker(t)
 	require.Eventually(t, func() bool { return len(s.effects(t)) == 12 }, deadline, tick)
-	out := works(t, s.db, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes")
-	require.Contains(t, out, "handles again 18 dead letters, the oldest first, 1000/s:\n")
-	require.Contains(t, out, "\n18 of 18 are handled again: ")
+	out := mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes")
+	require.Contains(t, out, "replays 18 dead letters, oldest first, 1000/s:\n")
+	require.Contains(t, out, "\n18 of 18 queued for replay: ")
 	require.Eventually(t, func() bool { return len(s.effects(t)) == n }, deadline, tick)
 	require.ElementsMatch(t, want, s.effects(t))
 }

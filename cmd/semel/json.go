@@ -15,7 +15,8 @@ import (
 // object is a JSON object; its keys come out sorted.
 type object map[string]any
 
-// put sets a text, or name_base64 where the bytes are not UTF-8; nil is null.
+// put sets a string, or name_base64 if the bytes are not UTF-8. Nil becomes
+// null.
 func (o object) put(name string, value []byte) {
 	switch {
 	case value == nil:
@@ -27,22 +28,22 @@ func (o object) put(name string, value []byte) {
 	}
 }
 
-// putText sets a text that means "not given" when it is empty.
+// putText sets a string unless it is empty.
 func (o object) putText(name, value string) {
 	if value != "" {
 		o.put(name, []byte(value))
 	}
 }
 
-// putTime sets a time that means "not given" when it is zero.
+// putTime sets a time unless it is zero.
 func (o object) putTime(name string, t time.Time) {
 	if !t.IsZero() {
 		o[name] = t.UTC().Format(time.RFC3339Nano)
 	}
 }
 
-// writeJSON writes a value for machines, which a person may see in a terminal:
-// what could control that is escaped.
+// writeJSON writes indented JSON. It escapes unprintable characters, because
+// the output may go to a terminal.
 func writeJSON(w io.Writer, value any) error {
 	var plain bytes.Buffer
 	encoder := json.NewEncoder(&plain)
@@ -59,7 +60,7 @@ func writeJSON(w io.Writer, value any) error {
 		case r >= utf8.RuneSelf && r > 0xffff:
 			high, low := utf16.EncodeRune(r)
 			fmt.Fprintf(&safe, `\u%04x\u%04x`, high, low)
-		default: // in a string: JSON has no such characters outside
+		default: // such characters occur only inside JSON strings
 			fmt.Fprintf(&safe, `\u%04x`, r)
 		}
 	}

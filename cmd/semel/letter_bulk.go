@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// bulkPage is how many letters are read at once to find out their ids.
+	// bulkPage is the number of rows read per query.
 	bulkPage = 1000
 
-	// bulkShown is how many of them a person sees before and after.
+	// bulkShown is the maximum number of rows in a preview or report.
 	bulkShown = 20
 )
 
-// replayChosen replays the letters that a filter chooses: those that it chooses
-// now, whatever dies meanwhile.
-func (c *call) replayChosen(ctx context.Context, r *replay) error {
+// replayChosen replays the dead letters that match the filter at the start.
+// Later dead letters are not included.
+func (c *invocation) replayChosen(ctx context.Context, r *replay) error {
 	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
 		if r.filter.Consumer != "" {
 			if err := c.checkConsumer(ctx, conn, store, r.filter.Consumer); err != nil {
@@ -51,7 +51,7 @@ func (c *call) replayChosen(ctx context.Context, r *replay) error {
 	})
 }
 
-func (c *call) previewBulk(r *replay, ids, redacted []int64, first []dlq.Letter) error {
+func (c *invocation) previewBulk(r *replay, ids, redacted []int64, first []dlq.Letter) error {
 	switch {
 	case r.asJSON && r.yes:
 		return nil
@@ -62,7 +62,7 @@ func (c *call) previewBulk(r *replay, ids, redacted []int64, first []dlq.Letter)
 	}
 	n := len(ids) - len(redacted)
 	first = slices.DeleteFunc(first, func(l dlq.Letter) bool { return !l.RedactedAt.IsZero() })
-	fmt.Fprintf(c.stdout, "handles again %d dead letters, the oldest first, %s:\n", n, &r.rate)
+	fmt.Fprintf(c.stdout, "replays %d dead letters, oldest first, %s:\n", n, &r.rate)
 	err := c.printLetters(first)
 	if more := n - len(first); more > 0 {
 		fmt.Fprintf(c.stdout, "and %d more\n", more)
@@ -73,8 +73,9 @@ func (c *call) previewBulk(r *replay, ids, redacted []int64, first []dlq.Letter)
 	return err
 }
 
-// snapshot is which letters a filter chooses, the oldest first, and the first few
-// of them. New ones have higher ids. Redacted are those among ids without a payload.
+// snapshot returns the ids that match f, oldest first, the redacted ids among
+// them, and the first bulkShown letters. Paging by descending id excludes new
+// letters.
 func snapshot(ctx context.Context, conn *pgx.Conn, store dlq.Store, f dlq.Filter) (ids, redacted []int64, first []dlq.Letter, err error) {
 	limit := f.Limit
 	f.Limit = bulkPage
@@ -107,19 +108,20 @@ func snapshot(ctx context.Context, conn *pgx.Conn, store dlq.Store, f dlq.Filter
 	return ids, redacted, tail[:min(len(tail), len(ids))], nil
 }
 
-// bulkProgress tells now and then how far it is.
-func (c *call) bulkProgress(n int) func(inbox.Replayed) {
-	told := time.Now()
+// bulkProgress returns a callback that prints progress once per
+// progressInterval.
+func (c *invocation) bulkProgress(n int) func(inbox.Replayed) {
+	printedAt := time.Now()
 	return func(d inbox.Replayed) {
-		if time.Since(told) >= tellEvery {
-			told = time.Now()
-			fmt.Fprintf(c.stderr, "%d of %d begun: %s\n", len(d.Begun), n, outcome(d))
+		if time.Since(printedAt) >= progressInterval {
+			printedAt = time.Now()
+			fmt.Fprintf(c.stderr, "%d of %d started: %s\n", len(d.Begun), n, outcome(d))
 		}
 	}
 }
 
-// outcome says what has become of those begun. What had no effect is told where
-// there is any.
+// outcome summarizes the started replays. It omits superseded and skipped if
+// they are zero.
 func outcome(d inbox.Replayed) string {
 	text := fmt.Sprintf("%d handled, ", d.Handled)
 	if d.Superseded > 0 {
@@ -128,11 +130,11 @@ func outcome(d inbox.Replayed) string {
 	if d.Skipped > 0 {
 		text += fmt.Sprintf("%d skipped by their handler, ", d.Skipped)
 	}
-	return text + fmt.Sprintf("%d died again, %d wait", d.DiedAgain, d.Waiting)
+	return text + fmt.Sprintf("%d failed again, %d waiting", d.DiedAgain, d.Waiting)
 }
 
-// reportBulk says what was done, and why the rest was not.
-func (c *call) reportBulk(r *replay, n int, d inbox.Replayed, stopped error) error {
+// reportBulk prints the outcome and the reasons for refused replays.
+func (c *invocation) reportBulk(r *replay, n int, d inbox.Replayed, stopped error) error {
 	if r.asJSON {
 		refused := make([]object, 0, len(d.Refused))
 		for _, x := range d.Refused {
@@ -146,7 +148,7 @@ func (c *call) reportBulk(r *replay, n int, d inbox.Replayed, stopped error) err
 			return err
 		}
 	} else {
-		fmt.Fprintf(c.stdout, "\n%d of %d are handled again: %s\n", len(d.Begun), n, outcome(d))
+		fmt.Fprintf(c.stdout, "\n%d of %d queued for replay: %s\n", len(d.Begun), n, outcome(d))
 		for _, x := range d.Refused[:min(len(d.Refused), bulkShown)] {
 			fmt.Fprintln(c.stdout, printable(x.Err.Error()))
 		}

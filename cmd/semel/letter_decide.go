@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
-func dlqAssign(ctx context.Context, c *call) error {
+func dlqAssign(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	owner := c.flags.String("to", "", "`name` of who looks after them; \"\" is nobody")
+	owner := c.flags.String("to", "", "`name` of the owner; \"\" removes the owner")
 	confirmed := c.confirmFlags("dead letters")
 	ids, err := c.parseLetterIDs()
 	if err != nil {
@@ -25,14 +25,14 @@ func dlqAssign(ctx context.Context, c *call) error {
 	given := false
 	c.flags.Visit(func(f *flag.Flag) { given = given || f.Name == "to" })
 	if !given {
-		return c.usage("say with -to who looks after them")
+		return c.usage("name the owner with -to")
 	}
 	if err := dlq.CheckOwner(*owner); err != nil {
 		return c.usage("-to: %s", err)
 	}
-	d := decision[int64]{will: fmt.Sprintf("assigns to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "nobody need look after it"}
+	d := decision[int64]{will: fmt.Sprintf("assigns to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
 	if *owner == "" {
-		d.will, d.did = "assigns to nobody", "assigned to nobody"
+		d.will, d.did = "removes the owner of", "unassigned"
 	}
 	return c.decideLetters(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
 		assigned, err := store.Assign(ctx, conn, *owner, ids...)
@@ -40,8 +40,9 @@ func dlqAssign(ctx context.Context, c *call) error {
 	})
 }
 
-// parseLetterIDs reads a command line with ids of dead letters, each counts once.
-func (c *call) parseLetterIDs() (ids []int64, err error) {
+// parseLetterIDs parses the command line and returns its distinct dead letter
+// ids.
+func (c *invocation) parseLetterIDs() (ids []int64, err error) {
 	arguments, err := c.parse()
 	if err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func (c *call) parseLetterIDs() (ids []int64, err error) {
 	return c.letterIDs(arguments)
 }
 
-func (c *call) letterIDs(arguments []string) (ids []int64, err error) {
+func (c *invocation) letterIDs(arguments []string) (ids []int64, err error) {
 	for _, argument := range arguments {
 		id, err := c.letterID(argument)
 		if err != nil {
@@ -65,10 +66,10 @@ func (c *call) letterIDs(arguments []string) (ids []int64, err error) {
 	return ids, nil
 }
 
-func (c *call) letterID(argument string) (int64, error) {
+func (c *invocation) letterID(argument string) (int64, error) {
 	id, err := strconv.ParseInt(argument, 10, 64)
 	if err != nil || id < 1 {
-		return 0, c.usage("%q is no id of a dead letter: it is a number, see \"semel dlq list\"", masked(argument))
+		return 0, c.usage("invalid dead letter id %q: must be a positive number, see \"semel dlq list\"", masked(argument))
 	}
 	return id, nil
 }
@@ -81,9 +82,9 @@ func ifUndecided(_ *pgx.Conn, l *dlq.Letter) (bool, error) { return isUndecided(
 
 func isUndecided(l *dlq.Letter) bool { return l.State == dlq.Open || l.State == dlq.Replaying }
 
-// decideLetters shows the letters of these ids, and with -yes decides on them.
-// One that does not exist stops it before anything is done.
-func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
+// decideLetters previews a decision on dead letters and, with -yes, applies it.
+// An unknown id fails before any change.
+func (c *invocation) decideLetters(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
 	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
 		var letters []dlq.Letter
 		for _, id := range ids {
@@ -91,12 +92,12 @@ func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confir
 			if err != nil {
 				return err
 			}
-			l.Message.Payload, l.Message.Headers = nil, nil // many could be large
+			l.Message.Payload, l.Message.Headers = nil, nil // bounds memory use
 			changes, err := applies(conn, l)
 			if err != nil {
 				return err
 			}
-			o := summary(l)
+			o := letterObject(l)
 			o["would_change"] = changes
 			d.objects = append(d.objects, o)
 			if changes {
@@ -107,7 +108,7 @@ func (c *call) decideLetters(ctx context.Context, ids []int64, confirmed *confir
 			o.putText("why", why)
 			d.skipped = append(d.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
-		d.things, d.chosen = "dead letters", ids
+		d.noun, d.chosen = "dead letters", ids
 		d.print = func() error { return c.printLetters(letters) }
 		d.do = func(ids []int64) ([]int64, error) { return do(conn, store, ids) }
 		d.state = func(id int64) (string, error) {

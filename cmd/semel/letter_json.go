@@ -7,15 +7,15 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// summary is a dead letter without payload and headers, for machines. The
-// names are those of the columns.
-func summary(l *dlq.Letter) object {
+// letterObject returns the JSON form of a dead letter without payload and
+// headers. The keys match the column names.
+func letterObject(l *dlq.Letter) object {
 	out := object{
 		"id": l.ID, "consumer": consumerName(l), "consumer_id": l.ConsumerID, "claimed_as": uuidText(l.MessageID),
 		"reason": l.Reason, "state": l.State, "count": l.Count, "attempts": l.Attempts, "errors": l.Errors,
 	}
 	if l.Fingerprint != nil {
-		out["fingerprint"] = strconv.FormatInt(*l.Fingerprint, 10) // more digits than a JSON number is sure to keep
+		out["fingerprint"] = strconv.FormatInt(*l.Fingerprint, 10) // a JSON number could lose precision
 	}
 	if l.Outcome != 0 {
 		out["outcome"] = l.Outcome.String()
@@ -32,7 +32,7 @@ func summary(l *dlq.Letter) object {
 	return out
 }
 
-// putMessage sets what a message has besides headers and payload.
+// putMessage sets the fields of m other than headers and payload.
 func (o object) putMessage(m *handler.Message) {
 	o.put("message_id", []byte(m.ID))
 	o.putText("message_type", m.Type)
@@ -59,9 +59,9 @@ func (o object) putMessage(m *handler.Message) {
 	o["origin"] = origin
 }
 
-// whole is summary with payload and headers.
-func whole(l *dlq.Letter) object {
-	out := summary(l)
+// wholeLetter is letterObject with payload and headers.
+func wholeLetter(l *dlq.Letter) object {
+	out := letterObject(l)
 	content{l.Message.Headers, l.Message.Payload, l.Encoded, l.KeyID}.put(out)
 	return out
 }

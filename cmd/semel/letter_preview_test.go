@@ -20,11 +20,11 @@ func TestDLQ_DryRunPredictsTheResult(t *testing.T) {
 			s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at)
 				SELECT 1, gen_random_uuid(), 'exhausted', state, at
 				FROM unnest('{discarded,open,open,replaying,resolved}'::text[]) AS state, unnest(ARRAY[now(), NULL]) AS at ORDER BY at DESC, state`)
-			works(t, s.db, "dlq", "replay", "2", "-yes")
+			mustRun(t, s.db, "dlq", "replay", "2", "-yes")
 			dry := s.semel(t, "dlq", "replay", "1")
 			require.Equal(t, "leaves unchanged:\n1 is discarded: semel dlq replay -reopen 1 makes it a new message\n", dry.stdout)
 			require.Contains(t, dry.stderr, "-yes would change nothing")
-			require.Regexp(t, `(?s)handles again 1 .*leaves 1 unchanged`, s.semel(t, "dlq", "replay", "-reason", "exhausted", "-limit", "2").stdout)
+			require.Regexp(t, `(?s)replays 1 .*leaves 1 unchanged`, s.semel(t, "dlq", "replay", "-reason", "exhausted", "-limit", "2").stdout)
 			args := strings.Fields("dlq " + command + " 1 2 3 4 5 6 7 8 9 10 -json")
 
 			var predicted, done []map[string]any
@@ -47,12 +47,12 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 		SELECT 1234567890, gen_random_uuid(), 'own_reason', repeat(c, 50), repeat(c, 80), ARRAY['charge card: ' || repeat(c, 500) || ': timeout']
 		FROM unnest(ARRAY['x', '語', chr(27)]) AS c`)
 
-	out := works(t, s.db, "dlq", "list", "-reason", "own_reason")
+	out := mustRun(t, s.db, "dlq", "list", "-reason", "own_reason")
 
 	require.Regexp(t, `\n1 +own_reason +charge card: x+\.\.\..*timeout`, out)
 	for line := range strings.SplitSeq(out, "\n") {
 		require.LessOrEqual(t, utf8.RuneCountInString(line)+strings.Count(line, "語"), 120, line)
 	}
-	require.Contains(t, works(t, s.db, "dlq", "list", "-wide"), "ATTEMPTS")
+	require.Contains(t, mustRun(t, s.db, "dlq", "list", "-wide"), "ATTEMPTS")
 	require.Equal(t, 2, s.semel(t, "dlq", "list", "-reason", "own_reasn").code)
 }

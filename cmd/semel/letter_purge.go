@@ -10,11 +10,11 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
-func dlqPurge(ctx context.Context, c *call) error {
+func dlqPurge(ctx context.Context, c *invocation) error {
 	p := c.purgeFlags()
-	c.flags.Var((*age)(&p.redactAfter), "redact-after", "delete payload and header values of what is older than this `age`; the rest stays")
-	consumer := c.flags.String("consumer", "", "only of the consumer of this `name`")
-	open := c.flags.Bool("open", false, "also what failed that long ago and nobody has decided on")
+	c.flags.Var((*age)(&p.redactAfter), "redact-after", "delete only the payload and header values of dead letters older than this `age`")
+	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
+	open := c.flags.Bool("open", false, "include open dead letters, by the time of their last failure")
 	if err := c.parsePurge(p); err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func dlqPurge(ctx context.Context, c *call) error {
 		}
 		closed := "were resolved or discarded"
 		if *open {
-			closed += ", or failed last and are OPEN STILL,"
+			closed += ", or are STILL OPEN and last failed,"
 		}
 		var will strings.Builder
 		if p.older > 0 {

@@ -21,17 +21,17 @@ type replay struct {
 	*confirmation
 }
 
-func dlqReplay(ctx context.Context, c *call) error {
+func dlqReplay(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	r := &replay{rate: 50}
-	c.flags.StringVar(&r.filter.Consumer, "consumer", "", "those of the consumer of this `name` that are open")
+	c.flags.StringVar(&r.filter.Consumer, "consumer", "", "select the open dead letters of the consumer with this `name`")
 	reason := c.reasonFlag()
 	c.flags.StringVar(&r.filter.Type, "type", "", "only messages of this `type`")
-	c.flags.StringVar(&r.filter.Owner, "owner", "", "only those that this `name` looks after")
-	c.flags.IntVar(&r.filter.Limit, "limit", 0, "how many at most, the oldest first (default all)")
-	c.flags.Var(&r.rate, "rate", "how many begin in a second or a minute, as a `rate`: 50/s, 30/m")
-	c.flags.IntVar(&r.stopAfter, "stop-after", 10, "stop when so many have died again; -1: do not stop")
-	c.flags.BoolVar(&r.reopen, "reopen", false, "discarded ones: as new messages at the end of their key")
+	c.flags.StringVar(&r.filter.Owner, "owner", "", "filter by owner `name`")
+	c.flags.IntVar(&r.filter.Limit, "limit", 0, "maximum number to replay, oldest first (default all)")
+	c.flags.Var(&r.rate, "rate", "maximum `rate` of replays per second or minute: 50/s, 30/m")
+	c.flags.IntVar(&r.stopAfter, "stop-after", 10, "stop after this many have failed again; -1 never stops")
+	c.flags.BoolVar(&r.reopen, "reopen", false, "replay discarded dead letters as new messages, last in their key's order")
 	by := c.byFlag()
 	r.confirmation = c.confirmFlags("dead letters")
 	arguments, err := c.parse()
@@ -55,7 +55,7 @@ func dlqReplay(ctx context.Context, c *call) error {
 	if err := c.checkReason(ctx, *reason); err != nil {
 		return err
 	}
-	if r.by, err = c.who(*by); err != nil {
+	if r.by, err = c.operatorName(*by); err != nil {
 		return err
 	}
 	if len(arguments) == 0 {
@@ -68,20 +68,19 @@ func dlqReplay(ctx context.Context, c *call) error {
 	return c.replayNamed(ctx, r, ids)
 }
 
-// replayNamed replays the letters of these ids.
-func (c *call) replayNamed(ctx context.Context, r *replay, ids []int64) error {
+func (c *invocation) replayNamed(ctx context.Context, r *replay, ids []int64) error {
 	store := inbox.NewStore(c.schema)
 	again := func(conn *pgx.Conn, l *dlq.Letter) error {
 		if replaying, err := store.IsReplaying(ctx, conn, l); err != nil {
 			return err
 		} else if replaying {
-			return fmt.Errorf("%w: it is being handled again already", inbox.ErrNoDeadLetter)
+			return fmt.Errorf("%w: a replay is in progress", inbox.ErrNoDeadLetter)
 		}
 		return store.Replay(ctx, conn, l.ID, r.by)
 	}
-	d := decision[int64]{will: "handles again", did: "are handled again"}
+	d := decision[int64]{will: "replays", did: "queued for replay"}
 	if r.reopen {
-		d.will, d.did = "handles again as new messages, at the end of their keys", "are handled again as new messages"
+		d.will, d.did = "replays as new messages, last in their key's order", "queued for replay as new messages"
 		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.by) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
@@ -108,15 +107,15 @@ func (c *call) replayNamed(ctx context.Context, r *replay, ids []int64) error {
 	return err
 }
 
-// printWaiting says that what is handled again needs somebody to do it.
-func (c *call) printWaiting(consumer string) {
+// printWaiting reminds the operator that a replay needs a running consumer.
+func (c *invocation) printWaiting(consumer string) {
 	if consumer != "" {
 		consumer = " -consumer " + consumer
 	}
-	fmt.Fprintf(c.stdout, "\nwhat is handled again waits in the inbox until a process works it (Run or Work): semel inbox list%s\n", printable(consumer))
+	fmt.Fprintf(c.stdout, "\nreplayed messages wait in the inbox for a running consumer (Run or Work): semel inbox list%s\n", printable(consumer))
 }
 
-func dlqDiscard(ctx context.Context, c *call) error {
+func dlqDiscard(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	by := c.byFlag()
 	confirmed := c.confirmFlags("dead letters")
@@ -124,26 +123,26 @@ func dlqDiscard(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	name, err := c.who(*by)
+	name, err := c.operatorName(*by)
 	if err != nil {
 		return err
 	}
 	store := inbox.NewStore(c.schema)
-	d := decision[int64]{will: "never handles", did: "discarded"}
+	d := decision[int64]{will: "discards without handling", did: "discarded"}
 	return c.decideEach(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
 		return store.Discard(ctx, conn, l.ID, name)
 	})
 }
 
-// decideEach decides on dead letters one at a time. One that cannot be changed,
-// which its error says, does not keep the others from it.
-func (c *call) decideEach(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
+// decideEach applies a decision to one dead letter at a time. It skips letters
+// whose state does not allow the change.
+func (c *invocation) decideEach(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
 	d.why = make(map[int64]string)
 	return c.decideLetters(ctx, ids, confirmed, d, applies, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
 			if errors.Is(err, dlq.ErrNotFound) { // purged meanwhile
-				d.why[id] = "nothing is left to decide about"
+				d.why[id] = "it was purged"
 				continue
 			}
 			if err != nil {
@@ -165,7 +164,7 @@ func (c *call) decideEach(ctx context.Context, ids []int64, confirmed *confirmat
 	})
 }
 
-// whyNot says why a dead letter, as it stands now, could not be changed.
+// whyNot explains from its current state why a dead letter cannot be changed.
 func whyNot(l *dlq.Letter) string {
 	by := ""
 	if l.DecidedBy != "" {
@@ -173,13 +172,13 @@ func whyNot(l *dlq.Letter) string {
 	}
 	switch {
 	case l.State == dlq.Resolved:
-		return "a replay was faster" + by
+		return "it was already replayed" + by
 	case l.State == dlq.Replaying:
-		return "it is being handled again" + by
+		return "a replay is in progress" + by
 	case !l.RedactedAt.IsZero():
 		return "its payload was deleted"
 	case l.State == dlq.Discarded:
 		return fmt.Sprintf("semel dlq replay -reopen %d makes it a new message%s", l.ID, by)
 	}
-	return "only what is discarded can be reopened"
+	return "only a discarded dead letter can be reopened"
 }

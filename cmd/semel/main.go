@@ -1,6 +1,6 @@
-// Command semel looks after the tables of Semel: it migrates and purges them,
-// shows the messages and events that wait for a person, and publishes the events
-// of the outbox. "semel -h" lists what it can do.
+// Command semel is the operator's tool for Semel. It migrates and purges the
+// tables, manages dead letters, messages, calls and events, and runs the outbox
+// relay. "semel -h" lists the commands.
 package main
 
 import (

@@ -22,7 +22,7 @@ func TestRelay_SecondSignalStillReleasesShards(t *testing.T) {
 	e := newReceiver(t, signingSecret, func(http.ResponseWriter, *http.Request) bool { <-held; return true })
 	writeEach(t, db, 1, "a")
 	p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL)
-	require.Eventually(t, func() bool { return len(e.came("a")) > 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return len(e.requests("a")) > 0 }, deadline, tick)
 
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
 	<-time.After(200 * time.Millisecond) // the kernel merges signals that arrive together
@@ -30,5 +30,5 @@ func TestRelay_SecondSignalStillReleasesShards(t *testing.T) {
 	answer()
 
 	p.requireEnded(t)
-	require.Contains(t, works(t, db, "outbox", "status", "-json"), `"unowned_shards": 256`)
+	require.Contains(t, mustRun(t, db, "outbox", "status", "-json"), `"unowned_shards": 256`)
 }

@@ -16,21 +16,21 @@ import (
 func migrateCommands() []command {
 	return []command{
 		{name: "up", synopsis: " [flags]", summary: "Apply the migrations that are missing.", do: migrateUp},
-		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Take migrations back; what they created is dropped.", do: migrateDown},
+		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Revert migrations and drop the objects that they created.", do: migrateDown},
 		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", do: migrateStatus},
 		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA to run; needs no database.", do: migratePrint},
-		{name: "grants", synopsis: " [flags]", summary: "Print the least rights that database roles need.", do: migrateGrants},
+		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", do: migrateGrants},
 	}
 }
 
-func migrateUp(ctx context.Context, c *call) error {
+func migrateUp(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	to := c.flags.Int("to", schema.Version, "`version` to go up to")
+	to := c.flags.Int("to", schema.Version, "target `version`")
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
 	if *to < 1 || *to > schema.Version {
-		return c.usage("-to %d: the versions to go up to are 1 to %d", *to, schema.Version)
+		return c.usage("-to %d: must be from 1 to %d", *to, schema.Version)
 	}
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		done, err := schema.Up(ctx, conn, c.schema, *to)
@@ -46,15 +46,15 @@ func migrateUp(ctx context.Context, c *call) error {
 
 var errNotConfirmed = errors.New("nothing was done: add -yes to do it")
 
-func migrateDown(ctx context.Context, c *call) error {
+func migrateDown(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	to := c.flags.Int("to", -1, "`version` to go down to, 0 to drop everything")
-	yes := c.flags.Bool("yes", false, "do it; without it only show what would be dropped")
+	to := c.flags.Int("to", -1, "target `version`; 0 drops everything")
+	yes := c.flags.Bool("yes", false, "apply the change; without -yes, only list the objects to drop")
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
 	if *to < 0 || *to >= schema.Version {
-		return c.usage("say with -to how far to go down: 0 (drop everything) to %d", schema.Version-1)
+		return c.usage("give the target version with -to: 0 (drop everything) to %d", schema.Version-1)
 	}
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		migrations, err := schema.Status(ctx, conn, c.schema)
@@ -71,7 +71,7 @@ func migrateDown(ctx context.Context, c *call) error {
 			fmt.Fprintf(c.stdout, "schema %q is at version %d already\n", c.schema, at)
 			return nil
 		}
-		if at <= schema.Version { // else Down refuses, and says why
+		if at <= schema.Version { // otherwise Down returns an explanatory error
 			if err := c.printDrops(at, *to); err != nil {
 				return err
 			}
@@ -81,20 +81,20 @@ func migrateDown(ctx context.Context, c *call) error {
 		}
 		done, err := schema.Down(ctx, conn, c.schema, *to)
 		for _, m := range done {
-			fmt.Fprintf(c.stdout, "took back %d %s\n", m.Version, m.Name)
+			fmt.Fprintf(c.stdout, "reverted %d %s\n", m.Version, m.Name)
 		}
 		return err
 	})
 }
 
-// printDrops shows what going down destroys.
-func (c *call) printDrops(from, to int) error {
+// printDrops lists the objects that the down migrations drop.
+func (c *invocation) printDrops(from, to int) error {
 	var sql strings.Builder
 	if err := schema.Print(&sql, c.schema, from, to); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.stdout, "going down from version %d to %d drops, with all rows:\n", from, to)
-	table := "" // whose columns the lines that follow drop
+	fmt.Fprintf(c.stdout, "reverting from version %d to %d drops, with all rows:\n", from, to)
+	table := "" // of the current ALTER TABLE statement
 	for line := range strings.Lines(sql.String()) {
 		line = strings.TrimRight(line, ",;\n")
 		if name, ok := strings.CutPrefix(line, "ALTER TABLE "); ok {
@@ -109,7 +109,7 @@ func (c *call) printDrops(from, to int) error {
 	return nil
 }
 
-func migrateStatus(ctx context.Context, c *call) error {
+func migrateStatus(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
@@ -128,9 +128,9 @@ func migrateStatus(ctx context.Context, c *call) error {
 			applied := "not yet"
 			switch {
 			case !m.AppliedAt.IsZero():
-				applied = when(m.AppliedAt)
+				applied = formatTime(m.AppliedAt)
 			case m.Applied:
-				applied = "nobody knows when"
+				applied = "time unknown"
 			}
 			t.row(m.Version, m.Name, m.OldestBinary, applied)
 		}
@@ -141,9 +141,8 @@ func migrateStatus(ctx context.Context, c *call) error {
 	})
 }
 
-// printNewer says what it means for programs of this version that the schema
-// is newer.
-func (c *call) printNewer(ctx context.Context, conn *pgx.Conn, newest int) error {
+// printNewer prints whether this program is compatible with a newer schema.
+func (c *invocation) printNewer(ctx context.Context, conn *pgx.Conn, newest int) error {
 	if newest <= schema.Version {
 		return nil
 	}
@@ -153,7 +152,7 @@ func (c *call) printNewer(ctx context.Context, conn *pgx.Conn, newest int) error
 		fmt.Fprintf(c.stdout, "\nnewer than this program, which is built for version %d and may run on it\n", schema.Version)
 	case errors.Is(err, schema.ErrTooNew):
 		fmt.Fprintf(c.stdout, "\nnewer than this program, which is built for version %d and must not run on it: deploy a newer one\n", schema.Version)
-		err = nil // it is shown, and nothing went wrong
+		err = nil // the status command itself succeeded
 	}
 	return err
 }
@@ -170,10 +169,10 @@ func migrationObjects(migrations []schema.Migration) []object {
 	return objects
 }
 
-func migratePrint(_ context.Context, c *call) error {
-	down := c.flags.Bool("down", false, "print the way down, from the newest version")
-	from := c.flags.Int("from", -1, "`version` the schema is at (default 0, with -down the newest)")
-	to := c.flags.Int("to", -1, "`version` to go to (default the newest, with -down 0)")
+func migratePrint(_ context.Context, c *invocation) error {
+	down := c.flags.Bool("down", false, "print the down migrations")
+	from := c.flags.Int("from", -1, "current `version` of the schema (default 0, with -down the newest)")
+	to := c.flags.Int("to", -1, "target `version` (default the newest, with -down 0)")
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
@@ -188,19 +187,19 @@ func migratePrint(_ context.Context, c *call) error {
 		last = *to
 	}
 	if max(first, last) > schema.Version || (first > last) != *down && first != last {
-		return c.usage("there is no way %s from version %d to %d; the newest is %d", map[bool]string{false: "up", true: "down"}[*down], first, last, schema.Version)
+		return c.usage("cannot migrate %s from version %d to %d; the newest is %d", map[bool]string{false: "up", true: "down"}[*down], first, last, schema.Version)
 	}
 	return schema.Print(c.stdout, c.schema, first, last)
 }
 
-func migrateGrants(_ context.Context, c *call) error {
+func migrateGrants(_ context.Context, c *invocation) error {
 	parts := []struct {
 		role schema.Role
 		does string
 		name *string
 	}{
 		{role: schema.Application, does: "runs consumers and writes events"},
-		{role: schema.Operator, does: "looks at what was handled, what is dead and what is to be published"},
+		{role: schema.Operator, does: "reads messages, dead letters, calls and events"},
 		{role: schema.Relay, does: "publishes events"},
 		{role: schema.Writer, does: "writes events and does nothing else"},
 	}

@@ -18,23 +18,23 @@ func TestMigrate(t *testing.T) {
 
 	db := pgtest.New(t)
 	status := func() string {
-		return regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`).ReplaceAllString(works(t, db, "migrate", "status"), "DATE")
+		return regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`).ReplaceAllString(mustRun(t, db, "migrate", "status"), "DATE")
 	}
 	named := func(text string) string { return strings.ReplaceAll(text, db.Schema, "SCHEMA") }
 
-	require.Equal(t, "schema \"SCHEMA\" is up to date\n", named(works(t, db, "migrate", "up")))
+	require.Equal(t, "schema \"SCHEMA\" is up to date\n", named(mustRun(t, db, "migrate", "up")))
 	requireGolden(t, "status.txt", status())
 
-	// Going down destroys: without -yes it only says what.
+	// Without -yes, migrate down only lists the objects to drop.
 	r := semel(t, db.URL, "migrate", "down", "-to", "0", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
 	requireGolden(t, "down.txt", named(r.stdout))
 	require.NoError(t, schema.Check(t.Context(), db.Pool, db.Schema))
 
-	require.Contains(t, works(t, db, "migrate", "down", "-to", "0", "-yes"), "took back 7 create_archive_batches\ntook back 6 add_outbox_functions\ntook back 5 create_calls\ntook back 4 create_inbox\ntook back 3 add_purge_turns\ntook back 2 create_outbox\ntook back 1 create_tables\n")
+	require.Contains(t, mustRun(t, db, "migrate", "down", "-to", "0", "-yes"), "reverted 7 create_archive_batches\nreverted 6 add_outbox_functions\nreverted 5 create_calls\nreverted 4 create_inbox\nreverted 3 add_purge_turns\nreverted 2 create_outbox\nreverted 1 create_tables\n")
 	require.ErrorIs(t, schema.Check(t.Context(), db.Pool, db.Schema), schema.ErrOutdated)
-	require.Equal(t, "schema \"SCHEMA\" is at version 0 already\n", named(works(t, db, "migrate", "down", "-to", "0", "-yes")))
+	require.Equal(t, "schema \"SCHEMA\" is at version 0 already\n", named(mustRun(t, db, "migrate", "down", "-to", "0", "-yes")))
 	requireGolden(t, "status_empty.txt", status())
 	require.JSONEq(t, `[{"version": 1, "name": "create_tables", "oldest_binary": 1, "applied": false, "applied_at": null},
 		{"version": 2, "name": "create_outbox", "oldest_binary": 1, "applied": false, "applied_at": null},
@@ -42,37 +42,36 @@ func TestMigrate(t *testing.T) {
 		{"version": 4, "name": "create_inbox", "oldest_binary": 1, "applied": false, "applied_at": null},
 		{"version": 5, "name": "create_calls", "oldest_binary": 1, "applied": false, "applied_at": null},
 		{"version": 6, "name": "add_outbox_functions", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 7, "name": "create_archive_batches", "oldest_binary": 1, "applied": false, "applied_at": null}]`, works(t, db, "migrate", "status", "-json"))
+		{"version": 7, "name": "create_archive_batches", "oldest_binary": 1, "applied": false, "applied_at": null}]`, mustRun(t, db, "migrate", "status", "-json"))
 
 	r = semel(t, db.URL, "dlq", "list", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "run `semel migrate up -schema")
 
-	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", works(t, db, "migrate", "up"))
+	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", mustRun(t, db, "migrate", "up"))
 	require.NoError(t, schema.Check(t.Context(), db.Pool, db.Schema))
 }
 
-// Somebody has changed when migrations were applied to what is no time: they are
-// applied, and going down says what it drops.
-func TestMigrate_TimesByHand(t *testing.T) {
+// Migrations with out-of-range timestamps still count as applied.
+func TestMigrate_OutOfRangeTimes(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `UPDATE schema_migrations SET applied_at = CASE version WHEN 3 THEN '-infinity' WHEN 4 THEN '20000-01-01 00:00Z' ELSE 'infinity' END::timestamptz WHERE version >= 3`)
 	require.NoError(t, err)
 
-	status := works(t, db, "migrate", "status")
-	require.Regexp(t, `add_purge_turns +1 +nobody knows when\n`, status)
+	status := mustRun(t, db, "migrate", "status")
+	require.Regexp(t, `add_purge_turns +1 +time unknown\n`, status)
 	require.Regexp(t, `create_inbox +1 +20000-01-01 00:00:00Z\n`, status)
 	require.NotContains(t, status, "not yet")
-	require.Contains(t, works(t, db, "migrate", "status", "-json"), `"applied": true,
+	require.Contains(t, mustRun(t, db, "migrate", "status", "-json"), `"applied": true,
     "applied_at": null,`)
 	r := semel(t, db.URL, "migrate", "down", "-to", "2", "-schema", db.Schema)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
-	require.Contains(t, r.stdout, "going down from version 7 to 2 drops")
+	require.Contains(t, r.stdout, "reverting from version 7 to 2 drops")
 }
 
-// The DBA's way: what is printed, run as it stands, is what the program needs.
+// The printed SQL runs unmodified and produces a valid schema.
 func TestMigratePrint(t *testing.T) {
 	t.Parallel()
 
@@ -87,15 +86,14 @@ func TestMigratePrint(t *testing.T) {
 		require.NotEmpty(t, results)
 	}
 
-	run(works(t, db, "migrate", "print", "-down"))
+	run(mustRun(t, db, "migrate", "print", "-down"))
 	require.ErrorIs(t, schema.Check(t.Context(), db.Pool, db.Schema), schema.ErrOutdated)
-	run(works(t, db, "migrate", "print"))
+	run(mustRun(t, db, "migrate", "print"))
 	require.NoError(t, schema.Check(t.Context(), db.Pool, db.Schema))
-	require.Equal(t, "", works(t, db, "migrate", "print", "-from", strconv.Itoa(schema.Version)))
+	require.Equal(t, "", mustRun(t, db, "migrate", "print", "-from", strconv.Itoa(schema.Version)))
 }
 
-// What a newer program has done to the tables is shown by an older one, with
-// what that means for it.
+// An older program lists newer migrations and reports whether it is compatible.
 func TestMigrateStatus_NewerSchema(t *testing.T) {
 	t.Parallel()
 
@@ -116,11 +114,11 @@ func TestMigrateStatus_NewerSchema(t *testing.T) {
 			_, err := db.Pool.Exec(t.Context(), `INSERT INTO schema_migrations (version, name, oldest_binary) VALUES (99, 'from_the_future', $1)`, tt.oldest)
 			require.NoError(t, err)
 
-			status := works(t, db, "migrate", "status")
+			status := mustRun(t, db, "migrate", "status")
 			require.Regexp(t, `(?m)^99 +from_the_future +`+strconv.Itoa(tt.oldest)+` +\d`, status)
 			require.Contains(t, status, tt.says)
-			require.Contains(t, works(t, db, "migrate", "status", "-json"), `"from_the_future"`)
-			require.Contains(t, works(t, db, "migrate", "up"), "is up to date")
+			require.Contains(t, mustRun(t, db, "migrate", "status", "-json"), `"from_the_future"`)
+			require.Contains(t, mustRun(t, db, "migrate", "up"), "is up to date")
 
 			r := semel(t, db.URL, "migrate", "down", "-to", "0", "-yes", "-schema", db.Schema)
 			require.Equal(t, 1, r.code)

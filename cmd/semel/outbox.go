@@ -15,18 +15,18 @@ import (
 
 func outboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Show how much is to be published, and which relays do it.", do: outboxStatus},
-		{name: "list", synopsis: " [flags]", summary: "List events: oldest first if they are to be published, else newest first.", do: outboxList},
+		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events and the running relays.", do: outboxStatus},
+		{name: "list", synopsis: " [flags]", summary: "List events: unpublished ones oldest first, others newest first.", do: outboxList},
 		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", do: outboxShow},
-		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Try events again at once that wait or are in quarantine.", do: outboxRetry},
-		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Decide that events are never published.", do: outboxDiscard},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Archive, if asked to, and delete events that were published or discarded long ago.", do: outboxPurge},
-		{name: "restore", synopsis: " FILE... [flags]", summary: "Put events back that were archived, or look at them.", note: aboutRestore, do: outboxRestore},
+		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", do: outboxRetry},
+		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Discard events without publishing them.", do: outboxDiscard},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old published or discarded events, optionally after archiving them.", do: outboxPurge},
+		{name: "restore", synopsis: " FILE... [flags]", summary: "Restore or list archived events.", note: aboutRestore, do: outboxRestore},
 	}
 }
 
-// withOutbox runs do on a database that has the tables.
-func (c *call) withOutbox(ctx context.Context, do func(conn *pgx.Conn, store outbox.Store) error) error {
+// withOutbox checks the schema and then runs do.
+func (c *invocation) withOutbox(ctx context.Context, do func(conn *pgx.Conn, store outbox.Store) error) error {
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		if err := schema.Check(ctx, conn, c.schema); err != nil {
 			return err
@@ -36,23 +36,23 @@ func (c *call) withOutbox(ctx context.Context, do func(conn *pgx.Conn, store out
 }
 
 // eventFilter adds the flags that choose events.
-func (c *call) eventFilter() (f *outbox.Filter, quarantined *bool) {
+func (c *invocation) eventFilter() (f *outbox.Filter, quarantined *bool) {
 	f = &outbox.Filter{}
-	c.flags.StringVar(&f.AggregateType, "type", "", "only of aggregates of this `type`")
-	c.flags.StringVar(&f.AggregateID, "id", "", "only of the aggregates of this `id`")
-	c.flags.Var((*age)(&f.Older), "older", "only what was written longer ago than this `age`: 10m, 36h, 14d")
-	c.flags.IntVar(&f.Limit, "limit", 100, "how many at most")
-	return f, c.flags.Bool("quarantined", false, "only what the relay gave up on")
+	c.flags.StringVar(&f.AggregateType, "type", "", "filter by aggregate `type`")
+	c.flags.StringVar(&f.AggregateID, "id", "", "filter by aggregate `id`")
+	c.flags.Var((*age)(&f.Older), "older", "only events older than this `age`: 10m, 36h, 14d")
+	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of events")
+	return f, c.flags.Bool("quarantined", false, "only quarantined events")
 }
 
-func outboxList(ctx context.Context, c *call) error {
+func outboxList(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	states := []string{
 		string(outbox.StatePending), string(outbox.StateWaiting), string(outbox.StateQuarantined),
 		string(outbox.StatePublished), string(outbox.StateDiscarded), allStates,
 	}
 	f, quarantined := c.eventFilter()
-	state := c.flags.String("state", allStates, "only in this `state`: "+strings.Join(states, ", "))
+	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err
@@ -61,11 +61,11 @@ func outboxList(ctx context.Context, c *call) error {
 		return c.usage("-limit must be at least 1")
 	}
 	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: it is one of %s", *state, strings.Join(states, ", "))
+		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 	}
 	switch {
 	case *quarantined && *state != allStates && *state != string(outbox.StateQuarantined):
-		return c.usage("-quarantined and -state %s exclude each other", *state)
+		return c.usage("-quarantined and -state %s are mutually exclusive", *state)
 	case *quarantined:
 		f.State = outbox.StateQuarantined
 	case *state != allStates:
@@ -93,11 +93,11 @@ func outboxList(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) printEvents(records []outbox.Record) error {
+func (c *invocation) printEvents(records []outbox.Record) error {
 	t := newTable(c.stdout, "ID", "STATE", "AGGREGATE", "TYPE", "WRITTEN", "ATTEMPTS", "ERROR")
 	for i := range records {
 		r := &records[i]
-		t.row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, when(r.CreatedAt), r.Attempts, r.LastError)
+		t.row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, formatTime(r.CreatedAt), r.Attempts, r.LastError)
 	}
 	return t.flush()
 }
@@ -105,7 +105,7 @@ func (c *call) printEvents(records []outbox.Record) error {
 // maxCountedBytes is the size up to which outbox status counts all events.
 const maxCountedBytes = 256 << 20
 
-func outboxStatus(ctx context.Context, c *call) error {
+func outboxStatus(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
@@ -129,9 +129,9 @@ func outboxStatus(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) printStatus(st *outbox.Status) error {
+func (c *invocation) printStatus(st *outbox.Status) error {
 	if len(st.Kinds) == 0 {
-		fmt.Fprintln(c.stdout, "nothing is to be published")
+		fmt.Fprintln(c.stdout, "no unpublished events")
 	} else {
 		t := newTable(c.stdout, "AGGREGATE TYPE", "PENDING", "WAITING", "QUARANTINED", "OLDEST")
 		for _, k := range st.Kinds {
@@ -146,15 +146,15 @@ func (c *call) printStatus(st *outbox.Status) error {
 		}
 	}
 	if st.AtLeast {
-		fmt.Fprintln(c.stdout, "\nthere is more than was counted")
+		fmt.Fprintln(c.stdout, "\ncounting stopped early: these are lower bounds")
 	}
 	fmt.Fprintln(c.stdout)
 	if len(st.Relays) == 0 {
-		fmt.Fprintln(c.stdout, "no relay runs: nothing is published")
+		fmt.Fprintln(c.stdout, "no relay is running: nothing is published")
 	} else {
 		t := newTable(c.stdout, "RELAY", "SHARDS", "SINCE")
 		for _, r := range st.Relays {
-			t.row(r.Name, r.Shards, when(r.StartedAt))
+			t.row(r.Name, r.Shards, formatTime(r.StartedAt))
 		}
 		if err := t.flush(); err != nil {
 			return err
@@ -165,13 +165,13 @@ func (c *call) printStatus(st *outbox.Status) error {
 	}
 	rows := ""
 	if st.Rows >= 0 {
-		rows = fmt.Sprintf("%d events kept in all, ", st.Rows)
+		rows = fmt.Sprintf("%d events in total, ", st.Rows)
 	}
 	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, sizeText(st.Bytes))
 	return nil
 }
 
-// sizeText is a number of bytes for a person.
+// sizeText formats a number of bytes for display.
 func sizeText(bytes int64) string {
 	const kB, MB, GB = 1 << 10, 1 << 20, 1 << 30
 	switch {

@@ -19,8 +19,8 @@ import (
 // eventID is the id of the n-th event of a test.
 func eventID(n int) string { return fmt.Sprintf("0193c000-0000-7000-8000-%012d", n) }
 
-// events fills the outbox with one event of each state and kind that is shown
-// in its own way, at fixed times but for one.
+// events inserts one event for each state and output format. Most timestamps
+// are fixed.
 func events(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	binary := make([]byte, 40)
@@ -67,7 +67,7 @@ func events(t *testing.T, db *pgtest.DB) {
 	}
 }
 
-// varying is what differs from one run to the next.
+// varying matches the output that differs between runs.
 var varying = []struct {
 	what *regexp.Regexp
 	by   string
@@ -77,14 +77,14 @@ var varying = []struct {
 	{regexp.MustCompile(`"oldest_seconds": \d+\.?\d*`), `"oldest_seconds": AGE`},
 }
 
-// aTime is one as it is printed, for people or in JSON.
-var aTime = regexp.MustCompile(`20\d\d-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?Z`)
+// timestamp matches a time in text or JSON output.
+var timestamp = regexp.MustCompile(`20\d\d-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?Z`)
 
-func fixed(text string) string {
+func normalize(text string) string {
 	for _, v := range varying {
 		text = v.what.ReplaceAllString(text, v.by)
 	}
-	return aTime.ReplaceAllStringFunc(text, func(at string) string {
+	return timestamp.ReplaceAllStringFunc(text, func(at string) string {
 		if strings.HasPrefix(at, "2026-03-01") {
 			return at
 		}
@@ -96,9 +96,9 @@ func TestOutbox(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	require.Equal(t, "no events\n", works(t, db, "outbox", "list"))
-	require.Equal(t, "[]\n", works(t, db, "outbox", "list", "-json"))
-	requireGolden(t, "outbox_status_empty.txt", fixed(works(t, db, "outbox", "status")))
+	require.Equal(t, "no events\n", mustRun(t, db, "outbox", "list"))
+	require.Equal(t, "[]\n", mustRun(t, db, "outbox", "list", "-json"))
+	requireGolden(t, "outbox_status_empty.txt", normalize(mustRun(t, db, "outbox", "status")))
 	events(t, db)
 
 	tests := []struct {
@@ -122,9 +122,9 @@ func TestOutbox(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.golden, func(t *testing.T) {
-			got := works(t, db, append([]string{"outbox"}, tt.args...)...)
+			got := mustRun(t, db, append([]string{"outbox"}, tt.args...)...)
 
-			requireGolden(t, tt.golden, fixed(got))
+			requireGolden(t, tt.golden, normalize(got))
 			for _, r := range got {
 				require.False(t, r != '\n' && r < ' ' || r >= 0x7f && r < 0xa0 || r == '\u202e', "%U reaches the terminal", r)
 			}
@@ -133,7 +133,7 @@ func TestOutbox(t *testing.T) {
 
 	t.Run("JSONIsJSON", func(t *testing.T) {
 		var event map[string]any
-		require.NoError(t, json.Unmarshal([]byte(works(t, db, "outbox", "show", eventID(6), "-json")), &event))
+		require.NoError(t, json.Unmarshal([]byte(mustRun(t, db, "outbox", "show", eventID(6), "-json")), &event))
 		require.Equal(t, []any{"right\u202eleft", "C1 \u009b", nil}, []any{event["aggregate_id"], event["type"], event["payload"]})
 	})
 
@@ -144,7 +144,7 @@ func TestOutbox(t *testing.T) {
 	})
 }
 
-// state is where an event stands.
+// state returns the state of the n-th event.
 func state(t *testing.T, db *pgtest.DB, n int) string {
 	t.Helper()
 	r, err := outbox.NewStore(db.Schema).Load(t.Context(), db.Pool, eventID(n))
@@ -161,11 +161,11 @@ func TestOutbox_Decide(t *testing.T) {
 		return semel(t, db.URL, append(append([]string{"outbox"}, args...), "-schema", db.Schema)...)
 	}
 
-	// Without -yes it only says what.
+	// Without -yes, the command only prints a preview.
 	r := run("retry", "-quarantined")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
-	requireGolden(t, "outbox_retry.txt", fixed(r.stdout))
+	requireGolden(t, "outbox_retry.txt", normalize(r.stdout))
 	r = run("discard", eventID(1), eventID(3), "-json")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
@@ -174,22 +174,22 @@ func TestOutbox_Decide(t *testing.T) {
 	require.Equal(t, []struct{ ID, State string }{{eventID(1), "pending"}, {eventID(3), "quarantined"}}, shown)
 	require.Equal(t, []string{"pending", "quarantined"}, []string{state(t, db, 1), state(t, db, 3)})
 
-	// One id that is none, or nobody's: nothing is done.
+	// An unknown id prevents all changes.
 	r = run("discard", eventID(1), eventID(99), "-yes")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: load event "+eventID(99)+": no such event\n", r.stderr)
 	require.Equal(t, "pending", state(t, db, 1))
 
-	requireGolden(t, "outbox_retry_yes.txt", fixed(works(t, db, "outbox", "retry", "-quarantined", "-yes")))
+	requireGolden(t, "outbox_retry_yes.txt", normalize(mustRun(t, db, "outbox", "retry", "-quarantined", "-yes")))
 	require.Equal(t, "waiting", state(t, db, 3))
-	require.Equal(t, "no events\n", works(t, db, "outbox", "retry", "-quarantined", "-yes"))
-	require.JSONEq(t, `[{"id": "`+eventID(2)+`", "changed": true, "state": "waiting"}]`, works(t, db, "outbox", "retry", eventID(2), "-yes", "-json"))
+	require.Equal(t, "no events\n", mustRun(t, db, "outbox", "retry", "-quarantined", "-yes"))
+	require.JSONEq(t, `[{"id": "`+eventID(2)+`", "changed": true, "state": "waiting"}]`, mustRun(t, db, "outbox", "retry", eventID(2), "-yes", "-json"))
 
-	// A relay was faster with one of them.
+	// One of the events is already published.
 	r = run("discard", eventID(3), eventID(4), "-yes")
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: 1 of 2 events were not changed\n", r.stderr)
-	requireGolden(t, "outbox_discard_yes.txt", fixed(r.stdout))
+	requireGolden(t, "outbox_discard_yes.txt", normalize(r.stdout))
 	require.Equal(t, []string{"discarded", "published"}, []string{state(t, db, 3), state(t, db, 4)})
 }
 
@@ -208,19 +208,19 @@ func TestPurges(t *testing.T) {
 	r := semel(t, db.URL, "outbox", "purge", "-older", "14d", "-schema", db.Schema)
 	require.Equal(t, result{"deletes events that were published or discarded more than 14d ago\n", "semel: nothing was done: add -yes to do it\n", 1}, r)
 	require.Equal(t, "published", state(t, db, 4))
-	r = semel(t, db.URL, "outbox", "purge", "-older", "14d", "-archive", "", "-yes", "-schema", db.Schema) // "$ARCHIVE", and it is not set
+	r = semel(t, db.URL, "outbox", "purge", "-older", "14d", "-archive", "", "-yes", "-schema", db.Schema) // like an unset "$ARCHIVE"
 	require.Equal(t, 2, r.code)
-	require.Contains(t, r.stderr, "it names no folder")
+	require.Contains(t, r.stderr, "the folder name is empty")
 	require.Equal(t, "published", state(t, db, 4))
-	require.Equal(t, "deletes events that were published or discarded more than 14d ago\n1 deleted\n", works(t, db, "outbox", "purge", "-older", "14d", "-yes"))
-	require.JSONEq(t, `{"deleted": 2}`, works(t, db, "outbox", "purge", "-older", "36h", "-yes", "-json"))
+	require.Equal(t, "deletes events that were published or discarded more than 14d ago\n1 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "14d", "-yes"))
+	require.JSONEq(t, `{"deleted": 2}`, mustRun(t, db, "outbox", "purge", "-older", "36h", "-yes", "-json"))
 	require.Equal(t, []string{"pending", "waiting", "quarantined"}, []string{state(t, db, 1), state(t, db, 2), state(t, db, 3)})
 
-	r = semel(t, db.URL, "inbox", "purge", "-older", "14d", "-consumer", "nobody", "-yes", "-schema", db.Schema)
-	require.Equal(t, result{"", "semel: no consumer \"nobody\": there are billing, shipping\n", 1}, r)
+	r = semel(t, db.URL, "inbox", "purge", "-older", "14d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
 	require.Equal(t, "deletes the records of messages that consumer \"shipping\" handled more than 14d ago\n7 deleted\n",
-		works(t, db, "inbox", "purge", "-older", "14d", "-consumer", "shipping", "-yes"))
-	require.JSONEq(t, `{"deleted": 15}`, works(t, db, "inbox", "purge", "-older", "10d", "-yes", "-json", "-batch", "1"))
+		mustRun(t, db, "inbox", "purge", "-older", "14d", "-consumer", "shipping", "-yes"))
+	require.JSONEq(t, `{"deleted": 15}`, mustRun(t, db, "inbox", "purge", "-older", "10d", "-yes", "-json", "-batch", "1"))
 }
 
 func TestCheck(t *testing.T) {
@@ -228,15 +228,15 @@ func TestCheck(t *testing.T) {
 
 	db := pgtest.New(t)
 	require.Equal(t, "ok   pending age 0s, limit 5m0s\nok   quarantined 0, limit 0\nok   dead 0, limit 0\nok   unowned 0, limit 0\n",
-		works(t, db, "check", "-max-pending-age", "5m", "-max-quarantined", "0", "-max-dead", "0", "-max-unowned", "0"))
+		mustRun(t, db, "check", "-max-pending-age", "5m", "-max-quarantined", "0", "-max-dead", "0", "-max-unowned", "0"))
 	events(t, db)
 	deadLetters(t, db)
 	_, err := db.Pool.Exec(t.Context(), `UPDATE dead_letters SET owner = 'ann' WHERE id = 1`)
 	require.NoError(t, err)
 
 	require.Equal(t, "ok   pending age 40d, limit 41d\nok   quarantined 1, limit 1\nok   dead 4, limit 4\n",
-		works(t, db, "check", "-max-pending-age", "41d", "-max-quarantined", "1", "-max-dead", "4"))
-	require.Equal(t, "ok   dead 4, limit 9\n", works(t, db, "check", "-max-dead", "9"), "only what is asked")
+		mustRun(t, db, "check", "-max-pending-age", "41d", "-max-quarantined", "1", "-max-dead", "4"))
+	require.Equal(t, "ok   dead 4, limit 9\n", mustRun(t, db, "check", "-max-dead", "9"), "only the requested checks")
 	for _, tt := range []struct {
 		args []string
 		want string
@@ -251,7 +251,7 @@ func TestCheck(t *testing.T) {
 		require.Equal(t, result{tt.want, "", 2}, r)
 	}
 
-	require.Equal(t, "ok   unowned 3, limit 3\n", works(t, db, "check", "-max-unowned", "3"))
+	require.Equal(t, "ok   unowned 3, limit 3\n", mustRun(t, db, "check", "-max-unowned", "3"))
 
 	_, err = db.Pool.Exec(t.Context(), `DROP TABLE dead_letters CASCADE`)
 	require.NoError(t, err)
@@ -268,7 +268,7 @@ func TestOutbox_StatusIgnoresTheEstimate(t *testing.T) {
 	events(t, db)
 	writeEach(t, db, 3, "after-analyze")
 
-	require.Contains(t, works(t, db, "outbox", "status"), "\n9 events kept in all")
+	require.Contains(t, mustRun(t, db, "outbox", "status"), "\n9 events in total")
 }
 
 func TestCheck_JSON(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// Behind PgBouncer in transaction mode a second run finds the statements that
-// the first one has prepared. The program prepares none.
+// Behind PgBouncer in transaction mode, prepared statements would collide
+// between runs. The program prepares none.
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
 
@@ -31,9 +31,9 @@ func TestPgBouncer(t *testing.T) {
 			{"migrate", "status"},
 			{"migrate", "up"},
 		} {
-			require.Equal(t, works(t, db, args...), works(t, through, args...))
+			require.Equal(t, mustRun(t, db, args...), mustRun(t, through, args...))
 		}
 	}
-	require.Contains(t, works(t, through, "migrate", "down", "-to", "0", "-yes"), "took back 1 create_tables\n")
-	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", works(t, through, "migrate", "up"))
+	require.Contains(t, mustRun(t, through, "migrate", "down", "-to", "0", "-yes"), "reverted 1 create_tables\n")
+	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", mustRun(t, through, "migrate", "up"))
 }

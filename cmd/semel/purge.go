@@ -15,10 +15,10 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// tellEvery is how often a long purge says how far it is.
-const tellEvery = 10 * time.Second
+// progressInterval is how often a long purge or replay prints its progress.
+const progressInterval = 10 * time.Second
 
-// purge is the command line that all purges have.
+// purge holds the flags that all purge commands share.
 type purge struct {
 	older       time.Duration
 	redactAfter time.Duration // only dead letters have a flag for it
@@ -27,28 +27,28 @@ type purge struct {
 	asJSON      bool
 }
 
-// tally is how many rows something was done to.
+// tally is the number of rows that one action changed.
 type tally struct {
 	done string // "deleted"
 	n    int64
 }
 
-func (c *call) purgeFlags() *purge {
+func (c *invocation) purgeFlags() *purge {
 	p := &purge{}
 	c.needsDatabase()
-	c.flags.Var((*age)(&p.older), "older", "delete what is older than this `age`: 36h, 14d")
-	c.flags.IntVar(&p.batch, "batch", 10_000, "how many rows one transaction changes at most")
-	c.flags.BoolVar(&p.yes, "yes", false, "do it; without it only say what would be done")
+	c.flags.Var((*age)(&p.older), "older", "delete rows older than this `age`: 36h, 14d")
+	c.flags.IntVar(&p.batch, "batch", 10_000, "maximum number of rows per transaction")
+	c.flags.BoolVar(&p.yes, "yes", false, "apply the change; without -yes, only describe it")
 	c.flags.BoolVar(&p.asJSON, "json", false, "print JSON")
 	return p
 }
 
-func (c *call) parsePurge(p *purge) error {
+func (c *invocation) parsePurge(p *purge) error {
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
 	if p.older == 0 && p.redactAfter == 0 {
-		return c.usage("say with -older what is old: 36h, 14d")
+		return c.usage("give the minimum age with -older: 36h, 14d")
 	}
 	if p.batch < 1 {
 		return c.usage("-batch must be at least 1")
@@ -56,7 +56,7 @@ func (c *call) parsePurge(p *purge) error {
 	return nil
 }
 
-func outboxPurge(ctx context.Context, c *call) error {
+func outboxPurge(ctx context.Context, c *invocation) error {
 	p := c.purgeFlags()
 	archive := c.archiveFlags()
 	if err := c.parsePurge(p); err != nil {
@@ -65,7 +65,7 @@ func outboxPurge(ctx context.Context, c *call) error {
 	cfg := outbox.PurgeConfig{Batch: p.batch, Archive: archive.store(), ArchiveRetention: time.Duration(archive.retain)}
 	will := "deletes events that were published or discarded more than %s ago\n"
 	if cfg.Archive != nil {
-		will = "archives events that were published or discarded more than %s ago, reads them back, and deletes them here\n"
+		will = "archives events that were published or discarded more than %s ago, verifies the files, and deletes the rows\n"
 	}
 	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
 		return c.purge(p, fmt.Sprintf(will, ageText(p.older)), func(progress func(int64, float64)) ([]tally, error) {
@@ -76,14 +76,14 @@ func outboxPurge(ctx context.Context, c *call) error {
 	})
 }
 
-func inboxPurge(ctx context.Context, c *call) error {
+func inboxPurge(ctx context.Context, c *invocation) error {
 	p := c.purgeFlags()
-	consumer := c.flags.String("consumer", "", "only of the consumer of this `name`")
+	consumer := c.flags.String("consumer", "", "filter by consumer `name`")
 	if err := c.parsePurge(p); err != nil {
 		return err
 	}
 	if p.older < dedup.MinRetention {
-		return c.usage("-older %s: what was handled is kept for at least %s: copies of it may be on their way", ageText(p.older), ageText(dedup.MinRetention))
+		return c.usage("-older %s: records must be kept for at least %s, because duplicates may still arrive", ageText(p.older), ageText(dedup.MinRetention))
 	}
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 		if err := schema.Check(ctx, conn, c.schema); err != nil {
@@ -117,18 +117,18 @@ func inboxPurge(ctx context.Context, c *call) error {
 	})
 }
 
-// purge says what it will do, and with -yes does it.
-func (c *call) purge(p *purge, will string, do func(progress func(int64, float64)) ([]tally, error)) error {
+// purge prints the description will and, with -yes, runs do.
+func (c *invocation) purge(p *purge, will string, do func(progress func(int64, float64)) ([]tally, error)) error {
 	if !p.asJSON {
 		fmt.Fprint(c.stdout, will)
 	}
 	if !p.yes {
 		return errNotConfirmed
 	}
-	told := time.Now()
+	printedAt := time.Now()
 	tallies, err := do(func(changed int64, part float64) {
-		if time.Since(told) >= tellEvery {
-			told = time.Now()
+		if time.Since(printedAt) >= progressInterval {
+			printedAt = time.Now()
 			fmt.Fprintf(c.stderr, "%d rows changed, %.0f %% of the table done\n", changed, 100*part)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// rate is a flag that says how many a second, or a minute: 50/s, 30/m.
+// rate is a flag for a count per second or minute: 50/s, 30/m.
 type rate float64
 
 // Set implements [flag.Value].
@@ -21,7 +21,7 @@ func (r *rate) Set(text string) error {
 		err = strconv.ErrSyntax
 	}
 	if err != nil || !(n > 0 && n <= 1e6) {
-		return errors.New("it must be like 50/s or 30/m")
+		return errors.New("must be a rate such as 50/s or 30/m")
 	}
 	*r = rate(n)
 	return nil

@@ -18,13 +18,13 @@ func reasons() []string {
 	}
 }
 
-func (c *call) reasonFlag() *string {
-	return c.flags.String("reason", "", "only dead for this `reason`: "+strings.Join(reasons(), ", "))
+func (c *invocation) reasonFlag() *string {
+	return c.flags.String("reason", "", "filter by `reason`: "+strings.Join(reasons(), ", "))
 }
 
 // checkReason refuses a typo. An application may store reasons of its own, so a
 // reason that a dead letter has is valid too.
-func (c *call) checkReason(ctx context.Context, reason string) error {
+func (c *invocation) checkReason(ctx context.Context, reason string) error {
 	if reason == "" || slices.Contains(reasons(), reason) {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (c *call) checkReason(ctx context.Context, reason string) error {
 		return err
 	})
 	if err != nil || n == 0 {
-		return c.usage("-reason %q: it is one of %s", masked(reason), strings.Join(reasons(), ", "))
+		return c.usage("-reason %q: must be one of %s", masked(reason), strings.Join(reasons(), ", "))
 	}
 	return nil
 }

@@ -12,29 +12,29 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// target is a broker to publish to, or an endpoint.
+// target is the broker or HTTP endpoint that a relay publishes to.
 type target struct {
 	name      string // for the log
 	publisher handler.Publisher
 	close     func(ctx context.Context) error
 }
 
-// attemptTimeout bounds an attempt to publish, unless a short lease leaves less.
+// attemptTimeout bounds a publish attempt. A short lease lowers it.
 const attemptTimeout = 5 * time.Second
 
-// closeTimeout bounds the end of the connection to the broker.
+// closeTimeout bounds closing the connection to the broker.
 const closeTimeout = 5 * time.Second
 
 // relay publishes events until its context ends.
-func relay(ctx context.Context, c *call) error {
+func relay(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	kafka, rabbitmq, http, archive := c.kafkaFlags(), c.rabbitMQFlags(), c.httpFlags(), c.archiveFlags()
 	cfg := outbox.RelayConfig{}
-	c.flags.StringVar(&cfg.Name, "name", "", "the `name` by which people know this relay (default host and process id)")
+	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
-	c.flags.DurationVar(&cfg.Lease, "lease", time.Minute, "how long its shards stay its own after it was killed")
+	c.flags.DurationVar(&cfg.Lease, "lease", time.Minute, "how long the shards of a killed relay stay reserved")
 	retention := age(7 * 24 * time.Hour)
-	c.flags.Var(&retention, "retention", "purge what was published longer ago than this `age`: 36h, 14d; 0 keeps everything")
+	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func relay(ctx context.Context, c *call) error {
 	if err != nil {
 		return c.usage("%s", err)
 	}
-	cfg.Logger.InfoContext(ctx, "relay starts", slog.String("broker", t.name), slog.String("schema", c.schema))
+	cfg.Logger.InfoContext(ctx, "relay starting", slog.String("broker", t.name), slog.String("schema", c.schema))
 	if err := r.Run(ctx); err != nil {
 		return err
 	}
@@ -75,21 +75,21 @@ func relay(ctx context.Context, c *call) error {
 	for kind, k := range r.Stats().Kinds {
 		attrs = append(attrs, slog.Group(kind, slog.Int64("sent", k.Sent), slog.Int64("failed", k.Failed), slog.Int64("quarantined", k.Quarantined)))
 	}
-	cfg.Logger.InfoContext(ctx, "relay has ended", slog.Group("events", attrs...))
+	cfg.Logger.InfoContext(ctx, "relay stopped", slog.Group("events", attrs...))
 	return nil
 }
 
-// chooseTarget finds out which broker is meant: the one that flags speak of,
-// else the only one that the environment names.
-func (c *call) chooseTarget(kafka *kafkaFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
+// chooseTarget selects the target from the flags or, without any, from the
+// environment.
+func (c *invocation) chooseTarget(kafka *kafkaFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	toKafka, toRabbitMQ, toHTTP := kafka.given(), rabbitmq.given(), http.given()
 	if !toKafka && !toRabbitMQ && !toHTTP {
 		toKafka, toRabbitMQ = os.Getenv(kafkaVariable) != "", os.Getenv(amqpVariable) != ""
-		toHTTP = !toKafka && !toRabbitMQ && os.Getenv(webhookVariable) != "" // others use that name, too
+		toHTTP = !toKafka && !toRabbitMQ && os.Getenv(webhookVariable) != "" // other programs use this variable too
 	}
 	switch {
 	case toKafka && toRabbitMQ, toKafka && toHTTP, toRabbitMQ && toHTTP:
-		return nil, c.usage("a relay publishes to one broker: say -kafka, -amqp or -http, without flags of the others")
+		return nil, c.usage("a relay publishes to one broker: give -kafka, -amqp or -http, without flags of the others")
 	case toKafka:
 		return c.kafkaTarget(kafka, *cfg)
 	case toRabbitMQ:
@@ -100,8 +100,8 @@ func (c *call) chooseTarget(kafka *kafkaFlags, rabbitmq *rabbitMQFlags, http *ht
 	return nil, c.usage("no broker: give -kafka or set $%s, or give -amqp or set $%s, or give -http or set $%s", kafkaVariable, amqpVariable, webhookVariable)
 }
 
-// openPool is connect for a program that runs for long.
-func (c *call) openPool(ctx context.Context) (*pgxpool.Pool, error) {
+// openPool is like connect, but returns a pool for a long-running command.
+func (c *invocation) openPool(ctx context.Context) (*pgxpool.Pool, error) {
 	from, dsn, err := c.dsn()
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (c *call) openPool(ctx context.Context) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, c.unreadable(from)
 	}
-	prepare(config.ConnConfig)
+	applyConnDefaults(config.ConnConfig)
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, unreachable(config.ConnConfig, from, err)

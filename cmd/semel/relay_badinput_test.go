@@ -21,8 +21,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// statesOf is what became of an aggregate type's events: state and aggregate id,
-// in order.
+// statesOf returns the state and aggregate id of each event of an aggregate
+// type, in order.
 func statesOf(t *testing.T, db *pgtest.DB, kind string) (states string) {
 	t.Helper()
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT coalesce(string_agg(state || ' ' || aggregateid, ', ' ORDER BY seq), '')
@@ -30,7 +30,7 @@ func statesOf(t *testing.T, db *pgtest.DB, kind string) (states string) {
 	return states
 }
 
-// lastError is why an event of an aggregate type could not be published.
+// lastError returns a publish error of an aggregate type.
 func lastError(t *testing.T, db *pgtest.DB, kind string) (text string) {
 	t.Helper()
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT coalesce(max(last_error), '') FROM outbox WHERE aggregatetype = $1`, kind).Scan(&text))
@@ -55,7 +55,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 	_, err = admin.CreateTopics(t.Context(), 1, 1, nil, prefix+"order")
 	require.NoError(t, err)
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.WithoutCancel(t.Context()), prefix+"narrow", prefix+"order") })
-	bytes := make([]byte, 2_000_000) // no compression makes them fit
+	bytes := make([]byte, 2_000_000) // random, so compression cannot shrink them
 	_, err = rand.Read(bytes)
 	require.NoError(t, err)
 	event := func(kind, id string, size int) outbox.Event {
@@ -82,16 +82,16 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 	require.Equal(t, 2, strings.Count(p.stderr.String(), "event is in quarantine: a person must decide"))
 }
 
-// Rows that were written by hand, past the checks of outbox.Write: a type of 300
-// bytes, which AMQP cannot carry as a routing key, and no aggregate id.
-func TestRelay_RabbitMQ_WrittenByHand(t *testing.T) {
+// Manually inserted rows bypass the checks of outbox.Write. One has a 300-byte
+// type, too long for an AMQP routing key, and one has no aggregate id.
+func TestRelay_RabbitMQ_ManualRows(t *testing.T) {
 	t.Parallel()
 
 	url := services.RabbitMQ(t)
 	db := pgtest.New(t)
 	conn, err := amqp.Dial(url)
 	require.NoError(t, err)
-	defer conn.Close() //nolint:errcheck // nothing hangs on it
+	defer conn.Close() //nolint:errcheck // test cleanup
 	ch, err := conn.Channel()
 	require.NoError(t, err)
 	name := "semel-test-" + strings.ToLower(rand.Text()[:12])
@@ -113,7 +113,7 @@ func TestRelay_RabbitMQ_WrittenByHand(t *testing.T) {
 	require.Equal(t, 2, queue.Messages)
 }
 
-// The tables are of another version than the program.
+// The relay refuses to start on an incompatible schema.
 func TestRelay_OtherVersion(t *testing.T) {
 	t.Parallel()
 

@@ -12,13 +12,14 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Where the endpoint may be given instead of -http, and what signs; secrets only so.
+// Environment variables for the endpoint and the signing secrets. Secrets have
+// no flag.
 const (
 	webhookVariable       = "WEBHOOK_URL"
 	webhookSecretVariable = "WEBHOOK_SECRET" //nolint:gosec // the name of a variable
 )
 
-// httpFlags say where and how to post events.
+// httpFlags configure publishing over HTTP.
 type httpFlags struct {
 	url       string
 	timeout   time.Duration
@@ -31,20 +32,20 @@ const (
 	defaultHTTPAtOnce  = 100
 )
 
-func (c *call) httpFlags() *httpFlags {
+func (c *invocation) httpFlags() *httpFlags {
 	f := &httpFlags{}
-	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...; several, separated by spaces, while one is rotated); if it holds a password, better set $"+webhookVariable)
+	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...; several, separated by spaces, during rotation); if the URL contains a password, prefer $"+webhookVariable)
 	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long the endpoint may take to answer (default "+defaultHTTPTimeout.String()+")")
-	c.flags.IntVar(&f.atOnce, "http-at-once", 0, "HTTP: how many requests may be out at once, one of each aggregate (default 100)")
-	c.flags.BoolVar(&f.plainText, "http-allow-plain", false, "HTTP: allow a URL without TLS to another machine: whoever is between reads the events, and can answer in its place")
+	c.flags.IntVar(&f.atOnce, "http-at-once", 0, "HTTP: maximum number of concurrent requests, one per aggregate (default 100)")
+	c.flags.BoolVar(&f.plainText, "http-allow-plain", false, "HTTP: allow a remote URL without TLS; an attacker on the network can read events and forge responses")
 	return f
 }
 
 func (f *httpFlags) given() bool { return *f != httpFlags{} }
 
-// httpTarget gives an attempt the time that a request may take and a quarter more, so
-// that a request which takes too long is known as one.
-func (c *call) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
+// httpTarget sets the attempt timeout a quarter above the request timeout, so
+// that a slow request is reported as a request timeout.
+func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	from, address := "-http", f.url
 	if address == "" {
 		from, address = "$"+webhookVariable, os.Getenv(webhookVariable)
@@ -58,7 +59,7 @@ func (c *call) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target, error
 	case address == "":
 		return nil, c.usage("no endpoint: give -http or set $%s, for example https://shop.example.com/hook", webhookVariable)
 	case len(secrets) == 0:
-		return nil, c.usage("nothing to sign with: set $%s to whsec_ and 24 to 64 random bytes in base64; the endpoint must know it too", webhookSecretVariable)
+		return nil, c.usage("no signing secret: set $%s to whsec_ and 24 to 64 random bytes in base64; the endpoint must know it too", webhookSecretVariable)
 	case timeout < time.Millisecond || timeout > cfg.Lease*2/5:
 		return nil, c.usage("-http-timeout is %s; it must be from 1ms to two fifths of -lease, %s", timeout, cfg.Lease*2/5)
 	case atOnce < 1 || atOnce > 10_000:

@@ -28,13 +28,13 @@ var (
 	anotherSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte("another-secret-another-secret-32"))
 )
 
-// receiver is an endpoint that knows who signs.
+// receiver is an endpoint that verifies signatures.
 type receiver struct {
 	*httptest.Server
 	before func(w http.ResponseWriter, r *http.Request) bool // reports whether it has answered; nil: never
 
 	mu       sync.Mutex // guards the fields below
-	ids      []string   // of all that came, in order, whatever was answered
+	ids      []string   // of all requests in order, including rejected ones
 	accepted []*handler.Message
 }
 
@@ -64,8 +64,8 @@ func newReceiver(t *testing.T, secret string, before func(http.ResponseWriter, *
 	return e
 }
 
-// came counts the requests for each event of an aggregate, by id.
-func (e *receiver) came(aggregate string) map[string]int {
+// requests counts the requests for each event of an aggregate, by id.
+func (e *receiver) requests(aggregate string) map[string]int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	times := map[string]int{}
@@ -83,7 +83,7 @@ func (e *receiver) taken() []*handler.Message {
 	return append([]*handler.Message(nil), e.accepted...)
 }
 
-// versions are those that were taken of an aggregate, in order.
+// versions returns the accepted versions of an aggregate, in order.
 func (e *receiver) versions(aggregate string) (versions []string) {
 	for _, msg := range e.taken() {
 		if key, _ := msg.Headers.First("message-key"); string(key) == aggregate {
@@ -108,7 +108,7 @@ func writeEach(t *testing.T, db *pgtest.DB, n int, aggregates ...string) {
 	}))
 }
 
-// stateOf is what became of an aggregate's events, in order.
+// stateOf returns the states of an aggregate's events, in order.
 func stateOf(t *testing.T, db *pgtest.DB, aggregate string) (states string) {
 	t.Helper()
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT coalesce(string_agg(state, ' ' ORDER BY seq), '') FROM events WHERE aggregateid = $1`, aggregate).Scan(&states))
@@ -121,13 +121,14 @@ func errorOf(t *testing.T, db *pgtest.DB, aggregate string) (text string) {
 	return text
 }
 
-// Each event once and in the order of its aggregate, over two runs that end well.
+// Across two runs with clean shutdowns, each event arrives once and in the
+// order of its aggregate.
 func TestRelay_HTTP(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	e := newReceiver(t, signingSecret, func(_ http.ResponseWriter, r *http.Request) bool {
-		r.Header.Set("Content-Type", "application/json") // the payloads are none, and are said to be none
+		r.Header.Set("Content-Type", "application/json") // the events have no JSON content type
 		return false
 	})
 
@@ -143,10 +144,10 @@ func TestRelay_HTTP(t *testing.T) {
 	require.Len(t, ids, relayedEvents)
 }
 
-// mending is what a test closes when the endpoint is to do its part.
-type mending chan struct{}
+// latch is a channel that a test closes to make the endpoint work.
+type latch chan struct{}
 
-func (m mending) done() bool {
+func (m latch) done() bool {
 	select {
 	case <-m:
 		return true
@@ -164,19 +165,19 @@ func oneTo(n int) (versions []string) {
 	return versions
 }
 
-// An endpoint that fails at one aggregate, redirects another, refuses an event of a
-// third, and answers a fourth in HTML: the others are published meanwhile, each event
-// once and in order; and what failed goes on in order when that is mended.
+// The endpoint fails one aggregate, redirects a second, rejects an event of a
+// third, and answers a fourth in HTML. Other aggregates are published once and
+// in order. The failed aggregate continues in order after the repair.
 func TestRelay_HTTP_Failing(t *testing.T) {
 	t.Parallel()
 
 	elsewhere := newReceiver(t, signingSecret, nil)
 	db := pgtest.New(t)
-	mended := make(mending)
+	repaired := make(latch)
 	e := newReceiver(t, signingSecret, func(w http.ResponseWriter, r *http.Request) bool {
 		second := r.Header.Get("message-version") == "2"
 		switch key := r.Header.Get("message-key"); {
-		case key == "fails" && !mended.done():
+		case key == "fails" && !repaired.done():
 			http.Error(w, "<html>1999</html>", http.StatusInternalServerError)
 		case key == "redirects":
 			http.Redirect(w, r, elsewhere.URL+"/login?token=hunter2", http.StatusTemporaryRedirect)
@@ -211,9 +212,9 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 		require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, aggregate), want) }, deadline, 10*time.Millisecond, "%s\n%s", want, p.stderr)
 		require.NotContains(t, errorOf(t, db, aggregate), "hunter2")
 	}
-	require.Len(t, e.came("fails"), 1, "what follows it waits")
+	require.Len(t, e.requests("fails"), 1, "later events must wait")
 
-	close(mended)
+	close(repaired)
 	require.Eventually(t, func() bool { return stateOf(t, db, "fails") == published(3) }, deadline, 10*time.Millisecond, p.stderr)
 	p.stop(t, syscall.SIGTERM)
 	require.Equal(t, oneTo(3), e.versions("fails"))
@@ -221,7 +222,7 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 		require.Equal(t, oneTo(each), e.versions(aggregate))
 	}
 	for _, aggregate := range append(good, "html") {
-		for id, times := range e.came(aggregate) {
+		for id, times := range e.requests(aggregate) {
 			require.Equal(t, 1, times, "%s %s", aggregate, id)
 		}
 	}
@@ -231,21 +232,22 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 	}
 }
 
-// An endpoint that never answers for one aggregate: that is a failed attempt of its
-// event, also while nothing else is to do, and the others are published meanwhile.
+// The endpoint never answers for one aggregate. That counts as a failed
+// attempt, even if the relay is otherwise idle. Other aggregates are still
+// published.
 func TestRelay_HTTP_Hangs(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	mended := make(mending)
+	repaired := make(latch)
 	e := newReceiver(t, signingSecret, func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.Header.Get("message-key") != "hangs" || mended.done() {
+		if r.Header.Get("message-key") != "hangs" || repaired.done() {
 			return false
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		select {
 		case <-r.Context().Done():
-		case <-mended:
+		case <-repaired:
 		}
 		panic(http.ErrAbortHandler)
 	})
@@ -257,20 +259,20 @@ func TestRelay_HTTP_Hangs(t *testing.T) {
 	for _, aggregate := range []string{"a", "b"} {
 		require.Eventually(t, func() bool { return stateOf(t, db, aggregate) == published(10) }, deadline, 10*time.Millisecond, p.stderr)
 	}
-	require.Len(t, e.came("hangs"), 1, "what follows it waits")
+	require.Len(t, e.requests("hangs"), 1, "later events must wait")
 
-	close(mended)
+	close(repaired)
 	require.Eventually(t, func() bool { return stateOf(t, db, "hangs") == published(3) }, deadline, 10*time.Millisecond, p.stderr)
 	p.stop(t, syscall.SIGTERM)
 }
 
-// A relay is killed while the endpoint has an event and did not answer yet. The next
-// one sends that event again, under the same id, before what follows it, and nothing of
-// what was noted.
+// A relay is killed while it waits for a response. The next relay resends that
+// event under the same id, before later events. It does not resend events
+// marked as published.
 func TestRelay_HTTP_Killed(t *testing.T) {
 	t.Parallel()
 
-	killed := make(mending)
+	killed := make(latch)
 	e := newReceiver(t, signingSecret, func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.Header.Get("message-key") == "held" && r.Header.Get("message-version") == "2" && !killed.done() {
 			<-killed
@@ -283,7 +285,7 @@ func TestRelay_HTTP_Killed(t *testing.T) {
 	writeEach(t, db, 10, "a", "b")
 	env := []string{"WEBHOOK_SECRET=" + signingSecret}
 	first := startRelay(t, db, env, "-http", e.URL, "-lease", "10s")
-	require.Eventually(t, func() bool { return waiting(t, db) == 2 && len(e.came("held")) == 2 }, deadline, time.Millisecond, first.stderr)
+	require.Eventually(t, func() bool { return waiting(t, db) == 2 && len(e.requests("held")) == 2 }, deadline, time.Millisecond, first.stderr)
 	require.NoError(t, first.cmd.Process.Kill())
 	<-first.ended
 	before := [][]string{e.versions("a"), e.versions("b")}
@@ -293,13 +295,13 @@ func TestRelay_HTTP_Killed(t *testing.T) {
 	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, second.stderr)
 	second.stop(t, syscall.SIGTERM)
 
-	require.Equal(t, before, [][]string{e.versions("a"), e.versions("b")}, "what was noted is not sent again")
-	require.Len(t, e.came("held"), 3, "no event has two ids")
+	require.Equal(t, before, [][]string{e.versions("a"), e.versions("b")}, "published events are not resent")
+	require.Len(t, e.requests("held"), 3, "no event has two ids")
 	require.Equal(t, oneTo(3), e.versions("held"))
 }
 
-// The secret was changed on the other side. A few events are in quarantine, the others
-// wait, and go out when the relay has the new one.
+// The receiver has changed its secret. A few events are quarantined; the others
+// wait until the relay has the new secret.
 func TestRelay_HTTP_SecretChanged(t *testing.T) {
 	t.Parallel()
 
@@ -317,7 +319,7 @@ func TestRelay_HTTP_SecretChanged(t *testing.T) {
 
 	wrong := startRelay(t, db, []string{"WEBHOOK_SECRET=" + anotherSecret}, "-http", e.URL)
 	require.Eventually(t, func() bool {
-		return strings.Contains(wrong.stderr.String(), "our credentials are refused, somebody must look at them")
+		return strings.Contains(wrong.stderr.String(), "circuit breaker opened: credentials refused")
 	}, deadline, 10*time.Millisecond, wrong.stderr)
 	wrong.stop(t, syscall.SIGTERM)
 	quarantined, sent := counts()

@@ -16,40 +16,40 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Where the brokers, and how to log in, may be given instead of flags; secrets
-// only so.
+// Environment variables for the brokers and the credentials. Credentials have
+// no flag.
 const (
 	kafkaVariable         = "KAFKA_BROKERS"
 	kafkaUserVariable     = "KAFKA_USERNAME"
 	kafkaPasswordVariable = "KAFKA_PASSWORD" //nolint:gosec // the name of a variable
 )
 
-// kafkaFlags say where and how to publish to Kafka.
+// kafkaFlags configure publishing to Kafka.
 type kafkaFlags struct {
 	brokers, topic, prefix, login string
 	tls                           bool
 }
 
-func (c *call) kafkaFlags() *kafkaFlags {
+func (c *invocation) kafkaFlags() *kafkaFlags {
 	f := &kafkaFlags{}
-	c.flags.StringVar(&f.brokers, "kafka", "", "publish to Kafka; the `addresses` of some of its brokers, host:port,... (default $"+kafkaVariable+")")
+	c.flags.StringVar(&f.brokers, "kafka", "", "publish to Kafka; seed broker `addresses`, host:port,... (default $"+kafkaVariable+")")
 	c.flags.StringVar(&f.topic, "topic", "", "Kafka: the `topic` of all events (default the aggregate type of each)")
 	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` before the aggregate type in a topic's name")
 	c.kafkaSecurityFlags(f)
 	return f
 }
 
-// kafkaSecurityFlags adds the flags that say how to connect to brokers.
-func (c *call) kafkaSecurityFlags(f *kafkaFlags) {
+// kafkaSecurityFlags adds the TLS and SASL flags.
+func (c *invocation) kafkaSecurityFlags(f *kafkaFlags) {
 	c.flags.BoolVar(&f.tls, "kafka-tls", false, "Kafka: connect with TLS")
 	c.flags.StringVar(&f.login, "kafka-login", "", "Kafka: log in as $"+kafkaUserVariable+" with $"+kafkaPasswordVariable+", by this `mechanism`: plain, scram-sha-256, scram-sha-512")
 }
 
 func (f *kafkaFlags) given() bool { return *f != kafkaFlags{} }
 
-func (c *call) kafkaTarget(f *kafkaFlags, cfg outbox.RelayConfig) (*target, error) {
+func (c *invocation) kafkaTarget(f *kafkaFlags, cfg outbox.RelayConfig) (*target, error) {
 	if f.topic != "" && f.prefix != "" {
-		return nil, c.usage("-topic and -topic-prefix exclude each other")
+		return nil, c.usage("-topic and -topic-prefix are mutually exclusive")
 	}
 	seeds, opts, err := c.kafkaOptions(f)
 	if err != nil {
@@ -59,7 +59,7 @@ func (c *call) kafkaTarget(f *kafkaFlags, cfg outbox.RelayConfig) (*target, erro
 	opts = append(opts, kgo.ClientID("semel-relay"))
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
-		return nil, c.usage("make a Kafka client for %s: %s", strings.Join(seeds, ","), err)
+		return nil, c.usage("create a Kafka client for %s: %s", strings.Join(seeds, ","), err)
 	}
 	publisher := kafka.NewPublisher(client).Route(func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) })
 	if f.topic != "" {
@@ -71,8 +71,9 @@ func (c *call) kafkaTarget(f *kafkaFlags, cfg outbox.RelayConfig) (*target, erro
 	}}, nil
 }
 
-// kafkaOptions are how to reach the brokers, and their addresses.
-func (c *call) kafkaOptions(f *kafkaFlags) (seeds []string, opts []kgo.Opt, err error) {
+// kafkaOptions returns the seed brokers and the client options to connect to
+// them.
+func (c *invocation) kafkaOptions(f *kafkaFlags) (seeds []string, opts []kgo.Opt, err error) {
 	brokers := f.brokers
 	if brokers == "" {
 		brokers = os.Getenv(kafkaVariable)
@@ -95,7 +96,7 @@ func (c *call) kafkaOptions(f *kafkaFlags) (seeds []string, opts []kgo.Opt, err 
 	return seeds, opts, nil
 }
 
-func (c *call) kafkaLogin(mechanism string) (sasl.Mechanism, error) {
+func (c *invocation) kafkaLogin(mechanism string) (sasl.Mechanism, error) {
 	user, password := os.Getenv(kafkaUserVariable), os.Getenv(kafkaPasswordVariable)
 	var login sasl.Mechanism
 	switch mechanism {
@@ -106,7 +107,7 @@ func (c *call) kafkaLogin(mechanism string) (sasl.Mechanism, error) {
 	case "scram-sha-512":
 		login = scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
 	default:
-		return nil, c.usage("-kafka-login %q: it is plain, scram-sha-256 or scram-sha-512", mechanism)
+		return nil, c.usage("-kafka-login %q: must be plain, scram-sha-256 or scram-sha-512", mechanism)
 	}
 	if user == "" || password == "" {
 		return nil, c.usage("-kafka-login needs $%s and $%s", kafkaUserVariable, kafkaPasswordVariable)

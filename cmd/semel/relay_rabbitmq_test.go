@@ -17,9 +17,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Each aggregate type has its exchange. One of them is missing, another has no
-// binding: their events wait and say why, the others go on, and so do these when
-// that is mended.
+// Each aggregate type has its own exchange. Events for a missing or unbound
+// exchange wait with an error until it is repaired. Other events are published
+// meanwhile.
 func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 	t.Parallel()
 
@@ -28,7 +28,7 @@ func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 	name := "semel-test-" + strings.ToLower(rand.Text()[:12])
 	conn, err := amqp.Dial(url)
 	require.NoError(t, err)
-	defer conn.Close() //nolint:errcheck // nothing hangs on it
+	defer conn.Close() //nolint:errcheck // test cleanup
 	ch, err := conn.Channel()
 	require.NoError(t, err)
 	_, err = ch.QueueDeclare(name, true, true, false, false, nil)

@@ -28,7 +28,7 @@ import (
 // deadline is how long a test waits for a state on a busy machine.
 const deadline = time.Minute
 
-// relayProcess is semel relay while it runs.
+// relayProcess is a running semel relay.
 type relayProcess struct {
 	cmd    *exec.Cmd
 	stderr *lockedBuffer
@@ -78,8 +78,7 @@ func (p *relayProcess) stop(t *testing.T, signal syscall.Signal) {
 	p.requireEnded(t)
 }
 
-// requireEnded requires that the relay ends well and has told what it did in
-// JSON.
+// requireEnded requires a clean exit and a log of JSON lines.
 func (p *relayProcess) requireEnded(t *testing.T) {
 	t.Helper()
 	select {
@@ -93,10 +92,10 @@ func (p *relayProcess) requireEnded(t *testing.T) {
 		last = nil
 		require.NoError(t, json.Unmarshal([]byte(line), &last), line)
 	}
-	require.Equal(t, "relay has ended", last["msg"])
+	require.Equal(t, "relay stopped", last["msg"])
 }
 
-// waiting is how many events wait.
+// waiting returns the number of unpublished events.
 func waiting(t *testing.T, db *pgtest.DB) int64 {
 	t.Helper()
 	st, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
@@ -110,8 +109,8 @@ const (
 	relayedAggregates = 20
 )
 
-// publishInTwoRuns ends a relay in the middle of its work, while more is
-// written, then has another one do the rest.
+// publishInTwoRuns stops a relay while events are being written. A second relay
+// publishes the rest.
 func publishInTwoRuns(t *testing.T, db *pgtest.DB, env []string, args ...string) {
 	t.Helper()
 	write := func(n int) {
@@ -177,13 +176,13 @@ func TestRelay_Kafka(t *testing.T) {
 	publishInTwoRuns(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix, "-batch", "7", "-name", "mine", "-lease", "10s")
 
 	var ends kadm.ListedOffsets
-	require.Eventually(t, func() bool { // what the client knows of the topics may be older than they are
+	require.Eventually(t, func() bool { // the client's metadata may be stale
 		ends, err = admin.ListEndOffsets(t.Context(), topics...)
 		return err == nil && ends.Error() == nil
 	}, deadline, 10*time.Millisecond)
 	var written int64
 	ends.Each(func(o kadm.ListedOffset) { written += o.Offset })
-	require.Equal(t, int64(relayedEvents), written, "each once: both runs ended well")
+	require.Equal(t, int64(relayedEvents), written, "each once: both runs shut down cleanly")
 	var payloads []string
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
@@ -203,7 +202,7 @@ func TestRelay_RabbitMQ(t *testing.T) {
 	name := "semel-test-" + strings.ToLower(rand.Text()[:12])
 	conn, err := amqp.Dial(url)
 	require.NoError(t, err)
-	defer conn.Close() //nolint:errcheck // nothing hangs on it
+	defer conn.Close() //nolint:errcheck // test cleanup
 	ch, err := conn.Channel()
 	require.NoError(t, err)
 	require.NoError(t, ch.ExchangeDeclare(name, amqp.ExchangeTopic, false, true, false, false, nil))
@@ -217,7 +216,7 @@ func TestRelay_RabbitMQ(t *testing.T) {
 
 	queue, err := ch.QueueDeclarePassive(name, false, true, false, false, nil)
 	require.NoError(t, err)
-	require.Equal(t, relayedEvents, queue.Messages, "each once: both runs ended well")
+	require.Equal(t, relayedEvents, queue.Messages, "each once: both runs shut down cleanly")
 	deliveries, err := ch.Consume(name, "", true, true, false, false, nil)
 	require.NoError(t, err)
 	var payloads []string
@@ -232,7 +231,7 @@ func TestRelay_RabbitMQ(t *testing.T) {
 	requireRelayed(t, payloads)
 }
 
-// What cannot be routed is no success: the exchange has no binding for it.
+// An event without a matching binding does not count as published.
 func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 	t.Parallel()
 
@@ -251,7 +250,7 @@ func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 	p.stop(t, syscall.SIGTERM)
 }
 
-// All to one topic, by a login that the cluster asks for.
+// The relay publishes to one topic of a cluster that requires SASL.
 func TestRelay_KafkaLogin(t *testing.T) {
 	t.Parallel()
 
@@ -280,9 +279,8 @@ func TestRelay_KafkaLogin(t *testing.T) {
 	require.NotContains(t, right.stderr.String(), secret)
 }
 
-// Behind PgBouncer in transaction mode no notification comes through, and other
-// programs' prepared statements are on its connections: the relay polls, and
-// prepares none.
+// PgBouncer in transaction mode drops notifications and shares prepared
+// statements between clients. The relay polls and prepares no statements.
 func TestRelay_PgBouncer(t *testing.T) {
 	t.Parallel()
 
@@ -305,8 +303,9 @@ func TestRelay_PgBouncer(t *testing.T) {
 	}
 }
 
-// While the broker is away the relay waits, says so, and ends when it is told.
-func TestRelay_BrokerAway(t *testing.T) {
+// While the broker is unavailable, the relay logs that, spends no attempt and
+// still shuts down cleanly.
+func TestRelay_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
 
 	for name, args := range map[string][]string{
@@ -350,22 +349,22 @@ func TestRelay_Refused(t *testing.T) {
 		{name: "NoBroker", code: 2, want: "no broker: give -kafka or set $KAFKA_BROKERS, or give -amqp or set $AMQP_URL, or give -http or set $WEBHOOK_URL"},
 		{name: "TwoBrokers", env: []string{"KAFKA_BROKERS=a:1", "AMQP_URL=amqp://a"}, code: 2, want: "a relay publishes to one broker"},
 		{name: "TwoBrokersByFlags", args: []string{"-kafka", "a:1", "-exchange", "x"}, code: 2, want: "a relay publishes to one broker"},
-		{name: "BrokerAndEndpoint", args: []string{"-kafka", "a:1", "-http", "https://a/"}, code: 2, want: "a relay publishes to one broker: say -kafka, -amqp or -http"},
+		{name: "BrokerAndEndpoint", args: []string{"-kafka", "a:1", "-http", "https://a/"}, code: 2, want: "a relay publishes to one broker: give -kafka, -amqp or -http"},
 		{name: "BrokerBesideWebhook", env: []string{"KAFKA_BROKERS=a:1", "WEBHOOK_URL=https://hooks.example.com/"}, args: []string{"-batch", "-1"}, code: 2, want: "Batch is -1"},
 		{name: "NoEndpoint", args: []string{"-http-at-once", "1"}, code: 2, want: "no endpoint: give -http or set $WEBHOOK_URL"},
-		{name: "EndpointWithoutSecret", args: []string{"-http", "https://user:hunter2@a/"}, code: 2, want: "nothing to sign with: set $WEBHOOK_SECRET"},
+		{name: "EndpointWithoutSecret", args: []string{"-http", "https://user:hunter2@a/"}, code: 2, want: "no signing secret: set $WEBHOOK_SECRET"},
 		{name: "EndpointWithBadSecret", args: []string{"-http", "https://a/"}, env: []string{"WEBHOOK_SECRET=hunter2"}, code: 2, want: "secret 1 must begin with whsec_"},
 		{name: "EndpointWithBadURL", env: []string{"WEBHOOK_URL=user:hunter2@a", "WEBHOOK_SECRET=" + signingSecret}, code: 2, want: "the URL in $WEBHOOK_URL with the secrets in $WEBHOOK_SECRET: make webhook publisher: URL must be like https://host/path"},
 		{name: "EndpointWithoutTLS", args: []string{"-http", "http://user:hunter2@example.com/"}, env: []string{"WEBHOOK_SECRET=" + signingSecret}, code: 2, want: "URL leads to example.com without TLS"},
 		{name: "EndpointTimeout", args: []string{"-http", "https://a/", "-http-timeout", "10s", "-lease", "20s"}, env: []string{"WEBHOOK_SECRET=" + signingSecret}, code: 2, want: "-http-timeout is 10s; it must be from 1ms to two fifths of -lease, 8s"},
 		{name: "EndpointAtOnce", args: []string{"-http", "https://a/", "-http-at-once", "-1"}, env: []string{"WEBHOOK_SECRET=" + signingSecret}, code: 2, want: "-http-at-once is -1; it must be from 1 to 10000"},
 		{name: "TopicWithoutBrokers", args: []string{"-topic", "x"}, code: 2, want: "no Kafka broker: give -kafka or set $KAFKA_BROKERS"},
-		{name: "TwoTopics", args: []string{"-kafka", "a:1", "-topic", "x", "-topic-prefix", "y"}, code: 2, want: "exclude each other"},
+		{name: "TwoTopics", args: []string{"-kafka", "a:1", "-topic", "x", "-topic-prefix", "y"}, code: 2, want: "are mutually exclusive"},
 		{name: "LoginWithoutSecret", args: []string{"-kafka", "a:1", "-kafka-login", "plain"}, code: 2, want: "-kafka-login needs $KAFKA_USERNAME and $KAFKA_PASSWORD"},
-		{name: "UnknownLogin", args: []string{"-kafka", "a:1", "-kafka-login", "magic"}, env: []string{"KAFKA_USERNAME=u", "KAFKA_PASSWORD=hunter2"}, code: 2, want: `-kafka-login "magic": it is plain,`},
+		{name: "UnknownLogin", args: []string{"-kafka", "a:1", "-kafka-login", "magic"}, env: []string{"KAFKA_USERNAME=u", "KAFKA_PASSWORD=hunter2"}, code: 2, want: `-kafka-login "magic": must be plain,`},
 		{name: "ExchangeWithoutURL", args: []string{"-exchange", "x"}, code: 2, want: "no RabbitMQ: give -amqp or set $AMQP_URL"},
-		{name: "TwoExchanges", args: []string{"-amqp", "amqp://a", "-exchange", "x", "-exchange-prefix", "y"}, code: 2, want: "exclude each other"},
-		{name: "UnknownRoutingKey", args: []string{"-amqp", "amqp://a", "-routing-key", "x"}, code: 2, want: `-routing-key "x": it is type, aggregate-type or aggregate-id`},
+		{name: "TwoExchanges", args: []string{"-amqp", "amqp://a", "-exchange", "x", "-exchange-prefix", "y"}, code: 2, want: "are mutually exclusive"},
+		{name: "UnknownRoutingKey", args: []string{"-amqp", "amqp://a", "-routing-key", "x"}, code: 2, want: `-routing-key "x": must be type, aggregate-type or aggregate-id`},
 		{name: "RoutingKeyWithoutURL", args: []string{"-routing-key", "type"}, code: 2, want: "no RabbitMQ: give -amqp or set $AMQP_URL"},
 		{name: "BadURL", env: []string{"AMQP_URL=amqp://user:hunter2@host:port/"}, code: 2, want: "read the URL in $AMQP_URL"},
 		{name: "BadScheme", args: []string{"-amqp", "https://user:hunter2@host/"}, code: 2, want: "read the URL in -amqp"},
@@ -376,7 +375,7 @@ func TestRelay_Refused(t *testing.T) {
 		{name: "SmallPool", url: few, args: []string{"-kafka", "a:1"}, code: 2, want: "the pool has 2 connections; the relay needs 4 (raise pool_max_conns)"},
 		{name: "Unreachable", url: "postgres://user:hunter2@127.0.0.1:1/db", args: []string{"-kafka", "a:1"}, code: 1, want: `connect to database "db" on 127.0.0.1:1 as "user" (from $DATABASE_URL): `},
 		{name: "NoConnectionString", url: "postgres://user:hunter2@[bad/db", args: []string{"-kafka", "a:1"}, code: 2, want: "read the connection string in $DATABASE_URL"},
-		{name: "NoTables", args: []string{"-kafka", "a:1", "-schema", "nobodys"}, code: 1, want: "run `semel migrate up -schema \"nobodys\"`"},
+		{name: "NoTables", args: []string{"-kafka", "a:1", "-schema", "missing"}, code: 1, want: "run `semel migrate up -schema \"missing\"`"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

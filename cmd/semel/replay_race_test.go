@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case U1: the same dead letter replayed from two tabs, and in a bulk at the same
-// time: one effect (ServiceControl#4797). The bulk is that of the command line.
+// Case U1: a dead letter is replayed from two tabs and by a bulk command at the
+// same time (ServiceControl#4797). Its effect happens once.
 func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	t.Parallel()
 
@@ -29,9 +29,9 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 		s.send(t, handler.Stored, id, id+"-next")
 		want = append(want, id, id+"-next")
 	}
-	s.mended.Store(true)
-	s.works(t)
-	s.works(t)
+	s.repaired.Store(true)
+	s.startWorker(t)
+	s.startWorker(t)
 
 	store := inbox.NewStore(s.db.Schema)
 	in := s.consumer(t, s.db.Pool)
@@ -46,8 +46,8 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, replay := range replays {
 		wg.Go(func() {
-			for id := int64(n); id > 0; id-- { // the bulk begins at the other end
-				if err := replay(id); !errors.Is(err, inbox.ErrNoDeadLetter) { // somebody was faster
+			for id := int64(n); id > 0; id-- { // the bulk replay starts at the other end
+				if err := replay(id); !errors.Is(err, inbox.ErrNoDeadLetter) { // another replay may win the race
 					require.NoError(t, err)
 				}
 			}
@@ -69,7 +69,7 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	})
 	wg.Wait()
 
-	require.Eventually(t, func() bool { return works(t, s.db, "inbox", "status") == "nothing waits in the inbox\n" }, deadline, tick)
+	require.Eventually(t, func() bool { return mustRun(t, s.db, "inbox", "status") == "the inbox is empty\n" }, deadline, tick)
 	require.ElementsMatch(t, want, s.effects(t))
 	for id := int64(1); id <= int64(n); id++ {
 		require.Equal(t, dlq.Resolved, s.letter(t, id).State)

@@ -10,26 +10,23 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// aboutRestore is the note of the command that restores.
-const aboutRestore = `A FILE is an object of the archive (.jsonl.gz); its manifest lies beside it. All are read and compared
-with their manifests first: one byte that is not as it was, and nothing is restored.
+const aboutRestore = `Each FILE is an archive object (.jsonl.gz) with its manifest in the same folder. All files are verified
+against their manifests first. If any file differs, nothing is restored.
+Restored events stay published or discarded, so no relay publishes them again. The next purge deletes
+them, and archives them again if archiving is on. Use -list to view events without restoring them.
+The database role needs the application and relay privileges ("semel migrate grants").`
 
-Events come back as they were, published or discarded, and no relay publishes them again. The next purge
-deletes them, and archives them anew if it archives: with -list look at them without restoring them.
-
-The database role needs the rights of an application and of a relay ("semel migrate grants").`
-
-// restoredFile is one file, and what came of it.
+// restoredFile is an archive file and the result of restoring it.
 type restoredFile struct {
 	name              string
 	archived          *outbox.Archived
 	restored, skipped int
 }
 
-func outboxRestore(ctx context.Context, c *call) error {
+func outboxRestore(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	list := c.flags.Bool("list", false, "only list the events, with -json as a whole; needs no database")
-	asJSON := c.flags.Bool("json", false, "print JSON; bytes that are no text as base64")
+	list := c.flags.Bool("list", false, "only list the events, including payloads with -json; needs no database")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	names, err := c.parse()
 	if err != nil {
 		return err
@@ -62,7 +59,8 @@ func outboxRestore(ctx context.Context, c *call) error {
 	})
 }
 
-// readArchived reads all files before anything is done with one.
+// readArchived reads and verifies all files, so that a damaged file prevents
+// any change.
 func readArchived(ctx context.Context, names []string) ([]restoredFile, error) {
 	files := make([]restoredFile, len(names))
 	for i, name := range names {
@@ -79,7 +77,7 @@ func readArchived(ctx context.Context, names []string) ([]restoredFile, error) {
 	return files, nil
 }
 
-func (c *call) listArchived(files []restoredFile, asJSON bool) error {
+func (c *invocation) listArchived(files []restoredFile, asJSON bool) error {
 	var records []outbox.Record
 	for _, f := range files {
 		records = append(records, f.archived.Records()...)
@@ -94,7 +92,7 @@ func (c *call) listArchived(files []restoredFile, asJSON bool) error {
 	return writeJSON(c.stdout, objects)
 }
 
-func (c *call) printRestored(files []restoredFile, asJSON bool) error {
+func (c *invocation) printRestored(files []restoredFile, asJSON bool) error {
 	objects := make([]object, len(files))
 	for i, f := range files {
 		m := f.archived.Manifest
@@ -105,7 +103,7 @@ func (c *call) printRestored(files []restoredFile, asJSON bool) error {
 		objects[i].putTime("archived_at", m.ArchivedAt)
 		objects[i].putTime("retain_until", m.RetainUntil)
 		if !asJSON {
-			fmt.Fprintf(c.stdout, "%s: %d events, %d restored, %d were there\n", printable(f.name), m.Events, f.restored, f.skipped)
+			fmt.Fprintf(c.stdout, "%s: %d events, %d restored, %d already present\n", printable(f.name), m.Events, f.restored, f.skipped)
 		}
 	}
 	if asJSON {

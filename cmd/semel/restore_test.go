@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// archiveOf is the files of an archive, without their manifests.
+// archiveOf returns the files of an archive, without their manifests.
 func archiveOf(t *testing.T, dir string) (files []string) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
@@ -31,17 +31,17 @@ func TestOutboxRestore(t *testing.T) {
 
 	db := pgtest.New(t)
 	events(t, db)
-	before := works(t, db, "outbox", "list", "-json")
+	before := mustRun(t, db, "outbox", "list", "-json")
 	dir := t.TempDir()
-	const will = "archives events that were published or discarded more than 1h0m0s ago, reads them back, and deletes them here\n"
+	const will = "archives events that were published or discarded more than 1h0m0s ago, verifies the files, and deletes the rows\n"
 
 	r := semel(t, db.URL, "outbox", "purge", "-older", "1h", "-archive", dir, "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Equal(t, will, r.stdout)
 	require.Empty(t, archiveOf(t, dir))
-	require.Equal(t, will+"3 deleted\n", works(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-retain", "30d", "-batch", "2", "-yes"))
-	require.JSONEq(t, `{"deleted": 0}`, works(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-yes", "-json"))
-	require.NotEqual(t, before, works(t, db, "outbox", "list", "-json"))
+	require.Equal(t, will+"3 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-retain", "30d", "-batch", "2", "-yes"))
+	require.JSONEq(t, `{"deleted": 0}`, mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-yes", "-json"))
+	require.NotEqual(t, before, mustRun(t, db, "outbox", "list", "-json"))
 	files := archiveOf(t, dir)
 	require.Len(t, files, 2)
 
@@ -51,27 +51,27 @@ func TestOutboxRestore(t *testing.T) {
 	require.NotContains(t, listed.stdout, eventID(1))
 	require.NotContains(t, listed.stdout, "\x1b")
 
-	text := works(t, db, "outbox", "restore", files[0])
+	text := mustRun(t, db, "outbox", "restore", files[0])
 	require.Contains(t, text, files[0]+": ")
-	require.Contains(t, text, " restored, 0 were there\n")
+	require.Contains(t, text, " restored, 0 already present\n")
 	require.NotContains(t, text, files[1])
-	again := works(t, db, append([]string{"outbox", "restore", "-json"}, files...)...)
+	again := mustRun(t, db, append([]string{"outbox", "restore", "-json"}, files...)...)
 	require.Contains(t, again, `"restored": 0`)
 	require.Contains(t, again, `"retain_until": "`+time.Now().Add(30*24*time.Hour).UTC().Format("2006-"))
-	require.JSONEq(t, before, works(t, db, "outbox", "list", "-json"))
+	require.JSONEq(t, before, mustRun(t, db, "outbox", "list", "-json"))
 }
 
-// One byte is not as it was: exit 1, file and line are named, and nothing is
-// restored, of other files neither.
+// One corrupt byte gives exit code 1 and an error with file and line. No file
+// is restored.
 func TestOutboxRestore_OneFlippedByte(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	events(t, db)
 	dir := t.TempDir()
-	works(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-batch", "2", "-yes")
+	mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-batch", "2", "-yes")
 	files := archiveOf(t, dir)
-	before := works(t, db, "outbox", "list", "-json")
+	before := mustRun(t, db, "outbox", "list", "-json")
 	for i, name := range []string{files[1], strings.TrimSuffix(files[1], ".jsonl.gz") + ".manifest.json"} {
 		right, err := os.ReadFile(name) //nolint:gosec // our own folder
 		require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestOutboxRestore_OneFlippedByte(t *testing.T) {
 		require.Contains(t, r.stderr, files[1])
 		require.Regexp(t, filepath.Base(name)+` of the archive, line [12]: `, r.stderr)
 		require.Empty(t, r.stdout)
-		require.Equal(t, before, works(t, db, "outbox", "list", "-json"))
+		require.Equal(t, before, mustRun(t, db, "outbox", "list", "-json"))
 		require.NoError(t, os.WriteFile(name, right, 0o600))
 	}
 }

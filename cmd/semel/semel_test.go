@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files instead of comparing with them")
 
-// binary is the program as a user has it, built once for all tests.
+// binary is the path of the program, built once for all tests.
 var binary string
 
 func TestMain(m *testing.M) {
@@ -37,20 +37,22 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// result is what a user sees of a run.
+// result is the output and exit code of a run.
 type result struct {
 	stdout, stderr string
 	code           int
 }
 
-// named are the variables that name services, which a test sets itself.
-var named = [...]string{"DATABASE_URL=", "PG", "KAFKA_", "AMQP_", "WEBHOOK_"}
+// serviceVariables are prefixes of the variables that the program must not
+// inherit.
+var serviceVariables = [...]string{"DATABASE_URL=", "PG", "KAFKA_", "AMQP_", "WEBHOOK_"}
 
-// program is the program with $DATABASE_URL set to url, unset if that is empty.
+// program returns a command with $DATABASE_URL set to url, or unset if url is
+// empty.
 func program(ctx context.Context, url string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, binary, args...)
 	for _, variable := range os.Environ() {
-		if !slices.ContainsFunc(named[:], func(name string) bool { return strings.HasPrefix(variable, name) }) {
+		if !slices.ContainsFunc(serviceVariables[:], func(name string) bool { return strings.HasPrefix(variable, name) }) {
 			cmd.Env = append(cmd.Env, variable)
 		}
 	}
@@ -76,8 +78,9 @@ func semel(t *testing.T, url string, args ...string) result {
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// works runs the program on the schema of db and returns its output.
-func works(t *testing.T, db *pgtest.DB, args ...string) string {
+// mustRun runs the program on the schema of db, requires success and returns
+// the output.
+func mustRun(t *testing.T, db *pgtest.DB, args ...string) string {
 	t.Helper()
 	r := semel(t, db.URL, append(args, "-schema", db.Schema)...)
 	require.Zero(t, r.code, r.stderr)
@@ -141,7 +144,7 @@ func TestHelp(t *testing.T) {
 func TestCommandLine_Refused(t *testing.T) {
 	t.Parallel()
 
-	const nowhere = "postgres://user:hunter2@127.0.0.1:1/db?sslmode=disable" // port 1: nobody listens
+	const nowhere = "postgres://user:hunter2@127.0.0.1:1/db?sslmode=disable" // port 1 is closed
 	tests := []struct {
 		name string
 		url  string
@@ -150,76 +153,76 @@ func TestCommandLine_Refused(t *testing.T) {
 		want string
 	}{
 		{name: "Nothing", code: 2, want: "semel needs a command: migrate, dlq, outbox, inbox, calls, check, doctor, relay, version\nRun \"semel -h\" for help."},
-		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat", but: migrate, dlq, outbox`},
-		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\", but: list, show, assign, replay, discard, purge\nRun \"semel dlq -h\" for help."},
+		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat"; its commands are: migrate, dlq, outbox`},
+		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\"; its commands are: list, show, assign, replay, discard, purge\nRun \"semel dlq -h\" for help."},
 		{name: "NoSubcommand", args: []string{"migrate"}, code: 2, want: "semel migrate needs a command: up, down, status, print, grants"},
 		{name: "UnknownFlag", args: []string{"migrate", "up", "-nope"}, code: 2, want: "flag provided but not defined: -nope"},
 		{name: "StrayArgument", args: []string{"migrate", "up", "now"}, code: 2, want: `semel migrate up takes no argument, but got "now"`},
 		{name: "TerminalCodesInArgument", args: []string{"\x1b[2J"}, code: 2, want: `semel has no command "\x1b[2J"`},
 		{name: "SchemaTooLong", args: []string{"migrate", "print", "-schema", strings.Repeat("x", 64)}, code: 2, want: "64 bytes, PostgreSQL allows 63"},
-		{name: "UpTooFar", args: []string{"migrate", "up", "-to", "99"}, code: 2, want: "-to 99: the versions to go up to are 1 to "},
-		{name: "DownWithoutTarget", args: []string{"migrate", "down", "-yes"}, code: 2, want: "say with -to how far to go down"},
-		{name: "PrintWrongWay", args: []string{"migrate", "print", "-from", "1", "-to", "0"}, code: 2, want: "there is no way up from version 1 to 0"},
-		{name: "GrantsToNobody", args: []string{"migrate", "grants"}, code: 2, want: "name a database role: -application, -operator, -relay or -writer"},
-		{name: "GrantsToEverybody", args: []string{"migrate", "grants", "-operator", "public"}, code: 2, want: `-operator: impossible role "public"`},
+		{name: "UpTooFar", args: []string{"migrate", "up", "-to", "99"}, code: 2, want: "-to 99: must be from 1 to "},
+		{name: "DownWithoutTarget", args: []string{"migrate", "down", "-yes"}, code: 2, want: "give the target version with -to"},
+		{name: "PrintWrongWay", args: []string{"migrate", "print", "-from", "1", "-to", "0"}, code: 2, want: "cannot migrate up from version 1 to 0"},
+		{name: "GrantsWithoutRole", args: []string{"migrate", "grants"}, code: 2, want: "name a database role: -application, -operator, -relay or -writer"},
+		{name: "GrantsToPublic", args: []string{"migrate", "grants", "-operator", "public"}, code: 2, want: `-operator: invalid role "public"`},
 		{name: "ShowWithoutID", args: []string{"dlq", "show"}, code: 2, want: "needs one argument"},
-		{name: "ShowBadID", args: []string{"dlq", "show", "evt_1"}, code: 2, want: `"evt_1" is no id of a dead letter`},
-		{name: "ListBadState", args: []string{"dlq", "list", "-state", "lost"}, code: 2, want: `-state "lost": it is one of open, replaying`},
-		{name: "ListBadReason", args: []string{"dlq", "list", "-reason", "exausted"}, code: 2, want: `-reason "exausted": it is one of bad_id, undecodable`},
-		{name: "ReplayBadReason", args: []string{"dlq", "replay", "-reason", "exausted"}, code: 2, want: `-reason "exausted": it is one of bad_id, undecodable`},
+		{name: "ShowBadID", args: []string{"dlq", "show", "evt_1"}, code: 2, want: `invalid dead letter id "evt_1"`},
+		{name: "ListBadState", args: []string{"dlq", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of open, replaying`},
+		{name: "ListBadReason", args: []string{"dlq", "list", "-reason", "exausted"}, code: 2, want: `-reason "exausted": must be one of bad_id, undecodable`},
+		{name: "ReplayBadReason", args: []string{"dlq", "replay", "-reason", "exausted"}, code: 2, want: `-reason "exausted": must be one of bad_id, undecodable`},
 		{name: "RemoveNothing", args: []string{"inbox", "remove", "-consumer", "shipping", "-key", "", "-yes"}, code: 2, want: "needs -consumer, and the ids of messages"},
 		{name: "RemoveBoth", args: []string{"inbox", "remove", "-consumer", "shipping", "evt_1", "-all"}, code: 2, want: "not both"},
 		{name: "ListBadLimit", args: []string{"dlq", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
-		{name: "ListTwoOwners", args: []string{"dlq", "list", "-owner", "ann", "-unowned"}, code: 2, want: "-owner and -unowned exclude each other"},
+		{name: "ListTwoOwners", args: []string{"dlq", "list", "-owner", "ann", "-unowned"}, code: 2, want: "-owner and -unowned are mutually exclusive"},
 		{name: "AssignNothing", args: []string{"dlq", "assign", "-to", "ann"}, code: 2, want: "semel dlq assign needs the ids of dead letters"},
-		{name: "AssignToWhom", args: []string{"dlq", "assign", "1", "-yes"}, code: 2, want: "say with -to who looks after them"},
-		{name: "AssignBadID", args: []string{"dlq", "assign", "1", "evt_1", "-to", "ann"}, code: 2, want: `"evt_1" is no id of a dead letter`},
+		{name: "AssignWithoutOwner", args: []string{"dlq", "assign", "1", "-yes"}, code: 2, want: "name the owner with -to"},
+		{name: "AssignBadID", args: []string{"dlq", "assign", "1", "evt_1", "-to", "ann"}, code: 2, want: `invalid dead letter id "evt_1"`},
 		{name: "AssignBadOwner", args: []string{"dlq", "assign", "1", "-to", "ann\x1b[2J", "-yes"}, code: 2, want: "-to: impossible owner"},
 		{name: "ReplayNothing", args: []string{"dlq", "replay", "-yes"}, code: 2, want: "name dead letters by their ids, or choose them with -consumer, -reason, -type or -owner"},
 		{name: "ReplayBoth", args: []string{"dlq", "replay", "1", "-consumer", "shipping"}, code: 2, want: "not both"},
-		{name: "ReplayBadID", args: []string{"dlq", "replay", "0"}, code: 2, want: `"0" is no id of a dead letter`},
-		{name: "ReplayBadRate", args: []string{"dlq", "replay", "-consumer", "shipping", "-rate", "0/s"}, code: 2, want: "it must be like 50/s or 30/m"},
-		{name: "ReplayBadUnit", args: []string{"dlq", "replay", "-consumer", "shipping", "-rate", "5/h"}, code: 2, want: "it must be like 50/s or 30/m"},
+		{name: "ReplayBadID", args: []string{"dlq", "replay", "0"}, code: 2, want: `invalid dead letter id "0"`},
+		{name: "ReplayBadRate", args: []string{"dlq", "replay", "-consumer", "shipping", "-rate", "0/s"}, code: 2, want: "must be a rate such as 50/s or 30/m"},
+		{name: "ReplayBadUnit", args: []string{"dlq", "replay", "-consumer", "shipping", "-rate", "5/h"}, code: 2, want: "must be a rate such as 50/s or 30/m"},
 		{name: "ReplayBadLimit", args: []string{"dlq", "replay", "-consumer", "shipping", "-limit", "-1"}, code: 2, want: "-limit must not be negative"},
-		{name: "ReplayNeverGoesOn", args: []string{"dlq", "replay", "-consumer", "shipping", "-stop-after", "0"}, code: 2, want: "-stop-after must be at least 1, or -1"},
-		{name: "ReplayByNobody", args: []string{"dlq", "replay", "1", "-by", "ann\x1b[2J"}, code: 2, want: `-by "ann\x1b[2J": a name is text`},
-		{name: "ReopenWhich", args: []string{"dlq", "replay", "-reopen", "-consumer", "shipping"}, code: 2, want: "-reopen needs the ids of dead letters"},
+		{name: "ReplayStopAfterZero", args: []string{"dlq", "replay", "-consumer", "shipping", "-stop-after", "0"}, code: 2, want: "-stop-after must be at least 1, or -1"},
+		{name: "ReplayBadOperator", args: []string{"dlq", "replay", "1", "-by", "ann\x1b[2J"}, code: 2, want: `-by "ann\x1b[2J": a name is text`},
+		{name: "ReopenWithoutID", args: []string{"dlq", "replay", "-reopen", "-consumer", "shipping"}, code: 2, want: "-reopen needs the ids of dead letters"},
 		{name: "DiscardLettersNothing", args: []string{"dlq", "discard", "-yes"}, code: 2, want: "semel dlq discard needs the ids of dead letters"},
-		{name: "StoredBadState", args: []string{"inbox", "list", "-state", "lost"}, code: 2, want: `-state "lost": it is one of ready, delayed, taken, behind, parked, all`},
+		{name: "StoredBadState", args: []string{"inbox", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of ready, delayed, taken, behind, parked, all`},
 		{name: "StoredBadLimit", args: []string{"inbox", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
 		{name: "StoredWithoutConsumer", args: []string{"inbox", "show", "evt_1"}, code: 2, want: "semel inbox show needs -consumer and one argument"},
 		{name: "StoredTwice", args: []string{"inbox", "show", "evt_1", "-seq", "1"}, code: 2, want: "not both"},
 		{name: "RunNowNothing", args: []string{"inbox", "run-now", "-consumer", "shipping"}, code: 2, want: "semel inbox run-now needs -consumer and the ids of messages"},
-		{name: "LettersWithoutAge", args: []string{"dlq", "purge", "-yes"}, code: 2, want: "say with -older what is old"},
+		{name: "LettersWithoutAge", args: []string{"dlq", "purge", "-yes"}, code: 2, want: "give the minimum age with -older"},
 		{name: "LettersRedactedTooLate", args: []string{"dlq", "purge", "-older", "30d", "-redact-after", "30d", "-yes"}, code: 2, want: "-redact-after must be less than -older"},
 		{name: "SecretAsArgument", args: []string{"relay", "amqp://user:hunter2@localhost"}, code: 2, want: `semel relay takes no argument, but got "amqp://..."`},
 		{name: "SecretAsCommand", args: []string{"password=hunter2"}, code: 2, want: `semel has no command "password..."`},
-		{name: "EventBadState", args: []string{"outbox", "list", "-state", "lost"}, code: 2, want: `-state "lost": it is one of pending, waiting, quarantined, published, discarded, all`},
-		{name: "EventTwoStates", args: []string{"outbox", "list", "-state", "pending", "-quarantined"}, code: 2, want: "-quarantined and -state pending exclude each other"},
-		{name: "EventBadAge", args: []string{"outbox", "list", "-older", "yesterday"}, code: 2, want: "it must be like 10m, 36h or 14d"},
-		{name: "EventAgeInTheFuture", args: []string{"outbox", "list", "-older", "-1h"}, code: 2, want: "it must be like 10m, 36h or 14d"},
+		{name: "EventBadState", args: []string{"outbox", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of pending, waiting, quarantined, published, discarded, all`},
+		{name: "EventTwoStates", args: []string{"outbox", "list", "-state", "pending", "-quarantined"}, code: 2, want: "-quarantined and -state pending are mutually exclusive"},
+		{name: "EventBadAge", args: []string{"outbox", "list", "-older", "yesterday"}, code: 2, want: "must be a duration such as 10m, 36h or 14d"},
+		{name: "EventAgeInTheFuture", args: []string{"outbox", "list", "-older", "-1h"}, code: 2, want: "must be a duration such as 10m, 36h or 14d"},
 		{name: "EventBadLimit", args: []string{"outbox", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
-		{name: "EventBadID", args: []string{"outbox", "show", "evt_1"}, code: 2, want: `"evt_1" is no id of an event: it is a UUID`},
+		{name: "EventBadID", args: []string{"outbox", "show", "evt_1"}, code: 2, want: `invalid event id "evt_1": must be a UUID`},
 		{name: "EventWithoutID", args: []string{"outbox", "show"}, code: 2, want: "needs one argument"},
 		{name: "RetryNothing", args: []string{"outbox", "retry", "-type", "order"}, code: 2, want: "name events by their ids, or choose those in quarantine with -quarantined"},
 		{name: "RetryBoth", args: []string{"outbox", "retry", "0193c000-0000-7000-8000-000000000001", "-quarantined"}, code: 2, want: "not both"},
-		{name: "DiscardBadID", args: []string{"outbox", "discard", "1"}, code: 2, want: `"1" is no id of an event`},
-		{name: "PurgeWithoutAge", args: []string{"outbox", "purge", "-yes"}, code: 2, want: "say with -older what is old"},
+		{name: "DiscardBadID", args: []string{"outbox", "discard", "1"}, code: 2, want: `invalid event id "1"`},
+		{name: "PurgeWithoutAge", args: []string{"outbox", "purge", "-yes"}, code: 2, want: "give the minimum age with -older"},
 		{name: "RestoreNothing", args: []string{"outbox", "restore"}, code: 2, want: "name the files to restore"},
 		{name: "RestoreMissing", args: []string{"outbox", "restore", "nowhere.jsonl.gz"}, code: 1, want: "nowhere.jsonl.gz: no such file"},
 		{name: "PurgeBadBatch", args: []string{"outbox", "purge", "-older", "1d", "-batch", "0"}, code: 2, want: "-batch must be at least 1"},
-		{name: "PurgeYoung", args: []string{"inbox", "purge", "-older", "23h", "-yes"}, code: 2, want: "-older 23h0m0s: what was handled is kept for at least 24h0m0s"},
-		{name: "CallsBadState", args: []string{"calls", "list", "-state", "lost"}, code: 2, want: `-state "lost": it is one of open, started, done, failed, unknown, ready, all`},
+		{name: "PurgeYoung", args: []string{"inbox", "purge", "-older", "23h", "-yes"}, code: 2, want: "-older 23h0m0s: records must be kept for at least 24h0m0s"},
+		{name: "CallsBadState", args: []string{"calls", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of open, started, done, failed, unknown, ready, all`},
 		{name: "CallsBadLimit", args: []string{"calls", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
 		{name: "CallWithoutConsumer", args: []string{"calls", "show", "evt_1"}, code: 2, want: "semel calls show needs -consumer and one argument"},
 		{name: "ResolveNothing", args: []string{"calls", "resolve", "-consumer", "billing", "-done"}, code: 2, want: "semel calls resolve needs -consumer and the ids of messages"},
-		{name: "ResolveHow", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-yes"}, code: 2, want: "say what you found out: -done, -not-done or -retry"},
-		{name: "ResolveTwice", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-done", "-retry"}, code: 2, want: "say what you found out"},
-		{name: "ResolveResultOfWhat", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},
-		{name: "ResolveResultOfWhich", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "evt_2", "-done", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},
-		{name: "ResolveByNobody", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-by", "ann\x1b[2J"}, code: 2, want: `-by "ann\x1b[2J": a name is text`},
+		{name: "ResolveWithoutDecision", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-yes"}, code: 2, want: "give exactly one of -done, -not-done or -retry"},
+		{name: "ResolveTwice", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-done", "-retry"}, code: 2, want: "give exactly one of"},
+		{name: "ResolveResultWithoutDone", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},
+		{name: "ResolveResultForSeveral", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "evt_2", "-done", "-result", "f"}, code: 2, want: "-result is for one message, with -done"},
+		{name: "ResolveBadOperator", args: []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-retry", "-by", "ann\x1b[2J"}, code: 2, want: `-by "ann\x1b[2J": a name is text`},
 		{name: "CheckNegativeUnknown", args: []string{"check", "-max-unknown-calls", "-1"}, code: 1, want: "must not be negative"},
-		{name: "CheckNothing", args: []string{"check"}, code: 1, want: "say what to check: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls"},
+		{name: "CheckNothing", args: []string{"check"}, code: 1, want: "give at least one limit: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls"},
 		{name: "CheckNegative", args: []string{"check", "-max-dead", "-1"}, code: 1, want: "must not be negative"},
 		{name: "CheckNegativeUnowned", args: []string{"check", "-max-unowned", "-1"}, code: 1, want: "must not be negative"},
 		{name: "CheckUnknownFlag", args: []string{"check", "-max-ded", "1"}, code: 1, want: "flag provided but not defined"},

@@ -70,8 +70,8 @@ func TestSessionSettings(t *testing.T) {
 			defer func() { cancel(); require.NoError(t, <-done) }()
 			require.Eventually(t, func() bool { return s.semel(t, "dlq", "show", "1").code == 0 }, deadline, 5*tick)
 			require.Equal(t, msg, s.letter(t, 1).Message)
-			s.mended.Store(true)
-			works(t, db, "dlq", "replay", "-consumer", "shipping", "-yes")
+			s.repaired.Store(true)
+			mustRun(t, db, "dlq", "replay", "-consumer", "shipping", "-yes")
 			require.Eventually(t, func() bool { return len(s.effects(t)) == 1 }, deadline, tick)
 			var own string
 			require.NoError(t, db.NewPool(t, 1).QueryRow(t.Context(), `SELECT `+outputSettings).Scan(&own))
@@ -93,7 +93,7 @@ func TestSessionSettings(t *testing.T) {
 
 const outputSettings = `current_setting('DateStyle') || current_setting('IntervalStyle') || current_setting('bytea_output')`
 
-// forwarder passes each payload through the ledger into two events, once s is mended.
+// forwarder passes each payload through the ledger into two events, once s is repaired.
 func forwarder(t *testing.T, s *shop, db *pgtest.DB) *inbox.Inbox {
 	t.Helper()
 	book, err := calls.New(db.Pool, calls.Config{Schema: db.Schema})
@@ -103,7 +103,7 @@ func forwarder(t *testing.T, s *shop, db *pgtest.DB) *inbox.Inbox {
 		return err
 	}
 	handle := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if !s.mended.Load() {
+		if !s.repaired.Load() {
 			return s.handle(ctx, tx, msg)
 		}
 		result, err := book.Result(ctx, tx, msg, "echo")
@@ -130,7 +130,7 @@ func requireSameOutput(t *testing.T, plain, other *pgtest.DB, commands ...string
 	t.Helper()
 	for _, command := range commands {
 		args := strings.Fields(command + " -json")
-		require.Equal(t, works(t, plain, args...), works(t, other, args...), command)
+		require.Equal(t, mustRun(t, plain, args...), mustRun(t, other, args...), command)
 	}
 }
 
@@ -140,10 +140,10 @@ func requirePurges(t *testing.T, s *shop, db *pgtest.DB, event string) {
 	s.exec(t, `UPDATE outbox SET published_at = '2020-01-02'; UPDATE dead_letters SET resolved_at = '2020-01-02';
 		UPDATE processed_messages SET processed_at = '2020-01-02'`)
 	require.Contains(t, semel(t, db.URL, "doctor", "-schema", db.Schema).stdout, "has not purged")
-	before, dir := works(t, s.db, "outbox", "show", event, "-json"), t.TempDir()
-	works(t, db, "outbox", "purge", "-older", "2d", "-archive", dir, "-yes")
-	works(t, db, "dlq", "purge", "-older", "2d", "-yes")
-	works(t, db, "inbox", "purge", "-older", "30d", "-yes")
+	before, dir := mustRun(t, s.db, "outbox", "show", event, "-json"), t.TempDir()
+	mustRun(t, db, "outbox", "purge", "-older", "2d", "-archive", dir, "-yes")
+	mustRun(t, db, "dlq", "purge", "-older", "2d", "-yes")
+	mustRun(t, db, "inbox", "purge", "-older", "30d", "-yes")
 	var left bool
 	require.NoError(t, s.db.Pool.QueryRow(t.Context(),
 		`SELECT EXISTS (TABLE outbox) OR EXISTS (TABLE dead_letters) OR EXISTS (TABLE processed_messages)`).Scan(&left))
@@ -151,8 +151,8 @@ func requirePurges(t *testing.T, s *shop, db *pgtest.DB, event string) {
 	files, err := filepath.Glob(filepath.Join(dir, "*", "*", "*", "*.gz"))
 	require.NoError(t, err)
 	require.Len(t, files, 1)
-	works(t, db, "outbox", "restore", files[0])
-	require.Equal(t, before, works(t, db, "outbox", "show", event, "-json"))
+	mustRun(t, db, "outbox", "restore", files[0])
+	require.Equal(t, before, mustRun(t, db, "outbox", "show", event, "-json"))
 }
 
 func TestDoctor_SessionSettings(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-func dlqShow(ctx context.Context, c *call) error {
+func dlqShow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	asJSON := c.flags.Bool("json", false, "print JSON; bytes that are no text as base64")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	arguments, err := c.parse()
 	if err != nil {
 		return err
@@ -33,32 +33,31 @@ func dlqShow(ctx context.Context, c *call) error {
 			return err
 		}
 		if *asJSON {
-			return writeJSON(c.stdout, whole(l))
+			return writeJSON(c.stdout, wholeLetter(l))
 		}
 		printLetter(c.stdout, l)
 		return nil
 	})
 }
 
-// printLetter shows a dead letter to a person.
 func printLetter(w io.Writer, l *dlq.Letter) {
 	field := fields(w)
 	field("dead letter", strconv.FormatInt(l.ID, 10))
 	field("consumer", consumerName(l))
 	field("reason", string(l.Reason))
 	field("state", string(l.State))
-	field("outcome", ended(l.Outcome))
+	field("outcome", outcomeText(l.Outcome))
 	field("owner", l.Owner)
 	field("copies", strconv.FormatInt(l.Count, 10))
 	field("attempts", strconv.Itoa(l.Attempts))
-	field("first failed", when(l.FirstFailedAt))
-	field("last failed", when(l.LastFailedAt))
+	field("first failed", formatTime(l.FirstFailedAt))
+	field("last failed", formatTime(l.LastFailedAt))
 	if !l.ResolvedAt.IsZero() {
-		field("settled", when(l.ResolvedAt))
+		field("settled", formatTime(l.ResolvedAt))
 	}
 	field("decided by", l.DecidedBy)
 	if !l.RedactedAt.IsZero() {
-		field("redacted", when(l.RedactedAt))
+		field("redacted", formatTime(l.RedactedAt))
 	}
 	field("altered", l.Altered)
 
@@ -72,20 +71,21 @@ func printLetter(w io.Writer, l *dlq.Letter) {
 	content{l.Message.Headers, l.Message.Payload, l.Encoded, l.KeyID}.print(w)
 }
 
-// ended says how a message ended that was handled after all, "" if nobody knows.
-func ended(o handler.Outcome) string {
+// outcomeText describes the outcome of a replay, or returns "" if none is
+// recorded.
+func outcomeText(o handler.Outcome) string {
 	switch o {
 	case 0:
 		return ""
 	case handler.Superseded:
-		return o.String() + ": something newer had been handled, so this had no effect"
+		return o.String() + ": a newer version was already handled, so this had no effect"
 	case handler.Skipped:
-		return o.String() + ": its handler did not want it, so this had no effect"
+		return o.String() + ": the handler skipped it, so this had no effect"
 	}
 	return o.String()
 }
 
-// printMessage shows what a message has besides headers and payload.
+// printMessage prints the fields of m other than headers and payload.
 func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	o := &m.Origin
 	field := fields(w)
@@ -101,7 +101,7 @@ func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	field("source", m.Source)
 	field("content type", m.ContentType)
 	if !m.OccurredAt.IsZero() {
-		field("occurred", when(m.OccurredAt))
+		field("occurred", formatTime(m.OccurredAt))
 	}
 	field("from", strings.TrimSpace(o.Transport+" "+o.Topic))
 	if o.Position != "" {
@@ -110,7 +110,7 @@ func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	field("exchange", o.Exchange)
 	field("routing key", o.RoutingKey)
 	if !o.Time.IsZero() {
-		field("broker time", when(o.Time))
+		field("broker time", formatTime(o.Time))
 	}
 }
 
@@ -125,7 +125,8 @@ func printErrors(w io.Writer, chain []string) {
 	}
 }
 
-// fields returns what writes a line for each value that is not empty.
+// fields returns a function that prints a labelled value, unless the value is
+// empty.
 func fields(w io.Writer) func(name, value string) {
 	return func(name, value string) {
 		if value != "" {
@@ -134,7 +135,8 @@ func fields(w io.Writer) func(name, value string) {
 	}
 }
 
-// lineWidth bounds what stands on one line; -json has all of it.
+// lineWidth limits the length of a field in text output. JSON output is
+// complete.
 const lineWidth = 500
 
 func uuidText(id [16]byte) string {

@@ -15,11 +15,11 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-func inboxShow(ctx context.Context, c *call) error {
+func inboxShow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer that the message waits for")
-	seq := c.flags.Int64("seq", 0, "the `place` of the message, instead of consumer and id")
-	asJSON := c.flags.Bool("json", false, "print JSON; bytes that are no text as base64")
+	seq := c.flags.Int64("seq", 0, "the sequence `number` of the message, instead of consumer and id")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	arguments, err := c.parse()
 	if err != nil {
 		return err
@@ -49,8 +49,7 @@ func inboxShow(ctx context.Context, c *call) error {
 	})
 }
 
-// printWholeStored shows a message of the inbox to a person.
-func (c *call) printWholeStored(w *inbox.Whole) error {
+func (c *invocation) printWholeStored(w *inbox.Whole) error {
 	out := c.stdout
 	field := fields(out)
 	field("seq", strconv.FormatInt(w.Seq, 10))
@@ -58,7 +57,7 @@ func (c *call) printWholeStored(w *inbox.Whole) error {
 	field("state", string(w.State))
 	for _, at := range storedTimes(&w.Record) {
 		if !at.time.IsZero() {
-			field(at.words, when(at.time))
+			field(at.label, formatTime(at.time))
 		}
 	}
 	field("attempts", strconv.Itoa(w.Attempts))
@@ -76,7 +75,7 @@ func (c *call) printWholeStored(w *inbox.Whole) error {
 		field("  state", string(w.Letter.State))
 		field("  owner", w.Letter.Owner)
 		field("  decided by", w.Letter.DecidedBy)
-		if w.State != inbox.StateParked { // else they stand above
+		if w.State != inbox.StateParked { // otherwise printed above
 			printErrors(out, w.Letter.Errors)
 		}
 	}
@@ -91,17 +90,17 @@ func (c *call) printWholeStored(w *inbox.Whole) error {
 	return nil
 }
 
-// printBefore shows what a message waits for in its key.
-func (c *call) printBefore(out io.Writer, w *inbox.Whole) error {
+// printBefore lists the earlier messages with the same key.
+func (c *invocation) printBefore(out io.Writer, w *inbox.Whole) error {
 	if w.CountBefore == 0 {
 		return nil
 	}
-	fmt.Fprintf(out, "\nbefore it in its key: %d\n", w.CountBefore)
+	fmt.Fprintf(out, "\nearlier messages with the same key: %d\n", w.CountBefore)
 	return c.printStored(w.Before)
 }
 
 // seqFlag collects the distinct values of -seq.
-func (c *call) seqFlag() *[]int64 {
+func (c *invocation) seqFlag() *[]int64 {
 	var seqs []int64
 	c.flags.Func("seq", "the `number` under SEQ in \"semel inbox list\", instead of consumer and id; may be repeated", func(text string) error {
 		seq, err := strconv.ParseInt(text, 10, 64)
@@ -135,7 +134,7 @@ func loadStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, consumer
 	return records, nil
 }
 
-func inboxRunNow(ctx context.Context, c *call) error {
+func inboxRunNow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer that the messages wait for")
 	seqs, confirmed := c.seqFlag(), c.confirmFlags("messages")
@@ -150,14 +149,14 @@ func inboxRunNow(ctx context.Context, c *call) error {
 		return c.usage("%s needs -consumer and the ids of messages, or -seq: see \"semel inbox list -state delayed\"", c.path)
 	}
 	var ids []string
-	for _, id := range arguments { // each counts once
+	for _, id := range arguments { // remove duplicates
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
 	d := decision[string]{
-		things: "messages", will: "makes ready", did: "made ready", chosen: ids, why: make(map[string]string),
-		unchanged: "it waits for nothing: a process that works the inbox takes it",
+		noun: "messages", will: "makes ready", did: "made ready", chosen: ids, why: make(map[string]string),
+		unchanged: "it only waits for a running consumer",
 	}
 	for _, seq := range *seqs {
 		d.chosen = append(d.chosen, fmt.Sprint("seq ", seq))
@@ -195,19 +194,19 @@ func inboxRunNow(ctx context.Context, c *call) error {
 	})
 }
 
-// whyNotNow says why a message could not be made ready.
+// whyNotNow explains why a message could not be made ready.
 func whyNotNow(r *inbox.RunNowResult) string {
 	switch {
 	case r.State == "":
 		return "it was handled meanwhile"
 	case r.State == inbox.StateTaken:
-		return "a process has it"
+		return "a worker holds its lease"
 	case r.State == inbox.StateParked:
 		return fmt.Sprintf("it is dead: semel dlq replay %d, or discard", r.DeadLetterID)
 	case r.State == inbox.StateBehind && r.First != nil:
 		return fmt.Sprintf("it waits for message %s of its key, at seq %d, which is %s", cmp.Or(r.First.Message.ID, "(no id)"), r.First.Seq, r.First.State)
 	case r.State == inbox.StateBehind:
-		return "it waits for others of its key"
+		return "it waits for earlier messages with the same key"
 	}
 	return ""
 }

@@ -46,15 +46,15 @@ func storedObjects(records []inbox.Record) []object {
 	return objects
 }
 
-// storedObject is a message of the inbox without payload and headers, for
-// machines. The names are those of the columns.
+// storedObject returns the JSON form of a stored message without payload and
+// headers. The keys match the column names.
 func storedObject(r *inbox.Record) object {
 	out := object{
 		"seq": r.Seq, "consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": uuidText(r.MessageID),
 		"state": r.State, "attempts": r.Attempts, "errors": r.Errors, "damage": r.Damage,
 	}
 	if r.Fingerprint != nil {
-		out["fingerprint"] = strconv.FormatInt(*r.Fingerprint, 10) // more digits than a JSON number is sure to keep
+		out["fingerprint"] = strconv.FormatInt(*r.Fingerprint, 10) // a JSON number could lose precision
 	}
 	if r.DeadLetterID != 0 {
 		out["dead_letter_id"] = r.DeadLetterID
@@ -67,14 +67,14 @@ func storedObject(r *inbox.Record) object {
 	return out
 }
 
-// wholeStored is storedObject with payload and headers, with the dead letter that
-// holds the message and with what is before it.
+// wholeStored is storedObject with payload, headers, the dead letter and the
+// earlier messages of the key.
 func wholeStored(w *inbox.Whole) object {
 	out := storedObject(&w.Record)
 	content{w.Message.Headers, w.Message.Payload, w.Encoded, w.KeyID}.put(out)
 	out["before"], out["count_before"] = storedObjects(w.Before), w.CountBefore
 	if w.Letter != nil {
-		out["dead_letter"] = summary(w.Letter)
+		out["dead_letter"] = letterObject(w.Letter)
 	}
 	return out
 }

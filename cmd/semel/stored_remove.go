@@ -16,7 +16,7 @@ const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq
 Its id stays on record, so a later copy is a duplicate. The next message of its key may run.
 `
 
-func inboxRemove(ctx context.Context, c *call) error {
+func inboxRemove(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	f := inbox.Filter{Limit: bulkPage}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
@@ -37,7 +37,7 @@ func inboxRemove(ctx context.Context, c *call) error {
 	case len(ids) > 0 && filtered:
 		return c.usage("name messages by their ids or choose them by flags, not both")
 	}
-	name, err := c.who(*by)
+	name, err := c.operatorName(*by)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 	}
 }
 
-func (c *call) previewRemoval(records []inbox.Record, f *confirmation) error {
+func (c *invocation) previewRemoval(records []inbox.Record, f *confirmation) error {
 	switch {
 	case f.asJSON && f.yes:
 		return nil
@@ -96,7 +96,7 @@ func (c *call) previewRemoval(records []inbox.Record, f *confirmation) error {
 	return err
 }
 
-func (c *call) reportRemoval(records []inbox.Record, letters map[int64]int64, f *confirmation) error {
+func (c *invocation) reportRemoval(records []inbox.Record, letters map[int64]int64, f *confirmation) error {
 	if !f.asJSON {
 		fmt.Fprintf(c.stdout, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))
 	}

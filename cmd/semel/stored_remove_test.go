@@ -38,7 +38,7 @@ func TestInbox_Remove(t *testing.T) {
 	require.Contains(t, s.semel(t, "inbox", "remove", "-consumer", "shipping", "a", "typo", "-yes").stderr, "no such message")
 	require.Len(t, s.stored(t), 4)
 
-	out := works(t, withSettings(t, s.db, "default_query_exec_mode=simple_protocol"), "inbox", "remove", "-consumer", "shipping", "a", "c", "a", "-by", "ann", "-yes", "-json")
+	out := mustRun(t, withSettings(t, s.db, "default_query_exec_mode=simple_protocol"), "inbox", "remove", "-consumer", "shipping", "a", "c", "a", "-by", "ann", "-yes", "-json")
 
 	require.JSONEq(t, `[{"id":"a","seq":1,"changed":true,"dead_letter_id":2},{"id":"c","seq":3,"changed":true,"dead_letter_id":1}]`, out, "the head goes last")
 	l := s.letter(t, 2)
@@ -46,9 +46,9 @@ func TestInbox_Remove(t *testing.T) {
 	left := s.stored(t)
 	require.Equal(t, []inbox.State{inbox.StateReady, inbox.StateBehind}, []inbox.State{left[0].State, left[1].State})
 	s.send(t, handler.Duplicate, "k", "c")
-	works(t, s.db, "dlq", "replay", "-reopen", "2", "-yes")
-	s.mended.Store(true)
-	s.works(t)
+	mustRun(t, s.db, "dlq", "replay", "-reopen", "2", "-yes")
+	s.repaired.Store(true)
+	s.startWorker(t)
 	require.Eventually(t, func() bool { return len(s.stored(t)) == 0 }, deadline, tick)
 	require.Equal(t, []string{"b", "d", "a"}, s.effects(t))
 }
@@ -59,7 +59,7 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 	s := newShop(t)
 	s.store(t, "sad", "a", "b")
 	stale := s.stored(t)
-	stop := s.works(t)
+	stop := s.startWorker(t)
 	require.Eventually(t, func() bool { return s.stored(t)[0].State == inbox.StateParked }, deadline, tick)
 	stop()
 	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, stale[:1], "ann")
@@ -69,7 +69,7 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at)
 		VALUES (consumer_id('shipping'), message_id('b'), 'exhausted', 'resolved', now())`)
 
-	require.Contains(t, works(t, s.db, "inbox", "remove", "-consumer", "shipping", "-key", "sad", "-yes"), "2 of 2 removed")
+	require.Contains(t, mustRun(t, s.db, "inbox", "remove", "-consumer", "shipping", "-key", "sad", "-yes"), "2 of 2 removed")
 
 	require.Len(t, s.stored(t), 1)
 	require.Equal(t, dlq.Discarded, s.letter(t, 1).State)
@@ -83,14 +83,14 @@ func TestInbox_RemoveBesideAWorker(t *testing.T) {
 	t.Parallel()
 
 	s := newShop(t)
-	s.mended.Store(true)
+	s.repaired.Store(true)
 	var ids []string
 	for n := range 50 {
 		ids = append(ids, fmt.Sprint("evt_", n))
 	}
 	s.store(t, "k", ids...)
 	records := s.stored(t)
-	stop := s.works(t)
+	stop := s.startWorker(t)
 	require.Eventually(t, func() bool { return len(s.effects(t)) > 0 }, deadline, tick/10)
 
 	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, records, "ann")
@@ -118,14 +118,14 @@ func TestInbox_MessagesWithoutAnID(t *testing.T) {
 		require.Contains(t, s.semel(t, "inbox", command, "-seq", "1", "-consumer", "shipping", "-yes").stderr, "not both")
 	}
 	require.Contains(t, s.semel(t, "inbox", "remove", "-seq", "1", "-all", "-yes").stderr, "not both")
-	require.Contains(t, works(t, s.db, "inbox", "list"), "-seq SEQ")
+	require.Contains(t, mustRun(t, s.db, "inbox", "list"), "-seq SEQ")
 
 	out := s.semel(t, "inbox", "run-now", "-seq", "1", "-seq", "2", "-seq", "1", "-yes").stdout
 
 	require.Contains(t, out, "1 of 2 made ready\nseq 2 is behind")
 	require.Equal(t, inbox.StateReady, s.stored(t)[0].State)
 
-	require.Contains(t, works(t, s.db, "inbox", "remove", "-seq", "2", "-yes"), "1 of 1 removed")
+	require.Contains(t, mustRun(t, s.db, "inbox", "remove", "-seq", "2", "-yes"), "1 of 1 removed")
 
 	require.Len(t, s.stored(t), 1)
 	require.Equal(t, "orders/0/8", s.letter(t, 1).Message.Origin.Position)

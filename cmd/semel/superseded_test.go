@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// A replay of what was overtaken meanwhile has no effect, and says so: in the bulk, in
-// its JSON, and when a person looks at the dead letter.
+// The replay of a superseded message has no effect. The bulk report and the
+// dead letter both show that.
 func TestDLQ_ReplaySuperseded(t *testing.T) {
 	t.Parallel()
 
@@ -31,12 +31,12 @@ func TestDLQ_ReplaySuperseded(t *testing.T) {
 	send("m1", "order-1", 1, handler.Dead)
 	send("m2", "order-2", 1, handler.Dead)
 	send("m3", "order-3", 1, handler.Dead)
-	s.mended.Store(true)
+	s.repaired.Store(true)
 	send("m4", "order-1", 2, handler.Processed)
 	send("m5", "order-3", 2, handler.Processed)
 	s.exec(t, `UPDATE dead_letters SET first_failed_at = '2026-03-01 12:00Z', last_failed_at = '2026-03-01 12:00Z'`)
 
-	// The last of the bulk does not begin before the others have ended.
+	// The lock delays the last replay until the others have finished.
 	begins, err := s.db.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { _ = begins.Rollback(t.Context()) }()
@@ -50,7 +50,7 @@ func TestDLQ_ReplaySuperseded(t *testing.T) {
 			l, err := letters.Load(t.Context(), s.db.Pool, id)
 			return err == nil && l.State == dlq.Replaying
 		}, deadline, tick)
-		_, err = in.Replay(t.Context(), id) // somebody works the inbox
+		_, err = in.Replay(t.Context(), id) // stands in for a worker
 		require.NoError(t, err)
 	}
 	require.NoError(t, begins.Commit(t.Context()))
@@ -58,11 +58,11 @@ func TestDLQ_ReplaySuperseded(t *testing.T) {
 	require.Zero(t, r.code, r.stderr)
 	requireGolden(t, "replay_superseded.txt", r.stdout)
 
-	require.Contains(t, works(t, s.db, "dlq", "show", "1"), "\nstate           resolved\noutcome         superseded: something newer had been handled, so this had no effect\n")
-	require.Contains(t, works(t, s.db, "dlq", "show", "2"), "\nstate           resolved\noutcome         processed\n")
-	require.NotContains(t, works(t, s.db, "dlq", "show", "3"), "outcome")
+	require.Contains(t, mustRun(t, s.db, "dlq", "show", "1"), "\nstate           resolved\noutcome         superseded: a newer version was already handled, so this had no effect\n")
+	require.Contains(t, mustRun(t, s.db, "dlq", "show", "2"), "\nstate           resolved\noutcome         processed\n")
+	require.NotContains(t, mustRun(t, s.db, "dlq", "show", "3"), "outcome")
 	var shown struct{ Outcome string }
-	require.NoError(t, json.Unmarshal([]byte(works(t, s.db, "dlq", "show", "1", "-json")), &shown))
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, s.db, "dlq", "show", "1", "-json")), &shown))
 	require.Equal(t, "superseded", shown.Outcome)
 
 	outcome, err := in.Replay(t.Context(), 3)

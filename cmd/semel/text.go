@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// printable returns s with everything escaped that a terminal would act on or
-// not show: what stands in a message comes from outside. Line ends and tabs stay.
+// printable escapes control and invisible characters, because message content
+// is untrusted. It keeps newlines and tabs.
 func printable(s string) string {
 	var b strings.Builder
 	for len(s) > 0 {
@@ -43,18 +43,19 @@ func oneLine(s string, width int) string {
 	return string(runes)
 }
 
-// isText reports whether bytes are meant to be read: UTF-8 without control
-// characters other than line ends and tabs.
+// isText reports whether bytes are UTF-8 without control characters other than
+// line ends and tabs.
 func isText(bytes []byte) bool {
 	return utf8.Valid(bytes) && !strings.ContainsFunc(string(bytes), func(r rune) bool {
 		return unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t'
 	})
 }
 
-// dumpBytes is how much is shown of what is no text.
+// dumpBytes limits the hex dump of binary data.
 const dumpBytes = 512
 
-// body returns bytes for a person: text as it is, else a hex dump of the beginning.
+// body formats bytes as text or, if they are binary, as a hex dump of the
+// beginning.
 func body(bytes []byte) string {
 	if isText(bytes) {
 		return strings.TrimSuffix(printable(string(bytes)), "\n") + "\n"
@@ -65,8 +66,7 @@ func body(bytes []byte) string {
 	return hex.Dump(bytes[:dumpBytes]) + fmt.Sprintf("... %d more bytes; -json has them all\n", len(bytes)-dumpBytes)
 }
 
-// when is a time for a person.
-func when(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 // cellWidth keeps a row of a table on a line.
 const cellWidth = 60

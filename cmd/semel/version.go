@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-func printVersion(_ context.Context, c *call) error {
+func printVersion(_ context.Context, c *invocation) error {
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	if err := c.parseNoArguments(); err != nil {
 		return err

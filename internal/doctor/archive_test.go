@@ -17,15 +17,15 @@ func TestArchive(t *testing.T) {
 		VALUES (gen_random_uuid(), clock_timestamp() - $1::interval, now(), 1, 9, 9, 'a/b.jsonl.gz', '', '{}', CASE WHEN $2 THEN now() END, CASE WHEN $3 THEN now() END)`
 	tests := []struct {
 		name           string
-		age            string // empty: it is only begun
+		age            string // empty: the batch has no events yet
 		verified, done bool
 		want           string // empty: no finding
 	}{
 		{name: "Nothing"},
-		{name: "Lately", age: "11 hours"},
+		{name: "Recent", age: "11 hours"},
 		{name: "Done", age: "3 days", verified: true, done: true},
-		{name: "Hangs", age: "3 days", want: "it was not written, or is not right"},
-		{name: "HangsVerified", age: "13 hours", verified: true, want: "it was right, and its events are not all deleted"},
+		{name: "Hangs", age: "3 days", want: "the object is missing or failed verification"},
+		{name: "HangsVerified", age: "13 hours", verified: true, want: "the object is verified, but its events are not all deleted"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -50,7 +50,7 @@ func TestArchive(t *testing.T) {
 			require.Len(t, findings, 1)
 			require.Equal(t, doctor.Warning, findings[0].Level)
 			require.Equal(t, "a/b.jsonl.gz", findings[0].Object)
-			require.Contains(t, findings[0].Found, "9 events have been on their way there for ")
+			require.Contains(t, findings[0].Found, "archiving of 9 events has been stalled for ")
 			require.Contains(t, findings[0].Found, tt.want)
 		})
 	}

@@ -22,7 +22,7 @@ func BlockedKeys(ctx context.Context, db DB, schemaName string, consumers []Cons
 		f := Finding{Check: blockedCheck, Level: OK, Found: "no failing or parked message has blocked its key for 5m"}
 		switch keys, total, err := store.BlockedKeys(ctx, db, c.Name); {
 		case err != nil:
-			f = Unread(blockedCheck, "", err)
+			f = QueryFailed(blockedCheck, "", err)
 		case total > 0:
 			f.Level, f.Found = Warning, describeBlocked(keys, total)
 			f.Why = "later messages of a blocked key wait for its first message"

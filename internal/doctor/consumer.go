@@ -6,26 +6,25 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// Consumer is a consumer as far as it is known.
+// Consumer holds the known configuration of a consumer.
 type Consumer struct {
 	Name     string
-	Noted    bool           // it has started with a version that notes its settings
-	Settings dedup.Settings // what it noted
-	Err      error          // what it noted cannot be read
+	Recorded bool           // it has recorded its settings at startup
+	Settings dedup.Settings // the recorded settings
+	Err      error          // set if the recorded settings are unreadable
 
-	// Retention is how long it remembers what it handled: what it noted, or what
-	// is to be supposed. Negative is for ever, zero unknown.
+	// Retention is the recorded or assumed retention. Negative means forever,
+	// zero unknown.
 	Retention time.Duration
 }
 
-// Consumers are those that have noted their settings or could have, or only the
-// one of a name, which need not be registered yet. A retention other than zero is
-// supposed instead of what they noted.
-func Consumers(noted []dedup.ConsumerSettings, only string, retention time.Duration) []Consumer {
+// Consumers returns all registered consumers, or the one named by only, which
+// need not be registered. A nonzero retention overrides the recorded one.
+func Consumers(recorded []dedup.ConsumerSettings, only string, retention time.Duration) []Consumer {
 	var all []Consumer
-	for _, n := range noted {
+	for _, n := range recorded {
 		if only == "" || n.Consumer == only {
-			all = append(all, Consumer{Name: n.Consumer, Noted: !n.NotedAt.IsZero() || n.Settings != dedup.Settings{}, Settings: n.Settings, Err: n.Err, Retention: n.Settings.Retention})
+			all = append(all, Consumer{Name: n.Consumer, Recorded: !n.NotedAt.IsZero() || n.Settings != dedup.Settings{}, Settings: n.Settings, Err: n.Err, Retention: n.Settings.Retention})
 		}
 	}
 	if only != "" && len(all) == 0 {
@@ -39,7 +38,8 @@ func Consumers(noted []dedup.ConsumerSettings, only string, retention time.Durat
 	return all
 }
 
-// Settings reports the consumers of which most checks can tell nothing.
+// Settings reports consumers with missing or unreadable settings, which most
+// checks skip.
 func Settings(consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, c := range consumers {
@@ -49,14 +49,14 @@ func Settings(consumers []Consumer) []Finding {
 				Check: "settings", Consumer: c.Name, Level: NotChecked, Failed: true,
 				Found: c.Err.Error(),
 				Why:   "its retries, pool and purge are not known",
-				Do:    "start it again: it notes how it is configured; for its retention alone give -retention",
+				Do:    "restart the consumer to record its settings, or give -retention to check only the retention",
 			})
-		case !c.Noted:
+		case !c.Recorded:
 			findings = append(findings, Finding{
 				Check: "settings", Consumer: c.Name, Level: NotChecked,
-				Found: "it has not started with this version, which notes how it is configured",
+				Found: "the consumer has not recorded its settings: it has not started with this version",
 				Why:   "its retries, pool and purge are not known",
-				Do:    "start it, with the rights that semel migrate grants prints; for its retention alone give -retention",
+				Do:    "start it with the privileges from semel migrate grants, or give -retention to check only the retention",
 			})
 		}
 	}

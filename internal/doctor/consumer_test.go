@@ -13,7 +13,7 @@ import (
 func TestConsumers(t *testing.T) {
 	t.Parallel()
 
-	noted := []dedup.ConsumerSettings{
+	recorded := []dedup.ConsumerSettings{
 		{Consumer: "billing"},
 		{Consumer: "shipping", Settings: dedup.Settings{Retention: 14 * day}, NotedAt: time.Now()},
 	}
@@ -25,25 +25,25 @@ func TestConsumers(t *testing.T) {
 	}{
 		{name: "All", want: []doctor.Consumer{
 			{Name: "billing"},
-			{Name: "shipping", Noted: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 14 * day},
+			{Name: "shipping", Recorded: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 14 * day},
 		}},
 		{name: "One", only: "billing", want: []doctor.Consumer{{Name: "billing"}}},
 		{name: "NotStartedYet", only: "new", retention: day, want: []doctor.Consumer{{Name: "new", Retention: day}}},
-		{name: "Supposed", retention: 30 * day, want: []doctor.Consumer{
+		{name: "AssumedRetention", retention: 30 * day, want: []doctor.Consumer{
 			{Name: "billing", Retention: 30 * day},
-			{Name: "shipping", Noted: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 30 * day},
+			{Name: "shipping", Recorded: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 30 * day},
 		}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			require.Equal(t, tt.want, doctor.Consumers(noted, tt.only, tt.retention))
+			require.Equal(t, tt.want, doctor.Consumers(recorded, tt.only, tt.retention))
 		})
 	}
 }
 
-// What is not known is never passed over in silence.
+// Unknown settings always produce a finding.
 func TestSettings(t *testing.T) {
 	t.Parallel()
 
@@ -54,7 +54,7 @@ func TestSettings(t *testing.T) {
 	require.Equal(t, doctor.NotChecked, findings[0].Level)
 	require.Equal(t, "billing", findings[0].Consumer)
 	require.Contains(t, findings[0].Found, "has not started with this version")
-	require.False(t, findings[0].Failed, "nobody has promised that")
+	require.False(t, findings[0].Failed, "missing settings are not an error")
 
 	findings = doctor.Settings(nil)
 	require.Len(t, findings, 1)

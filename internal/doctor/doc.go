@@ -1,7 +1,7 @@
-// Package doctor looks at a database, and at the brokers beside it, for what would
-// break the promise later: a topic that outlives what is remembered, a queue that
-// drops messages, a commit that can be lost. It changes nothing.
+// Package doctor checks a database and its brokers for settings that could lose
+// or duplicate messages. Examples are a topic that outlasts the retention, a
+// queue that drops messages, and asynchronous commits. It changes nothing.
 //
-// Each check is one file: what it asks is a small interface, what it concludes
-// are [Finding]s. What cannot be looked at is a finding too, never silence.
+// Each check has its own file, reads through a small interface and returns
+// [Finding] values. A check that cannot run returns a finding too.
 package doctor

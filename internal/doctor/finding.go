@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// Level says how bad a finding is.
+// Level is the severity of a finding.
 type Level int
 
 // The levels, worst first.
 const (
-	Problem    Level = iota // the promise does not hold, or will not for long
-	Warning                 // it holds, as long as something else does
-	NotChecked              // nobody knows
+	Problem    Level = iota // the guarantee is broken, or soon will be
+	Warning                 // the guarantee depends on a further condition
+	NotChecked              // the check could not run
 	OK
 )
 
-// String is the level for people.
+// String returns the name of the level.
 func (l Level) String() string {
 	switch l {
 	case Problem:
@@ -32,23 +32,23 @@ func (l Level) String() string {
 	return fmt.Sprintf("level %d", int(l))
 }
 
-// Finding is what a check found out.
+// Finding is one result of a check.
 type Finding struct {
 	Check    string // which check: "topic"
-	Object   string // of what: the name of a topic, a queue, a table; may be empty
+	Object   string // name of a topic, queue or table; may be empty
 	Consumer string // for which consumer; may be empty
 	Level    Level
 
-	Found string // what is so
-	Why   string // why that matters; empty if all is well
-	Do    string // what to do; empty if all is well
+	Found string // the observation
+	Why   string // the consequence; empty for OK
+	Do    string // the remedy; empty for OK
 
-	// Failed says of what was not checked that it should have been: it was asked
-	// for, and could not be looked at.
+	// Failed marks a NotChecked finding whose check was requested and hit an
+	// error.
 	Failed bool
 }
 
-// Sort puts the worst first and leaves the order of equals.
+// Sort orders findings by level, worst first. It is stable.
 func Sort(findings []Finding) {
 	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Level, b.Level) })
 }
@@ -64,10 +64,10 @@ func Count(findings []Finding, level Level) int {
 	return n
 }
 
-// Unasked is the finding of a check that could not look.
-func Unasked(check, object string, err error, do string) Finding {
+// CheckFailed returns the finding of a check that could not run.
+func CheckFailed(check, object string, err error, do string) Finding {
 	return Finding{
 		Check: check, Object: object, Level: NotChecked, Failed: true,
-		Found: err.Error(), Why: "nobody knows whether this is right", Do: do,
+		Found: err.Error(), Why: "a problem may go undetected", Do: do,
 	}
 }

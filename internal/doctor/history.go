@@ -5,43 +5,43 @@ import (
 	"time"
 )
 
-// margin is for the longest transaction and for clocks that differ.
+// margin allows for long transactions and clock skew.
 const margin = day
 
-// forever is how long a copy lies where nobody deletes it.
+// forever stands for unlimited retention.
 const forever time.Duration = -1
 
-// history is where copies of messages lie, and for how long.
+// history describes how long a topic or queue keeps messages.
 type history struct {
-	check, name string
-	holds       time.Duration // forever, or how long
-	what        string        // what holds them that long: "the topic keeps records"
-	lower       string        // how to shorten it: "lower retention.ms of the topic"
-	comesBack   string        // what happens to a message that comes after it was forgotten
-	endless     Level         // how bad it is where nothing ends it
+	check, name      string
+	holds            time.Duration // forever, or how long
+	what             string        // start of the finding: "the topic keeps records"
+	lower            string        // how to shorten it: "lower retention.ms of the topic"
+	redeliveryEffect string        // consequence of a redelivery after the id was purged
+	unlimited        Level         // level of the finding if holds is forever
 }
 
-// compare tells whether a consumer remembers what it handled for longer than a
-// copy of it can lie in a broker: else one comes back that looks like new.
+// compare checks that the consumer's retention exceeds the broker's. Otherwise
+// a late duplicate looks like a new message.
 func (h history) compare(c Consumer) Finding {
 	f := Finding{Check: h.check, Object: h.name, Consumer: c.Name}
 	switch {
 	case c.Retention == 0:
 		f.Level = NotChecked
-		f.Found = fmt.Sprintf("%s for %s; how long the consumer remembers is not known: it has not started with this version", h.what, span(h.holds))
-		f.Why = "a copy that comes after its id was purged is a new message"
+		f.Found = fmt.Sprintf("%s for %s; the consumer's retention is unknown: it has not started with this version", h.what, span(h.holds))
+		f.Why = "a duplicate that arrives after its id was purged counts as a new message"
 		f.Do = "start the consumer, or give -retention"
 		return f
 	case c.Retention < 0, h.holds >= 0 && c.Retention >= h.holds+margin:
 		f.Level = OK
-		f.Found = fmt.Sprintf("%s for %s, the consumer remembers for %s", h.what, span(h.holds), span(c.Retention))
+		f.Found = fmt.Sprintf("%s for %s, the consumer keeps ids for %s", h.what, span(h.holds), span(c.Retention))
 		return f
 	}
 	f.Level = Problem
-	f.Found = fmt.Sprintf("%s for %s, the consumer remembers for %s", h.what, span(h.holds), span(c.Retention))
-	f.Why = h.comesBack
+	f.Found = fmt.Sprintf("%s for %s, the consumer keeps ids for %s", h.what, span(h.holds), span(c.Retention))
+	f.Why = h.redeliveryEffect
 	if h.holds < 0 {
-		f.Level = h.endless
+		f.Level = h.unlimited
 		f.Do = fmt.Sprintf("set Config.Retention to inbox.KeepForever, or %s%s", h.lower, h.atMost(c))
 		return f
 	}
@@ -52,7 +52,7 @@ func (h history) compare(c Consumer) Finding {
 	return f
 }
 
-// atMost is how long a copy may lie in the broker, for what a consumer remembers.
+// atMost formats the longest broker retention that is safe for c.
 func (h history) atMost(c Consumer) string {
 	if c.Retention <= margin {
 		return ""

@@ -13,29 +13,30 @@ import (
 	"time"
 )
 
-// Management asks RabbitMQ's management API. It is safe for concurrent use.
+// Management is a client of RabbitMQ's management API. It is safe for
+// concurrent use.
 type Management struct {
 	base           string // without user and password
 	user, password string
 	client         *http.Client
 }
 
-// errAddress is returned for what is no address of a management API. It does not
-// show it: it may hold a password.
-var errAddress = errors.New("it is not like http://user:password@host:15672")
+// errAddress is returned for an invalid API address. It omits the address,
+// which may contain a password.
+var errAddress = errors.New("expected the form http://user:password@host:15672")
 
 const (
 	managementTimeout = 10 * time.Second
 	maxAnswer         = 4 << 20 // bytes
 
-	// limitSince is the version from which on a quorum queue has a delivery limit
-	// that nobody has set.
+	// limitSince is the first major version whose quorum queues have a default
+	// delivery limit.
 	limitSince   = 4
 	defaultLimit = 20
 )
 
-// NewManagement returns a client of the API at an address. It asks nothing yet.
-// No error of it, here and later, shows the password.
+// NewManagement returns a client for the API at address. It does no I/O.
+// Neither its errors nor the client's contain the password.
 func NewManagement(address string) (*Management, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -49,15 +50,15 @@ func NewManagement(address string) (*Management, error) {
 	}, nil
 }
 
-// answer is what the API says of a queue.
-type answer struct {
+// queueResponse is the API's description of a queue.
+type queueResponse struct {
 	Name      string `json:"name"`
 	Type      string `json:"type"`
 	Arguments table  `json:"arguments"`
 	Policy    *table `json:"effective_policy_definition"`
 }
 
-// table holds values by name. Empty ones come as [] at times.
+// table holds values by name. The API sometimes encodes an empty table as [].
 type table map[string]json.RawMessage
 
 // UnmarshalJSON implements [json.Unmarshaler].
@@ -69,7 +70,6 @@ func (t *table) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*map[string]json.RawMessage)(t))
 }
 
-// number returns a whole number.
 func (t table) number(name string) (n int64, found bool, err error) {
 	text, found := t[name]
 	if !found {
@@ -77,7 +77,7 @@ func (t table) number(name string) (n int64, found bool, err error) {
 	}
 	n, err = strconv.ParseInt(string(text), 10, 64)
 	if err != nil {
-		return 0, false, fmt.Errorf("%s is %.40s, no whole number", name, text)
+		return 0, false, fmt.Errorf("%s is %.40s, not an integer", name, text)
 	}
 	return n, true, nil
 }
@@ -92,12 +92,12 @@ func (m *Management) Queue(ctx context.Context, vhost, name string) (Queue, erro
 }
 
 func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, error) {
-	var a answer
+	var a queueResponse
 	if err := m.get(ctx, "/api/queues/"+url.PathEscape(vhost)+"/"+url.PathEscape(name), &a); err != nil {
 		return Queue{}, err
 	}
 	if a.Policy == nil {
-		return Queue{}, errors.New("it does not tell which policies apply: that comes with the queue's first statistics, some seconds after it was declared, and never where statistics are switched off")
+		return Queue{}, errors.New("the response lacks the effective policy: it appears a few seconds after the queue is declared, and only if statistics are enabled")
 	}
 	policy := *a.Policy
 	q := Queue{Name: a.Name, Type: a.Type, TTL: forever, DeliveryLimit: -1}
@@ -105,7 +105,6 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 	_, byPolicy := policy["dead-letter-exchange"]
 	q.DeadLetters = byArgument || byPolicy
 
-	// Of a queue's argument and a policy the lower number counts.
 	ttl, found, err := lower(a.Arguments, policy, "message-ttl")
 	if err != nil {
 		return Queue{}, err
@@ -114,7 +113,7 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 		q.TTL = ofMilliseconds(ttl)
 	}
 	if q.Type != "quorum" {
-		return q, nil // others know no limit
+		return q, nil // only quorum queues have a delivery limit
 	}
 	limit, found, err := lower(a.Arguments, policy, "delivery-limit")
 	switch {
@@ -134,8 +133,8 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 	return q, nil
 }
 
-// lower returns the number that counts of an argument and a policy. One that is
-// negative is no limit, and the other counts.
+// lower returns the effective limit: the lower of the queue argument and the
+// policy. A negative value means unlimited.
 func lower(arguments, policy table, name string) (n int64, found bool, err error) {
 	argument, byArgument, err := arguments.number("x-" + name)
 	if err != nil {
@@ -155,7 +154,7 @@ func lower(arguments, policy table, name string) (n int64, found bool, err error
 	return defined, byPolicy, nil
 }
 
-// version returns the first number of the broker's version.
+// version returns the broker's major version.
 func (m *Management) version(ctx context.Context) (int, error) {
 	var overview struct {
 		Version string `json:"rabbitmq_version"`
@@ -166,7 +165,7 @@ func (m *Management) version(ctx context.Context) (int, error) {
 	major, _, _ := strings.Cut(overview.Version, ".")
 	n, err := strconv.Atoi(major)
 	if err != nil {
-		return 0, fmt.Errorf("it does not tell its version, but %.40q", overview.Version)
+		return 0, fmt.Errorf("invalid RabbitMQ version %.40q", overview.Version)
 	}
 	return n, nil
 }
@@ -179,12 +178,12 @@ func (m *Management) get(ctx context.Context, path string, into any) error {
 	request.SetBasicAuth(m.user, m.password)
 	response, err := m.client.Do(request)
 	if err != nil {
-		return err // it names the address, which has no password
+		return err // the URL in err has no password
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil {
-		return fmt.Errorf("read its answer: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	switch response.StatusCode {
 	case http.StatusOK:
@@ -192,17 +191,17 @@ func (m *Management) get(ctx context.Context, path string, into any) error {
 		var refusal struct {
 			Error string `json:"error"`
 		}
-		if json.Unmarshal(body, &refusal) != nil || refusal.Error == "" { // somebody else's server
-			return fmt.Errorf("it answers %s, and not as RabbitMQ does", response.Status)
+		if json.Unmarshal(body, &refusal) != nil || refusal.Error == "" {
+			return fmt.Errorf("status %s from a server that is not RabbitMQ", response.Status)
 		}
 		return ErrNoQueue
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fmt.Errorf("it refuses user %q (%s)", m.user, response.Status)
+		return fmt.Errorf("access denied for user %q (%s)", m.user, response.Status)
 	default:
-		return fmt.Errorf("it answers %s", response.Status)
+		return fmt.Errorf("status %s", response.Status)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("read its answer: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	return nil
 }

@@ -30,8 +30,8 @@ func send(t *testing.T, base, path string, body any) {
 	require.Less(t, response.StatusCode, 300, path)
 }
 
-// On the real RabbitMQ: what arguments and policies come to, and names that must
-// be escaped.
+// Checks the effective arguments and policies on a real RabbitMQ, including
+// names that need escaping.
 func TestManagement(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -62,7 +62,8 @@ func TestManagement(t *testing.T) {
 		{name: "limited", arguments: arguments{"x-queue-type": "quorum", "x-delivery-limit": 3}, want: doctor.Queue{Type: "quorum", TTL: -1, DeliveryLimit: 3}},
 		{name: "ruled", arguments: arguments{"x-queue-type": "quorum"}, want: doctor.Queue{Type: "quorum", TTL: time.Minute, DeliveryLimit: 7, DeadLetters: true}},
 		{name: "ruled-and-limited", arguments: arguments{"x-queue-type": "quorum", "x-delivery-limit": 3}, want: doctor.Queue{Type: "quorum", TTL: time.Minute, DeliveryLimit: 3, DeadLetters: true}},
-		// The broker applies no policy to a queue that does not know all of it.
+		// The broker skips a policy if the queue type does not support all its
+		// keys.
 		{name: "ruled-classic", arguments: arguments{"x-message-ttl": 1000}, want: doctor.Queue{Type: "classic", TTL: time.Second, DeliveryLimit: -1}},
 		{name: "ruled-and-capped", arguments: arguments{"x-queue-type": "quorum"}, want: doctor.Queue{Type: "quorum", TTL: 5 * time.Second, DeliveryLimit: 7, DeadLetters: true}},
 		{name: "capped", arguments: arguments{"x-message-ttl": 1000}, want: doctor.Queue{Type: "classic", TTL: time.Second, DeliveryLimit: -1}},
@@ -83,8 +84,8 @@ func TestManagement(t *testing.T) {
 		var got doctor.Queue
 		require.Eventually(t, func() bool {
 			got, err = management.Queue(t.Context(), "shop/eu", tt.name)
-			return err == nil || !strings.Contains(err.Error(), "it does not tell which policies apply")
-		}, patience, tick, tt.name)
+			return err == nil || !strings.Contains(err.Error(), "the response lacks the effective policy")
+		}, deadline, tick, tt.name)
 		require.NoError(t, err)
 		require.Equal(t, tt.want, got)
 	}
@@ -97,12 +98,11 @@ func TestManagement(t *testing.T) {
 	wrong, err := doctor.NewManagement(strings.Replace(base, "guest:guest", "guest:hunter2", 1))
 	require.NoError(t, err)
 	_, err = wrong.Queue(t.Context(), "/", "plain")
-	require.ErrorContains(t, err, `it refuses user "guest" (401 Unauthorized)`)
+	require.ErrorContains(t, err, `access denied for user "guest" (401 Unauthorized)`)
 	require.NotContains(t, err.Error(), "hunter2")
 }
 
-// Answers that this RabbitMQ does not give: those of other versions, and of what is
-// no RabbitMQ.
+// Covers responses of other RabbitMQ versions and of other servers.
 func TestManagement_Answers(t *testing.T) {
 	t.Parallel()
 
@@ -130,14 +130,14 @@ func TestManagement_Answers(t *testing.T) {
 			name: "UnlimitedByOneOfTwo", queue: `{"name": "q", "type": "quorum", "arguments": {"x-delivery-limit": 5}, "effective_policy_definition": {"delivery-limit": -1}}`,
 			want: doctor.Queue{Name: "q", Type: "quorum", TTL: -1, DeliveryLimit: 5},
 		},
-		{name: "NoPolicies", queue: `{"name": "q", "type": "classic", "arguments": {}}`, err: "it does not tell which policies apply"},
-		{name: "OddVersion", queue: quorum, overview: `{"rabbitmq_version": "four"}`, err: `it does not tell its version, but "four"`},
-		{name: "OddNumber", queue: `{"name": "q", "arguments": {"x-message-ttl": "1h"}, "effective_policy_definition": {}}`, err: `message-ttl is "1h", no whole number`},
-		{name: "OddPolicy", queue: `{"name": "q", "arguments": {}, "effective_policy_definition": {"message-ttl": 1.5}}`, err: "message-ttl is 1.5, no whole number"},
-		{name: "NoJSON", queue: `<html>`, err: "read its answer"},
-		{name: "Nothing", status: http.StatusInternalServerError, queue: `{}`, err: "it answers 500 Internal Server Error"},
-		{name: "Forbidden", status: http.StatusForbidden, queue: `{}`, err: `it refuses user "shop"`},
-		{name: "SomebodyElse", status: http.StatusNotFound, queue: "404 page not found", err: "it answers 404 Not Found, and not as RabbitMQ does"},
+		{name: "NoPolicies", queue: `{"name": "q", "type": "classic", "arguments": {}}`, err: "the response lacks the effective policy"},
+		{name: "OddVersion", queue: quorum, overview: `{"rabbitmq_version": "four"}`, err: `invalid RabbitMQ version "four"`},
+		{name: "OddNumber", queue: `{"name": "q", "arguments": {"x-message-ttl": "1h"}, "effective_policy_definition": {}}`, err: `message-ttl is "1h", not an integer`},
+		{name: "OddPolicy", queue: `{"name": "q", "arguments": {}, "effective_policy_definition": {"message-ttl": 1.5}}`, err: "message-ttl is 1.5, not an integer"},
+		{name: "NoJSON", queue: `<html>`, err: "read the response"},
+		{name: "ServerError", status: http.StatusInternalServerError, queue: `{}`, err: "status 500 Internal Server Error"},
+		{name: "Forbidden", status: http.StatusForbidden, queue: `{}`, err: `access denied for user "shop"`},
+		{name: "NotRabbitMQ", status: http.StatusNotFound, queue: "404 page not found", err: "status 404 Not Found from a server that is not RabbitMQ"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -183,11 +183,11 @@ func TestManagement_Address(t *testing.T) {
 
 	for _, address := range []string{"", "localhost:15672", "amqp://user:hunter2@host", "http://", "http://user:hunter2@[bad/", "http://user:hunter2@ho st/"} {
 		_, err := doctor.NewManagement(address)
-		require.ErrorContains(t, err, "it is not like http://user:password@host:15672", address)
+		require.ErrorContains(t, err, "expected the form http://user:password@host:15672", address)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
 
-	management, err := doctor.NewManagement("http://user:hunter2@127.0.0.1:1") // port 1: nobody listens
+	management, err := doctor.NewManagement("http://user:hunter2@127.0.0.1:1") // port 1 is closed
 	require.NoError(t, err)
 	_, err = management.Queue(t.Context(), "/", "q")
 	require.ErrorContains(t, err, "127.0.0.1:1")

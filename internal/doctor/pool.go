@@ -4,10 +4,11 @@ import "fmt"
 
 const poolCheck = "pool"
 
-// own are the connections that the engine needs beside its handlers.
-const own = 2
+// engineConns is the number of connections that the inbox needs in addition to
+// its workers.
+const engineConns = 2
 
-// limit is how many connections a consumer may have at most, and who says so.
+// limit returns the lowest connection limit and the setting that imposes it.
 func (s Server) limit() (n int, by string) {
 	n, by = s.Connections, "max_connections leaves"
 	if s.DatabaseConnections >= 0 && s.DatabaseConnections < n {
@@ -19,9 +20,9 @@ func (s Server) limit() (n int, by string) {
 	return n, by
 }
 
-// Pools compares the pools of consumers with their workers and with what the
-// server has. Behind a pooler the server counts the pooler's connections, not
-// theirs.
+// Pools compares each consumer's pool size with its workers and with the
+// server's connection limit. Behind a pooler that limit does not apply to the
+// pools.
 func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	var findings []Finding
 	limit, by := s.limit()
@@ -32,12 +33,12 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 		}
 		known++
 		sum += c.Settings.PoolSize
-		if c.Settings.Workers > c.Settings.PoolSize-own {
+		if c.Settings.Workers > c.Settings.PoolSize-engineConns {
 			findings = append(findings, Finding{
 				Check: poolCheck, Consumer: c.Name, Level: Warning,
 				Found: fmt.Sprintf("%d workers share a pool of %d connections", c.Settings.Workers, c.Settings.PoolSize),
-				Why:   "dead letters, retries and leases are written on the connections that handlers leave free, and wait for them",
-				Do:    fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", c.Settings.Workers+own),
+				Why:   "writes of dead letters, retries and leases must wait for a handler to release a connection",
+				Do:    fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", c.Settings.Workers+engineConns),
 			})
 		} else {
 			findings = append(findings, Finding{
@@ -51,7 +52,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 		tooMany := Finding{
 			Check: poolCheck, Consumer: c.Name, Level: Problem,
 			Found: fmt.Sprintf("its pool may have %d connections; %s %d", c.Settings.PoolSize, by, limit),
-			Why:   "what cannot connect is an outage: the source is paused under the highest load",
+			Why:   "a refused connection counts as an outage, so the source pauses at peak load",
 			Do:    "raise that limit, or lower pool_max_conns and Config.Workers",
 		}
 		switch {
@@ -60,7 +61,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 		case 2*c.Settings.PoolSize > limit:
 			tooMany.Level = Warning
 			tooMany.Found += ", so a second process does not fit"
-			tooMany.Why = "while a new version takes over two processes run, and one of them cannot connect"
+			tooMany.Why = "during a rolling deploy two processes run, and one of them cannot connect"
 			findings = append(findings, tooMany)
 		}
 	}
@@ -70,7 +71,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	return append(findings, Finding{
 		Check: poolCheck, Level: Warning,
 		Found: fmt.Sprintf("the pools of %d consumers may have %d connections; %s %d", known, sum, by, limit),
-		Why:   "under the highest load some of them cannot connect, which is an outage to them",
-		Do:    "raise that limit, or lower pool_max_conns; if these consumers share a pool in one process, all is well",
+		Why:   "at peak load some consumers cannot connect and treat that as an outage",
+		Do:    "raise that limit, or lower pool_max_conns; ignore this if these consumers share a pool in one process",
 	})
 }

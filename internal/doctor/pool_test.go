@@ -10,7 +10,7 @@ import (
 )
 
 func pool(name string, workers, size int) doctor.Consumer {
-	return doctor.Consumer{Name: name, Noted: true, Settings: dedup.Settings{Workers: workers, PoolSize: size}}
+	return doctor.Consumer{Name: name, Recorded: true, Settings: dedup.Settings{Workers: workers, PoolSize: size}}
 }
 
 func TestServer_Pools(t *testing.T) {

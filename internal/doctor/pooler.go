@@ -9,50 +9,49 @@ import (
 	"github.com/semel-go/semel/internal/pooler"
 )
 
-// Pooler is what stands between us and the database.
+// Pooler describes a connection pooler in front of the database.
 type Pooler struct {
-	Between bool // there is one
-	Loses   bool // statements that a connection has prepared
+	Present         bool // a pooler was detected
+	LosesStatements bool // it loses prepared statements
 }
 
-// FindPooler looks with two connections that were made in the same way.
-// After it has returned an error, or a
-// pooler that loses statements, neither is fit for more.
+// FindPooler detects a pooler with two identically configured connections. If
+// it fails or the pooler loses statements, the caller must not reuse them.
 func FindPooler(ctx context.Context, first, second *pgx.Conn) (Pooler, error) {
-	between, err := pooler.IsBetween(ctx, first)
+	present, err := pooler.IsBetween(ctx, first)
 	if err != nil {
-		return Pooler{}, fmt.Errorf("look for a pooler before the database: %w", err)
+		return Pooler{}, fmt.Errorf("detect a connection pooler: %w", err)
 	}
-	if !between {
+	if !present {
 		return Pooler{}, nil
 	}
 	err = pooler.Try(ctx, first, second)
 	if pooler.Lost(err) {
-		return Pooler{Between: true, Loses: true}, nil
+		return Pooler{Present: true, LosesStatements: true}, nil
 	}
 	if err != nil {
-		return Pooler{}, fmt.Errorf("find out whether prepared statements last behind the pooler: %w", err)
+		return Pooler{}, fmt.Errorf("test prepared statements behind the pooler: %w", err)
 	}
-	return Pooler{Between: true}, nil
+	return Pooler{Present: true}, nil
 }
 
 const poolerCheck = "pooler"
 
-// Check tells whether programs that connect in the same way can live with the
-// pooler. They rely on prepared statements in mode cache_statement, pgx's default.
+// Check reports whether programs that use mode work with the pooler. The mode
+// cache_statement, pgx's default, needs prepared statements.
 func (p Pooler) Check(mode pgx.QueryExecMode) Finding {
 	f := Finding{Check: poolerCheck, Level: OK}
 	switch {
-	case !p.Between:
-		f.Found = "no pooler is between"
-	case !p.Loses:
-		f.Found = "a pooler is between, and prepared statements last"
+	case !p.Present:
+		f.Found = "no pooler detected"
+	case !p.LosesStatements:
+		f.Found = "the pooler keeps prepared statements"
 	case mode != pgx.QueryExecModeCacheStatement:
-		f.Found = "a pooler in transaction mode is between, and the connection string asks for no prepared statements"
+		f.Found = "the pooler is in transaction mode, and the connection string disables prepared statements"
 	default:
 		f.Level = Problem
-		f.Found = "a pooler in transaction mode is between, and loses prepared statements"
-		f.Why = "pgx relies on them by default: consumers do not start, and of other programs any statement can fail at any time"
+		f.Found = "the pooler is in transaction mode and loses prepared statements"
+		f.Why = "pgx relies on them by default: consumers do not start, and any statement of another program can fail"
 		f.Do = pooler.Remedy
 	}
 	return f

@@ -20,16 +20,16 @@ func TestFindPooler(t *testing.T) {
 		want doctor.Pooler
 	}{
 		{name: "None", url: func(*testing.T) string { return db.URL }},
-		{name: "Session", url: func(t *testing.T) string { return db.SessionPgBouncer(t) }, want: doctor.Pooler{Between: true}},
-		{name: "Transaction", url: func(t *testing.T) string { return db.PgBouncer(t) }, want: doctor.Pooler{Between: true, Loses: true}},
-		{name: "TransactionKeepsPrepared", url: func(t *testing.T) string { return db.PreparingPgBouncer(t) }, want: doctor.Pooler{Between: true}},
+		{name: "Session", url: func(t *testing.T) string { return db.SessionPgBouncer(t) }, want: doctor.Pooler{Present: true}},
+		{name: "Transaction", url: func(t *testing.T) string { return db.PgBouncer(t) }, want: doctor.Pooler{Present: true, LosesStatements: true}},
+		{name: "TransactionKeepsPrepared", url: func(t *testing.T) string { return db.PreparingPgBouncer(t) }, want: doctor.Pooler{Present: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			url := tt.url(t)
-			for range 3 { // what was prepared before must not be in the way
+			for range 3 { // statements from earlier rounds must not interfere
 				first, second := connect(t, url), connect(t, url)
 
 				got, err := doctor.FindPooler(t.Context(), first, second)
@@ -51,16 +51,16 @@ func TestFindPooler_Unreadable(t *testing.T) {
 	require.NoError(t, first.Close(t.Context()))
 
 	_, err := doctor.FindPooler(t.Context(), first, second)
-	require.ErrorContains(t, err, "look for a pooler before the database")
+	require.ErrorContains(t, err, "detect a connection pooler")
 }
 
 func TestPooler_Check(t *testing.T) {
 	t.Parallel()
 
 	const relies = pgx.QueryExecModeCacheStatement
-	loses := doctor.Pooler{Between: true, Loses: true}
+	loses := doctor.Pooler{Present: true, LosesStatements: true}
 	require.Equal(t, doctor.OK, doctor.Pooler{}.Check(relies).Level)
-	require.Equal(t, doctor.OK, doctor.Pooler{Between: true}.Check(relies).Level)
+	require.Equal(t, doctor.OK, doctor.Pooler{Present: true}.Check(relies).Level)
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
 		require.Equal(t, doctor.OK, loses.Check(mode).Level, mode)
 	}

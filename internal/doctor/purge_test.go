@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// handled writes down that a consumer handled a message so many days ago.
+// handled inserts the record of a message with the given age in days.
 func handled(t *testing.T, db *pgtest.DB, consumer, id string, outcome, days int) {
 	t.Helper()
 	exec(t, db, `INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome, processed_at)
@@ -23,7 +23,7 @@ func handled(t *testing.T, db *pgtest.DB, consumer, id string, outcome, days int
 func TestPurges(t *testing.T) {
 	t.Parallel()
 
-	const overdue = "it has not purged for a day, and there is what was handled more than 15d ago"
+	const overdue = "it has not purged for a day, and has records older than 15d"
 	tests := []struct {
 		name      string
 		retention time.Duration
@@ -31,18 +31,18 @@ func TestPurges(t *testing.T) {
 		want      doctor.Level
 		found     string
 	}{
-		{name: "Empty", retention: 14 * day, want: doctor.OK, found: "nothing is much older"},
-		{name: "ForEver", retention: -1, want: doctor.OK, found: "it purges nothing", setup: func(t *testing.T, db *pgtest.DB) {
+		{name: "Empty", retention: 14 * day, want: doctor.OK, found: "no record is overdue"},
+		{name: "Forever", retention: -1, want: doctor.OK, found: "purging is off", setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "old", 1, 400)
 		}},
-		{name: "Young", retention: 14 * day, want: doctor.OK, found: "nothing is much older", setup: func(t *testing.T, db *pgtest.DB) {
+		{name: "Young", retention: 14 * day, want: doctor.OK, found: "no record is overdue", setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "young", 1, 14)
 			handled(t, db, "billing", "old", 1, 30)
 		}},
 		{name: "Never", retention: 14 * day, want: doctor.Warning, found: overdue, setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "old", 1, 16)
 		}},
-		{name: "Lately", retention: 14 * day, want: doctor.OK, found: "in the last day", setup: func(t *testing.T, db *pgtest.DB) {
+		{name: "Recent", retention: 14 * day, want: doctor.OK, found: "in the last day", setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "old", 1, 16)
 			exec(t, db, `UPDATE consumers SET purging_at = now() - interval '23 hours'`)
 		}},
@@ -50,7 +50,7 @@ func TestPurges(t *testing.T) {
 			handled(t, db, "shipping", "old", 1, 16)
 			exec(t, db, `UPDATE consumers SET purging_at = now() - interval '25 hours'`)
 		}},
-		{name: "MustStay", retention: 14 * day, want: doctor.OK, found: "nothing is much older", setup: func(t *testing.T, db *pgtest.DB) {
+		{name: "MustStay", retention: 14 * day, want: doctor.OK, found: "no record is overdue", setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "stored", 4, 30)
 			handled(t, db, "shipping", "dead", 5, 30)
 			handled(t, db, "shipping", "mismatch", 1, 30)
@@ -73,7 +73,7 @@ func TestPurges(t *testing.T) {
 			}
 			_, conn := role(t, db, "", schema.Operator)
 
-			findings := doctor.Purges(t.Context(), conn, db.Schema, remembering(tt.retention))
+			findings := doctor.Purges(t.Context(), conn, db.Schema, withRetention(tt.retention))
 
 			require.Len(t, findings, 1)
 			require.Equal(t, tt.want, findings[0].Level, findings[0].Found)
@@ -85,14 +85,14 @@ func TestPurges(t *testing.T) {
 	}
 }
 
-// The age in the command is one that it takes.
+// The suggested command contains a valid -older value.
 func TestPurges_OddRetention(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	handled(t, db, "shipping", "old", 1, 30)
 
-	findings := doctor.Purges(t.Context(), connect(t, db.URL), db.Schema, remembering(36*time.Hour))
+	findings := doctor.Purges(t.Context(), connect(t, db.URL), db.Schema, withRetention(36*time.Hour))
 	require.Equal(t, doctor.Warning, findings[0].Level)
 	require.Contains(t, findings[0].Do, "semel inbox purge -older 36h0m0s -yes")
 }
@@ -103,15 +103,15 @@ func TestPurges_Forbidden(t *testing.T) {
 	db := pgtest.New(t)
 	_, conn := role(t, db, "", schema.Relay)
 
-	findings := doctor.Purges(t.Context(), conn, db.Schema, remembering(14*day))
+	findings := doctor.Purges(t.Context(), conn, db.Schema, withRetention(14*day))
 	require.Equal(t, doctor.NotChecked, findings[0].Level)
 	require.False(t, findings[0].Failed)
 	require.Contains(t, findings[0].Found, "permission denied")
 
 	require.NoError(t, conn.Close(t.Context()))
-	findings = doctor.Purges(t.Context(), conn, db.Schema, remembering(14*day))
+	findings = doctor.Purges(t.Context(), conn, db.Schema, withRetention(14*day))
 	require.Equal(t, doctor.NotChecked, findings[0].Level)
-	require.True(t, findings[0].Failed, "a connection that is gone is something else")
+	require.True(t, findings[0].Failed, "a closed connection fails the check")
 }
 
 // Case B20: the doctor asked for a purge of records that a call with an unknown outcome keeps.
@@ -121,7 +121,9 @@ func TestPurges_AgreesWithThePurge(t *testing.T) {
 
 	db := pgtest.New(t)
 	_, conn := role(t, db, "", schema.Operator)
-	level := func() doctor.Level { return doctor.Purges(t.Context(), conn, db.Schema, remembering(14*day))[0].Level }
+	level := func() doctor.Level {
+		return doctor.Purges(t.Context(), conn, db.Schema, withRetention(14*day))[0].Level
+	}
 	for state, kept := range map[calls.State]bool{calls.Started: true, calls.Unknown: true, calls.Done: false, calls.Failed: false, calls.Ready: false} {
 		handled(t, db, "shipping", state.String(), 3, 30)
 		exec(t, db, `INSERT INTO calls (consumer_id, message_id, step, state, idempotency_key)

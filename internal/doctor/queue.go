@@ -7,34 +7,35 @@ import (
 	"time"
 )
 
-// Broker is what the checks of queues need of a [Management].
+// Broker describes queues. [Management] implements it.
 type Broker interface {
-	// Queue must return [ErrNoQueue] where there is none.
+	// Queue must return [ErrNoQueue] if the queue does not exist.
 	Queue(ctx context.Context, vhost, name string) (Queue, error)
 }
 
 // ErrNoQueue is returned for a queue that does not exist.
 var ErrNoQueue = errors.New("no such queue")
 
-// Queue is what a queue does with its messages, by its arguments and by policies.
+// Queue holds the effective settings of a queue, from its arguments and
+// policies.
 type Queue struct {
 	Name, Type    string        // "classic", "quorum", "stream"
 	TTL           time.Duration // negative: none
 	DeliveryLimit int64         // negative: none
-	ByDefault     bool          // nobody has set the limit
+	ByDefault     bool          // DeliveryLimit is RabbitMQ's default
 	DeadLetters   bool          // it has a dead letter exchange
 }
 
 const (
 	queueCheck = "queue"
 
-	// enoughDeliveries is the least limit that leaves room to find out which
-	// message kills its process.
+	// enoughDeliveries is the lowest delivery limit that lets the inbox
+	// identify a message that crashes its process.
 	enoughDeliveries = 4
 )
 
-// Queues compares how long queues keep messages with what each consumer
-// remembers, and looks whether they drop messages that nobody has handled.
+// Queues compares the TTL of each queue with each consumer's retention, and
+// reports queues that can drop unhandled messages.
 func Queues(ctx context.Context, broker Broker, vhost string, names []string, consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, name := range names {
@@ -44,11 +45,11 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 			findings = append(findings, Finding{
 				Check: queueCheck, Object: name, Level: Problem,
 				Found: fmt.Sprintf("the queue does not exist in vhost %s", vhost),
-				Why:   "a consumer of it does not start", Do: "declare it, or correct its name or -vhost",
+				Why:   "its consumer cannot start", Do: "declare it, or correct its name or -vhost",
 			})
 			continue
 		case err != nil:
-			findings = append(findings, Unasked(queueCheck, name, err, "see whether the management API answers, and whether its user may see the queue"))
+			findings = append(findings, CheckFailed(queueCheck, name, err, "check that the management API is reachable and that its user may read the queue"))
 			continue
 		case q.Type == "stream":
 			findings = append(findings, Finding{
@@ -67,13 +68,13 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 	return findings
 }
 
-// drops tells whether the broker takes messages away that nobody has handled.
+// drops reports the settings that make the broker remove unhandled messages.
 func (q Queue) drops() []Finding {
 	var findings []Finding
 	add := func(level Level, found, why, do string) {
 		findings = append(findings, Finding{Check: queueCheck, Object: q.Name, Level: level, Found: found, Why: why, Do: do})
 	}
-	limit := fmt.Sprintf("a message is delivered again %d times at most", q.DeliveryLimit)
+	limit := fmt.Sprintf("a message is redelivered at most %d times", q.DeliveryLimit)
 	if q.ByDefault {
 		limit += " (RabbitMQ's default)"
 	}
@@ -81,7 +82,7 @@ func (q Queue) drops() []Finding {
 	case q.DeliveryLimit < 0:
 	case !q.DeadLetters:
 		add(Problem, limit+", then it is dropped: there is no dead letter exchange",
-			"a crash delivers all again that the consumer had fetched ahead: healthy messages reach the limit too, and then nobody ever sees them",
+			"a crash redelivers all prefetched messages, so healthy messages also reach the limit and are lost",
 			"set dead-letter-exchange by a policy, or delivery-limit to -1 (RabbitMQ 4 and newer)")
 	default:
 		add(Warning, limit+", then it goes to the dead letter exchange",
@@ -90,16 +91,16 @@ func (q Queue) drops() []Finding {
 	}
 	if q.DeliveryLimit >= 0 && q.DeliveryLimit < enoughDeliveries {
 		add(Warning, limit,
-			"a message that kills its process is found at its third death, and a crash delivers all again that was fetched ahead: with it the healthy ones reach the limit first",
-			fmt.Sprintf("raise delivery-limit to %d at least, better 20", enoughDeliveries))
+			"identifying a message that crashes its process takes three crashes; each redelivers all prefetched messages, so healthy ones reach the limit first",
+			fmt.Sprintf("raise delivery-limit to at least %d, preferably 20", enoughDeliveries))
 	}
 	if q.TTL >= 0 && !q.DeadLetters {
 		add(Warning, fmt.Sprintf("a message that was not handled within %s is dropped: there is no dead letter exchange", span(q.TTL)),
-			"while the consumers are away nobody sees what expires",
-			"set dead-letter-exchange by a policy, unless such messages are worth nothing")
+			"messages that expire while the consumers are stopped are lost",
+			"set dead-letter-exchange by a policy, unless expired messages may be lost")
 	}
 	if len(findings) == 0 {
-		add(OK, "it drops no message at a limit without a trace", "", "")
+		add(OK, "no delivery limit or TTL silently drops messages", "", "")
 	}
 	return findings
 }
@@ -108,7 +109,7 @@ func (q Queue) compare(c Consumer) Finding {
 	return history{
 		check: queueCheck, name: q.Name,
 		holds: q.TTL, what: "the queue keeps messages", lower: "set message-ttl of the queue by a policy, with a dead letter exchange,",
-		endless:   Warning, // nobody lets messages wait for ever on purpose
-		comesBack: "a copy that waits longer than Config.Retention takes effect again: RabbitMQ tells no time of a message, so it cannot be known as too old",
+		unlimited:        Warning, // messages rarely wait in a queue that long
+		redeliveryEffect: "a duplicate that waits longer than Config.Retention takes effect again: RabbitMQ provides no broker timestamp to detect its age",
 	}.compare(c)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/doctor"
 )
 
-// What the broker drops nobody ever sees.
+// A message that the broker drops is lost without a dead letter.
 func TestQueues_Drops(t *testing.T) {
 	t.Parallel()
 
@@ -22,20 +22,20 @@ func TestQueues_Drops(t *testing.T) {
 		want  []doctor.Level
 		found []string
 	}{
-		{name: "Classic", queue: oneQueue{Type: "classic", TTL: -1, DeliveryLimit: -1}, want: []doctor.Level{doctor.OK}, found: []string{"it drops no message"}},
+		{name: "Classic", queue: oneQueue{Type: "classic", TTL: -1, DeliveryLimit: -1}, want: []doctor.Level{doctor.OK}, found: []string{"no delivery limit or TTL silently drops messages"}},
 		{
 			name: "LimitAlone", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 20, ByDefault: true}, want: []doctor.Level{doctor.Problem},
-			found: []string{"delivered again 20 times at most (RabbitMQ's default), then it is dropped: there is no dead letter exchange"},
+			found: []string{"redelivered at most 20 times (RabbitMQ's default), then it is dropped: there is no dead letter exchange"},
 		},
-		{name: "LimitWithDeadLetters", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 20, DeadLetters: true}, want: []doctor.Level{doctor.Warning}, found: []string{"20 times at most, then it goes to the dead letter exchange"}},
-		{name: "LowestLimit", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 4, DeadLetters: true}, want: []doctor.Level{doctor.Warning}, found: []string{"4 times at most, then it goes to the dead letter exchange"}},
+		{name: "LimitWithDeadLetters", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 20, DeadLetters: true}, want: []doctor.Level{doctor.Warning}, found: []string{"at most 20 times, then it goes to the dead letter exchange"}},
+		{name: "LowestLimit", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 4, DeadLetters: true}, want: []doctor.Level{doctor.Warning}, found: []string{"at most 4 times, then it goes to the dead letter exchange"}},
 		{
 			name: "LowLimit", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 3, DeadLetters: true}, want: []doctor.Level{doctor.Warning, doctor.Warning},
-			found: []string{"dead letter exchange", "a message is delivered again 3 times at most"},
+			found: []string{"dead letter exchange", "a message is redelivered at most 3 times"},
 		},
 		{
 			name: "LowLimitAlone", queue: oneQueue{Type: "quorum", TTL: -1, DeliveryLimit: 0}, want: []doctor.Level{doctor.Problem, doctor.Warning},
-			found: []string{"then it is dropped", "again 0 times at most"},
+			found: []string{"then it is dropped", "redelivered at most 0 times"},
 		},
 		{
 			name: "TTLAlone", queue: oneQueue{Type: "classic", TTL: time.Hour, DeliveryLimit: -1}, want: []doctor.Level{doctor.Warning},
@@ -72,11 +72,11 @@ func (q noQueue) Queue(context.Context, string, string) (doctor.Queue, error) {
 func TestQueues_Unreadable(t *testing.T) {
 	t.Parallel()
 
-	findings := doctor.Queues(t.Context(), noQueue{fmt.Errorf("ask: %w", doctor.ErrNoQueue)}, "shop", []string{"a", "b"}, remembering(14*day))
+	findings := doctor.Queues(t.Context(), noQueue{fmt.Errorf("ask: %w", doctor.ErrNoQueue)}, "shop", []string{"a", "b"}, withRetention(14*day))
 	require.Equal(t, []doctor.Level{doctor.Problem, doctor.Problem}, levels(findings))
 	require.Equal(t, "the queue does not exist in vhost shop", findings[0].Found)
 
-	findings = doctor.Queues(t.Context(), noQueue{errors.New("refused")}, "/", []string{"a"}, remembering(14*day))
+	findings = doctor.Queues(t.Context(), noQueue{errors.New("refused")}, "/", []string{"a"}, withRetention(14*day))
 	require.Equal(t, []doctor.Level{doctor.NotChecked}, levels(findings))
 	require.True(t, findings[0].Failed)
 }

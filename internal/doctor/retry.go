@@ -9,22 +9,21 @@ import (
 
 const retryCheck = "retries"
 
-// Retries compares what consumers remember with their own paths by which a message
-// comes again.
+// Retries compares each consumer's retention with the duration of its retries.
 func Retries(consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, c := range consumers {
 		age := c.Settings.RetryMaxAge
 		if c.Retention == 0 || age == 0 {
-			continue // Settings says so
+			continue // reported by Settings
 		}
 		f := Finding{
 			Check: retryCheck, Consumer: c.Name, Level: OK,
-			Found: fmt.Sprintf("%s; the consumer remembers for %s", retryTimes(c.Settings), span(c.Retention)),
+			Found: fmt.Sprintf("%s; the consumer keeps ids for %s", retryTimes(c.Settings), span(c.Retention)),
 		}
 		if c.Retention > 0 && (age < 0 || age >= c.Retention) {
 			f.Level = Problem
-			f.Why = "a copy may come as long as the first one is still being tried, and what came before it must be known until then"
+			f.Why = "duplicates can arrive during the whole retry period, so records must be kept at least that long"
 			f.Do = "raise Config.Retention, or lower the maximum age of retries"
 		}
 		findings = append(findings, f)
@@ -48,10 +47,11 @@ func retryTimes(s dedup.Settings) string {
 	return fmt.Sprintf("%s is a dead letter after at most %s of pauses", text, span((s.RetryLongest + unit - 1).Truncate(unit)))
 }
 
-// DeadLetters compares what consumers remember with how long they keep dead
-// letters that somebody has decided. An open one keeps its record, however old.
+// DeadLetters compares each consumer's retention with that of its resolved and
+// discarded dead letters. An open dead letter always keeps its record.
 //
-// To keep them for ever is a decision; a limit past Retention is an oversight.
+// Keeping them forever counts as deliberate. A finite limit above Retention is
+// probably an oversight.
 func DeadLetters(consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, c := range consumers {
@@ -61,11 +61,11 @@ func DeadLetters(consumers []Consumer) []Finding {
 		}
 		f := Finding{
 			Check: "dead letters", Consumer: c.Name, Level: OK,
-			Found: fmt.Sprintf("decided dead letters are kept for %s, the consumer remembers for %s", span(age), span(c.Retention)),
+			Found: fmt.Sprintf("decided dead letters are kept for %s, the consumer keeps ids for %s", span(age), span(c.Retention)),
 		}
 		if c.Retention > 0 && age > c.Retention {
 			f.Level = Warning
-			f.Why = "a discarded message that is reopened after its record was purged runs, though nobody can tell any more whether a copy of it did"
+			f.Why = "a discarded message that is reopened after its record was purged runs, even if a duplicate already took effect"
 			f.Do = "lower the retention of dead letters to Config.Retention, or look for the effect before you reopen one"
 		}
 		findings = append(findings, f)

@@ -20,8 +20,8 @@ func TestRetries(t *testing.T) {
 	}{
 		{name: "Enough", retention: 14 * day, age: 14*day - 1, want: []doctor.Level{doctor.OK}},
 		{name: "Short", retention: 14 * day, age: 14 * day, want: []doctor.Level{doctor.Problem}},
-		{name: "RetriedForEver", retention: 14 * day, age: -1, want: []doctor.Level{doctor.Problem}},
-		{name: "RememberedForEver", retention: -1, age: -1, want: []doctor.Level{doctor.OK}},
+		{name: "RetriedForever", retention: 14 * day, age: -1, want: []doctor.Level{doctor.Problem}},
+		{name: "RememberedForever", retention: -1, age: -1, want: []doctor.Level{doctor.OK}},
 		{name: "UnknownAge", retention: 14 * day, want: []doctor.Level{}},
 		{name: "UnknownRetention", age: day, want: []doctor.Level{}},
 	}
@@ -46,8 +46,8 @@ func TestDeadLetters(t *testing.T) {
 	}{
 		{name: "Shorter", retention: 14 * day, age: 14 * day, want: []doctor.Level{doctor.OK}},
 		{name: "Longer", retention: 14 * day, age: 90 * day, want: []doctor.Level{doctor.Warning}},
-		{name: "KeptForEver", retention: 14 * day, age: -1, want: []doctor.Level{doctor.OK}},
-		{name: "RememberedForEver", retention: -1, age: 90 * day, want: []doctor.Level{doctor.OK}},
+		{name: "KeptForever", retention: 14 * day, age: -1, want: []doctor.Level{doctor.OK}},
+		{name: "RememberedForever", retention: -1, age: 90 * day, want: []doctor.Level{doctor.OK}},
 		{name: "Unknown", retention: 14 * day, want: []doctor.Level{}},
 	}
 	for _, tt := range tests {

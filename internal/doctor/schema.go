@@ -15,15 +15,15 @@ const (
 	rightsCheck = "rights"
 )
 
-// Schema tells whether this version's programs find the tables they need. Without
-// them there is no sense in the checks of tables.
+// Schema checks that the schema is compatible with this program. If usable is
+// false, the caller must skip the checks that read the tables.
 func Schema(ctx context.Context, db DB, schemaName string) (finding Finding, usable bool) {
 	err := schema.Check(ctx, db, schemaName)
 	if err == nil {
-		return Finding{Check: schemaCheck, Level: OK, Found: fmt.Sprintf("the tables are those of version %d or newer", schema.Version)}, true
+		return Finding{Check: schemaCheck, Level: OK, Found: fmt.Sprintf("the schema is at version %d or newer", schema.Version)}, true
 	}
 	if !errors.Is(err, schema.ErrOutdated) && !errors.Is(err, schema.ErrTooNew) && !errors.Is(err, schema.ErrForbidden) {
-		return Unread(schemaCheck, "", err), false
+		return QueryFailed(schemaCheck, "", err), false
 	}
 	return Finding{
 		Check: schemaCheck, Level: Problem, Found: err.Error(),
@@ -31,36 +31,36 @@ func Schema(ctx context.Context, db DB, schemaName string) (finding Finding, usa
 	}, false
 }
 
-// Rights tells which parts the role may play that looks: to look from the
-// application's role is to know that the application may.
+// Rights reports which privilege sets the connected role has. Only a connection
+// with the application's role can verify the application's privileges.
 func Rights(ctx context.Context, db DB, schemaName string) Finding {
 	f := Finding{Check: rightsCheck, Level: OK}
-	var may []string
+	var granted []string
 	lacks := map[schema.Role]error{}
 	for _, part := range []schema.Role{schema.Application, schema.Relay, schema.Operator} {
 		err := schema.CheckAccess(ctx, db, schemaName, part)
 		if err == nil {
-			may = append(may, string(part))
+			granted = append(granted, string(part))
 			continue
 		}
 		if !errors.Is(err, schema.ErrForbidden) {
-			return Unread(rightsCheck, "", err)
+			return QueryFailed(rightsCheck, "", err)
 		}
 		lacks[part] = err
 	}
-	f.Found = "this role may play " + strings.Join(may, ", ")
+	f.Found = "this role has the privileges of " + strings.Join(granted, ", ")
 	switch {
-	case slices.Contains(may, string(schema.Application)):
-	case len(may) > 0:
+	case slices.Contains(granted, string(schema.Application)):
+	case len(granted) > 0:
 		f.Level = NotChecked
-		f.Found += " and not application"
-		f.Why = "whether the application's role has its rights cannot be seen from here"
-		f.Do = "look with the application's connection string too"
+		f.Found += " but not of application"
+		f.Why = "the application's privileges cannot be checked with this role"
+		f.Do = "run semel doctor with the application's connection string too"
 	default:
 		f.Level = Problem
 		f.Found = lacks[schema.Application].Error()
 		f.Why = "a program with this role does not start"
-		f.Do = "run what semel migrate grants prints"
+		f.Do = "apply the output of semel migrate grants"
 	}
 	return f
 }

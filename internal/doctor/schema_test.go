@@ -26,15 +26,15 @@ func TestSchema(t *testing.T) {
 	require.Equal(t, doctor.Problem, f.Level)
 	require.Contains(t, f.Found, "run `semel migrate up")
 
-	_, nobody := role(t, db, "")
-	f, usable = doctor.Schema(t.Context(), nobody, db.Schema)
+	_, unprivileged := role(t, db, "")
+	f, usable = doctor.Schema(t.Context(), unprivileged, db.Schema)
 	require.False(t, usable)
 	require.Equal(t, doctor.Problem, f.Level)
 
 	require.NoError(t, conn.Close(t.Context()))
 	f, usable = doctor.Schema(t.Context(), conn, db.Schema)
 	require.False(t, usable)
-	require.Equal(t, doctor.NotChecked, f.Level, "that says nothing about the tables")
+	require.Equal(t, doctor.NotChecked, f.Level, "a connection error is not a schema problem")
 	require.True(t, f.Failed)
 }
 
@@ -47,9 +47,9 @@ func TestRights(t *testing.T) {
 		want  doctor.Level
 		found string
 	}{
-		{name: "Application", parts: []schema.Role{schema.Application}, want: doctor.OK, found: "this role may play application"},
-		{name: "Both", parts: []schema.Role{schema.Application, schema.Relay}, want: doctor.OK, found: "this role may play application, relay"},
-		{name: "Operator", parts: []schema.Role{schema.Operator}, want: doctor.NotChecked, found: "this role may play operator and not application"},
+		{name: "Application", parts: []schema.Role{schema.Application}, want: doctor.OK, found: "this role has the privileges of application"},
+		{name: "Both", parts: []schema.Role{schema.Application, schema.Relay}, want: doctor.OK, found: "this role has the privileges of application, relay"},
+		{name: "Operator", parts: []schema.Role{schema.Operator}, want: doctor.NotChecked, found: "this role has the privileges of operator but not of application"},
 		{name: "Nothing", want: doctor.Problem, found: "GRANT "},
 	}
 	for _, tt := range tests {

@@ -2,50 +2,44 @@ package doctor
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/sqlfiles"
 )
 
-//go:embed queries/server.sql
-var serverSQL string
-
-//go:embed queries/commit_settings.sql
-var commitSettingsSQL string
-
-//go:embed queries/vacuum_off.sql
-var vacuumOffSQL string
-
-// Server is what of a server and a session the promise depends on.
+// Server holds the server and session settings that the guarantee depends on.
 type Server struct {
-	Role              string // that asks
+	Role              string // the session user
 	SynchronousCommit string
 	Fsync             bool
 	FullPageWrites    bool
 	Autovacuum        bool
 
-	// Connections are how many the server has for ordinary roles; of them the
-	// role and the database may have so many. Negative: all.
+	// Connections is the server's limit for ordinary roles. RoleConnections and
+	// DatabaseConnections are further limits; negative means none.
 	Connections         int
 	RoleConnections     int
 	DatabaseConnections int
 
-	// CommitOff are the commands that have switched synchronous_commit off for
-	// who may run a consumer. VacuumOff are our tables that nobody vacuums.
+	// CommitOff lists the ALTER commands that disabled synchronous_commit for
+	// roles that may run a consumer. VacuumOff lists Semel's tables with
+	// autovacuum disabled.
 	CommitOff, VacuumOff []string
 }
 
-// ReadServer looks at a server with the tables in a schema.
+// ReadServer reads the settings of the server and of the tables in a schema.
 func ReadServer(ctx context.Context, db DB, schemaName string) (Server, error) {
+	sql := sqlfiles.Load(queryFiles, schemaName)
 	var s Server
-	err := db.QueryRow(ctx, serverSQL).Scan(&s.Role, &s.SynchronousCommit, &s.Fsync, &s.FullPageWrites, &s.Autovacuum,
+	err := db.QueryRow(ctx, sql("server")).Scan(&s.Role, &s.SynchronousCommit, &s.Fsync, &s.FullPageWrites, &s.Autovacuum,
 		&s.Connections, &s.RoleConnections, &s.DatabaseConnections)
 	if err == nil {
-		s.CommitOff, err = texts(ctx, db, commitSettingsSQL, schemaName)
+		s.CommitOff, err = texts(ctx, db, sql("commit_settings"), schemaName)
 	}
 	if err == nil {
-		s.VacuumOff, err = texts(ctx, db, vacuumOffSQL, schemaName)
+		s.VacuumOff, err = texts(ctx, db, sql("vacuum_off"), schemaName)
 	}
 	if err != nil {
 		return Server{}, fmt.Errorf("read the settings of the server: %w", err)
@@ -66,13 +60,13 @@ const (
 	vacuumCheck     = "vacuum"
 )
 
-// Durability tells whether what is committed stays.
+// Durability reports settings that can lose committed transactions.
 func (s Server) Durability() []Finding {
 	var findings []Finding
 	add := func(level Level, found, why, do string) {
 		findings = append(findings, Finding{Check: durabilityCheck, Level: level, Found: found, Why: why, Do: do})
 	}
-	const lost = "a crash of the server loses what was committed in the last moments, and its messages are acknowledged by then"
+	const lost = "a server crash loses the latest commits, whose messages are already acknowledged"
 	if s.SynchronousCommit == "off" {
 		add(Problem, "synchronous_commit is off on this connection", lost, fmt.Sprintf("ALTER ROLE %s SET synchronous_commit = on, or take it out of the connection string", pgx.Identifier{s.Role}.Sanitize()))
 	}
@@ -80,24 +74,24 @@ func (s Server) Durability() []Finding {
 		add(Problem, command+" has set synchronous_commit to off", lost, command+" RESET synchronous_commit")
 	}
 	if !s.Fsync {
-		add(Problem, "fsync is off", "a crash of the machine can lose everything, not only the last moments", "set fsync = on in postgresql.conf")
+		add(Problem, "fsync is off", "a machine crash can corrupt the whole database", "set fsync = on in postgresql.conf")
 	}
 	if !s.FullPageWrites {
-		add(Warning, "full_page_writes is off", "a page that a crash has half written stays broken, unless the file system writes it whole", "set full_page_writes = on in postgresql.conf")
+		add(Warning, "full_page_writes is off", "a crash can leave a torn page, unless the file system writes pages atomically", "set full_page_writes = on in postgresql.conf")
 	}
 	if len(findings) == 0 {
-		add(OK, "what is committed is on the server's disk", "", "")
+		add(OK, "commits are flushed to the server's disk", "", "")
 	}
 	return findings
 }
 
-// Vacuum tells whether dead rows are cleared away.
+// Vacuum reports disabled autovacuum.
 func (s Server) Vacuum() []Finding {
 	var findings []Finding
 	add := func(table, found, do string) {
 		findings = append(findings, Finding{
 			Check: vacuumCheck, Object: table, Level: Warning, Found: found,
-			Why: "what was purged or published stays on disk, and each look at a queue reads past it", Do: do,
+			Why: "dead rows of purged records and published events stay on disk and slow down every poll", Do: do,
 		})
 	}
 	if !s.Autovacuum {
@@ -107,7 +101,7 @@ func (s Server) Vacuum() []Finding {
 		add(table, "autovacuum_enabled is off", "ALTER TABLE "+table+" RESET (autovacuum_enabled)")
 	}
 	if len(findings) == 0 {
-		return []Finding{{Check: vacuumCheck, Level: OK, Found: "the tables are vacuumed by themselves"}}
+		return []Finding{{Check: vacuumCheck, Level: OK, Found: "autovacuum is on for all tables"}}
 	}
 	return findings
 }

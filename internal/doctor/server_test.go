@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// role makes a database role with the rights of some parts, and returns its name
-// and a connection as that role.
+// role creates a database role with the given privilege sets, and returns its
+// name and a connection.
 func role(t *testing.T, db *pgtest.DB, options string, parts ...schema.Role) (name string, conn *pgx.Conn) {
 	t.Helper()
 	name = "semel_test_" + strings.ToLower(rand.Text()[:16])
@@ -71,8 +71,8 @@ func TestReadServer(t *testing.T) {
 	require.Empty(t, server.VacuumOff)
 }
 
-// A commit that can be lost is found where it is set: on the connection, for the
-// role of an application, for it in this database. What others set is theirs.
+// Asynchronous commit is detected on the connection, on an application role,
+// and on that role in this database. Other roles are ignored.
 func TestReadServer_SynchronousCommit(t *testing.T) {
 	t.Parallel()
 
@@ -106,8 +106,8 @@ func TestReadServer_SynchronousCommit(t *testing.T) {
 	require.Contains(t, findings[0].Found, "on this connection")
 }
 
-// A setting for the whole database is everybody's. A superuser's is that of a
-// person, unless it is who looks.
+// A database-wide setting is reported. A superuser's setting is ignored unless
+// that is the session user.
 func TestReadServer_SynchronousCommitOfOthers(t *testing.T) {
 	t.Parallel()
 
@@ -120,9 +120,9 @@ func TestReadServer_SynchronousCommitOfOthers(t *testing.T) {
 	require.NoError(t, err)
 	before := server.CommitOff
 
-	tx, err := db.Pool.Begin(t.Context()) // nobody else sees this
+	tx, err := db.Pool.Begin(t.Context()) // hides the changes from other tests
 	require.NoError(t, err)
-	defer tx.Rollback(t.Context()) //nolint:errcheck // that is the point
+	defer tx.Rollback(t.Context()) //nolint:errcheck // discards the changes
 	_, err = tx.Exec(t.Context(), `ALTER DATABASE `+database+` SET synchronous_commit = off`)
 	require.NoError(t, err)
 	if super {

@@ -11,14 +11,14 @@ const (
 	day = 24 * time.Hour
 
 	// patience is how long a test waits for a state.
-	patience = time.Minute
+	deadline = time.Minute
 	tick     = 10 * time.Millisecond
 )
 
-// shipping is a consumer that has noted all its settings.
+// shipping returns a consumer with recorded settings.
 func shipping() doctor.Consumer {
 	return doctor.Consumer{
-		Name: "shipping", Noted: true, Retention: 14 * day,
+		Name: "shipping", Recorded: true, Retention: 14 * day,
 		Settings: dedup.Settings{
 			Workers: 8, PoolSize: 10, Retention: 14 * day, TooOld: "dead_letter",
 			RetryMaxAge: day, DeadLetterRetention: -1,
@@ -26,14 +26,14 @@ func shipping() doctor.Consumer {
 	}
 }
 
-// remembering is shipping with another retention.
-func remembering(retention time.Duration) []doctor.Consumer {
+// withRetention is shipping with another retention.
+func withRetention(retention time.Duration) []doctor.Consumer {
 	c := shipping()
 	c.Retention = retention
 	return []doctor.Consumer{c}
 }
 
-// levels are those of findings, in their order.
+// levels returns the level of each finding.
 func levels(findings []doctor.Finding) []doctor.Level {
 	all := make([]doctor.Level, 0, len(findings))
 	for _, f := range findings {

@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// day is how people count what is kept.
 const day = 24 * time.Hour
 
-// span is a duration for a person, exactly: a difference of a minute may be what
-// is wrong. Negative is for ever.
+// span formats d without rounding, because a small difference may cause the
+// finding. A negative d means forever.
 func span(d time.Duration) string {
 	if d < 0 {
-		return "ever"
+		return "an unlimited time"
 	}
 	days, rest := d/day, d%day
 	if days < 2 {

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/groupowner"
 )
 
-// Kafka is what the checks of topics need of a [kadm.Client].
+// Kafka is the subset of [kadm.Client] that the topic checks use.
 type Kafka interface {
 	DescribeTopicConfigs(ctx context.Context, topics ...string) (kadm.ResourceConfigs, error)
 	FetchOffsets(ctx context.Context, group string) (kadm.OffsetResponses, error)
@@ -24,8 +24,7 @@ type Kafka interface {
 
 const topicCheck = "topic"
 
-// Topics compares how long topics keep records with what each consumer
-// remembers.
+// Topics compares the retention of each topic with that of each consumer.
 func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, name := range topics {
@@ -33,12 +32,12 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []Consu
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			findings = append(findings, Finding{
 				Check: topicCheck, Object: name, Level: Problem,
-				Found: "the topic does not exist", Why: "a consumer waits for it", Do: "make it, or correct its name",
+				Found: "the topic does not exist", Why: "a consumer waits for it", Do: "create it, or correct its name",
 			})
 			continue
 		}
 		if err != nil {
-			findings = append(findings, Unasked(topicCheck, name, err, "see whether the brokers answer, and grant DESCRIBE_CONFIGS on the topic"))
+			findings = append(findings, CheckFailed(topicCheck, name, err, "check that the brokers are reachable, and grant DESCRIBE_CONFIGS on the topic"))
 			continue
 		}
 		for _, c := range consumers {
@@ -48,8 +47,8 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []Consu
 	return findings
 }
 
-// GroupTopics compares, for each consumer, the topics that its group has read. The
-// group has the name of the consumer, unless another one is given.
+// GroupTopics runs [Topics] on the topics that each consumer's group has read.
+// An empty group means the name of the consumer.
 func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Consumer) []Finding {
 	var findings []Finding
 	for i, c := range consumers {
@@ -59,8 +58,8 @@ func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Con
 		}
 		offsets, err := kafka.FetchOffsets(ctx, name)
 		if err != nil {
-			findings = append(findings, Unasked("group", name, fmt.Errorf("ask which topics the group reads: %w", err),
-				"see whether the brokers answer, and grant DESCRIBE on the group; or name the topics with -topics"))
+			findings = append(findings, CheckFailed("group", name, fmt.Errorf("ask which topics the group reads: %w", err),
+				"check that the brokers are reachable, and grant DESCRIBE on the group; or name the topics with -topics"))
 			continue
 		}
 		var topics []string
@@ -75,7 +74,7 @@ func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Con
 			findings = append(findings, Finding{
 				Check: "group", Object: name, Level: NotChecked,
 				Found: "the group has committed no offsets, so its topics are not known",
-				Why:   "a topic may keep records for longer than consumer " + c.Name + " remembers",
+				Why:   "a topic may keep records for longer than consumer " + c.Name + " keeps ids",
 				Do:    "name the topics with -topics, or the group of consumer " + c.Name + " with -consumer and -group",
 			})
 		}
@@ -100,12 +99,12 @@ func sharedGroup(group string, topics []string, offsets kadm.OffsetResponses) []
 	return findings
 }
 
-// topic is how long a topic keeps what is in it.
+// topic holds the retention settings of a topic.
 type topic struct {
 	name      string
 	retention time.Duration // forever, or how long
-	bytes     int64         // of a partition that are kept; negative: all
-	segment   time.Duration // how long a segment may take to fill: its oldest record waits for its youngest
+	bytes     int64         // kept per partition; negative: unlimited
+	segment   time.Duration // segment.ms; a segment is deleted only when its newest record expires
 	compacts  bool          // and never deletes
 }
 
@@ -149,8 +148,9 @@ func milliseconds(text string) (time.Duration, error) {
 	return ofMilliseconds(n), err
 }
 
-// ofMilliseconds is a time of a broker's, in which -1 is for ever. So is what no
-// clock will see; half of what there is leaves room to add two of them.
+// ofMilliseconds converts a broker setting. Negative values mean forever. So do
+// values above half the range of Duration, so that a sum of two cannot
+// overflow.
 func ofMilliseconds(n int64) time.Duration {
 	if n < 0 || n > math.MaxInt64/int64(time.Millisecond)/2 {
 		return forever
@@ -162,14 +162,14 @@ func (t topic) compare(c Consumer) Finding {
 	h := history{
 		check: topicCheck, name: t.name,
 		holds: t.retention, what: "the topic keeps records", lower: "lower retention.ms of the topic",
-		endless: Problem, comesBack: comesBack(c),
+		unlimited: Problem, redeliveryEffect: redeliveryEffect(c),
 	}
 	switch {
 	case t.compacts:
 		h.holds, h.what, h.lower = forever, "the topic is compacted and keeps records", "add delete to its cleanup.policy and set retention.ms"
 	case t.retention < 0 && t.bytes >= 0:
-		h.what = fmt.Sprintf("the topic keeps %d bytes of a partition, however old, and a quiet one", t.bytes)
-		h.lower, h.endless = "set retention.ms of the topic", Warning
+		h.what = fmt.Sprintf("the topic keeps %d bytes per partition, so a quiet partition keeps records", t.bytes)
+		h.lower, h.unlimited = "set retention.ms of the topic", Warning
 	case t.retention < 0:
 		h.lower = "set retention.ms of the topic"
 	}
@@ -179,9 +179,9 @@ func (t topic) compare(c Consumer) Finding {
 			oldest = forever
 		}
 		f.Level = Warning
-		f.Found = fmt.Sprintf("the topic keeps records for %s, and those of a quiet partition for %s: a segment, which takes up to %s, is deleted as a whole; the consumer remembers for %s",
+		f.Found = fmt.Sprintf("the topic keeps records for %s, and those of a quiet partition for %s: a segment, which takes up to %s, is deleted as a whole; the consumer keeps ids for %s",
 			span(t.retention), span(oldest), span(t.segment), span(c.Retention))
-		f.Why = h.comesBack
+		f.Why = h.redeliveryEffect
 		f.Do = "lower segment.ms of the topic"
 		if oldest >= 0 {
 			f.Do = fmt.Sprintf("raise Config.Retention to %s or more, or lower segment.ms of the topic", span(oldest+margin))
@@ -190,15 +190,15 @@ func (t topic) compare(c Consumer) Finding {
 	return f
 }
 
-// comesBack is what becomes of a record that is read again when its id is
-// forgotten: a group was set back, or its offsets were lost.
-func comesBack(c Consumer) string {
-	const again = "a group that is set back, or that has lost its offsets, gets records again whose ids were purged: "
+// redeliveryEffect describes the effect of reading a record again after its id
+// was purged.
+func redeliveryEffect(c Consumer) string {
+	const again = "a group whose offsets are reset or lost rereads records whose ids were purged: "
 	switch c.Settings.TooOld {
 	case "run":
 		return again + "they take effect a second time (TooOld is run)"
 	case "dead_letter":
-		return again + "they become dead letters, reason too_old, and a person must find out what was handled"
+		return again + "they become dead letters, reason too_old, and an operator must determine which were handled"
 	}
 	return again + "at best they become dead letters, reason too_old"
 }

@@ -55,11 +55,11 @@ func TestTopics(t *testing.T) {
 	}{
 		{
 			name: "Enough", configs: []string{"retention.ms=" + sevenDays}, retention: 14 * day, want: doctor.OK,
-			found: "the topic keeps records for 7d, the consumer remembers for 14d",
+			found: "the topic keeps records for 7d, the consumer keeps ids for 14d",
 		},
 		{
 			name: "TooShort", configs: []string{"retention.ms=" + thirtyDays}, retention: 14 * day, want: doctor.Problem,
-			found: "the topic keeps records for 30d, the consumer remembers for 14d",
+			found: "the topic keeps records for 30d, the consumer keeps ids for 14d",
 			do:    "raise Config.Retention to 31d or more, or lower retention.ms of the topic to at most 13d",
 		},
 		{
@@ -69,32 +69,32 @@ func TestTopics(t *testing.T) {
 		},
 		{
 			name: "EndlessSegment", configs: []string{"retention.ms=" + sevenDays, "segment.ms=9223372036854775807"}, retention: 10 * day, want: doctor.Warning,
-			found: "and those of a quiet partition for ever", do: "lower segment.ms",
+			found: "and those of a quiet partition for an unlimited time", do: "lower segment.ms",
 		},
 		{
-			name: "ForEver", configs: []string{"retention.ms=-1"}, retention: 14 * day, want: doctor.Problem,
-			found: "the topic keeps records for ever, the consumer remembers for 14d",
+			name: "Forever", configs: []string{"retention.ms=-1"}, retention: 14 * day, want: doctor.Problem,
+			found: "the topic keeps records for an unlimited time, the consumer keeps ids for 14d",
 			do:    "set Config.Retention to inbox.KeepForever, or set retention.ms of the topic to at most 13d",
 		},
 		{
-			name: "AsGoodAsForEver", configs: []string{"retention.ms=9223372036854775807"}, retention: 14 * day, want: doctor.Problem,
-			found: "the topic keeps records for ever",
+			name: "PracticallyForever", configs: []string{"retention.ms=9223372036854775807"}, retention: 14 * day, want: doctor.Problem,
+			found: "the topic keeps records for an unlimited time",
 		},
 		{
 			name: "BySize", configs: []string{"retention.ms=-1", "retention.bytes=1000000"}, retention: 14 * day, want: doctor.Warning,
-			found: "the topic keeps 1000000 bytes of a partition, however old", do: "set retention.ms of the topic",
+			found: "the topic keeps 1000000 bytes per partition, so a quiet partition", do: "set retention.ms of the topic",
 		},
 		{
 			name: "Compacted", configs: []string{"cleanup.policy=compact", "retention.ms=" + hour}, retention: 14 * day, want: doctor.Problem,
-			found: "the topic is compacted and keeps records for ever", do: "add delete to its cleanup.policy",
+			found: "the topic is compacted and keeps records for an unlimited time", do: "add delete to its cleanup.policy",
 		},
 		{
 			name: "CompactedAndDeleted", configs: []string{"cleanup.policy=compact,delete", "retention.ms=" + hour, "segment.ms=" + hour}, retention: 14 * day,
 			want: doctor.OK, found: "the topic keeps records for 1h",
 		},
 		{
-			name: "CompactedAndRememberedForEver", configs: []string{"cleanup.policy=compact"}, retention: -1, want: doctor.OK,
-			found: "for ever, the consumer remembers for ever",
+			name: "CompactedAndRememberedForever", configs: []string{"cleanup.policy=compact"}, retention: -1, want: doctor.OK,
+			found: "for an unlimited time, the consumer keeps ids for an unlimited time",
 		},
 	}
 	for _, tt := range tests {
@@ -103,7 +103,7 @@ func TestTopics(t *testing.T) {
 
 			name := b.topic(t, tt.configs...)
 
-			findings := doctor.Topics(t.Context(), b.admin, []string{name}, remembering(tt.retention))
+			findings := doctor.Topics(t.Context(), b.admin, []string{name}, withRetention(tt.retention))
 
 			require.Len(t, findings, 1)
 			f := findings[0]
@@ -121,14 +121,14 @@ func TestTopics(t *testing.T) {
 	}
 }
 
-// What becomes of a record that is read again is up to the consumer.
+// The reported consequence depends on the consumer's TooOld setting.
 func TestTopics_TooOld(t *testing.T) {
 	t.Parallel()
 
 	b := setupKafka(t)
 	name := b.topic(t, "retention.ms=-1")
 	for policy, want := range map[string]string{"run": "they take effect a second time", "dead_letter": "they become dead letters", "": "at best they become dead letters"} {
-		consumers := remembering(14 * day)
+		consumers := withRetention(14 * day)
 		consumers[0].Settings.TooOld = policy
 		findings := doctor.Topics(t.Context(), b.admin, []string{name}, consumers)
 		require.Contains(t, findings[0].Why, want, policy)
@@ -139,9 +139,9 @@ func TestTopics_Missing(t *testing.T) {
 	t.Parallel()
 
 	b := setupKafka(t)
-	findings := doctor.Topics(t.Context(), b.admin, []string{"semel-test-missing", b.topic(t)}, remembering(-1))
+	findings := doctor.Topics(t.Context(), b.admin, []string{"semel-test-missing", b.topic(t)}, withRetention(-1))
 
-	require.Equal(t, []doctor.Level{doctor.Problem, doctor.OK}, levels(findings), "the others are looked at")
+	require.Equal(t, []doctor.Level{doctor.Problem, doctor.OK}, levels(findings), "the other topics are still checked")
 	require.Equal(t, "the topic does not exist", findings[0].Found)
 }
 
@@ -167,36 +167,36 @@ func TestGroupTopics(t *testing.T) {
 	require.False(t, findings[1].Failed)
 
 	findings = doctor.GroupTopics(t.Context(), b.admin, "shipping"+suffix, consumers)
-	require.Equal(t, []doctor.Level{doctor.Problem, doctor.Problem}, levels(findings), "the group that is named is that of each")
+	require.Equal(t, []doctor.Level{doctor.Problem, doctor.Problem}, levels(findings), "an explicit group applies to every consumer")
 	require.Equal(t, "billing"+suffix, findings[1].Consumer)
 }
 
-// silentKafka answers with an error, or without a value.
-type silentKafka struct{ err error }
+// failingKafka answers with an error, or without a value.
+type failingKafka struct{ err error }
 
-func (k silentKafka) DescribeTopicConfigs(_ context.Context, topics ...string) (kadm.ResourceConfigs, error) {
+func (k failingKafka) DescribeTopicConfigs(_ context.Context, topics ...string) (kadm.ResourceConfigs, error) {
 	return kadm.ResourceConfigs{{Name: topics[0]}}, k.err
 }
 
-func (k silentKafka) FetchOffsets(context.Context, string) (kadm.OffsetResponses, error) {
+func (k failingKafka) FetchOffsets(context.Context, string) (kadm.OffsetResponses, error) {
 	return nil, k.err
 }
 
-// What was asked for and cannot be looked at is no success.
+// A requested check that cannot run is marked as failed.
 func TestTopics_Unreadable(t *testing.T) {
 	t.Parallel()
 
 	errRefused := errors.New("refused")
 	for _, findings := range [][]doctor.Finding{
-		doctor.Topics(t.Context(), silentKafka{errRefused}, []string{"payments"}, remembering(14*day)),
-		doctor.GroupTopics(t.Context(), silentKafka{errRefused}, "", remembering(14*day)),
+		doctor.Topics(t.Context(), failingKafka{errRefused}, []string{"payments"}, withRetention(14*day)),
+		doctor.GroupTopics(t.Context(), failingKafka{errRefused}, "", withRetention(14*day)),
 	} {
 		require.Len(t, findings, 1)
 		require.Equal(t, doctor.NotChecked, findings[0].Level)
 		require.True(t, findings[0].Failed)
 		require.Contains(t, findings[0].Found, "refused")
 	}
-	findings := doctor.Topics(t.Context(), silentKafka{}, []string{"payments"}, remembering(14*day))
+	findings := doctor.Topics(t.Context(), failingKafka{}, []string{"payments"}, withRetention(14*day))
 	require.True(t, findings[0].Failed)
 	require.Contains(t, findings[0].Found, "read retention.ms of the topic")
 }

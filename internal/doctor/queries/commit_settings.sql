@@ -1,6 +1,6 @@
--- Where synchronous_commit is off for roles that may write down in schema $1 what
--- was handled, or for all roles. Superusers may do everything: of them only the one
--- that asks is meant.
+-- Finds settings that disable synchronous_commit for all roles, or for a role
+-- that may insert into processed_messages in schema $1. Superusers have every
+-- privilege, so only the session user counts among them.
 -- Locks: nothing. Reads the catalog only.
 SELECT
     CASE WHEN s.setrole = 0 THEN 'ALTER DATABASE ' || quote_ident(d.datname)

@@ -1,6 +1,6 @@
--- What of the server and the session the promise and the pools depend on. Limits of
--- connections are -1 where there is none; reserved_connections is there from
--- PostgreSQL 16 on.
+-- Reads the server and session settings for the durability, vacuum and pool
+-- checks. A connection limit of -1 means none. reserved_connections exists
+-- since PostgreSQL 16.
 -- Locks: nothing. Reads the catalog only.
 SELECT
     session_user,

@@ -1,4 +1,4 @@
--- The tables of schema $1 that are not vacuumed by themselves.
+-- Lists the tables of schema $1 that have autovacuum disabled.
 -- Locks: nothing. Reads the catalog only.
 SELECT c.relname::text
 FROM pg_catalog.pg_class AS c

@@ -16,38 +16,38 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// connectTimeout applies where the connection string says nothing.
+// connectTimeout applies if the connection string sets none.
 const connectTimeout = 10 * time.Second
 
-// call is one command with its command line.
-type call struct {
+// invocation is one command with its command line.
+type invocation struct {
 	cmd    command
 	path   string
 	args   []string
 	stdout io.Writer
-	stderr io.Writer // for what a command tells while it works
+	stderr io.Writer // for progress and logs
 
 	flags    *flag.FlagSet
 	schema   string
 	database string
 }
 
-// newCall returns a call with the flag that all commands have. A command adds
-// its own and then calls parse.
-func newCall(cmd command, path string, args []string, stdout, stderr io.Writer) *call {
-	c := &call{cmd: cmd, path: path, args: args, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError)}
+// newInvocation registers the flag that all commands share. A command adds its
+// own flags and then calls parse.
+func newInvocation(cmd command, path string, args []string, stdout, stderr io.Writer) *invocation {
+	c := &invocation{cmd: cmd, path: path, args: args, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError)}
 	c.flags.SetOutput(io.Discard)
 	c.flags.StringVar(&c.schema, "schema", schema.Default, "`name` of the schema that holds the tables")
 	return c
 }
 
-// needsDatabase adds the flag of the commands that talk to one.
-func (c *call) needsDatabase() {
+// needsDatabase adds the -database flag.
+func (c *invocation) needsDatabase() {
 	c.flags.StringVar(&c.database, "database", "", "connection `string` of the database (default $DATABASE_URL)")
 }
 
-// parse reads the command line; flags may stand before and after arguments.
-func (c *call) parse() (arguments []string, err error) {
+// parse reads the command line. Flags may precede or follow arguments.
+func (c *invocation) parse() (arguments []string, err error) {
 	for args := c.args; ; args = c.flags.Args()[1:] {
 		if err := c.flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 			c.help()
@@ -67,7 +67,7 @@ func (c *call) parse() (arguments []string, err error) {
 }
 
 // parseNoArguments is for commands that have only flags.
-func (c *call) parseNoArguments() error {
+func (c *invocation) parseNoArguments() error {
 	arguments, err := c.parse()
 	if err == nil && len(arguments) > 0 {
 		err = c.usage("%s takes no argument, but got %q", c.path, masked(arguments[0]))
@@ -75,8 +75,8 @@ func (c *call) parseNoArguments() error {
 	return err
 }
 
-// masked is an argument that is shown though nobody knows what it is: not if it
-// could hold a password.
+// masked truncates an argument that could contain a password, for use in
+// errors.
 func masked(argument string) string {
 	if scheme, _, isURL := strings.Cut(argument, "://"); isURL {
 		return scheme + "://..."
@@ -87,7 +87,7 @@ func masked(argument string) string {
 	return argument
 }
 
-func (c *call) help() {
+func (c *invocation) help() {
 	fmt.Fprintf(c.stdout, "%s\n\nUsage: %s%s\n\n", c.cmd.summary, c.path, c.cmd.synopsis)
 	c.flags.SetOutput(c.stdout)
 	c.flags.PrintDefaults()
@@ -96,12 +96,12 @@ func (c *call) help() {
 	}
 }
 
-func (c *call) usage(format string, args ...any) error {
+func (c *invocation) usage(format string, args ...any) error {
 	return &usageError{c.path, fmt.Sprintf(format, args...)}
 }
 
-// dsn returns the connection string, and where it is from.
-func (c *call) dsn() (from, dsn string, err error) {
+// dsn returns the source of the connection string and the string itself.
+func (c *invocation) dsn() (from, dsn string, err error) {
 	from, dsn = "-database", c.database
 	if dsn == "" {
 		from, dsn = "$DATABASE_URL", os.Getenv("DATABASE_URL")
@@ -112,8 +112,8 @@ func (c *call) dsn() (from, dsn string, err error) {
 	return from, dsn, err
 }
 
-// config reads the connection string. It may be that of an application's pool.
-func (c *call) config() (config *pgx.ConnConfig, from string, err error) {
+// config parses the connection string. It accepts pgxpool parameters too.
+func (c *invocation) config() (config *pgx.ConnConfig, from string, err error) {
 	from, dsn, err := c.dsn()
 	if err != nil {
 		return nil, from, err
@@ -125,12 +125,12 @@ func (c *call) config() (config *pgx.ConnConfig, from string, err error) {
 	return pool.ConnConfig, from, nil
 }
 
-func (c *call) unreadable(from string) error {
+func (c *invocation) unreadable(from string) error {
 	return c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows", from)
 }
 
-// prepare sets what the connection string leaves open.
-func prepare(config *pgx.ConnConfig) {
+// applyConnDefaults fills in the settings that the connection string omits.
+func applyConnDefaults(config *pgx.ConnConfig) {
 	if config.ConnectTimeout == 0 {
 		config.ConnectTimeout = connectTimeout
 	}
@@ -138,18 +138,18 @@ func prepare(config *pgx.ConnConfig) {
 		config.RuntimeParams["application_name"] = "semel"
 	}
 	if config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // as good for a few statements, and a pooler loses none
+		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // safe behind a pooler, and fast enough here
 	}
 }
 
-// connect opens the database. No error of it shows the connection string,
-// which holds a password.
-func (c *call) connect(ctx context.Context) (*pgx.Conn, error) {
+// connect opens a connection. Its errors omit the connection string, which may
+// contain a password.
+func (c *invocation) connect(ctx context.Context) (*pgx.Conn, error) {
 	config, from, err := c.config()
 	if err != nil {
 		return nil, err
 	}
-	prepare(config)
+	applyConnDefaults(config)
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, unreachable(config, from, err)
@@ -160,13 +160,13 @@ func (c *call) connect(ctx context.Context) (*pgx.Conn, error) {
 func unreachable(config *pgx.ConnConfig, from string, err error) error {
 	cause := err
 	if inner := errors.Unwrap(err); inner != nil {
-		cause = inner // without the driver's own preface
+		cause = inner // drop the driver's prefix
 	}
 	return fmt.Errorf("connect to database %q on %s:%d as %q (from %s): %w", config.Database, config.Host, config.Port, config.User, from, cause)
 }
 
 // withDatabase runs do on a connection.
-func (c *call) withDatabase(ctx context.Context, do func(conn *pgx.Conn) error) error {
+func (c *invocation) withDatabase(ctx context.Context, do func(conn *pgx.Conn) error) error {
 	conn, err := c.connect(ctx)
 	if err != nil {
 		return err
@@ -174,7 +174,7 @@ func (c *call) withDatabase(ctx context.Context, do func(conn *pgx.Conn) error) 
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = conn.Close(ctx) // the result is out already
+		_ = conn.Close(ctx) // the result is already printed
 	}()
 	return do(conn)
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
-// byFlag adds the flag that says who decides.
-func (c *call) byFlag() *string {
-	return c.flags.String("by", "", "`name` of who decides, to be noted (default: your login and this host)")
+func (c *invocation) byFlag() *string {
+	return c.flags.String("by", "", "operator `name` to record with the decision (default your login and this host)")
 }
 
-// who is the name that is noted for a decision.
-func (c *call) who(by string) (string, error) {
+// operatorName validates -by and returns the name to record with a decision.
+func (c *invocation) operatorName(by string) (string, error) {
 	if by == "" {
 		return login(), nil
 	}
@@ -23,7 +22,7 @@ func (c *call) who(by string) (string, error) {
 	return by, nil
 }
 
-// login is who runs the program, and where; "" if nobody can tell.
+// login returns user@host, or "" if the user is unknown or the name is invalid.
 func login() string {
 	name := os.Getenv("USER")
 	if u, err := user.Current(); err == nil {

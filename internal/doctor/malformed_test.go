@@ -13,15 +13,15 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Settings of one consumer that cannot be read are told of that one, and those of
-// the others are looked at.
-func TestSettings_ByHand(t *testing.T) {
+// Unreadable settings are reported for their consumer. The other consumers are
+// still checked.
+func TestSettings_Malformed(t *testing.T) {
 	t.Parallel()
 
 	errText := errors.New("read the settings of consumer \"billing\": no number")
 	consumers := doctor.Consumers([]dedup.ConsumerSettings{
 		{Consumer: "billing", NotedAt: time.Now(), Err: errText},
-		{Consumer: "mails", Settings: dedup.Settings{Workers: 8}}, // noted at infinity
+		{Consumer: "mails", Settings: dedup.Settings{Workers: 8}}, // recorded with an infinite timestamp
 		{Consumer: "shipping", NotedAt: time.Now(), Settings: shipping().Settings},
 	}, "", 0)
 
@@ -35,17 +35,16 @@ func TestSettings_ByHand(t *testing.T) {
 	require.Len(t, doctor.Retries(consumers), 1)
 }
 
-// Somebody sets by hand since when events are on their way to the archive: that they
-// hang is told all the same.
-func TestArchive_ByHand(t *testing.T) {
+// A stalled batch is reported even if its timestamp is out of range.
+func TestArchive_OutOfRangeTime(t *testing.T) {
 	t.Parallel()
 
 	for at, want := range map[string]string{
 		"-infinity":        `for \d{4,5}d`,
 		"0044-03-15 BC":    `for \d{4,5}d`,
 		"4713-01-01 BC":    `for \d{4,5}d`,
-		"infinity":         "since a time ahead of the clock, set by hand",
-		"20000-01-01":      "since a time ahead of the clock, set by hand",
+		"infinity":         "since a manually set time in the future",
+		"20000-01-01":      "since a manually set time in the future",
 		"2020-01-01 00:00": `for \d{4}d`,
 	} {
 		t.Run(at, func(t *testing.T) {
@@ -61,14 +60,14 @@ func TestArchive_ByHand(t *testing.T) {
 
 			require.Len(t, findings, 1)
 			require.Equal(t, doctor.Warning, findings[0].Level)
-			require.Regexp(t, "9 events have been on their way there "+want, findings[0].Found)
+			require.Regexp(t, "archiving of 9 events has been stalled "+want, findings[0].Found)
 		})
 	}
 }
 
-// What somebody has dated by hand before all times no purge deletes: it is no sign of
-// one that does not run.
-func TestPurges_DatedByHand(t *testing.T) {
+// A purge never deletes records with out-of-range timestamps, so they do not
+// indicate an overdue purge.
+func TestPurges_OutOfRangeTime(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
