@@ -1,55 +1,94 @@
-// Package semel is the front door of a library for services that receive
-// messages that may come twice and must act on each of them once.
+// Package semel is a library for services that may receive a message more than
+// once and must act on it once.
 //
-// Kafka, RabbitMQ and everything else that delivers messages reliably delivers
-// some of them again: after a crash, a rebalance, a lost acknowledgement. Semel
-// writes the record that a message was handled in the same PostgreSQL
-// transaction as the message's effect, and acknowledges after that. So the
-// effect happens once, or the message is in front of a person. Nothing in
-// between.
+// Kafka, RabbitMQ and webhook senders redeliver messages after a crash, a
+// rebalance or a lost acknowledgement. Semel records a message in the same
+// PostgreSQL transaction as its effect, and acknowledges it after the commit.
+// Either the effect happens once, or the message becomes a dead letter for an
+// operator.
 //
-// # Where to start
+// # Packages
 //
-// This package holds no code. Each package below is a step down the house, and
-// can be used without those above it:
+// This package contains no code. Most programs start with inbox; the other
+// packages also work without it.
 //
-//   - inbox: the engine. [github.com/semel-go/semel/inbox.Inbox.Run] handles a
-//     whole source, [github.com/semel-go/semel/inbox.Inbox.Process] one message.
-//   - transports/kafka, transports/rabbitmq, transports/memory: where messages
-//     come from.
-//   - transports/webhook: signed callbacks, into an inbox.
-//   - dedup: only the primitive, for a transaction of your own; and what keeps
-//     older versions from running.
-//   - dedup/calls, breaker, breaker/httpbreaker: calls to the outside.
-//   - dlq: the dead letters.
-//   - handler: the message, the handler, and the contract of a source.
-//   - schema: the tables. Command semel migrates them.
+//   - inbox: runs handlers. [github.com/semel-go/semel/inbox.Inbox.Run]
+//     consumes a source, [github.com/semel-go/semel/inbox.Inbox.Process]
+//     handles one message.
+//   - outbox: writes events in your transaction, then publishes and archives
+//     them.
+//   - transports/kafka, transports/rabbitmq, transports/memory: sources and
+//     publishers.
+//   - transports/webhook: receives and sends signed webhooks.
+//   - transports/transporttest: conformance tests for sources and publishers.
+//   - dedup: the claim and the version guard, for your own transactions.
+//   - dedup/calls: the ledger of external calls.
+//   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
+//   - dlq: stores and lists dead letters.
+//   - handler: messages, handlers, middleware and the transport interfaces.
+//   - schema: migrations and database privileges.
+//   - cmd/semel: the command-line tool for operators.
 //
-// The README has the first steps, docs/design.md how it works.
+// See docs/start.md for the first steps and docs/design.md for the design.
 //
-// # The words
+// # Terms
 //
-// One word for each thing, in Go, SQL, logs and commands:
+// Each term has one meaning in Go, SQL, logs and commands.
 //
-//   - message: one thing that happened; it has an id, a type, a key, a version,
-//     a payload and headers
-//   - consumer: the stable name of one logical subscriber, part of the identity
-//     of what it handled
-//   - handler: the function that gives a message its effect
-//   - middleware: a function around a handler
+// Consuming:
+//
+//   - message: the unit of work, with an id, a type, a key, a version, a
+//     payload and headers
+//   - key: groups the messages that are handled in order
+//   - consumer: the stable name of one logical subscriber; ids are deduplicated
+//     per consumer
+//   - handler: the function that applies the effect of a message
+//   - middleware: a function that wraps a handler
 //   - delivery: one arrival of a message
-//   - source: where deliveries come from: Kafka, RabbitMQ, memory
-//   - publisher: sends messages to a broker
-//   - lane: where messages of one key wait for each other
-//   - attempt: one run of the handler, in a transaction of its own
-//   - outcome: how a message ended: processed, duplicate, mismatch, superseded,
-//     skipped, stored, dead
-//   - mismatch: an id that was seen before with another payload
-//   - superseded: strictly older than one already handled of its entity; not run
-//   - dead letter: a message in front of a person, with its reason
+//   - source: supplies deliveries from Kafka, RabbitMQ or memory
+//   - claim: the insert of a message id into processed_messages, in the
+//     handler's transaction; it detects duplicates
+//   - attempt: one run of the handler, in its own transaction
+//   - lane: the queue of one key's messages in the inbox's schedule
+//   - stored message: a message that waits in the table inbox_messages
+//   - lease: a time-limited reservation of a stored message, a shard or a call
+//     by one process
+//   - outcome: the result of a message: processed, duplicate, mismatch,
+//     superseded, skipped, stored or dead
+//   - fingerprint: a hash of the type and payload of a message
+//   - mismatch: a known id with a different fingerprint
+//   - superseded: not run, because a newer version of its entity was already
+//     handled
+//   - retention: how long the record of a handled message is kept
+//   - purge: the deletion of rows that are older than their retention
+//
+// Failures:
+//
 //   - poison: a message that fails every time
+//   - dead letter: a message that could not be handled, kept with its reason
+//     for an operator
+//   - parked: a stored message that blocks its key until its dead letter is
+//     replayed or discarded
 //   - replay: handling a dead letter again
-//   - retention: how long it is remembered that a message was handled
-//   - gate: a dependency that all messages need; while it is unavailable, intake pauses
-//   - call: a request to the outside, in the ledger; one step of a message
+//   - gate: a dependency in inbox Config.Gates; while it is unavailable, intake
+//     pauses
+//   - probe: a check whether an unavailable database or dependency answers
+//   - trial: the single call that a half-open circuit breaker admits
+//   - call: a request to an external provider; one step of a message
+//   - ledger: the table that records each call before it is sent
+//
+// Publishing:
+//
+//   - event: an outgoing message, written in the transaction of the change that
+//     it reports
+//   - outbox: the table of events
+//   - aggregate: the entity that an event belongs to; its events are published
+//     in order
+//   - publisher: sends messages to a broker or an HTTP endpoint
+//   - relay: reads the outbox and passes the events to a publisher
+//   - shard: one of 256 groups of aggregates that the relays divide among
+//     themselves
+//   - quarantine: the state of an event that the relay has stopped retrying
+//   - archive: files that keep events after they are purged
+//   - codec: encodes stored payloads, for example to encrypt them
 package semel
