@@ -395,7 +395,7 @@ func TestPublisher_Unauthorized(t *testing.T) {
 			require.True(t, handler.IsUnavailable(err))
 			require.ErrorContains(t, err, "see whether the secret is the one that the endpoint has")
 			require.Len(t, e.seen(), sent)
-			require.Equal(t, 1, strings.Count(log.String(), "our credentials are refused, somebody must look at them"))
+			require.Equal(t, 1, strings.Count(log.String(), "circuit breaker opened: credentials refused"))
 			require.NotContains(t, log.String(), senderSecret)
 		})
 	}
