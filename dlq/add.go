@@ -11,16 +11,16 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// errIncomplete is a letter that cannot be stored for want of a field.
+// errIncomplete reports a letter that lacks a required field.
 var errIncomplete = errors.New("incomplete dead letter")
 
-// Add puts a message in front of a person and returns the dead letter's id, and
-// how many copies of the message it stands for now.
+// Add stores a dead letter. It returns the letter's id and the number of copies
+// of the message so far.
 //
-// Where the consumer has a dead letter for this message already, the same row
-// is opened again and shows this copy; copies and attempts are summed up. A
-// [Mismatch] has a row for each fingerprint, in which a further copy is only
-// counted: a person may have decided about that payload.
+// If the consumer already has a letter for the message, Add reopens it with
+// this copy and sums copies and attempts. A [Mismatch] has one row per
+// fingerprint. Further copies of a mismatch are only counted, because an
+// operator may have decided on that payload.
 func (s Store) Add(ctx context.Context, tx pgx.Tx, l *Letter) (id, count int64, err error) {
 	if err := l.check(); err != nil {
 		return 0, 0, err
@@ -48,7 +48,7 @@ func (l *Letter) check() error {
 	case l.Reason == Mismatch && l.Fingerprint == nil:
 		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: a mismatch must have a fingerprint", l.Message.ID, l.ConsumerID, errIncomplete)
 	case l.Encoded:
-		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: its payload is as another one stored it, load that with a codec", l.Message.ID, l.ConsumerID, errIncomplete)
+		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: its payload is still encoded, load the letter with a codec", l.Message.ID, l.ConsumerID, errIncomplete)
 	}
 	return nil
 }
@@ -63,8 +63,8 @@ func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID
 	return tag.RowsAffected() > 0, nil
 }
 
-// Resolve notes that the message was handled after all. It reports false if
-// the dead letter is neither open nor replaying: it was settled elsewhere.
+// Resolve records that the message was handled. It reports false if the letter
+// is neither open nor replaying, because it was already closed.
 func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
 	tag, err := tx.Exec(ctx, s.queries().sql("resolve"), id)
 	if err != nil {
@@ -73,12 +73,12 @@ func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
 	return tag.RowsAffected() > 0, nil
 }
 
-// QueueResolve queues on b what [Store.Resolve] does.
+// QueueResolve queues the statement of [Store.Resolve] on b.
 func (s Store) QueueResolve(b *pgx.Batch, id int64) { b.Queue(s.queries().sql("resolve"), id) }
 
-// Failure is how a replay failed.
+// Failure describes a failed replay.
 type Failure struct {
-	// Reason is why it is dead now. A mismatch stays a mismatch whatever it says.
+	// Reason is the letter's new reason. A mismatch keeps its reason.
 	Reason Reason
 
 	// Attempts is how many attempts failed in this replay.
@@ -88,17 +88,17 @@ type Failure struct {
 	Errors []string
 }
 
-// Fail notes that a replay failed: the dead letter is open again. It reports
-// false if the dead letter is neither open nor replaying.
+// Fail records a failed replay and reopens the letter. It reports false if the
+// letter is neither open nor replaying.
 func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, error) {
 	if f.Reason == "" || f.Reason == Mismatch {
-		return false, fmt.Errorf("note a failed replay of dead letter %d: %w: the reason cannot be %q", id, errIncomplete, f.Reason)
+		return false, fmt.Errorf("record a failed replay of dead letter %d: %w: the reason cannot be %q", id, errIncomplete, f.Reason)
 	}
 	var a msgrow.Alterations
 	chain := chainValue(&a, f.Errors)
 	tag, err := tx.Exec(ctx, s.queries().sql("fail"), id, string(f.Reason), f.Attempts, chain, a.Note())
 	if err != nil {
-		return false, fmt.Errorf("note a failed replay of dead letter %d: %w", id, err)
+		return false, fmt.Errorf("record a failed replay of dead letter %d: %w", id, err)
 	}
 	return tag.RowsAffected() > 0, nil
 }

@@ -20,8 +20,8 @@ func letter(reason dlq.Reason, payload string, fingerprint int64) *dlq.Letter {
 	}
 }
 
-// A message that was purged and died again is one dead letter, open, and shows
-// what a replay would run.
+// A message that fails again reopens its letter, which then holds the latest
+// copy.
 func TestStore_AddAgainReopensTheSameLetter(t *testing.T) {
 	t.Parallel()
 
@@ -54,8 +54,8 @@ func TestStore_AddAgainReopensTheSameLetter(t *testing.T) {
 	}
 }
 
-// Each second payload under one id is a letter of its own; its copies are
-// counted, and leave alone what a person has decided.
+// Each different payload under one id gets its own letter. Copies are counted
+// and do not change an operator's decision.
 func TestStore_AddMismatch(t *testing.T) {
 	t.Parallel()
 
@@ -121,7 +121,7 @@ func TestStore_Again(t *testing.T) {
 		require.True(t, found)
 		found, err = b.store.Again(t.Context(), tx, 2, messageID)
 		require.NoError(t, err)
-		require.False(t, found, "another consumer's")
+		require.False(t, found, "the letter belongs to another consumer")
 	})
 
 	l := b.load(t, id)
@@ -184,7 +184,7 @@ func TestStore_Fail(t *testing.T) {
 		return done
 	}
 
-	for range 2 { // what had to be escaped is said once, not once a replay
+	for range 2 { // the escaping is listed once, not once per replay
 		require.True(t, fail(id, dlq.Failure{Reason: dlq.Exhausted, Attempts: 2, Errors: []string{"again\x00"}}))
 	}
 
@@ -197,12 +197,12 @@ func TestStore_Fail(t *testing.T) {
 	require.Equal(t, "errors escaped", l.Altered)
 
 	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved'`)
-	require.False(t, fail(id, dlq.Failure{Reason: dlq.Exhausted}), "settled elsewhere")
+	require.False(t, fail(id, dlq.Failure{Reason: dlq.Exhausted}), "the letter is already closed")
 }
 
 // A mismatch that became another reason would collide with the dead letter of
 // the message whose id it has.
-func TestStore_FailLeavesAMismatchOne(t *testing.T) {
+func TestStore_FailKeepsMismatchReason(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

@@ -14,13 +14,13 @@ import (
 // MaxOwnerBytes bounds the name of an owner.
 const MaxOwnerBytes = 255
 
-// ErrBadOwner is returned by [CheckOwner] and [Store.Assign] for a name that is
-// none.
-var ErrBadOwner = errors.New("impossible owner")
+// ErrBadOwner is returned by [CheckOwner] and [Store.Assign] for an invalid
+// name.
+var ErrBadOwner = errors.New("invalid owner")
 
-// CheckOwner reports whether name can be that of an owner: text without control
-// characters and without white space at its ends, of at most [MaxOwnerBytes].
-// Empty is nobody, and may be.
+// CheckOwner returns an error wrapping [ErrBadOwner] for an invalid name. A
+// valid name is UTF-8 of at most [MaxOwnerBytes], without control characters or
+// surrounding white space. An empty name is valid: the letter has no owner.
 func CheckOwner(name string) error {
 	switch {
 	case len(name) > MaxOwnerBytes:
@@ -33,30 +33,30 @@ func CheckOwner(name string) error {
 	return nil
 }
 
-// Assigned says what became of each letter of [Store.Assign], in the order given.
+// Assigned holds the result of [Store.Assign] for each letter, in the order
+// given.
 type Assigned struct {
-	// Changed are those that have the owner now.
+	// Changed lists the letters that were assigned.
 	Changed []int64
 
-	// Closed are those that are resolved or discarded: nobody need look after
-	// them, and they keep the owner they had.
+	// Closed lists the resolved or discarded letters. They keep their owner.
 	Closed []int64
 
-	// Missing are ids of no dead letter.
+	// Missing lists the ids that do not exist.
 	Missing []int64
 }
 
-// Assign says who looks after dead letters; the empty owner is nobody. A letter
-// must be open or being replayed. It keeps its owner when the message dies again.
+// Assign sets the owner of open or replaying letters. An empty owner removes
+// the assignment. A letter keeps its owner when it is reopened.
 //
-// With an error Assigned says how far it came. q is a pool, a connection or a
-// transaction.
+// On error, the result covers the letters processed so far. q is a pool, a
+// connection or a transaction.
 func (s Store) Assign(ctx context.Context, q querier, owner string, ids ...int64) (Assigned, error) {
 	var a Assigned
 	if err := CheckOwner(owner); err != nil {
 		return a, fmt.Errorf("assign dead letters: %w", err)
 	}
-	for _, id := range ids { // one at a time: nobody waits for two of its rows
+	for _, id := range ids { // one row per statement avoids deadlocks
 		var assigned, exists bool
 		rows, err := q.Query(ctx, s.queries().sql("assign"), id, owner)
 		if err == nil {

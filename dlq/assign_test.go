@@ -31,16 +31,16 @@ func TestStore_Assign(t *testing.T) {
 	b := setup(t)
 	open, replaying := b.inState(t, 1, dlq.Open), b.inState(t, 2, dlq.Replaying)
 	resolved, discarded := b.inState(t, 3, dlq.Resolved), b.inState(t, 4, dlq.Discarded)
-	const nobodys = 1 << 40
+	const unknownID = 1 << 40
 
-	a, err := b.store.Assign(t.Context(), b.pool, "ann", discarded, open, nobodys, replaying, resolved)
+	a, err := b.store.Assign(t.Context(), b.pool, "ann", discarded, open, unknownID, replaying, resolved)
 
 	require.NoError(t, err)
-	require.Equal(t, dlq.Assigned{Changed: []int64{open, replaying}, Closed: []int64{discarded, resolved}, Missing: []int64{nobodys}}, a)
+	require.Equal(t, dlq.Assigned{Changed: []int64{open, replaying}, Closed: []int64{discarded, resolved}, Missing: []int64{unknownID}}, a)
 	for id, want := range map[int64]string{open: "ann", replaying: "ann", resolved: "", discarded: ""} {
 		require.Equal(t, want, b.load(t, id).Owner)
 	}
-	require.Empty(t, b.load(t, open).DecidedBy, "to look after it is no decision")
+	require.Empty(t, b.load(t, open).DecidedBy, "an assignment is not a decision")
 
 	a, err = b.store.Assign(t.Context(), b.pool, "", open)
 	require.NoError(t, err)
@@ -53,8 +53,8 @@ func TestStore_Assign(t *testing.T) {
 	require.EqualValues(t, 1, unowned)
 }
 
-// Whoever looks after a message looks after it when it dies again.
-func TestStore_Assign_DiesAgain(t *testing.T) {
+// A reopened letter keeps its owner.
+func TestStore_Assign_Reopened(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

@@ -12,14 +12,14 @@ const (
 	// MaxErrors is how many errors of a chain are kept.
 	MaxErrors = 16
 
-	// maxUnwraps bounds the walk through a chain that leads back to itself.
+	// maxUnwraps bounds the walk through a cyclic chain.
 	maxUnwraps = 64
 )
 
-// Chain returns the texts of err and of the errors it wraps, outermost first,
-// joined ones in their order. An error that says the same as the one around it
-// (a mark such as [handler.Permanent]) is left out. At most [MaxErrors] texts
-// of at most [MaxErrorBytes] come back, cut between characters.
+// Chain returns the texts of err and the errors it wraps, outermost first, and
+// joined errors in order. It omits a text that repeats the previous one, as
+// with [handler.Permanent]. It returns at most [MaxErrors] texts of at most
+// [MaxErrorBytes], truncated at character boundaries.
 func Chain(err error) []string {
 	var texts []string
 	unwraps := 0
@@ -31,8 +31,8 @@ func Chain(err error) []string {
 		if text := errorText(err); len(texts) == 0 || texts[len(texts)-1] != text {
 			texts = append(texts, text)
 		}
-		defer func() { _ = recover() }() // of an Unwrap: the chain ends where it cannot be followed
-		switch e := err.(type) {         //nolint:errorlint // the chain itself is what we walk
+		defer func() { _ = recover() }() // a panicking Unwrap ends the chain
+		switch e := err.(type) {         //nolint:errorlint // walks the chain one link at a time
 		case interface{ Unwrap() error }:
 			walk(e.Unwrap())
 		case interface{ Unwrap() []error }:
@@ -46,8 +46,8 @@ func Chain(err error) []string {
 	return texts
 }
 
-// errorText is err.Error() of anybody's type, which may panic: a message that
-// failed must not kill the process with its error.
+// errorText returns err.Error() and recovers from a panic in it. A user's error
+// type must not crash the process.
 func errorText(err error) (text string) {
 	defer func() {
 		if recover() != nil {
@@ -57,7 +57,7 @@ func errorText(err error) (text string) {
 	return err.Error()
 }
 
-// bound cuts a chain to what is kept, and reports whether it had to.
+// bound truncates a chain to the limits and reports whether it was truncated.
 func bound(texts []string) (kept []string, cut bool) {
 	if len(texts) > MaxErrors {
 		texts, cut = append(texts[:MaxErrors-1:MaxErrors-1], "... and more"), true
@@ -69,8 +69,8 @@ func bound(texts []string) (kept []string, cut bool) {
 	return kept, cut
 }
 
-// shorten returns text, or as much of it as size has room for and how much there
-// was.
+// shorten truncates a longer text to size bytes, including a suffix with its
+// original length.
 func shorten(text string, size int) string {
 	if len(text) <= size {
 		return text
@@ -86,5 +86,5 @@ func cutText(text string, size int) string {
 			return text[:size-back]
 		}
 	}
-	return text[:size] // no UTF-8 anyway
+	return text[:size] // invalid UTF-8
 }

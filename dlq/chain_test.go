@@ -25,15 +25,15 @@ func TestChain(t *testing.T) {
 		{name: "Nil", err: nil, want: nil},
 		{name: "One", err: inner, want: []string{"inner"}},
 		{name: "Wrapped", err: fmt.Errorf("outer: %w", inner), want: []string{"outer: inner", "inner"}},
-		{name: "MarksSayNothingNew", err: handler.Permanent(handler.Unavailable(inner)), want: []string{"inner"}},
+		{name: "RepeatedText", err: handler.Permanent(handler.Unavailable(inner)), want: []string{"inner"}},
 		{name: "Joined", err: errors.Join(inner, fmt.Errorf("b: %w", errors.New("c"))), want: []string{"inner\nb: c", "inner", "b: c", "c"}},
 		{name: "Panics", err: &panicError{}, want: []string{"the text of an error of type *dlq_test.panicError cannot be read: it panics"}},
-		{name: "CannotBeFollowed", err: errors.Join((*typedNil)(nil), inner), want: []string{
+		{name: "UnwrapPanics", err: errors.Join((*typedNil)(nil), inner), want: []string{
 			"the text of an error of type *errors.joinError cannot be read: it panics",
 			"the text of an error of type *dlq_test.typedNil cannot be read: it panics",
 			"inner",
 		}},
-		{name: "LeadsBackToItself", err: &loopError{}, want: []string{"loop"}},
+		{name: "Cycle", err: &loopError{}, want: []string{"loop"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -67,7 +67,7 @@ type panicError struct{}
 
 func (*panicError) Error() string { panic("no text") }
 
-// typedNil is an error that is not nil, of a pointer that is.
+// typedNil is used as a nil pointer inside a non-nil error.
 type typedNil struct{ cause error }
 
 func (e *typedNil) Error() string { return e.cause.Error() }

@@ -15,9 +15,9 @@ import (
 
 const card = "4111111111111111"
 
-// ours is the header that a row with an encoded payload has, as somebody outside
-// might send it. Only the tag tells the two apart.
-func ours(keyID string, tag byte) handler.Header {
+// keyIDHeader returns the key id header as a producer might send it. Only the
+// tag distinguishes it from the store's own header.
+func keyIDHeader(keyID string, tag byte) handler.Header {
 	return handler.Header{Name: handler.HeaderKeyID, Value: []byte(keyID), Tag: tag}
 }
 
@@ -32,11 +32,11 @@ func TestStore_WithCodec(t *testing.T) {
 		{name: "NoHeaders", payload: []byte(card)},
 		{name: "Headers", payload: []byte(card), headers: handler.Headers{{Name: "a", Value: []byte("1")}, {Name: "b"}}},
 		{name: "Tagged", payload: []byte(card), headers: handler.Headers{{Name: "a", Value: []byte("1"), Tag: 'S'}, {Name: "b"}}},
-		{name: "NameIsNoText", payload: []byte(card), headers: handler.Headers{{Name: "a\x00"}, {Name: `b\x00`}}},
-		{name: "HeaderOfOurName", payload: []byte(card), headers: handler.Headers{ours("k9", 0), ours("k9", 'S')}},
+		{name: "BinaryName", payload: []byte(card), headers: handler.Headers{{Name: "a\x00"}, {Name: `b\x00`}}},
+		{name: "KeyIDHeader", payload: []byte(card), headers: handler.Headers{keyIDHeader("k9", 0), keyIDHeader("k9", 'S')}},
 		{name: "Empty", payload: []byte{}, headers: handler.Headers{{Name: "a"}}},
 		{name: "Tombstone", payload: nil, headers: handler.Headers{{Name: "a"}}},
-		{name: "TombstoneWithHeaderOfOurName", payload: nil, headers: handler.Headers{ours("k9", 0)}},
+		{name: "TombstoneWithKeyIDHeader", payload: nil, headers: handler.Headers{keyIDHeader("k9", 0)}},
 	}
 	b := setup(t)
 	ring := codectest.New("k1")
@@ -53,7 +53,7 @@ func TestStore_WithCodec(t *testing.T) {
 
 			l, err := plain.Load(t.Context(), b.pool, id)
 			require.NoError(t, err)
-			require.Equal(t, tt.headers, l.Message.Headers, "the header is ours, not the message's")
+			require.Equal(t, tt.headers, l.Message.Headers, "the key id header is removed")
 			require.Equal(t, tt.payload != nil, l.Encoded)
 			if tt.payload == nil {
 				require.Empty(t, l.KeyID)
@@ -64,26 +64,26 @@ func TestStore_WithCodec(t *testing.T) {
 			require.NotEqual(t, tt.payload, l.Message.Payload)
 			b.inTx(t, func(tx pgx.Tx) {
 				_, _, err := plain.Add(t.Context(), tx, l)
-				require.ErrorContains(t, err, "load that with a codec", "it would be stored as if it were the message's own")
+				require.ErrorContains(t, err, "load the letter with a codec", "the encoded bytes would be stored as the plain payload")
 			})
 		})
 	}
 	require.Empty(t, codectest.TablesWith(t, b.pool, b.schema, card))
 }
 
-// A header from outside makes no payload look encoded, whatever it says.
-func TestStore_HeaderOfOurName(t *testing.T) {
+// A received header cannot mark a payload as encoded.
+func TestStore_ReceivedKeyIDHeader(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	for i, store := range []dlq.Store{b.store, b.store.WithCodec(codectest.New("k1"))} {
-		msg := &handler.Message{ID: "1", Payload: []byte(card), Headers: handler.Headers{{Name: "a"}, ours("k1", '*')}}
+		msg := &handler.Message{ID: "1", Payload: []byte(card), Headers: handler.Headers{{Name: "a"}, keyIDHeader("k1", '*')}}
 		b.inTx(t, func(tx pgx.Tx) {
 			id, _, err := store.Add(t.Context(), tx, &dlq.Letter{MessageID: [16]byte{byte(i)}, Reason: dlq.Permanent, Message: msg})
 			require.NoError(t, err)
 			l, err := store.Load(t.Context(), tx, id)
 			require.NoError(t, err)
-			require.Equal(t, handler.Headers{{Name: "a"}, ours("k1", 0)}, l.Message.Headers)
+			require.Equal(t, handler.Headers{{Name: "a"}, keyIDHeader("k1", 0)}, l.Message.Headers)
 			require.Equal(t, "header_tags dropped", l.Altered, "no transport has such a tag")
 			require.Equal(t, []byte(card), l.Message.Payload)
 			require.False(t, l.Encoded)
@@ -91,8 +91,7 @@ func TestStore_HeaderOfOurName(t *testing.T) {
 	}
 }
 
-// Letters of an old key, and those of before there was one, are read beside new
-// ones.
+// Letters with an old key, a new key or no key are all readable.
 func TestStore_WithCodec_Rotation(t *testing.T) {
 	t.Parallel()
 
@@ -118,17 +117,17 @@ func TestStore_WithCodec_Rotation(t *testing.T) {
 	require.ErrorContains(t, err, `decode payload stored under key id "k1"`)
 	require.Equal(t, []byte(card), b.load(t, ids[2]).Message.Payload)
 
-	require.Equal(t, ids[0], add(1), "dead again, under the new key: the row changes as one")
+	require.Equal(t, ids[0], add(1), "reopening replaces payload and key id together")
 	require.Equal(t, "k2", b.load(t, ids[0]).KeyID)
 }
 
-// What cannot be encoded is not stored in plain.
-func TestStore_WithCodec_Away(t *testing.T) {
+// If encoding fails, the payload is not stored in plain text.
+func TestStore_WithCodec_Unavailable(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	ring := codectest.New("k1")
-	gone := handler.Unavailable(errors.New("key service away"))
+	gone := handler.Unavailable(errors.New("key service unavailable"))
 	ring.Fail(gone)
 	b.store = b.store.WithCodec(ring)
 	b.inTx(t, func(tx pgx.Tx) {
@@ -137,12 +136,12 @@ func TestStore_WithCodec_Away(t *testing.T) {
 		require.ErrorIs(t, err, gone)
 		require.NotContains(t, err.Error(), card)
 		_, _, err = b.store.Add(t.Context(), tx, &dlq.Letter{Reason: dlq.Permanent, Message: &handler.Message{ID: "2"}})
-		require.NoError(t, err, "a tombstone needs no key, and the transaction is whole")
+		require.NoError(t, err, "a tombstone needs no key, and the transaction is usable")
 	})
 	require.Empty(t, codectest.TablesWith(t, b.pool, b.schema, card))
 }
 
-// A redacted letter has nothing to decode, whoever has which keys.
+// Loading a redacted letter needs no key.
 func TestStore_WithCodec_Redacted(t *testing.T) {
 	t.Parallel()
 
@@ -155,7 +154,7 @@ func TestStore_WithCodec_Redacted(t *testing.T) {
 	purged, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{RedactAfter: 24 * time.Hour})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, purged.Redacted)
-	ring.Fail(errors.New("must not be asked"))
+	ring.Fail(errors.New("must not be called"))
 	asked := ring.Asked()
 
 	for _, store := range []dlq.Store{plain, b.store} {

@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// decode reads a row of queries/load.sql or queries/list.sql and undoes what
-// [values] had to escape.
+// decode reads a row of queries/load.sql or queries/list.sql and reverses the
+// escaping of [values].
 func decode(row pgx.CollectableRow) (Letter, error) {
 	var (
 		l                                                      Letter
@@ -35,7 +35,7 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 	l.Outcome = handler.Outcome(outcome.Int16)
 	l.FirstFailedAt, l.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)
 	l.CreatedAt, l.ResolvedAt, l.RedactedAt = msgrow.UTC(created), msgrow.UTC(resolved), msgrow.UTC(redactedAt)
-	if redactedAt.Valid && l.RedactedAt.IsZero() { // by hand: a time that is none, and still it is redacted
+	if redactedAt.Valid && l.RedactedAt.IsZero() { // a manually set infinite or zero time still means redacted
 		l.RedactedAt = time.Unix(0, 0).UTC()
 	}
 	return l, nil

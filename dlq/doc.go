@@ -1,5 +1,5 @@
-// Package dlq keeps the dead letters: messages that are in front of a person
-// because they could not take effect, as they came, with the reason.
+// Package dlq stores dead letters: messages that could not be handled and need
+// an operator's decision. A letter holds the original message and the reason.
 //
 //	id, _, err := store.Add(ctx, tx, &dlq.Letter{
 //		ConsumerID: consumerID, MessageID: messageID,
@@ -7,28 +7,27 @@
 //		Message: msg,
 //	})
 //
-// # What is kept
+// # Stored data
 //
-// Payload, key and header values are kept byte for byte, a tombstone apart
-// from an empty body, repeated headers and those without a value too. Names
-// and ids are stored as text for people; what PostgreSQL's text cannot hold
-// (NUL, invalid UTF-8) is escaped there, [Letter.Altered] says so, and
-// [Store.Load] gives it back as it came. Times keep microseconds. Error texts
-// are cut to [MaxErrorBytes].
+// Payload, key and header values are kept byte for byte, including repeated
+// headers and headers without a value. A tombstone stays distinct from an empty
+// body. Names and ids are stored as readable text, with NUL and invalid UTF-8
+// escaped. [Letter.Altered] reports the escaping, and [Store.Load] reverses it.
+// Times keep microseconds. Error texts are truncated to [MaxErrorBytes].
 //
-// With [Store.WithCodec] the payload is stored as the codec encodes it, and all
-// else as ever.
+// [Store.WithCodec] encodes the payload and no other field.
 //
 // # One row for one message
 //
-// A consumer has one dead letter for a message; when it dies again the same
-// row is opened again. A second payload under the same id, a [Mismatch], has
-// one of its own. Who may write a row is decided by the claim of the message
-// (package dedup) in the same transaction; this package only stores.
+// A consumer has one dead letter per message. If the message fails again, the
+// same row is reopened. A different payload under the same id, a [Mismatch],
+// gets its own row. The claim of the message (package dedup) in the same
+// transaction decides which writer may add a row. This package does not check
+// it.
 //
-// # For how long
+// # Retention
 //
-// A letter stays until somebody purges: [Store.Purge] takes payload and header
-// values off what was resolved or discarded long ago, and deletes it later. It
-// touches none that is open unless it is told to.
+// A letter stays until it is purged. [Store.Purge] removes the payload and
+// header values of old resolved or discarded letters, and later deletes them.
+// By default it leaves open letters unchanged.
 package dlq

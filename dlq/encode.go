@@ -6,8 +6,8 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// values returns what queries/add.sql stores of l, with this payload. What has to
-// be altered is noted in the last one; [decode] undoes it where it can.
+// values returns the parameters of queries/add.sql. The column altered lists
+// the changed fields, which [decode] restores where possible.
 func values(l *Letter, payload msgrow.Payload) []any {
 	var a msgrow.Alterations
 	own := []any{

@@ -13,8 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// Every open dead letter is somebody's: whatever has no owner yet goes to those
-// who are on call.
+// This example assigns all open letters without an owner to the on-call team.
 func ExampleStore_Assign() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// A month after it was resolved a dead letter loses its payload; after three
-// months it goes.
+// This example redacts resolved letters after a month and deletes them after
+// three months.
 func ExampleStore_Purge() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

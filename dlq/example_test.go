@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/exampledb"
 )
 
-// What is in front of a person, as semel dlq list and semel dlq show print it.
-// Here one message was put there by hand; the engine does that itself.
+// This example lists and loads dead letters, like semel dlq list and semel dlq
+// show. It adds a letter first, which the inbox normally does.
 func Example() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

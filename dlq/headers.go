@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Names of the headers with which a dead letter goes to a broker. Numbers are
-// decimal, times RFC 3339 in UTC.
+// Names of the headers of a dead letter that is published to a broker. Numbers
+// are decimal, and times are RFC 3339 in UTC.
 const (
 	HeaderOriginalID         = "semel-original-id"
 	HeaderOriginalType       = "semel-original-type"
@@ -30,38 +30,38 @@ const (
 	HeaderAltered            = "semel-altered"
 )
 
-// headerOriginal begins the names of what says where a message came from.
+// headerOriginal is the prefix of the headers that describe a message's origin.
 const headerOriginal = "semel-original-"
 
-// Bounds of what is written, so that a record fits wherever its message did. The
-// last two leave room for what a publisher adds.
+// Size limits, so that a dead letter fits wherever its message did. maxFrame
+// and maxRecord leave room for a publisher's additions.
 const (
-	maxHeaderValue = 2 << 10           // of any but the error
-	maxHeaders     = 32 << 10          // of ours together
-	maxFrame       = 128<<10 - 8<<10   // of all: AMQP has them in one frame
-	maxRecord      = 1_000_000 - 8<<10 // of all with key and payload: what Kafka's clients and brokers take unless told otherwise
-	minHeaderError = 256               // of the error, where there is no room at all
+	maxHeaderValue = 2 << 10           // each added value except the error
+	maxHeaders     = 32 << 10          // all added headers
+	maxFrame       = 128<<10 - 8<<10   // all headers: AMQP sends them in one frame
+	maxRecord      = 1_000_000 - 8<<10 // headers, key and payload: Kafka's default limit
+	minHeaderError = 256               // the error, even if there is no room
 	headerOverhead = 1 + 4 + 1         // lengths and type
 )
 
-// WriteHeaders returns the headers with which the message goes to a broker as a
-// dead letter: its own as they came, where it came from, and how it died. Those
-// of more are written with ours.
+// WriteHeaders returns the headers for publishing the letter to a broker. They
+// are the message's own headers, its origin and its failure. The headers in
+// more are treated like those that Semel adds.
 //
-// Where a message came from and when it first failed is written once: if it has
-// died before and comes from a dead letter topic, it keeps what it says of that.
-// All else of ours is replaced. The error text is cut so that the record fits;
-// any other value of ours above 2 KB is cut too, and says so.
+// A message from a dead letter topic keeps the headers for its origin and first
+// failure. Semel's other headers are replaced. The error text is truncated so
+// that the record fits. Other added values are truncated to 2 KB. A truncated
+// value ends with its original length.
 func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 	own := l.Message.Headers
-	diedBefore := slices.ContainsFunc(own, func(h handler.Header) bool {
+	deadLetteredBefore := slices.ContainsFunc(own, func(h handler.Header) bool {
 		return h.Name == HeaderReason || strings.HasPrefix(h.Name, headerOriginal)
 	})
 	_, failedBefore := own.First(HeaderFirstFailure)
 
 	var ours handler.Headers
-	for _, h := range append(l.death(), more...) {
-		if diedBefore && strings.HasPrefix(h.Name, headerOriginal) || failedBefore && h.Name == HeaderFirstFailure {
+	for _, h := range append(l.failureHeaders(), more...) {
+		if deadLetteredBefore && strings.HasPrefix(h.Name, headerOriginal) || failedBefore && h.Name == HeaderFirstFailure {
 			continue
 		}
 		h.Value = []byte(shorten(string(h.Value), maxHeaderValue))
@@ -70,19 +70,19 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 	headers := make(handler.Headers, 0, len(own)+len(ours)+1)
 	for _, h := range own {
 		switch h.Name {
-		case HeaderConsumer, HeaderReason, HeaderError, HeaderAttempts, HeaderLastFailure, HeaderAltered: // of an earlier death
+		case HeaderConsumer, HeaderReason, HeaderError, HeaderAttempts, HeaderLastFailure, HeaderAltered: // from an earlier failure
 		default:
 			headers = append(headers, h)
 		}
 	}
 	headers = append(headers, ours...)
 	room := min(maxHeaders-size(ours), maxFrame-size(headers), maxRecord-size(headers)-len(l.Message.Key)-len(l.Message.Payload))
-	told := shorten(l.told(), max(room-headerOverhead-len(HeaderError), minHeaderError))
-	return append(headers, handler.Header{Name: HeaderError, Value: []byte(told)})
+	summary := shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
+	return append(headers, handler.Header{Name: HeaderError, Value: []byte(summary)})
 }
 
-// death is where the message came from and how it died, but for the error.
-func (l *Letter) death() handler.Headers {
+// failureHeaders returns the headers for origin and failure, except the error.
+func (l *Letter) failureHeaders() handler.Headers {
 	o := &l.Message.Origin
 	var h handler.Headers
 	add := func(name, value string) { h = append(h, handler.Header{Name: name, Value: []byte(value)}) }
@@ -92,7 +92,7 @@ func (l *Letter) death() handler.Headers {
 		}
 	}
 	given(HeaderOriginalID, l.Message.ID)
-	if o.Exchange != "" || o.RoutingKey != "" { // one of them is there where there are such things
+	if o.Exchange != "" || o.RoutingKey != "" { // an AMQP message has at least one of them
 		add(HeaderOriginalQueue, o.Topic)
 		add(HeaderOriginalExchange, o.Exchange)
 		add(HeaderOriginalRoutingKey, o.RoutingKey)
@@ -111,19 +111,19 @@ func (l *Letter) death() handler.Headers {
 	return h
 }
 
-// told is the chain of errors as one text: each of them that the text does not
-// hold already, a line each.
-func (l *Letter) told() string {
-	var told string
+// errorSummary joins the errors with newlines, omitting texts that it already
+// contains.
+func (l *Letter) errorSummary() string {
+	var summary string
 	for _, text := range l.Errors {
 		switch {
-		case told == "":
-			told = text
-		case !strings.Contains(told, text):
-			told += "\n" + text
+		case summary == "":
+			summary = text
+		case !strings.Contains(summary, text):
+			summary += "\n" + text
 		}
 	}
-	return strings.ToValidUTF8(told, "�")
+	return strings.ToValidUTF8(summary, "�")
 }
 
 func size(headers handler.Headers) int {
@@ -134,7 +134,8 @@ func size(headers handler.Headers) int {
 	return n
 }
 
-// timeText keeps what the database keeps, so that a letter read back says the same.
+// timeText uses the database's precision, so a loaded letter gives the same
+// text.
 func timeText(t time.Time) string {
 	t = t.UTC().Truncate(time.Microsecond)
 	if t.IsZero() || t.Year() < 0 || t.Year() > 9999 { // RFC 3339 has no other years

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// texts are headers as names and values in turn.
+// texts flattens headers to alternating names and values.
 func texts(headers handler.Headers) []string {
 	var pairs []string
 	for _, h := range headers {
@@ -21,7 +21,7 @@ func texts(headers handler.Headers) []string {
 	return pairs
 }
 
-func died(msg *handler.Message) *dlq.Letter {
+func failedLetter(msg *handler.Message) *dlq.Letter {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6000, time.FixedZone("", 3600))
 	return &dlq.Letter{
 		Consumer: "shipping", Reason: dlq.Exhausted, Attempts: 3, FirstFailedAt: at, LastFailedAt: at.Add(time.Second),
@@ -29,8 +29,8 @@ func died(msg *handler.Message) *dlq.Letter {
 	}
 }
 
-// death is what headers say of died.
-var death = []string{
+// failureHeaders are the expected headers of failedLetter.
+var failureHeaders = []string{
 	"semel-consumer", "shipping", "semel-reason", "exhausted", "semel-attempts", "3",
 	"semel-first-failure", "2026-01-02T02:04:05.000006Z", "semel-last-failure", "2026-01-02T02:04:06.000006Z",
 	"semel-error", "ship order 42: no stock\ngoroutine 1",
@@ -43,7 +43,7 @@ func TestLetter_WriteHeaders(t *testing.T) {
 	tests := []struct {
 		name string
 		msg  handler.Message
-		want []string // before death
+		want []string // before failureHeaders
 	}{
 		{
 			name: "Kafka",
@@ -67,9 +67,9 @@ func TestLetter_WriteHeaders(t *testing.T) {
 				"semel-original-exchange", "", "semel-original-routing-key", "shipping",
 			},
 		},
-		{name: "NoPlace", msg: handler.Message{ID: "evt_1"}, want: []string{"semel-original-id", "evt_1"}},
+		{name: "NoOrigin", msg: handler.Message{ID: "evt_1"}, want: []string{"semel-original-id", "evt_1"}},
 		{name: "NoID", msg: handler.Message{Origin: handler.Origin{Topic: "orders"}}, want: []string{"semel-original-topic", "orders"}},
-		{name: "IDThatIsNoText", msg: handler.Message{ID: "\xff\x00"}, want: []string{"semel-original-id", "\xff\x00"}},
+		{name: "BinaryID", msg: handler.Message{ID: "\xff\x00"}, want: []string{"semel-original-id", "\xff\x00"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -77,21 +77,21 @@ func TestLetter_WriteHeaders(t *testing.T) {
 
 			before := tt.msg
 
-			require.Equal(t, append(tt.want, death...), texts(died(&tt.msg).WriteHeaders()))
+			require.Equal(t, append(tt.want, failureHeaders...), texts(failedLetter(&tt.msg).WriteHeaders()))
 			require.Equal(t, before, tt.msg, "the message stays as it is")
 		})
 	}
-	headers := died(&handler.Message{Headers: own}).WriteHeaders()
-	require.Equal(t, own, headers[:3], "without a value, and with a type, as they came")
+	headers := failedLetter(&handler.Message{Headers: own}).WriteHeaders()
+	require.Equal(t, own, headers[:3], "nil values and tags are preserved")
 }
 
-// A message that comes from a dead letter topic and dies again says where it
-// came from at first, when it first failed, and how it died last.
+// A message from a dead letter topic fails again. It keeps its origin and first
+// failure time, and gets the details of the new failure.
 func TestLetter_WriteHeadersAgain(t *testing.T) {
 	t.Parallel()
 
-	first := died(&handler.Message{ID: "evt_1", Origin: handler.Origin{Topic: "orders", Position: "t/0/0"}})
-	again := died(&handler.Message{
+	first := failedLetter(&handler.Message{ID: "evt_1", Origin: handler.Origin{Topic: "orders", Position: "t/0/0"}})
+	again := failedLetter(&handler.Message{
 		ID: "another", Headers: first.WriteHeaders(handler.Header{Name: dlq.HeaderAltered, Value: []byte("once")}),
 		Origin: handler.Origin{Topic: "dead", Partition: 7, Offset: 8, Position: "u/7/8"},
 	})
@@ -108,7 +108,7 @@ func TestLetter_WriteHeadersAgain(t *testing.T) {
 	}, texts(headers))
 }
 
-// However much there is to say, the record fits where the message did.
+// Long values are truncated so that the record fits wherever the message did.
 func TestLetter_WriteHeadersFits(t *testing.T) {
 	t.Parallel()
 
@@ -135,15 +135,15 @@ func TestLetter_WriteHeadersFits(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			l := died(&tt.msg)
+			l := failedLetter(&tt.msg)
 			l.Errors = []string{long}
 			headers := l.WriteHeaders()
 
-			told, _ := headers.First(dlq.HeaderError)
-			require.GreaterOrEqual(t, len(told), tt.least)
-			require.LessOrEqual(t, len(told), tt.most)
-			require.True(t, utf8.Valid(told))
-			require.True(t, strings.HasSuffix(string(told), "... (100000 bytes)"), "it says that there was more")
+			errorText, _ := headers.First(dlq.HeaderError)
+			require.GreaterOrEqual(t, len(errorText), tt.least)
+			require.LessOrEqual(t, len(errorText), tt.most)
+			require.True(t, utf8.Valid(errorText))
+			require.True(t, strings.HasSuffix(string(errorText), "... (100000 bytes)"), "the suffix shows the original length")
 			require.LessOrEqual(t, size(headers)-size(tt.msg.Headers), 32<<10)
 		})
 	}
@@ -151,15 +151,15 @@ func TestLetter_WriteHeadersFits(t *testing.T) {
 
 func FuzzLetter_WriteHeaders(f *testing.F) {
 	f.Add("evt_1", "x", []byte("y"), "no stock", 3, int64(1_700_000_000))
-	f.Add("", "x", []byte("no id to tell of"), "", 0, int64(0))
+	f.Add("", "x", []byte("no id"), "", 0, int64(0))
 	f.Add("\xff", "semel-original-id", []byte(nil), "\xff\x00", -1, int64(1)<<60)
-	f.Fuzz(func(t *testing.T, id, name string, value []byte, told string, attempts int, at int64) {
-		l := died(&handler.Message{ID: id, Headers: handler.Headers{{Name: name, Value: value}}})
-		l.Errors, l.Attempts, l.FirstFailedAt = []string{told, "", told}, attempts, time.Unix(at, 0)
+	f.Fuzz(func(t *testing.T, id, name string, value []byte, errorText string, attempts int, at int64) {
+		l := failedLetter(&handler.Message{ID: id, Headers: handler.Headers{{Name: name, Value: value}}})
+		l.Errors, l.Attempts, l.FirstFailedAt = []string{errorText, "", errorText}, attempts, time.Unix(at, 0)
 
 		once := l.WriteHeaders()
 		l.Message = &handler.Message{ID: "another", Headers: once}
 
-		require.ElementsMatch(t, texts(once), texts(l.WriteHeaders()), "written once, or the same")
+		require.ElementsMatch(t, texts(once), texts(l.WriteHeaders()), "a second call changes nothing")
 	})
 }

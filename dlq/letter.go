@@ -13,50 +13,51 @@ type Reason string
 const (
 	// BadID: the message has no id that could be claimed.
 	BadID Reason = "bad_id"
-	// Undecodable: the payload is not what its type says.
+	// Undecodable: the payload cannot be decoded as its type.
 	Undecodable Reason = "undecodable"
 	// UnknownType: no handler knows the type.
 	UnknownType Reason = "unknown_type"
 	// TooLarge: the payload is over the limit.
 	TooLarge Reason = "too_large"
-	// Permanent: the handler said that no further attempt can help.
+	// Permanent: the handler returned a permanent error.
 	Permanent Reason = "permanent"
 	// Exhausted: the budget of attempts or age is spent.
 	Exhausted Reason = "exhausted"
 	// Mismatch: the id was seen before with another payload.
 	Mismatch Reason = "mismatch"
-	// TooOld: older than what the consumer still remembers, so nobody can tell
-	// whether it was handled.
+	// TooOld: the message is older than the consumer's retained records, so it
+	// may already have been handled.
 	TooOld Reason = "too_old"
-	// Crashed: it killed its process every time.
+	// Crashed: the message crashed its process on every attempt.
 	Crashed Reason = "crashed"
-	// CallUnknown: nobody can tell whether a call to the outside was done.
+	// CallUnknown: the outcome of an external call is unknown.
 	CallUnknown Reason = "call_unknown"
-	// AmbiguousID: a record or a call under a second id may belong to this message,
-	// so it is either a copy or a new message with copied headers.
+	// AmbiguousID: a record or a call under a second id may belong to this
+	// message. It is either a copy or a new message with copied headers.
 	AmbiguousID Reason = "ambiguous_id"
 	// Removed: an operator took the message out of the inbox.
 	Removed Reason = "removed"
 )
 
-// State says what has become of a dead letter. The texts are stored.
+// State is the state of a dead letter. The texts are stored.
 type State string
 
 // The states.
 const (
-	// Open: it waits for a person.
+	// Open: it awaits an operator's decision.
 	Open State = "open"
 	// Replaying: it is being handled again.
 	Replaying State = "replaying"
-	// Resolved: it was handled after all.
+	// Resolved: its message was handled later.
 	Resolved State = "resolved"
-	// Discarded: a person decided against it.
+	// Discarded: an operator decided not to handle it.
 	Discarded State = "discarded"
 )
 
 // Letter is one dead letter.
 type Letter struct {
-	// ID numbers the dead letters. [Store.Add] sets none: it returns it.
+	// ID identifies the letter. [Store.Add] returns it and does not set this
+	// field.
 	ID int64
 
 	// Consumer is the name of the consumer, "" where it is not registered.
@@ -77,55 +78,56 @@ type Letter struct {
 	// Reason is why it is dead.
 	Reason Reason
 
-	// State is what has become of it. [Store.Add] opens it.
+	// State is the current state. [Store.Add] stores the letter as open.
 	State State
 
-	// Outcome is how its message ended when it was handled after all: one that is
-	// superseded or skipped has had no effect. 0 while it is not resolved, once that
-	// is purged, in [Store.Add] and from [Store.List].
+	// Outcome is the outcome of a resolved letter's message. A superseded or
+	// skipped message had no effect. It is 0 if the letter is unresolved or the
+	// message's record is purged. [Store.Add] ignores it and [Store.List] omits
+	// it.
 	Outcome handler.Outcome
 
-	// Owner is who looks after it, "" if nobody does.
+	// Owner is the person or team responsible for the letter, or "".
 	Owner string
 
-	// DecidedBy is who replayed or discarded it last, "" if nobody has.
+	// DecidedBy is the operator who last replayed or discarded the letter, or
+	// "".
 	DecidedBy string
 
-	// Count is how many copies came. [Store.Add] counts; one whose note was
-	// committed without an answer is counted again.
+	// Count is the number of copies received, maintained by [Store.Add]. If the
+	// response to a commit is lost, that copy is counted twice.
 	Count int64
 
-	// Attempts is how many attempts failed. [Store.Add] adds them up; those of a
-	// replay whose note was committed without an answer are added again.
+	// Attempts is the number of failed attempts, summed by [Store.Add]. If the
+	// response to a replay's commit is lost, its attempts are counted twice.
 	Attempts int
 
-	// FirstFailedAt and LastFailedAt are the first and last failed attempt.
-	// Zero in [Store.Add] is the database's clock.
+	// FirstFailedAt and LastFailedAt are the times of the first and last failed
+	// attempt. For zero, [Store.Add] uses the database's clock.
 	FirstFailedAt, LastFailedAt time.Time
 
 	// Errors is the chain of errors of the last attempt, see [Chain].
 	Errors []string
 
-	// Message is the message as it came. [Store.List] leaves out its payload
-	// and headers.
+	// Message is the message as received. [Store.List] omits its payload and
+	// headers.
 	Message *handler.Message
 
-	// Encoded says that the payload of Message is as it is stored, because the
-	// store has no codec, see [Store.WithCodec]. KeyID names the key that it was
-	// encoded with, if it was, also where it is decoded; "" after it was deleted,
-	// and from [Store.List].
+	// Encoded reports that the payload is still encoded because the store has
+	// no codec, see [Store.WithCodec]. KeyID names the key of a payload that is
+	// stored encoded, even after decoding. KeyID is "" after redaction and from
+	// [Store.List].
 	Encoded bool
 	KeyID   string
 
-	// Altered says what had to be changed so that it could be stored; ""
-	// means nothing.
+	// Altered lists the fields that were changed for storage, or is "".
 	Altered string
 
-	// CreatedAt is when it was stored; ResolvedAt when it was resolved or
-	// discarded, zero while it is not.
+	// CreatedAt is when the letter was stored. ResolvedAt is when it was
+	// resolved or discarded, or zero.
 	CreatedAt, ResolvedAt time.Time
 
-	// RedactedAt is when its payload and the values of its headers were deleted,
-	// zero while they are there. Without them it cannot be replayed.
+	// RedactedAt is when the payload and header values were deleted, or zero. A
+	// redacted letter cannot be replayed.
 	RedactedAt time.Time
 }

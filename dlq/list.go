@@ -10,27 +10,27 @@ import (
 // defaultLimit is the size of a page.
 const defaultLimit = 100
 
-// Filter says which dead letters to list or count. The zero value is all.
+// Filter selects the dead letters to list or count. The zero value matches all.
 type Filter struct {
-	// Consumer is a consumer's name. Empty: of every consumer.
+	// Consumer is a consumer's name. Empty matches all.
 	Consumer string
 
-	// State, Reason and Type must be equal where they are not empty.
+	// State, Reason and Type must match exactly, unless they are empty.
 	State  State
 	Reason Reason
 	Type   string
 
-	// Owner must be equal where it is not empty.
+	// Owner must match exactly, unless it is empty.
 	Owner string
 
-	// Unowned leaves only those that nobody looks after.
+	// Unowned selects the letters without an owner.
 	Unowned bool
 
 	// Limit is the size of a page of [Store.List]. Defaults to 100.
 	Limit int
 
-	// Before is the id above the page of [Store.List]: the last id of the page
-	// before. 0: the first page.
+	// Before is the last id of the previous page of [Store.List]. Zero selects
+	// the first page.
 	Before int64
 }
 
@@ -65,7 +65,7 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Letter, error) 
 	return letters, nil
 }
 
-// Count returns how many dead letters match, however many a page holds.
+// Count returns the number of matching dead letters. It ignores paging.
 func (s Store) Count(ctx context.Context, q querier, f Filter) (int64, error) {
 	if err := f.check(); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)

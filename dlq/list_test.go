@@ -37,7 +37,7 @@ func TestStore_ListAndCount(t *testing.T) {
 	}{
 		{name: "All", want: []int64{unknown, third, second, first}},
 		{name: "Consumer", filter: dlq.Filter{Consumer: "shipping"}, want: []int64{third, first}},
-		{name: "NoSuchConsumer", filter: dlq.Filter{Consumer: "nobody"}},
+		{name: "NoSuchConsumer", filter: dlq.Filter{Consumer: "unknown"}},
 		{name: "State", filter: dlq.Filter{State: dlq.Resolved}, want: []int64{third}},
 		{name: "Reason", filter: dlq.Filter{Reason: dlq.Permanent}, want: []int64{unknown, first}},
 		{name: "Type", filter: dlq.Filter{Type: "sent"}, want: []int64{third}},

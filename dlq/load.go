@@ -13,10 +13,11 @@ import (
 // ErrNotFound is returned by [Store.Load] when there is no such dead letter.
 var ErrNotFound = errors.New("no such dead letter")
 
-// Load returns a dead letter with its message as it came. q is a pool, a
-// connection or a transaction. The error wraps [ErrNotFound] when there is none
-// with this id, and [handler.ErrCodec] when the store has a codec that cannot
-// decode the payload. Without one [Letter.Encoded] says that it should have.
+// Load returns a dead letter with its original message. q is a pool, a
+// connection or a transaction. The error wraps [ErrNotFound] for an unknown id,
+// and [handler.ErrCodec] if the store's codec cannot decode the payload. A
+// store without a codec returns an encoded payload unchanged and sets
+// [Letter.Encoded].
 func (s Store) Load(ctx context.Context, q querier, id int64) (*Letter, error) {
 	rows, err := q.Query(ctx, s.queries().sql("load"), id)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What people and monitoring systems ask all day, and what purges in the
-// background, does not read all letters that were ever closed.
+// Frequent operator and monitoring queries, and background purges, do not scan
+// all closed letters.
 func TestPlans_AtManyRows(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -30,7 +30,7 @@ func TestPlans_AtManyRows(t *testing.T) {
 	scan := "Seq Scan on " + b.schema + ".dead_letters"
 
 	forced := []string{"force_custom_plan", "force_generic_plan"}
-	asUsual := []string{"auto"} // one text for all filters: the server sees that a plan for the arguments is better
+	asUsual := []string{"auto"} // one statement serves all filters, so the server prefers custom plans
 
 	tests := []struct {
 		name  string
@@ -54,7 +54,7 @@ func TestPlans_AtManyRows(t *testing.T) {
 		}},
 		{name: "NothingToPurge", modes: forced, want: "dead_letters_resolved_at_idx", send: func(q *recorder) error {
 			_, err := b.store.Purge(t.Context(), q, dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day})
-			require.Len(t, q.sent, 1, "nothing is that old, and it reads the table all the same")
+			require.Len(t, q.sent, 1, "the table is not scanned if no letter is old enough")
 			return err
 		}},
 	}
@@ -84,11 +84,11 @@ func TestPlans_AtManyRows(t *testing.T) {
 
 			require.NotContains(t, plan, scan)
 			require.Contains(t, plan, "Tid Range Scan on "+b.schema+".dead_letters")
-			require.Equal(t, 3, strings.Count(plan, "Tid Scan on "+b.schema+".dead_letters"), "deletes, redacts and dates by place")
+			require.Equal(t, 3, strings.Count(plan, "Tid Scan on "+b.schema+".dead_letters"), "delete, redaction and dating all use ctid")
 		})
 	}
 
-	t.Run("IsToldFromAScan", func(t *testing.T) {
+	t.Run("DetectsSeqScan", func(t *testing.T) {
 		q := &recorder{Pool: b.pool}
 		_, err := b.store.Count(t.Context(), q, dlq.Filter{Type: "paid"})
 		require.NoError(t, err)
@@ -102,7 +102,7 @@ type recorder struct {
 	sent []pgx.QueuedQuery
 }
 
-// Query is that of the pool.
+// Query records the query and runs it on the pool.
 func (r *recorder) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	if strings.Contains(sql, "dead_letters") {
 		r.sent = append(r.sent, pgx.QueuedQuery{SQL: sql, Arguments: args})
@@ -110,8 +110,7 @@ func (r *recorder) Query(ctx context.Context, sql string, args ...any) (pgx.Rows
 	return r.Pool.Query(ctx, sql, args...)
 }
 
-// explain returns the plan of the last query, planned for its arguments or once
-// for all.
+// explain returns the plan of the last query under the given plan_cache_mode.
 func (r *recorder) explain(t *testing.T, mode string) string {
 	t.Helper()
 	conn, err := r.Acquire(t.Context())
@@ -137,7 +136,7 @@ func (r *recorder) explain(t *testing.T, mode string) string {
 		}
 	}
 	var lines []string
-	for range 10 { // after five the server thinks about a plan once for all
+	for range 10 { // the server considers a generic plan after five runs
 		rows, err := conn.Query(t.Context(), `EXPLAIN (VERBOSE) EXECUTE explained(`+strings.Join(texts, ", ")+`)`, pgx.QueryExecModeSimpleProtocol)
 		require.NoError(t, err)
 		lines, err = pgx.CollectRows(rows, pgx.RowTo[string])

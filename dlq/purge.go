@@ -15,30 +15,31 @@ import (
 // defaultPurgeBatch is how many rows one transaction changes.
 const defaultPurgeBatch = 10_000
 
-// PurgeConfig says what a purge does. It must have a MaxAge or a RedactAfter.
+// PurgeConfig configures a purge. MaxAge or RedactAfter must be set.
 type PurgeConfig struct {
-	// Consumer is the consumer whose dead letters are purged. Empty: those of all.
-	// One that is not registered has none.
+	// Consumer limits the purge to one consumer. Empty matches all letters, and
+	// an unregistered name matches none.
 	Consumer string
 
 	// MaxAge is how long a letter is kept after it was resolved or discarded. 0
 	// keeps it for ever.
 	MaxAge time.Duration
 
-	// RedactAfter is how long its payload and the values of its headers are kept
-	// after that; the row stays, with its ids, names, key and errors. 0 keeps them
-	// as long as the row. It must be less than MaxAge.
+	// RedactAfter is how long payload and header values are kept after the
+	// letter was resolved or discarded. Ids, names, key and errors stay. Zero
+	// disables redaction. It must be less than a non-zero MaxAge.
 	RedactAfter time.Duration
 
-	// Open takes open letters too, if they failed that long ago: messages that
-	// nobody has decided on are lost for good.
+	// Open includes open letters, by the time of their last failure. Their
+	// messages are lost permanently, without an operator's decision.
 	Open bool
 
 	// Batch is how many rows one transaction changes at most. Defaults to 10,000.
 	Batch int
 
-	// Progress, if set, is told after each batch how many are deleted and redacted
-	// so far, and which part of the table (0 to 1) is done.
+	// Progress, if set, is called after each batch. It receives the total of
+	// deleted and redacted letters, and the scanned fraction of the table (0 to
+	// 1).
 	Progress func(changed int64, part float64)
 }
 
@@ -47,21 +48,20 @@ type Purged struct {
 	Deleted, Redacted int64
 }
 
-// Purge deletes and redacts dead letters that were resolved or discarded long
-// ago, by the database's clock. An open one stays as it is unless
-// [PurgeConfig.Open] says otherwise. One that is being replayed, and one that
-// holds the only copy of a message of the inbox, stays in any case.
+// Purge deletes and redacts old resolved or discarded letters, by the
+// database's clock. It changes open letters only with [PurgeConfig.Open]. It
+// never changes a letter that is being replayed or holds the only copy of an
+// inbox message.
 //
-// One that somebody has closed by hand without a time counts as closed when a purge
-// comes by it.
+// A letter that was closed manually without a time counts as closed when a
+// purge first scans it.
 //
-// What processed_messages says of the message is left alone: copies of it are
-// duplicates for as long as that row is kept. A redacted letter cannot be
-// replayed.
+// Purge does not change processed_messages, so copies remain duplicates while
+// that record is kept. A redacted letter cannot be replayed.
 //
-// It returns how many it changed, also with an error. Each batch is a short
-// transaction of its own, so q is a pool or a connection and no transaction. The
-// purge rests between batches to leave room for the consumers.
+// It returns the counts, even with an error. Each batch is its own short
+// transaction, so q must be a pool or a connection, not a transaction. The
+// purge pauses between batches to leave capacity for the consumers.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, q querier, cfg PurgeConfig) (Purged, error) {
@@ -102,16 +102,16 @@ func (s Store) Purge(ctx context.Context, q querier, cfg PurgeConfig) (Purged, e
 func (cfg *PurgeConfig) check() error {
 	switch {
 	case cfg.Batch < 0 || cfg.MaxAge < 0 || cfg.RedactAfter < 0:
-		return fmt.Errorf("batch %d, maximum age %s and age of redaction %s must not be negative", cfg.Batch, cfg.MaxAge, cfg.RedactAfter)
+		return fmt.Errorf("batch %d, maximum age %s and redaction age %s must not be negative", cfg.Batch, cfg.MaxAge, cfg.RedactAfter)
 	case cfg.MaxAge == 0 && cfg.RedactAfter == 0:
-		return fmt.Errorf("there is neither a maximum age nor an age of redaction: nothing would be done")
+		return fmt.Errorf("a maximum age or a redaction age is required")
 	case cfg.MaxAge > 0 && cfg.RedactAfter >= cfg.MaxAge:
-		return fmt.Errorf("they are redacted after %s, but deleted after %s already: the age of redaction must be less", cfg.RedactAfter, cfg.MaxAge)
+		return fmt.Errorf("redaction age %s must be less than the maximum age %s", cfg.RedactAfter, cfg.MaxAge)
 	}
 	return nil
 }
 
-// orNever is NULL for 0: no moment is before it.
+// orNever maps 0 to NULL, a cutoff that matches no row.
 func orNever(age time.Duration) any {
 	if age == 0 {
 		return nil

@@ -15,8 +15,8 @@ import (
 
 const day = 24 * time.Hour
 
-// closed stores a letter that was closed so many days ago; an open one, and one
-// that is being replayed, failed then.
+// closed stores a letter that was closed the given number of days ago. For an
+// open or replaying letter, that is the time of its last failure.
 func (b *testBundle) closed(t *testing.T, n byte, state dlq.State, days int) int64 {
 	t.Helper()
 	id := b.inState(t, n, state)
@@ -27,29 +27,29 @@ func (b *testBundle) closed(t *testing.T, n byte, state dlq.State, days int) int
 	return id
 }
 
-// fates are what became of letters: "whole", "redacted" or "gone".
-func (b *testBundle) fates(t *testing.T, ids ...int64) (fates []string) {
+// purgeStates returns "whole", "redacted" or "gone" for each letter.
+func (b *testBundle) purgeStates(t *testing.T, ids ...int64) (purgeStates []string) {
 	t.Helper()
 	for _, id := range ids {
 		l, err := b.store.Load(t.Context(), b.pool, id)
 		switch {
 		case err != nil:
 			require.ErrorIs(t, err, dlq.ErrNotFound)
-			fates = append(fates, "gone")
+			purgeStates = append(purgeStates, "gone")
 		case l.RedactedAt.IsZero():
 			require.Equal(t, "4111 1111 1111 1111", string(l.Message.Payload))
 			require.Equal(t, handler.Headers{{Name: "card", Value: []byte("4111")}}, l.Message.Headers)
-			fates = append(fates, "whole")
+			purgeStates = append(purgeStates, "whole")
 		default:
 			require.Nil(t, l.Message.Payload)
 			require.Equal(t, handler.Headers{{Name: "card"}}, l.Message.Headers)
-			fates = append(fates, "redacted")
+			purgeStates = append(purgeStates, "redacted")
 		}
 	}
-	return fates
+	return purgeStates
 }
 
-// What a person is done with loses its payload after a while, and goes later.
+// A closed letter is first redacted and later deleted.
 func TestStore_Purge(t *testing.T) {
 	t.Parallel()
 
@@ -108,18 +108,18 @@ func TestStore_Purge(t *testing.T) {
 
 			require.NoError(t, err)
 			require.Equal(t, tt.want, got)
-			require.Equal(t, tt.young, b.fates(t, young...))
-			require.Equal(t, tt.old, b.fates(t, old...))
-			require.Equal(t, tt.older, b.fates(t, older...))
+			require.Equal(t, tt.young, b.purgeStates(t, young...))
+			require.Equal(t, tt.old, b.purgeStates(t, old...))
+			require.Equal(t, tt.older, b.purgeStates(t, older...))
 
 			again, err := b.store.Purge(t.Context(), b.pool, tt.cfg)
 			require.NoError(t, err)
-			require.Equal(t, dlq.Purged{}, again, "what is done is done")
+			require.Equal(t, dlq.Purged{}, again, "a second purge changes nothing")
 		})
 	}
 }
 
-// A redacted letter still tells what happened, and has nothing left to leak.
+// A redacted letter keeps its metadata and has no payload or header values.
 func TestStore_Purge_Redacts(t *testing.T) {
 	t.Parallel()
 
@@ -134,15 +134,15 @@ func TestStore_Purge_Redacts(t *testing.T) {
 	require.WithinDuration(t, time.Now(), got.RedactedAt, time.Hour)
 	var leaks int
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT count(*) FROM dead_letters AS d WHERE d::text LIKE '%34313131%' OR d::text LIKE '%4111%'`).Scan(&leaks))
-	require.Zero(t, leaks, "it is in the row still, as bytes or as text")
+	require.Zero(t, leaks, "the row still contains the secret as bytes or text")
 	want := *before
 	want.RedactedAt = got.RedactedAt
 	want.Message.Payload, want.Message.Headers = nil, handler.Headers{{Name: "card"}}
 	require.Equal(t, &want, got)
 }
 
-// A letter that stands for a message of the inbox is the only copy of it.
-func TestStore_Purge_KeepsWhatTheInboxRefersTo(t *testing.T) {
+// A letter that the inbox refers to is the only copy of its message.
+func TestStore_Purge_KeepsReferencedLetters(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -158,7 +158,7 @@ func TestStore_Purge_KeepsWhatTheInboxRefersTo(t *testing.T) {
 	got, err := b.store.Purge(t.Context(), b.pool, cfg)
 	require.NoError(t, err)
 	require.Equal(t, dlq.Purged{}, got)
-	require.Equal(t, []string{"whole", "whole", "whole", "whole", "whole", "whole"}, b.fates(t, ids...))
+	require.Equal(t, []string{"whole", "whole", "whole", "whole", "whole", "whole"}, b.purgeStates(t, ids...))
 
 	b.exec(t, `DELETE FROM semel.inbox_messages`)
 	got, err = b.store.Purge(t.Context(), b.pool, cfg)
@@ -166,7 +166,8 @@ func TestStore_Purge_KeepsWhatTheInboxRefersTo(t *testing.T) {
 	require.Equal(t, dlq.Purged{Deleted: 3, Redacted: 3}, got)
 }
 
-// Nothing was ever closed, so nothing leads to them but the whole table.
+// The index on resolved_at cannot find open letters, so the purge must scan the
+// table.
 func TestStore_Purge_OnlyOpenOnes(t *testing.T) {
 	t.Parallel()
 
@@ -176,7 +177,7 @@ func TestStore_Purge_OnlyOpenOnes(t *testing.T) {
 	got, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{MaxAge: 30 * day, Open: true})
 	require.NoError(t, err)
 	require.Equal(t, dlq.Purged{Deleted: 1}, got)
-	require.Equal(t, []string{"whole", "gone"}, b.fates(t, young, old))
+	require.Equal(t, []string{"whole", "gone"}, b.purgeStates(t, young, old))
 }
 
 func TestStore_Purge_OneConsumer(t *testing.T) {
@@ -187,17 +188,17 @@ func TestStore_Purge_OneConsumer(t *testing.T) {
 	mine, others := b.closed(t, 1, dlq.Resolved, 40), b.closed(t, 2, dlq.Resolved, 40)
 	b.exec(t, `UPDATE semel.dead_letters SET consumer_id = 2 WHERE id = $1`, others)
 
-	for _, consumer := range []string{"nobody", "shipping"} {
+	for _, consumer := range []string{"unknown", "shipping"} {
 		_, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{Consumer: consumer, MaxAge: day})
 		require.NoError(t, err)
-		if consumer == "nobody" {
-			require.Equal(t, []string{"whole", "whole"}, b.fates(t, mine, others))
+		if consumer == "unknown" {
+			require.Equal(t, []string{"whole", "whole"}, b.purgeStates(t, mine, others))
 		}
 	}
-	require.Equal(t, []string{"gone", "whole"}, b.fates(t, mine, others))
+	require.Equal(t, []string{"gone", "whole"}, b.purgeStates(t, mine, others))
 }
 
-// What was handled is none of its business: copies are duplicates as before.
+// A purge does not change processed_messages, so copies remain duplicates.
 func TestStore_Purge_LeavesTheRecord(t *testing.T) {
 	t.Parallel()
 
@@ -214,18 +215,18 @@ func TestStore_Purge_LeavesTheRecord(t *testing.T) {
 	require.Equal(t, []int16{5}, outcomes)
 }
 
-// Somebody opens letters again at the moment they are purged: they stay whole.
-func TestStore_Purge_MeetsOneThatIsOpenedAgain(t *testing.T) {
+// Letters that are reopened during a purge stay intact.
+func TestStore_Purge_ConcurrentReopen(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
 		state dlq.State // before
-		sql   string    // what somebody does
+		sql   string    // the concurrent change
 		open  bool
 	}{
-		{name: "DiesAgain", state: dlq.Resolved, sql: `state = 'open', resolved_at = NULL, last_failed_at = clock_timestamp()`},
-		{name: "DiesAgainAndOpenOnesGo", state: dlq.Resolved, sql: `state = 'open', resolved_at = NULL, last_failed_at = clock_timestamp()`, open: true},
+		{name: "Reopened", state: dlq.Resolved, sql: `state = 'open', resolved_at = NULL, last_failed_at = clock_timestamp()`},
+		{name: "ReopenedWhilePurgingOpen", state: dlq.Resolved, sql: `state = 'open', resolved_at = NULL, last_failed_at = clock_timestamp()`, open: true},
 		{name: "IsReplayed", state: dlq.Open, sql: `state = 'replaying'`, open: true},
 	}
 	for _, tt := range tests {
@@ -252,7 +253,7 @@ func TestStore_Purge_MeetsOneThatIsOpenedAgain(t *testing.T) {
 
 			require.NoError(t, purgeErr)
 			require.Equal(t, dlq.Purged{}, got)
-			require.Equal(t, []string{"whole", "whole"}, b.fates(t, old, older))
+			require.Equal(t, []string{"whole", "whole"}, b.purgeStates(t, old, older))
 		})
 	}
 }
@@ -267,7 +268,7 @@ func (b *testBundle) awaitLockWait(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// Many in the same blocks: short transactions, and progress to the end.
+// A large purge uses short transactions and reports progress to the end.
 func TestStore_Purge_InBatches(t *testing.T) {
 	t.Parallel()
 
@@ -306,11 +307,11 @@ func TestStore_Purge_Refused(t *testing.T) {
 		cfg  dlq.PurgeConfig
 		want string
 	}{
-		{name: "Nothing", want: "neither a maximum age nor an age of redaction"},
+		{name: "Nothing", want: "a maximum age or a redaction age is required"},
 		{name: "NegativeAge", cfg: dlq.PurgeConfig{MaxAge: -1}, want: "must not be negative"},
 		{name: "NegativeRedaction", cfg: dlq.PurgeConfig{RedactAfter: -1}, want: "must not be negative"},
 		{name: "NegativeBatch", cfg: dlq.PurgeConfig{MaxAge: day, Batch: -1}, want: "must not be negative"},
-		{name: "DeletedBefore", cfg: dlq.PurgeConfig{MaxAge: day, RedactAfter: day}, want: "the age of redaction must be less"},
+		{name: "DeletedBefore", cfg: dlq.PurgeConfig{MaxAge: day, RedactAfter: day}, want: "must be less than the maximum age"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -318,7 +319,7 @@ func TestStore_Purge_Refused(t *testing.T) {
 
 			require.ErrorContains(t, err, tt.want)
 			require.Equal(t, dlq.Purged{}, got)
-			require.Equal(t, []string{"whole"}, b.fates(t, id))
+			require.Equal(t, []string{"whole"}, b.purgeStates(t, id))
 		})
 	}
 

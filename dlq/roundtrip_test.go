@@ -65,7 +65,7 @@ func TestStore_KeepsTheMessageAsItCame(t *testing.T) {
 		{name: "TypeWithNUL", message: handler.Message{ID: "1", Type: "a\x00\\b\\x00"}, altered: "message_type escaped"},
 		{name: "TypeWithBackslashes", message: handler.Message{ID: "1", Type: `a\x00\\`}},
 		{
-			name: "NothingIsText",
+			name: "AllFieldsBinary",
 			message: handler.Message{
 				ID: "\xff", Type: "\xff", CorrelationID: "\xc3", CausationID: "\x00", Source: "é\xe9", ContentType: "\\\xff",
 				Headers: handler.Headers{{Name: "a\xff"}, {Name: `b\x00`, Tag: 'S'}},
@@ -103,8 +103,8 @@ func TestStore_KeepsTheMessageAsItCame(t *testing.T) {
 	}
 }
 
-// What cannot be given back is named.
-func TestStore_SaysWhatIsLost(t *testing.T) {
+// Altered lists the fields that cannot be restored.
+func TestStore_ReportsAlteredFields(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -129,7 +129,7 @@ func TestStore_SaysWhatIsLost(t *testing.T) {
 	require.Zero(t, l.Message.Origin.Time)
 }
 
-// A pooler in transaction mode forces other ways to send a query than the default.
+// A pooler in transaction mode needs a non-default query exec mode.
 func TestStore_WorksInEveryExecMode(t *testing.T) {
 	t.Parallel()
 

@@ -23,19 +23,18 @@ type Store struct {
 
 type queries struct {
 	sql    sqlfiles.Set
-	schema string // its name
+	schema string
 }
 
 var defaultQueries = newQueries(schema.Default)
 
-// NewStore returns the store of another schema than the default.
+// NewStore returns the store of the named schema.
 func NewStore(schemaName string) Store {
 	return Store{q: newQueries(schemaName)}
 }
 
-// WithCodec returns a store of the same table that stores payloads as codec
-// encodes them, and loads what was stored so. What was stored without one is
-// loaded as ever.
+// WithCodec returns a copy of the store that encodes and decodes payloads with
+// codec. Payloads stored without a codec are loaded unchanged.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s
@@ -58,7 +57,7 @@ func (s Store) queries() *queries {
 	return defaultQueries
 }
 
-// querier reads: a pool, a connection and a transaction can.
+// querier is a pool, a connection or a transaction.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }

@@ -13,14 +13,15 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// archiveBatch is what goes into one object, as it stands in the database: whoever
-// comes after a crash goes on with exactly these events. One batch is open at a time.
+// archiveBatch is the database record of one object's contents. After a crash,
+// the next purge resumes with exactly these events. One batch is open at a
+// time.
 //
 //	begun ──► filled ──► (object, manifest) ──► verified ──► (rows deleted) ──► done
 //	             └─► given up: its rows changed before there was an object
 type archiveBatch struct {
 	id          pgtype.UUID
-	ids         []pgtype.UUID // nil: it is only begun
+	ids         []pgtype.UUID // nil until the batch is filled
 	object      string
 	events      int
 	sum         [sha256.Size]byte // of the lines
@@ -31,7 +32,7 @@ type archiveBatch struct {
 	verified    bool
 }
 
-// openBatch returns the batch that is open, nil if none is.
+// openBatch returns the open batch, or nil.
 func (a *archiving) openBatch(ctx context.Context) (*archiveBatch, error) {
 	rows, err := a.db.Query(ctx, a.q.sql("archive_open"))
 	var open []*archiveBatch
@@ -39,10 +40,10 @@ func (a *archiving) openBatch(ctx context.Context) (*archiveBatch, error) {
 		open, err = pgx.CollectRows(rows, decodeBatch)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look what is being archived: %w", err)
+		return nil, fmt.Errorf("load the open archive batch: %w", err)
 	}
 	if len(open) == 0 {
-		return nil, nil //nolint:nilnil // there is none, and that is well
+		return nil, nil //nolint:nilnil // having no open batch is not an error
 	}
 	return open[0], nil
 }
@@ -69,53 +70,54 @@ func decodeBatch(row pgx.CollectableRow) (*archiveBatch, error) {
 	return b, nil
 }
 
-// begin begins a batch unless somebody has one that is open.
+// begin starts a batch unless one is open.
 func (a *archiving) begin(ctx context.Context) error {
 	id := pgtype.UUID{Bytes: uuid.Must(uuid.NewV7()), Valid: true}
-	if _, err := a.ask(ctx, a.q.sql("archive_begin"), id); err != nil {
-		return fmt.Errorf("begin a batch of the archive: %w", err)
+	if _, err := a.exec(ctx, a.q.sql("archive_begin"), id); err != nil {
+		return fmt.Errorf("begin an archive batch: %w", err)
 	}
 	return nil
 }
 
-// fill commits what is in a batch, unless somebody did meanwhile.
+// fill commits the contents of a batch, unless another purge has filled it.
 func (a *archiving) fill(ctx context.Context, b *archiveBatch, c *archiveCopy) error {
 	ids := make([]pgtype.UUID, len(c.rows))
 	for i, r := range c.rows {
 		ids[i] = pgtype.UUID{Bytes: r.id, Valid: true}
 	}
 	name := fmt.Sprintf("events-%d-%d-%s%s", c.firstSeq, c.lastSeq, b.id, objectSuffix)
-	if _, err := a.ask(ctx, a.q.sql("archive_fill"), b.id, ids, c.sum[:], c.firstSeq, c.lastSeq, name, a.retention); err != nil {
-		return fmt.Errorf("commit what goes into object %q of the archive: %w", name, err)
+	if _, err := a.exec(ctx, a.q.sql("archive_fill"), b.id, ids, c.sum[:], c.firstSeq, c.lastSeq, name, a.retention); err != nil {
+		return fmt.Errorf("commit the contents of archive object %q: %w", name, err)
 	}
 	return nil
 }
 
-// noteVerified notes that the object is right. No: somebody gave the batch up.
-func (a *archiving) noteVerified(ctx context.Context, b *archiveBatch) (bool, error) {
-	n, err := a.ask(ctx, a.q.sql("archive_verified"), b.id)
+// markVerified marks the object as verified. It reports false if another purge
+// has abandoned the batch.
+func (a *archiving) markVerified(ctx context.Context, b *archiveBatch) (bool, error) {
+	n, err := a.exec(ctx, a.q.sql("archive_verified"), b.id)
 	if err != nil {
-		return false, fmt.Errorf("note that object %q of the archive is right: %w", b.object, err)
+		return false, fmt.Errorf("mark archive object %q as verified: %w", b.object, err)
 	}
 	return n > 0, nil
 }
 
 func (a *archiving) giveUp(ctx context.Context, b *archiveBatch) error {
-	if _, err := a.ask(ctx, a.q.sql("archive_give_up"), b.id); err != nil {
-		return fmt.Errorf("give up object %q of the archive: %w", b.object, err)
+	if _, err := a.exec(ctx, a.q.sql("archive_give_up"), b.id); err != nil {
+		return fmt.Errorf("abandon archive object %q: %w", b.object, err)
 	}
 	return nil
 }
 
-func (a *archiving) noteDone(ctx context.Context, b *archiveBatch) error {
-	if _, err := a.ask(ctx, a.q.sql("archive_done"), b.id); err != nil {
-		return fmt.Errorf("note that the events of object %q of the archive are deleted: %w", b.object, err)
+func (a *archiving) markDone(ctx context.Context, b *archiveBatch) error {
+	if _, err := a.exec(ctx, a.q.sql("archive_done"), b.id); err != nil {
+		return fmt.Errorf("mark the events of archive object %q as deleted: %w", b.object, err)
 	}
 	return nil
 }
 
-// ask runs a statement and returns how many rows it changed.
-func (a *archiving) ask(ctx context.Context, sql string, args ...any) (int64, error) {
+// exec runs a statement and returns the number of changed rows.
+func (a *archiving) exec(ctx context.Context, sql string, args ...any) (int64, error) {
 	rows, err := a.db.Query(ctx, sql, args...)
 	if err != nil {
 		return 0, err

@@ -10,13 +10,13 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// A row that somebody changes while it is being archived, against all advice, is
-// archived as it is then, and stops nothing.
-func TestPurge_ArchivesWhatChanges(t *testing.T) {
+// A row that changes during archiving is archived in its new version and does
+// not stop the purge.
+func TestPurge_ArchivesChangedRows(t *testing.T) {
 	t.Parallel()
 
 	const change = `UPDATE semel.outbox SET payload = 'redacted' WHERE id = $1`
-	t.Run("BeforeThereIsAnObject", func(t *testing.T) {
+	t.Run("BeforeObjectIsWritten", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -40,7 +40,7 @@ func TestPurge_ArchivesWhatChanges(t *testing.T) {
 		}
 		require.Equal(t, 51, b.counts(t)["pending"])
 	})
-	t.Run("BehindThat", func(t *testing.T) {
+	t.Run("AfterObjectIsWritten", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -68,7 +68,7 @@ func TestPurge_ArchivesWhatChanges(t *testing.T) {
 		require.Len(t, seen, 100)
 		require.ElementsMatch(t, []string{"", "redacted"}, seen[id])
 	})
-	t.Run("WhileItIsDeleted", func(t *testing.T) {
+	t.Run("BeforeDeletion", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -87,9 +87,9 @@ func TestPurge_ArchivesWhatChanges(t *testing.T) {
 
 		require.NoError(t, err)
 		require.EqualValues(t, 99, deleted)
-		require.Equal(t, 51, b.counts(t)["pending"], "what is to be published again is not deleted")
+		require.Equal(t, 51, b.counts(t)["pending"], "an event that is pending again is not deleted")
 	})
-	t.Run("SomebodyElseDeletedIt", func(t *testing.T) {
+	t.Run("DeletedManually", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
@@ -98,7 +98,7 @@ func TestPurge_ArchivesWhatChanges(t *testing.T) {
 		f := &faults{DirectoryArchive: outbox.DirectoryArchive(dir)}
 		b.stop(t, f, "create", ".gz")
 		_, err := outbox.NewStore(b.Schema).Purge(t.Context(), b.Pool, week, outbox.PurgeConfig{})
-		require.ErrorContains(t, err, "goes to an archive", "one that was not told of the archive")
+		require.ErrorContains(t, err, "is purged to an archive", "a purge without the archive setting")
 		b.exec(t, `DELETE FROM semel.outbox WHERE coalesce(published_at, discarded_at) < now() - interval '7 days'`)
 		b.fill(t, 1)
 
@@ -111,10 +111,9 @@ func TestPurge_ArchivesWhatChanges(t *testing.T) {
 	})
 }
 
-// Somebody wrote object and manifest, and died before the store had said that they
-// cannot be lost any more. Whoever goes on has that said of both before anything is
-// deleted.
-func TestPurge_ArchiveFoundIsSettled(t *testing.T) {
+// A purge crashes before its files are known to be durable. The next purge
+// repeats Create for object and manifest before it deletes rows.
+func TestPurge_SyncsExistingObjects(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -134,6 +133,6 @@ func TestPurge_ArchiveFoundIsSettled(t *testing.T) {
 	})
 	_, err := b.purgeTo(t, f, 0)
 	require.ErrorIs(t, err, died)
-	require.Equal(t, []string{".json", ".gz"}, settled, "the manifest is written, then both are settled")
+	require.Equal(t, []string{".json", ".gz"}, settled, "the manifest is written, then both files are synced")
 	require.Equal(t, 50, b.counts(t)["published"], "nothing is deleted before")
 }

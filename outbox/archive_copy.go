@@ -13,25 +13,26 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// rowVersion is a row as it was when it was read. An update makes another version,
-// and so does whoever deletes the row and writes it anew.
+// rowVersion identifies the version of a row that was read. Updating the row,
+// or deleting and reinserting it, creates another version.
 type rowVersion struct {
 	id          uuid.UUID
 	place, xmin string
 	hash        [sha256.Size]byte // of its line
 }
 
-// archiveCopy is rows as the archive has them: an object, and what its manifest
-// says of it.
+// archiveCopy is a set of rows encoded as an object, with the data for its
+// manifest.
 type archiveCopy struct {
 	rows              []rowVersion
-	object            []byte            // gzip without a time: the same rows make the same bytes
+	object            []byte            // gzip without a timestamp, so that it is deterministic
 	sum               [sha256.Size]byte // of the lines
 	firstSeq, lastSeq int64
 }
 
-// copyRows reads those of the events that were published or discarded before a
-// moment, one at a time: only the compressed object is in memory as a whole.
+// copyRows encodes the given events that were published or discarded before the
+// cutoff. It reads row by row, so only the compressed object is fully in
+// memory.
 func (s Store) copyRows(ctx context.Context, db querier, ids []pgtype.UUID, before pgtype.Timestamptz) (c *archiveCopy, err error) {
 	defer func() {
 		if err != nil {
@@ -71,8 +72,8 @@ func (s Store) copyRows(ctx context.Context, db querier, ids []pgtype.UUID, befo
 	return c, nil
 }
 
-// ever is a moment before which everything was published that was.
-func ever() pgtype.Timestamptz {
+// infinity is a cutoff that includes all published and discarded events.
+func infinity() pgtype.Timestamptz {
 	return pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
 }
 
@@ -86,15 +87,14 @@ func nextLine(rows pgx.Rows) (line []byte, row *archivedRow, version rowVersion,
 	return line, row, version, err
 }
 
-// firstAndLast is when the first and the last of some events were published or
-// discarded.
+// firstAndLast returns the earliest and latest time of publication or discard.
 func firstAndLast(lines []archivedLine) (first, last time.Time) {
 	for _, l := range lines {
 		at := finite(l.row.PublishedAt)
 		if at.IsZero() {
 			at = finite(l.row.DiscardedAt)
 		}
-		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // written by hand; JSON has no such times
+		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // set manually; JSON cannot encode it
 			continue
 		}
 		if first.IsZero() || at.Before(first) {

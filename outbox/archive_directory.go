@@ -15,15 +15,15 @@ import (
 	"time"
 )
 
-// DirectoryArchive is a folder as an [ArchiveStore]: outbox.DirectoryArchive("/archive").
-// The folder must be there: an archive whose disk is not mounted must not begin
-// anew elsewhere. So name a folder on that disk, not the one where it is mounted.
-// Folders within are made as names need them; no name and no link leads out of it. Its
-// file system must have hard links.
+// DirectoryArchive is an [ArchiveStore] in a directory, for example
+// outbox.DirectoryArchive("/archive"). The directory must exist, so that an
+// unmounted disk does not start a new archive elsewhere. Therefore use a
+// directory on the disk, not its mount point. Subdirectories are created as
+// needed. Names and links cannot escape the directory. The file system must
+// support hard links.
 //
-// Files are read-only, and nothing else here guards them: that an object is kept
-// until its retain-until, which the manifest of an archived batch says, is up to
-// who looks after the disk.
+// Files are read-only and have no other protection. The disk's operator must
+// keep each object until the retain_until time in its manifest.
 type DirectoryArchive string
 
 const (
@@ -31,8 +31,8 @@ const (
 	folderMode = 0o750
 )
 
-// Create writes a file of another name, makes it durable, and gives it its own
-// name, which fails if there is one already.
+// Create writes and syncs a temporary file, then links it under its final name.
+// It never replaces an existing file.
 func (d DirectoryArchive) Create(_ context.Context, name string, data []byte, _ time.Time) (err error) {
 	defer d.explain(&err, "write", name)
 	if err := CheckObjectName(name); err != nil {
@@ -47,8 +47,8 @@ func (d DirectoryArchive) Create(_ context.Context, name string, data []byte, _ 
 	switch {
 	case err != nil:
 		return err
-	case there: // whoever wrote it may have died before the rest
-		return settleFile(root, name)
+	case there: // its writer may have crashed before syncing
+		return syncFile(root, name)
 	}
 	folder := path.Dir(name)
 	if err := root.MkdirAll(folder, folderMode); err != nil {
@@ -59,15 +59,15 @@ func (d DirectoryArchive) Create(_ context.Context, name string, data []byte, _ 
 		return errors.Join(err, removeDraft(root, draft)) // a full disk needs the room
 	}
 	err = root.Link(draft, name)
-	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) { // somebody else writes it too, and was faster
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) { // a concurrent writer was faster
 		if there, err = sameFile(root, name, data); err == nil && !there {
-			err = errors.New("somebody else began with it and gave up: try again")
+			err = errors.New("a concurrent write was aborted: try again")
 		}
 	}
 	if err := errors.Join(err, removeDraft(root, draft)); err != nil {
 		return err
 	}
-	return settleFile(root, name)
+	return syncFile(root, name)
 }
 
 // Read returns the contents of a file.
@@ -93,7 +93,7 @@ func (d DirectoryArchive) explain(err *error, doing, name string) {
 	}
 }
 
-// sameFile reports whether the file is there, with these bytes. Others are an error.
+// sameFile reports whether the file exists. Different contents are an error.
 func sameFile(root *os.Root, name string, data []byte) (there bool, err error) {
 	old, err := root.ReadFile(name)
 	switch {
@@ -107,8 +107,9 @@ func sameFile(root *os.Root, name string, data []byte) (there bool, err error) {
 	return true, nil
 }
 
-// draftName is the name under which a file is written. It is made of its contents,
-// so that whoever writes there writes the same, over what one that died has left.
+// draftName returns the temporary name of a file. It is derived from the
+// contents, so all writers of a draft write the same bytes. A draft left by a
+// crash is overwritten.
 func draftName(name string, data []byte) string {
 	h := sha256.New()
 	_, _ = io.WriteString(h, name+"\x00")
@@ -135,9 +136,8 @@ func removeDraft(root *os.Root, draft string) error {
 	return nil
 }
 
-// settleFile makes the file read-only and its name durable, up to the folder of
-// the archive.
-func settleFile(root *os.Root, name string) error {
+// syncFile makes the file read-only and syncs its directories up to the root.
+func syncFile(root *os.Root, name string) error {
 	info, err := root.Stat(name)
 	if err == nil && info.Mode().Perm()&0o222 != 0 {
 		err = root.Chmod(name, fileMode)
@@ -156,7 +156,7 @@ func settleFile(root *os.Root, name string) error {
 }
 
 func syncFolder(root *os.Root, folder string) error {
-	if runtime.GOOS == "windows" { // has no such thing
+	if runtime.GOOS == "windows" { // cannot sync a directory
 		return nil
 	}
 	opened, err := root.Open(folder)

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// files are all names in a folder, drafts too.
+// files lists all files in a directory, including drafts.
 func files(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
@@ -53,11 +53,11 @@ func TestDirectoryArchive(t *testing.T) {
 	require.ErrorIs(t, archive.Create(t.Context(), name, []byte("One"), time.Time{}), outbox.ErrArchiveConflict)
 	data, err = archive.Read(t.Context(), name)
 	require.NoError(t, err)
-	require.Equal(t, "one", string(data), "as it was")
+	require.Equal(t, "one", string(data), "the object is unchanged")
 }
 
-// What a process that died has left is gone over, and nothing of it stays.
-func TestDirectoryArchive_AfterADeath(t *testing.T) {
+// A draft left by a crash is overwritten and removed.
+func TestDirectoryArchive_AfterCrash(t *testing.T) {
 	t.Parallel()
 
 	dir := t.TempDir()
@@ -73,9 +73,9 @@ func TestDirectoryArchive_AfterADeath(t *testing.T) {
 	require.Equal(t, data, got)
 	require.Equal(t, []string{"one"}, files(t, dir))
 
-	// It died between the two names.
+	// A crash after linking leaves both names.
 	require.NoError(t, os.Link(filepath.Join(dir, "one"), half))
-	require.NoError(t, os.Chmod(filepath.Join(dir, "one"), 0o640)) //nolint:gosec // as it was then
+	require.NoError(t, os.Chmod(filepath.Join(dir, "one"), 0o640)) //nolint:gosec // the mode of a draft
 	require.NoError(t, archive.Create(t.Context(), "one", data, time.Time{}))
 	info, err := os.Stat(filepath.Join(dir, "one"))
 	require.NoError(t, err)
@@ -103,14 +103,14 @@ func TestDirectoryArchive_ManyAtOnce(t *testing.T) {
 	data, err := archive.Read(t.Context(), "a/one")
 	require.NoError(t, err)
 	winner := int(data[0] - '0')
-	require.Equal(t, bytes.Repeat(data[:1], 1<<20), data, "of one of them")
+	require.Equal(t, bytes.Repeat(data[:1], 1<<20), data, "the contents come from one writer")
 	for i, won := range wins {
-		require.False(t, won && i%2 != winner, "writer %d believes that it won", i)
+		require.False(t, won && i%2 != winner, "writer %d succeeded with different contents", i)
 	}
 	require.Equal(t, []string{"a/one"}, files(t, dir))
 }
 
-// No name leads out of the folder, and no link in it does.
+// Names and links cannot escape the directory.
 func TestDirectoryArchive_StaysInside(t *testing.T) {
 	t.Parallel()
 
@@ -134,8 +134,8 @@ func TestDirectoryArchive_StaysInside(t *testing.T) {
 	require.Equal(t, []string{"secret"}, files(t, outside))
 }
 
-// A disk that is not mounted is no empty archive.
-func TestDirectoryArchive_Away(t *testing.T) {
+// An unmounted disk is not treated as an empty archive.
+func TestDirectoryArchive_Unavailable(t *testing.T) {
 	t.Parallel()
 
 	dir := filepath.Join(t.TempDir(), "archive")

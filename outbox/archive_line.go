@@ -15,13 +15,11 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// archivedRow is a row of the outbox as a line of the archive has it: all columns
-// under their names, but the shard, which the database computes. What is NULL is
-// left out. A payload that a codec has encoded stays so: the header behind
-// the others says under which key.
+// archivedRow is an outbox row in the format of an archive line. It has all
+// columns except the generated shard. NULL values are omitted. An encoded
+// payload stays encoded, and the last header names its key.
 //
-// The order of the fields is that of the line, and the same row always makes the
-// same line.
+// Fields are written in this order, so a row always produces the same line.
 type archivedRow struct {
 	Seq           int64     `json:"seq"`
 	ID            uuid.UUID `json:"id"`
@@ -97,30 +95,30 @@ func archivedColumns() (names []string) {
 	return names
 }
 
-// line is the row as a line, with its end.
+// line encodes the row, including the final newline.
 func (r *archivedRow) line() ([]byte, error) {
 	text, err := plainJSON(r)
 	if err != nil {
-		return nil, fmt.Errorf("make a line of event %s: %w", r.ID, err)
+		return nil, fmt.Errorf("encode event %s as a line: %w", r.ID, err)
 	}
 	return append(sealed(text), '\n'), nil
 }
 
-// readLine undoes [archivedRow.line], without its end. A byte that is not what it
-// was, anywhere, is an error.
+// readLine decodes the result of [archivedRow.line] without its newline. Any
+// changed byte is an error.
 func readLine(line []byte) (*archivedRow, error) {
 	r := &archivedRow{}
 	if err := unseal(line, r); err != nil {
 		return nil, err
 	}
 	if !r.PublishedAt.Valid && !r.DiscardedAt.Valid {
-		return nil, fmt.Errorf("event %s is still to be published: that is never archived", r.ID)
+		return nil, fmt.Errorf("event %s is still to be published and cannot be in an archive", r.ID)
 	}
 	return r, nil
 }
 
-// Each line ends with a check of itself, so that damage is found where it is: the
-// hash of a whole object only says that there is some.
+// Each line ends with its own checksum, which locates damage. The hash of the
+// object only detects it.
 const (
 	sealBegin = `,"crc32c":"`
 	sealEnd   = `"}`
@@ -135,14 +133,14 @@ func sealed(object []byte) []byte {
 func unseal(line []byte, v any) error {
 	cut := len(line) - sealSize
 	if cut < 0 {
-		return errors.New("it is cut short")
+		return errors.New("data is truncated")
 	}
 	open := line[:cut]
 	if want := fmt.Sprintf("%s%08x%s", sealBegin, checksum(open), sealEnd); want != string(line[cut:]) {
-		return errors.New("it is not as it was written: its checksum does not fit")
+		return errors.New("data is corrupt: checksum mismatch")
 	}
 	d := json.NewDecoder(bytes.NewReader(append(bytes.Clone(open), '}')))
-	d.DisallowUnknownFields() // a newer program wrote what would be lost here
+	d.DisallowUnknownFields() // fields of a newer version would be lost
 	return d.Decode(v)
 }
 

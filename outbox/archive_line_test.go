@@ -18,9 +18,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// odd writes events with all that a row can have, as applications write them and as
-// nobody should, and makes them old.
-func (b *testBundle) odd(t *testing.T) {
+// writeEdgeCases writes old events that cover all columns, with valid and with
+// extreme values.
+func (b *testBundle) writeEdgeCases(t *testing.T) {
 	t.Helper()
 	b.write(t,
 		outbox.Event{
@@ -48,12 +48,12 @@ func (b *testBundle) odd(t *testing.T) {
 		VALUES (gen_random_uuid(), 'hand', '4', 'Discarded', '2020-01-01', '2020-01-02')`)
 }
 
-// Whatever a row has comes back from the archive as it was.
+// Every column is restored unchanged.
 func TestArchive_EveryColumn(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.odd(t)
+	b.writeEdgeCases(t)
 	old := b.stored(t, oldRows)
 	require.Len(t, old, 10)
 	dir := t.TempDir()
@@ -69,7 +69,7 @@ func TestArchive_EveryColumn(t *testing.T) {
 	records := map[string]outbox.Record{}
 	for _, r := range objects[0].Records() {
 		records[r.Type] = r
-		if r.AggregateType != "a" { // times that nobody can be shown
+		if r.AggregateType != "a" { // a Record cannot represent their times
 			continue
 		}
 		stored, err := outbox.NewStore(b.Schema).Load(t.Context(), b.Pool, r.ID)
@@ -81,13 +81,13 @@ func TestArchive_EveryColumn(t *testing.T) {
 	require.Equal(t, []byte{0, 0xff, 0xfe, '\n'}, records["Binary"].Payload)
 }
 
-// Lines are for people too: columns by their names, text as text. Every column is
-// there, and one that comes later must not be forgotten.
+// Lines are readable: they use column names and plain text. The test fails if a
+// new column is not archived.
 func TestArchive_Lines(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.odd(t)
+	b.writeEdgeCases(t)
 	rows, err := b.Pool.Query(t.Context(), `SELECT column_name::text FROM information_schema.columns WHERE table_schema = $1 AND table_name = 'outbox' AND is_generated = 'NEVER'`, b.Schema)
 	require.NoError(t, err)
 	columns, err := pgx.CollectRows(rows, pgx.RowTo[string])
@@ -120,8 +120,8 @@ func TestArchive_Lines(t *testing.T) {
 	require.Contains(t, text, `"header_names":["a",null,""],"header_values":[null,{"text":""}],"header_tags":"--S*"`)
 }
 
-// What a newer version has added would be lost: nothing is archived, and so nothing
-// deleted, by one that does not know it. What the database computes is no loss.
+// An unknown column would be lost, so nothing is archived or deleted. Generated
+// columns are exempt.
 func TestPurge_ArchivesNoUnknownColumns(t *testing.T) {
 	t.Parallel()
 
@@ -141,7 +141,7 @@ func TestPurge_ArchivesNoUnknownColumns(t *testing.T) {
 	require.EqualValues(t, 10, deleted)
 }
 
-// One byte that is not as it was, wherever it is, is found, and said where.
+// A changed byte is detected and located at any position.
 func TestReadArchived_OneFlippedByte(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -191,7 +191,7 @@ func TestReadArchived_OneFlippedByte(t *testing.T) {
 	require.ErrorContains(t, err, "manifest")
 }
 
-// The lines that were damaged are named, not only that there are some.
+// The error names the damaged line.
 func TestReadArchived_NamesTheLine(t *testing.T) {
 	t.Parallel()
 
@@ -211,10 +211,10 @@ func TestReadArchived_NamesTheLine(t *testing.T) {
 
 	_, err = outbox.ReadArchived(t.Context(), outbox.DirectoryArchive(dir), object)
 
-	require.ErrorContains(t, err, object+" of the archive, line 17: it is not as it was written: its checksum does not fit")
+	require.ErrorContains(t, err, object+" of the archive, line 17: data is corrupt: checksum mismatch")
 }
 
-// What the outbox has otherwise is not overwritten, and then nothing is restored.
+// A differing event is not overwritten, and nothing is restored.
 func TestStore_RestoreConflict(t *testing.T) {
 	t.Parallel()
 
@@ -272,8 +272,7 @@ func TestStore_RestoredIsNotPublished(t *testing.T) {
 	require.Equal(t, 52, b.counts(t)["published"])
 }
 
-// A line must be of a row that was published, and one of a newer program is not
-// read without what it knows more.
+// Lines of pending events and lines with unknown fields are rejected.
 func TestReadLine(t *testing.T) {
 	t.Parallel()
 
@@ -291,7 +290,7 @@ func TestReadLine(t *testing.T) {
 			require.ErrorContains(t, outbox.ReadLine([]byte(tt.object)), "checksum")
 		})
 	}
-	require.ErrorContains(t, outbox.ReadLine(nil), "cut short")
+	require.ErrorContains(t, outbox.ReadLine(nil), "truncated")
 	require.NoError(t, outbox.ReadLine(outbox.Sealed([]byte(`{"seq":1,"published_at":"2026-11-30T10:00:00.000000Z"}`))))
 }
 

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// ArchiveError is returned for an object of the archive, or its manifest, that is not
-// what was archived.
+// ArchiveError is returned when an object or its manifest differs from the data
+// that was archived.
 type ArchiveError struct {
 	Object string
-	Line   int // from 1 on; 0 where it is about the whole
+	Line   int // starts at 1; 0 refers to the whole object
 	Err    error
 }
 
@@ -27,14 +27,14 @@ func (e *ArchiveError) Error() string {
 	return fmt.Sprintf("object %s of the archive, line %d: %v", e.Object, e.Line, e.Err)
 }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (e *ArchiveError) Unwrap() error { return e.Err }
 
 const (
 	// objectSuffix ends the name of an object with events: gzip of JSON Lines.
 	objectSuffix = ".jsonl.gz"
 
-	// manifestSuffix takes its place in the name of the manifest beside it.
+	// manifestSuffix replaces objectSuffix in the name of the manifest.
 	manifestSuffix = ".manifest.json"
 
 	// archiveFormat is the version of lines and manifests that this program writes,
@@ -42,17 +42,17 @@ const (
 	archiveFormat = 1
 )
 
-// Manifest says what is in an object of the archive. It stands beside it, as one
+// Manifest describes an archive object. It is stored next to the object as one
 // line of JSON.
 type Manifest struct {
 	Format       int       `json:"format"`
 	Object       string    `json:"object"`
 	Events       int       `json:"events"`
 	SHA256       string    `json:"sha256"`        // of the uncompressed lines
-	ObjectSHA256 string    `json:"object_sha256"` // of the object as it is
+	ObjectSHA256 string    `json:"object_sha256"` // of the compressed object
 	FirstSeq     int64     `json:"first_seq"`
 	LastSeq      int64     `json:"last_seq"`
-	FirstAt      time.Time `json:"first_at"` // when the first of them was published or discarded
+	FirstAt      time.Time `json:"first_at"` // earliest time of publication or discard
 	LastAt       time.Time `json:"last_at"`
 	ArchivedAt   time.Time `json:"archived_at"`
 	RetainUntil  time.Time `json:"retain_until"`
@@ -63,11 +63,11 @@ func ManifestName(object string) string {
 	return strings.TrimSuffix(object, objectSuffix) + manifestSuffix
 }
 
-// bytes is the manifest as it is written: the same each time.
+// bytes encodes the manifest deterministically.
 func (m *Manifest) bytes() ([]byte, error) {
 	text, err := plainJSON(m)
 	if err != nil {
-		return nil, fmt.Errorf("make the manifest of object %q: %w", m.Object, err)
+		return nil, fmt.Errorf("encode the manifest of object %q: %w", m.Object, err)
 	}
 	return append(sealed(text), '\n'), nil
 }
@@ -80,9 +80,9 @@ func readManifest(name string, data []byte) (*Manifest, error) {
 	switch {
 	case err != nil:
 	case !ended || bytes.ContainsRune(line, '\n'):
-		err = errors.New("it is no single line")
+		err = errors.New("manifest is not a single line")
 	case m.Format != archiveFormat:
-		err = fmt.Errorf("it has format %d, and this program reads %d: use the one that wrote it, or a newer one", m.Format, archiveFormat)
+		err = fmt.Errorf("manifest has format %d, but this program reads format %d: use the version that wrote it, or a newer one", m.Format, archiveFormat)
 	}
 	if err != nil {
 		return nil, &ArchiveError{Object: name, Line: 1, Err: err}
@@ -90,23 +90,22 @@ func readManifest(name string, data []byte) (*Manifest, error) {
 	return m, nil
 }
 
-// check compares an object with what its manifest says of it. Lines are what was read
-// from it, and sum is their hash.
+// check compares an object, its decoded lines and their hash with the manifest.
 func (m *Manifest) check(object string, data []byte, lines []archivedLine, sum [sha256.Size]byte) error {
 	wrong := func(line int, format string, args ...any) error {
 		return &ArchiveError{Object: object, Line: line, Err: fmt.Errorf(format, args...)}
 	}
 	switch whole := sha256.Sum256(data); {
 	case path.Base(m.Object) != path.Base(object):
-		return wrong(0, "its manifest is of object %q", m.Object)
+		return wrong(0, "manifest belongs to object %q", m.Object)
 	case len(lines) != m.Events:
-		return wrong(len(lines)+1, "it has %d lines, and its manifest says %d", len(lines), m.Events)
+		return wrong(len(lines)+1, "object has %d lines, but its manifest lists %d", len(lines), m.Events)
 	case hex.EncodeToString(sum[:]) != m.SHA256:
-		return wrong(0, "its lines are not those that its manifest tells of: their SHA-256 is %x and should be %s", sum, m.SHA256)
+		return wrong(0, "lines do not match the manifest: SHA-256 is %x, want %s", sum, m.SHA256)
 	case hex.EncodeToString(whole[:]) != m.ObjectSHA256:
-		return wrong(1, "what is before or between the lines is not as it was written, although they read well: its SHA-256 is %x and should be %s", whole, m.ObjectSHA256)
+		return wrong(1, "lines are intact, but the compressed object has changed: SHA-256 is %x, want %s", whole, m.ObjectSHA256)
 	case lines[0].row.Seq != m.FirstSeq || lines[len(lines)-1].row.Seq != m.LastSeq:
-		return wrong(0, "its lines are not those that its manifest tells of: their first and last seq are others")
+		return wrong(0, "lines do not match the manifest: first or last seq differs")
 	}
 	return nil
 }

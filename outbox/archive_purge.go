@@ -10,32 +10,31 @@ import (
 )
 
 const (
-	// maxObject is how many bytes of payloads and headers go into one object, so that
-	// one fits in memory a few times.
+	// maxObject limits the payload and header bytes of an object, so that
+	// several copies fit in memory.
 	maxObject = 32 << 20
 
-	// defaultArchiveRetention is how long an object is to be kept.
 	defaultArchiveRetention = 10 * 365 * 24 * time.Hour
 )
 
-// archiving is one purge that archives. It walks the table, and what it has found
-// goes to the archive whenever it is enough for an object.
+// archiving is one purge with an archive. It scans the table and writes an
+// object whenever it has collected enough rows.
 type archiving struct {
 	store     Store
 	q         *storeQueries
 	db        querier
 	archive   ArchiveStore
 	retention time.Duration
-	before    pgtype.Timestamptz // what was published or discarded before this is old
+	before    pgtype.Timestamptz // cutoff for the time of publication or discard
 	batch     int
 
 	found []pgtype.UUID
 	bytes int64
 }
 
-// run archives and deletes what is old. What somebody began who died comes first.
+// run finishes an interrupted batch, then archives and deletes old events.
 func (a *archiving) run(ctx context.Context, blocks int64, progress func(int64, float64)) (deleted int64, err error) {
-	if err := a.knowsAllColumns(ctx); err != nil {
+	if err := a.checkColumns(ctx); err != nil {
 		return 0, err
 	}
 	resumed, err := a.resume(ctx)
@@ -50,9 +49,9 @@ func (a *archiving) run(ctx context.Context, blocks int64, progress func(int64, 
 	return resumed + walked + last, err
 }
 
-// knowsAllColumns refuses to delete rows of which a part would be lost: those of an
-// outbox that a newer program has migrated, or to which somebody has added something.
-func (a *archiving) knowsAllColumns(ctx context.Context) error {
+// checkColumns returns an error if archiving would lose a column, such as one
+// added manually or by a newer version.
+func (a *archiving) checkColumns(ctx context.Context) error {
 	rows, err := a.db.Query(ctx, a.q.sql("archive_unknown"), a.q.schema, archivedColumns())
 	var unknown []string
 	if err == nil {
@@ -62,13 +61,13 @@ func (a *archiving) knowsAllColumns(ctx context.Context) error {
 		err = fmt.Errorf("it has columns that this version does not archive, %q: archive with a newer one", unknown)
 	}
 	if err != nil {
-		return fmt.Errorf("look at the columns of the outbox: %w", err)
+		return fmt.Errorf("check the columns of the outbox: %w", err)
 	}
 	return nil
 }
 
-// step looks for old rows in a part of the table. It stops where there are enough:
-// then the walk looks at the rest again, without them.
+// step collects old rows in a range of the table. When it has enough for an
+// object, it archives them and makes the walk repeat the range.
 func (a *archiving) step(ctx context.Context, from, to pgtype.TID, limit int) (found, deleted int64, err error) {
 	room, n := limit-len(a.found), 0
 	rows, err := a.db.Query(ctx, a.q.sql("archive_find"), from, to, a.before, room)
@@ -95,8 +94,7 @@ func (a *archiving) step(ctx context.Context, from, to pgtype.TID, limit int) (f
 	return int64(limit), deleted, err
 }
 
-// flush has what was found in the archive, as far as nobody else does that, and
-// deletes it.
+// flush archives and deletes the collected rows, unless another purge does.
 func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 	ids := a.found
 	a.found, a.bytes = nil, 0
@@ -109,8 +107,8 @@ func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 			if err := a.begin(ctx); err != nil {
 				return deleted, err
 			}
-			continue // somebody may have been faster
-		case b.ids != nil: // another purge's
+			continue // another purge may have been faster
+		case b.ids != nil: // filled by another purge
 			n, err := a.resume(ctx)
 			if deleted += n; err != nil {
 				return deleted, err
@@ -124,12 +122,12 @@ func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 		if err := a.fill(ctx, b, c); err != nil {
 			return deleted, err
 		}
-		b, err = a.openBatch(ctx) // as it stands
+		b, err = a.openBatch(ctx) // reload the committed state
 		if err != nil {
 			return deleted, err
 		}
 		if b == nil || b.sum != c.sum {
-			continue // another purge's: its rows are gone, or going
+			continue // another purge filled the batch and deletes its rows
 		}
 		n, err := a.settle(ctx, b, c)
 		return deleted + n, err
@@ -137,27 +135,27 @@ func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 	return deleted, nil
 }
 
-// resume goes on with the batch that is open, if it is filled.
+// resume completes the open batch if it is filled.
 func (a *archiving) resume(ctx context.Context) (deleted int64, err error) {
 	b, err := a.openBatch(ctx)
 	if err != nil || b == nil || b.ids == nil {
 		return 0, err
 	}
-	c, err := a.store.copyRows(ctx, a.db, b.ids, ever())
+	c, err := a.store.copyRows(ctx, a.db, b.ids, infinity())
 	if err != nil {
 		return 0, err
 	}
 	return a.settle(ctx, b, c)
 }
 
-// settle has a batch in the archive, and read back, before it deletes its rows.
+// settle writes and verifies the object of a batch, then deletes its rows.
 func (a *archiving) settle(ctx context.Context, b *archiveBatch, c *archiveCopy) (deleted int64, err error) {
-	stored, err := a.secure(ctx, b, c)
+	stored, err := a.writeAndVerify(ctx, b, c)
 	if err != nil || stored == nil {
 		return 0, err
 	}
-	if deleted, err = a.clear(ctx, c, hashes(stored)); err != nil {
+	if deleted, err = a.deleteArchived(ctx, c, hashes(stored)); err != nil {
 		return deleted, err
 	}
-	return deleted, a.noteDone(ctx, b)
+	return deleted, a.markDone(ctx, b)
 }

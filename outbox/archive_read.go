@@ -16,21 +16,21 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// Archived is an object of the archive that was read back and is what was archived.
+// Archived is an archive object that was read and verified.
 type Archived struct {
 	Manifest Manifest
 
 	lines []archivedLine
 }
 
-// archivedLine is a line that reads well.
+// archivedLine is a decoded line with a valid checksum.
 type archivedLine struct {
 	row  *archivedRow
 	hash [sha256.Size]byte // of the line
 }
 
-// ReadArchived reads an object and its manifest, and compares all that is known of
-// them: a single byte that is not as it was is an [ArchiveError].
+// ReadArchived reads and verifies an object and its manifest. If any byte has
+// changed, it returns an [ArchiveError].
 func ReadArchived(ctx context.Context, store ArchiveStore, object string) (*Archived, error) {
 	data, err := store.Read(ctx, object)
 	if err != nil {
@@ -54,8 +54,7 @@ func ReadArchived(ctx context.Context, store ArchiveStore, object string) (*Arch
 	return &Archived{Manifest: *m, lines: lines}, nil
 }
 
-// Records returns the events, in the order of the archive. A payload that was
-// encoded by a codec still is.
+// Records returns the events in archive order. Encoded payloads stay encoded.
 func (a *Archived) Records() []Record {
 	records := make([]Record, len(a.lines))
 	for i, l := range a.lines {
@@ -64,8 +63,8 @@ func (a *Archived) Records() []Record {
 	return records
 }
 
-// readLines reads all lines of an object, and hashes them. An object without
-// a line is none.
+// readLines decodes and hashes all lines of an object. An empty object is an
+// error.
 func readLines(object string, data []byte) (lines []archivedLine, sum [sha256.Size]byte, err error) {
 	defer func() {
 		if err != nil {
@@ -84,7 +83,7 @@ func readLines(object string, data []byte) (lines []archivedLine, sum [sha256.Si
 		case errors.Is(err, io.EOF) && len(line) == 0 && len(lines) > 0:
 			return lines, [sha256.Size]byte(hash.Sum(nil)), nil
 		case errors.Is(err, io.EOF):
-			return lines, sum, errors.New("it is cut short")
+			return lines, sum, errors.New("data is truncated")
 		}
 		row, lineErr := readLine(bytes.TrimSuffix(line, []byte("\n")))
 		if err := errors.Join(lineErr, err); err != nil {
@@ -94,7 +93,7 @@ func readLines(object string, data []byte) (lines []archivedLine, sum [sha256.Si
 	}
 }
 
-// record is the row as [Store.Load] has it.
+// record returns the row in the form that [Store.Load] returns.
 func (r *archivedRow) record() Record {
 	names, values := make([]string, len(r.HeaderNames)), make([][]byte, len(r.HeaderValues))
 	for i, name := range r.HeaderNames {
@@ -130,7 +129,7 @@ func orZero[T any](p *T) (v T) {
 	return v
 }
 
-// finite is a time that a person can be shown.
+// finite returns the time in UTC, or zero if it is NULL or infinite.
 func finite(s stamp) time.Time {
 	if !s.Valid || s.InfinityModifier != pgtype.Finite {
 		return time.Time{}

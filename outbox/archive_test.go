@@ -22,7 +22,7 @@ import (
 
 const week = 7 * 24 * time.Hour
 
-// purgeTo archives in dir what is older than a week, and deletes it.
+// purgeTo archives and deletes the events older than a week.
 func (b *testBundle) purgeTo(t *testing.T, archive outbox.ArchiveStore, batch int) (int64, error) {
 	t.Helper()
 	return outbox.NewStore(b.Schema).Purge(t.Context(), b.Pool, week, outbox.PurgeConfig{Archive: archive, Batch: batch})
@@ -63,7 +63,9 @@ func (b *testBundle) stored(t *testing.T, where string) map[string]string {
 
 const oldRows = `coalesce(o.published_at, o.discarded_at) < clock_timestamp() - interval '7 days'`
 
-// Case O10: a purge that archives meets pending and quarantined events among old ones. They are neither archived nor deleted; what is deleted is in the archive, each event once, and comes back from there as it was (seed documents)
+// Case O10: an archiving purge finds pending and quarantined events among old
+// ones, and leaves them. Each deleted event is archived once and can be
+// restored unchanged.
 func TestPurge_Archives(t *testing.T) {
 	t.Parallel()
 
@@ -102,11 +104,11 @@ func TestPurge_Archives(t *testing.T) {
 
 	require.Equal(t, len(old), b.restore(t, objects...))
 	require.Equal(t, old, b.stored(t, oldRows))
-	require.Zero(t, b.restore(t, objects...), "they are there")
+	require.Zero(t, b.restore(t, objects...), "existing events are skipped")
 	require.Equal(t, old, b.stored(t, oldRows))
 }
 
-// restore restores objects in one transaction and returns how many events that were.
+// restore restores objects in one transaction and returns the number of events.
 func (b *testBundle) restore(t *testing.T, objects ...*outbox.Archived) (restored int) {
 	t.Helper()
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
@@ -123,13 +125,13 @@ func (b *testBundle) restore(t *testing.T, objects ...*outbox.Archived) (restore
 	return restored
 }
 
-// faults is an archive that fails where it is told.
+// faults is an archive with injected failures.
 type faults struct {
 	outbox.DirectoryArchive
 
-	mu     sync.Mutex // guards fail
-	fail   func(doing, name string) error
-	spoils bool // what it returns is not what was written
+	mu       sync.Mutex // guards fail
+	fail     func(doing, name string) error
+	corrupts bool // Create flips a bit
 }
 
 func (f *faults) set(fail func(doing, name string) error) {
@@ -151,7 +153,7 @@ func (f *faults) Create(ctx context.Context, name string, data []byte, until tim
 	if err := f.failing("create", name); err != nil {
 		return err
 	}
-	if f.spoils {
+	if f.corrupts {
 		data = bytes.Clone(data)
 		data[len(data)/2] ^= 1
 	}
@@ -165,15 +167,16 @@ func (f *faults) Read(ctx context.Context, name string) ([]byte, error) {
 	return f.DirectoryArchive.Read(ctx, name)
 }
 
-// Case O10: the archive fails, at each call that a purge makes there: nothing is deleted, and the next purge goes on with the same events and the same object (seed documents)
+// Case O10: the archive fails at each of a purge's calls in turn. Nothing is
+// deleted, and the next purge resumes with the same events and object.
 func TestPurge_ArchiveFails(t *testing.T) {
 	t.Parallel()
 
 	errFull := errors.New("no space left on device")
 	tests := []struct {
 		name  string
-		calls int // that go well
-	}{{"Looks", 0}, {"WritesTheObject", 1}, {"ReadsItBack", 2}, {"LooksForTheManifest", 3}, {"WritesTheManifest", 4}, {"ReadsThatBack", 5}}
+		calls int // successful calls before the failure
+	}{{"LooksForTheObject", 0}, {"WritesTheObject", 1}, {"VerifiesTheObject", 2}, {"LooksForTheManifest", 3}, {"WritesTheManifest", 4}, {"VerifiesTheManifest", 5}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -210,19 +213,18 @@ func TestPurge_ArchiveFails(t *testing.T) {
 	}
 }
 
-// An archive that keeps something else than it was given is noticed, and so is an
-// object that somebody else has written there, or taken away. Nothing is deleted
-// until a person has looked.
-func TestPurge_ArchiveIsNotRight(t *testing.T) {
+// A corrupt, foreign or missing object is detected. Nothing is deleted until an
+// operator repairs it.
+func TestPurge_ArchiveIsInconsistent(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name string
-		set  func(t *testing.T, b *testBundle, f *faults) // up to an object that is not right
+		set  func(t *testing.T, b *testBundle, f *faults) // creates the inconsistency
 		want string
 	}{
-		{name: "Spoils", want: "line", set: func(_ *testing.T, _ *testBundle, f *faults) { f.spoils = true }},
-		{name: "OtherObject", want: "the archive has this object with other bytes", set: func(t *testing.T, b *testBundle, f *faults) {
+		{name: "Corrupt", want: "line", set: func(_ *testing.T, _ *testBundle, f *faults) { f.corrupts = true }},
+		{name: "OtherObject", want: "object exists in the archive with different contents", set: func(t *testing.T, b *testBundle, f *faults) {
 			other := setup(t)
 			other.fill(t, 1)
 			otherDir := t.TempDir()
@@ -232,7 +234,7 @@ func TestPurge_ArchiveIsNotRight(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, f.DirectoryArchive.Create(t.Context(), b.stop(t, f, "create", ".gz"), data, time.Time{}))
 		}},
-		{name: "SomebodyIsFaster", want: "archive", set: func(t *testing.T, b *testBundle, f *faults) {
+		{name: "ConcurrentWriter", want: "archive", set: func(t *testing.T, b *testBundle, f *faults) {
 			name := b.stop(t, f, "create", ".gz")
 			var once sync.Once
 			f.set(func(doing, _ string) (err error) {
@@ -242,7 +244,7 @@ func TestPurge_ArchiveIsNotRight(t *testing.T) {
 				return err
 			})
 		}},
-		{name: "Gone", want: "bring it back", set: func(t *testing.T, b *testBundle, f *faults) {
+		{name: "Gone", want: "restore it", set: func(t *testing.T, b *testBundle, f *faults) {
 			b.stop(t, f, "create", ".gz")
 			b.exec(t, `UPDATE semel.archive_batches SET verified_at = clock_timestamp()`)
 		}},
@@ -273,7 +275,7 @@ func TestPurge_ArchiveIsNotRight(t *testing.T) {
 	}
 }
 
-// stop lets a purge come to its first call of a kind, and returns the name there.
+// stop aborts a purge at the first matching call and returns the object name.
 func (b *testBundle) stop(t *testing.T, f *faults, doing, suffix string) (name string) {
 	t.Helper()
 	stopped := errors.New("stopped")
@@ -290,7 +292,7 @@ func (b *testBundle) stop(t *testing.T, f *faults, doing, suffix string) (name s
 	return name
 }
 
-// Any number of purges at once: each event goes into one object, and none is left.
+// Concurrent purges archive every event exactly once.
 func TestPurge_ManyArchiveAtOnce(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -338,13 +340,12 @@ func TestPurge_ArchivesLargePayloads(t *testing.T) {
 	require.Len(t, objects, 3)
 }
 
-// The part of a database role that publishes archives too; who restores must be
-// allowed to write.
+// The relay role can archive. Restoring also needs the right to insert.
 func TestPurge_ArchivesAsRelay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	relay := b.asPart(t, schema.Relay)
+	relay := b.asRole(t, schema.Relay)
 	b.fill(t, 5)
 	dir := t.TempDir()
 	_, err := outbox.NewStore(b.Schema).Purge(t.Context(), relay, week, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(dir)})

@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// blob is bytes of a row in JSON: {"text": "..."} where they are UTF-8, so that people
-// can read and search an archive, else {"base64": "..."}; NULL is null. Each is
-// exactly the bytes.
+// blob encodes bytes in JSON without loss. Valid UTF-8 becomes {"text": "..."},
+// which keeps the archive readable and searchable. Other bytes become
+// {"base64": "..."}, and NULL becomes null.
 type blob []byte
 
 // MarshalJSON implements [json.Marshaler].
@@ -55,9 +55,9 @@ func (b *blob) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// stamp is a time of a row in JSON, to the microsecond: what RFC 3339 can say in its
-// words, "infinity" and "-infinity" as such, and what is before the year 0 or after
-// 9999 as a number, of microseconds since 1970.
+// stamp encodes a time in JSON with microsecond precision, as RFC 3339,
+// "infinity" or "-infinity". A time outside the years 0 to 9999 becomes the
+// number of microseconds since 1970.
 type stamp struct{ pgtype.Timestamptz }
 
 const stampLayout = "2006-01-02T15:04:05.000000Z"
@@ -100,7 +100,7 @@ func (s *stamp) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
-// plainJSON is JSON in which <, > and & stand as they are: it is no part of a page.
+// plainJSON encodes v without HTML escaping.
 func plainJSON(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

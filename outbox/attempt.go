@@ -15,16 +15,16 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// publish makes one attempt and sorts its results.
-func (r *relayRun) publish(l *lane, batch []*event) {
-	done, ok := r.allow(l)
+// publish makes one attempt and applies its results.
+func (r *relayRun) publish(s *stream, batch []*event) {
+	done, ok := r.allow(s)
 	if !ok {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, e := range batch {
-			r.passOver(l, e)
+			r.skip(s, e)
 		}
-		r.rest(l)
+		r.backOff(s)
 		return
 	}
 	ctx, cancel := context.WithTimeoutCause(r.work, r.cfg.AttemptTimeout, errAttemptTimeout)
@@ -49,15 +49,15 @@ func (r *relayRun) publish(l *lane, batch []*event) {
 			errs[i], answers = answers[0], answers[1:]
 		}
 	}
-	if r.sort(l, batch, errs, done) > 0 {
-		r.resetBreaker(l)
+	if r.applyResults(s, batch, errs, done) > 0 {
+		r.resetBreaker(s)
 	}
 }
 
-// allow asks the lane's breaker. A searching lane sets its own pace and passes an open breaker.
-func (r *relayRun) allow(l *lane) (done func(bool), ok bool) {
+// allow asks the stream's breaker. A searching stream sets its own pace and passes an open breaker.
+func (r *relayRun) allow(s *stream) (done func(bool), ok bool) {
 	r.mu.Lock()
-	b, searching := l.breaker, l.searching
+	b, searching := s.breaker, s.searching
 	r.mu.Unlock()
 	done, err := b.Allow()
 	if err != nil {
@@ -67,15 +67,15 @@ func (r *relayRun) allow(l *lane) (done func(bool), ok bool) {
 }
 
 // resetBreaker ends an outage that a confirmation outside a trial has disproved.
-func (r *relayRun) resetBreaker(l *lane) {
+func (r *relayRun) resetBreaker(s *stream) {
 	r.mu.Lock()
-	reset := l.searching && !l.blame.inOutage() && l.breaker.State() != breaker.Closed
+	reset := s.searching && !s.blame.inOutage() && s.breaker.State() != breaker.Closed
 	if reset {
-		l.breaker = r.newBreaker(l.kind)
+		s.breaker = r.newBreaker(s.kind)
 	}
 	r.mu.Unlock()
 	if reset {
-		r.breakerChanged(l.kind, breaker.Open, breaker.Closed)
+		r.breakerChanged(s.kind, breaker.Open, breaker.Closed)
 	}
 }
 
@@ -87,8 +87,8 @@ var (
 	errHeldBack = errors.New("an earlier event of its aggregate failed")
 )
 
-// validate decodes what is encoded, in at most half of the attempt's time, and
-// asks the user's validator. What follows a refused event of its aggregate is held
+// validate decodes payloads within half of the attempt timeout and calls the
+// user's validator. Events after a rejected event of their aggregate are held
 // back.
 func (r *relayRun) validate(ctx context.Context, batch []*event) (valid []bool, errs []error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.AttemptTimeout/2)
@@ -111,13 +111,14 @@ func (r *relayRun) validate(ctx context.Context, batch []*event) (valid []bool, 
 	return valid, errs
 }
 
-// sort decides on the results of an attempt, and tells done whether the broker was available.
-func (r *relayRun) sort(l *lane, batch []*event, errs []error, done func(bool)) (published int) {
+// applyResults handles the results of an attempt and tells done whether the
+// broker was available.
+func (r *relayRun) applyResults(s *stream, batch []*event, errs []error, done func(bool)) (published int) {
 	unavailable := false
 	defer func() { done(published > 0 || !unavailable) }() // without mu: it may log
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	published = r.confirm(l, batch, errs)
+	published = r.confirm(s, batch, errs)
 	failed := make(map[aggregate]bool) // in this batch
 	var last error
 	unread := false
@@ -127,19 +128,19 @@ func (r *relayRun) sort(l *lane, batch []*event, errs []error, done func(bool)) 
 		case err == nil:
 			continue
 		case failed[e.aggregate] || errors.Is(err, errHeldBack):
-			r.passBehind(l, e)
+			r.skipSuccessor(s, e)
 		case isUndecoded(err) && msgrow.IsAway(err):
-			if !r.withhold(l, e, err) {
-				r.passOver(l, e)
+			if !r.withhold(s, e, err) {
+				r.skip(s, e)
 				unread = true
 			}
 		case !isOutage(err) || !evidence.IsOutage(err):
-			outage = r.judge(l, e, err, published)
+			outage = r.judge(s, e, err, published)
 		case published > 0:
-			r.suspend(e, l.pause.NextBackOff())
+			r.suspend(e, s.pause.NextBackOff())
 		default:
-			outage, l.searching = err, false
-			r.passOver(l, e)
+			outage, s.searching = err, false
+			r.skip(s, e)
 		}
 		if outage != nil {
 			last, unavailable = outage, unavailable || isOutage(outage)
@@ -147,47 +148,47 @@ func (r *relayRun) sort(l *lane, batch []*event, errs []error, done func(bool)) 
 		failed[e.aggregate] = true
 	}
 	if len(failed) > 0 {
-		r.sift(l, time.Now())
+		r.prune(s, time.Now())
 	}
-	if last != nil && (published == 0 || !l.searching) {
-		r.away(l, last)
+	if last != nil && (published == 0 || !s.searching) {
+		r.handleOutage(s, last)
 	}
 	if unread {
-		r.rest(l)
+		r.backOff(s)
 	}
 	if len(r.results) > 0 {
-		poked(r.toNote)
+		signal(r.toRecord)
 	}
 	return published
 }
 
 // confirm records the confirmed events of an attempt, and counts them. It is called
 // with mu held.
-func (r *relayRun) confirm(l *lane, batch []*event, errs []error) (published int) {
+func (r *relayRun) confirm(s *stream, batch []*event, errs []error) (published int) {
 	r.results = slices.Grow(r.results, len(batch))
 	for i, e := range batch {
 		if errs[i] == nil {
 			published++
-			l.blame.confirm(r.historyOf(e), e.ticket)
+			s.blame.confirm(r.historyOf(e), e.ticket)
 			r.results = append(r.results, result{event: e})
 		}
 	}
 	if published > 0 {
-		l.permanents, l.failures, l.undecoded, l.searched = 0, 0, 0, 0
-		l.pause.Reset()
+		s.permanents, s.failures, s.undecoded, s.searched = 0, 0, 0, 0
+		s.pause.Reset()
 	}
 	return published
 }
 
 // spendAttempt records a failed attempt of an event that has been failing for age.
 // It is called with mu held.
-func (r *relayRun) spendAttempt(l *lane, e *event, h *history, err error, age time.Duration) {
+func (r *relayRun) spendAttempt(s *stream, e *event, h *history, err error, age time.Duration) {
 	if !r.failedBefore(e) {
-		l.failures++
+		s.failures++
 	}
 	permanent := handler.IsPermanent(err)
 	if permanent {
-		l.permanents++
+		s.permanents++
 	}
 	attempts := 1
 	if b := r.blocked[e.aggregate]; b != nil {
@@ -203,14 +204,14 @@ func (r *relayRun) spendAttempt(l *lane, e *event, h *history, err error, age ti
 	r.results = append(r.results, result{event: e, err: err, permanent: permanent, delay: delay, age: age})
 }
 
-// passBehind drops an event behind one that failed: its aggregate is blocked,
-// or its lane is to be read again. It is called with mu held.
-func (r *relayRun) passBehind(l *lane, e *event) {
+// skipSuccessor drops an event whose predecessor failed. Either its aggregate
+// is blocked or its stream is read again. It is called with mu held.
+func (r *relayRun) skipSuccessor(s *stream, e *event) {
 	if r.blocked[e.aggregate] != nil {
 		r.drop(e)
 		return
 	}
-	r.passOver(l, e)
+	r.skip(s, e)
 }
 
 func (r *relayRun) block(e *event, b *block) {
@@ -218,49 +219,49 @@ func (r *relayRun) block(e *event, b *block) {
 	r.blocked[e.aggregate] = b
 }
 
-// suspend holds an aggregate back whose part of the broker is away. It is called
-// with mu held.
+// suspend blocks an aggregate during a partial outage. It is called with mu
+// held.
 func (r *relayRun) suspend(e *event, pause time.Duration) {
 	r.drop(e)
 	due := time.Now().Add(pause)
 	switch b := r.blocked[e.aggregate]; {
 	case !e.retry:
-		r.block(e, &block{passing: true, due: due})
-	case b != nil: // its row holds the aggregate as before
+		r.block(e, &block{transient: true, due: due})
+	case b != nil: // its row still blocks the aggregate
 		b.due = due
 	}
 }
 
-// away slows a lane down whose broker seems unavailable. No attempt is spent.
-// It is called with mu held.
-func (r *relayRun) away(l *lane, err error) {
+// handleOutage slows down a stream whose broker seems unavailable. No attempt
+// is spent. It is called with mu held.
+func (r *relayRun) handleOutage(s *stream, err error) {
 	r.counters.outages.Add(1)
 	now := time.Now()
-	if !l.waits(now) && !now.Before(l.trialAt) && l.breaker.State() == breaker.Closed {
+	if !s.waits(now) && !now.Before(s.trialAt) && s.breaker.State() == breaker.Closed {
 		r.cfg.Logger.Warn("relay could not publish: the events wait, no attempt is spent",
-			slog.String("relay", r.cfg.Name), slog.String("aggregate_type", l.kind), slog.Any("error", err))
+			slog.String("relay", r.cfg.Name), slog.String("aggregate_type", s.kind), slog.Any("error", err))
 	}
-	if l.searching && l.searched < searchStep {
-		l.trialAt = now.Add(l.pause.NextBackOff())
+	if s.searching && s.searched < searchStep {
+		s.trialAt = now.Add(s.pause.NextBackOff())
 		return
 	}
-	l.searched = 0
-	r.rest(l)
+	s.searched = 0
+	r.backOff(s)
 }
 
-// rest keeps a lane from publishing for a while. It is called with mu held.
-func (r *relayRun) rest(l *lane) {
-	l.until = time.Now().Add(l.pause.NextBackOff())
-	r.dropQueue(l)
-	poked(r.poke)
+// backOff pauses a stream. It is called with mu held.
+func (r *relayRun) backOff(s *stream) {
+	s.until = time.Now().Add(s.pause.NextBackOff())
+	r.dropQueue(s)
+	signal(r.wakeReader)
 }
 
-// breakerChanged tells people, once for each outage.
+// breakerChanged logs the start and the end of an outage.
 func (r *relayRun) breakerChanged(kind string, from, to breaker.State) {
 	attrs := []any{slog.String("relay", r.cfg.Name), slog.String("aggregate_type", kind)}
 	switch {
 	case from == breaker.Closed:
-		r.cfg.Logger.Error("relay cannot publish: the broker is left alone but for single trials, the events wait, no attempt is spent", attrs...)
+		r.cfg.Logger.Error("relay cannot publish: circuit breaker open, the events wait, no attempt is spent", attrs...)
 	case to == breaker.Closed:
 		r.cfg.Logger.Info("relay publishes again", attrs...)
 	}
@@ -273,7 +274,7 @@ func isOutage(err error) bool {
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errAttemptTimeout) || errors.Is(err, context.Canceled))
 }
 
-// describe is the text of a publisher's error as it is stored.
+// describe returns the text of a publisher's error, truncated for storage.
 func describe(err error) string {
 	const limit = 4096
 	text := fmt.Sprint(err)

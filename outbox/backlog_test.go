@@ -19,10 +19,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// The tests of this file look at the heap of the whole process, so they do not
-// run beside others.
+// These tests measure the heap of the process, so they do not run in parallel.
 
-// megabyte is what heaps are measured in.
 const megabyte = 1 << 20
 
 // liveHeap is how much memory is in use, without garbage.
@@ -38,19 +36,19 @@ func liveHeap() int {
 type tally struct {
 	asked   chan struct{} // closed at the first call
 	release chan struct{} // the first call waits for it
-	goOn    func()        // releases it
+	resume  func()        // releases it
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	last   map[string]int64
 	n      int
-	behind int    // bytes published since the heap was looked at
-	heap   int    // the most that was seen in use
+	behind int    // bytes published since the last measurement
+	heap   int    // peak heap size
 	wrong  string // the first event out of order
 }
 
 func newTally() *tally {
 	p := &tally{last: map[string]int64{}, asked: make(chan struct{}), release: make(chan struct{})}
-	p.goOn = sync.OnceFunc(func() { close(p.release) })
+	p.resume = sync.OnceFunc(func() { close(p.release) })
 	return p
 }
 
@@ -71,7 +69,7 @@ func (p *tally) Publish(_ context.Context, msgs []*handler.Message) []error {
 		p.last[key] = msg.Version
 		p.behind += len(msg.Payload)
 	}
-	if p.behind > 10*megabyte { // not each time: to collect garbage takes long
+	if p.behind > 10*megabyte { // garbage collection is too slow for every call
 		p.heap, p.behind = max(p.heap, liveHeap()), 0
 	}
 	p.n += len(msgs)
@@ -101,11 +99,10 @@ func (r *rowsRead) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.Trac
 	}
 }
 
-// Case O7: the relay comes to a long backlog; the whole of it was loaded before
-// the first event went out, and took all memory (modulith#1148). It starts at
-// once, and has few events in mind however many wait. Here there are 200,000 of
-// 2 KB; `make bench` measures the memory of a process with 5,000,000
-// (relay.rss_mb).
+// Case O7: a relay that loads its whole backlog before publishing runs out of
+// memory (modulith#1148). This relay starts immediately and keeps few of
+// 200,000 events of 2 KB in memory. `make bench` measures a process with
+// 5,000,000 events (relay.rss_mb).
 func TestRelay_LargeBacklog(t *testing.T) { //nolint:paralleltest // it looks at the heap
 	services.Long(t)
 	b := setup(t)
@@ -126,22 +123,21 @@ func TestRelay_LargeBacklog(t *testing.T) { //nolint:paralleltest // it looks at
 	cfg := quick()
 	cfg.AttemptTimeout, cfg.Lease, cfg.MaxAge = deadline, 3*deadline, 24*time.Hour
 	relay := b.relayOn(t, pool, p, cfg)
-	t.Cleanup(p.goOn) // before the relay is stopped
+	t.Cleanup(p.resume) // before the relay is stopped
 
 	<-p.asked
 	require.Less(t, read.n.Load(), int64(events/20), "read before the first event went out")
-	require.Never(t, func() bool { return liveHeap()-before > 40*megabyte }, time.Second, 50*time.Millisecond, "in memory while nothing is done with, of 400 MB")
-	p.goOn()
+	require.Never(t, func() bool { return liveHeap()-before > 40*megabyte }, time.Second, 50*time.Millisecond, "heap growth with a stalled publisher and a 400 MB backlog")
+	p.resume()
 
 	require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent == events }, 3*deadline, tick)
 	p.requireAll(t, events)
 	require.Positive(t, p.heap)
-	require.Less(t, p.heap-before, 40*megabyte, "of a backlog of 400 MB")
+	require.Less(t, p.heap-before, 40*megabyte, "heap growth with a 400 MB backlog")
 }
 
-// Large payloads are read a few at a time, and no more than may be in memory at
-// once, whether a read takes all that it finds or most of that is held back.
-// What a read had no room for comes before what is behind it.
+// Large payloads are read a few at a time within the memory limit, even if most
+// events are held back. Events that did not fit into a read keep their order.
 func TestRelay_LargePayloads(t *testing.T) { //nolint:paralleltest // it looks at the heap
 	services.Long(t)
 	for _, heldBack := range []int{0, 3000} {
@@ -150,7 +146,7 @@ func TestRelay_LargePayloads(t *testing.T) { //nolint:paralleltest // it looks a
 			b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, version, quarantined_at)
 				SELECT gen_random_uuid(), 'order', 'held', 'OrderPaid', n, CASE WHEN n = 1 THEN clock_timestamp() END
 				FROM generate_series(1, $1::int) AS n`, heldBack)
-			const large, small = 160, 5 // so many of 1 MB, and so many others after each
+			const large, small = 160, 5 // events of 1 MB, and small events after each
 			b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, version, payload)
 				SELECT gen_random_uuid(), 'order', CASE k WHEN 0 THEN 'large' ELSE 'small' || k END, 'OrderPaid', n,
 					convert_to(repeat('x', CASE k WHEN 0 THEN 1048576 ELSE 10 END), 'UTF8')
@@ -160,11 +156,11 @@ func TestRelay_LargePayloads(t *testing.T) { //nolint:paralleltest // it looks a
 			cfg := quick()
 			cfg.AttemptTimeout, cfg.Lease, cfg.MaxAge = deadline, 3*deadline, 24*time.Hour
 			relay := b.relay(t, p, cfg)
-			t.Cleanup(p.goOn)
+			t.Cleanup(p.resume)
 
 			<-p.asked
-			require.Never(t, func() bool { return liveHeap()-before > 100*megabyte }, 2*time.Second, 50*time.Millisecond, "in memory, of 160 MB")
-			p.goOn()
+			require.Never(t, func() bool { return liveHeap()-before > 100*megabyte }, 2*time.Second, 50*time.Millisecond, "heap growth with a 160 MB backlog")
+			p.resume()
 
 			require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent == large*(1+small) }, deadline, tick)
 			p.requireAll(t, large*(1+small))

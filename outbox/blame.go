@@ -17,7 +17,7 @@ const (
 )
 
 // blame decides whether a failure is caused by its event or by an outage. It compares
-// the events of one lane, and numbers their attempts with tickets in the order sent.
+// the events of one stream, and numbers their attempts with tickets in the order sent.
 // It is guarded by relayRun.mu.
 type blame struct {
 	tickets   int64
@@ -63,8 +63,8 @@ func (b *blame) confirm(h *history, ticket int64) {
 	}
 }
 
-// fail records a failed attempt, and reports whether the event is to blame: it
-// failed, a later event was confirmed, and it failed again in the same way.
+// fail records a failed attempt and reports whether the event caused it. It did
+// if it failed in the same way before and after a later event was confirmed.
 func (b *blame) fail(h *history, ticket int64, symptom int) bool {
 	if b.streak == nil {
 		b.streak = &streak{}

@@ -14,25 +14,25 @@ import (
 
 // block keeps the events of one aggregate back.
 type block struct {
-	lo       int16 // the lease of the aggregate
-	seq      int64 // of the event that blocks it
-	id       pgtype.UUID
-	attempts int       // that failed under this lease
-	due      time.Time // when it may go on; zero while a person must decide
-	passing  bool      // the broker was away: no row says so
-	unsaved  bool      // the row is still to be written
-	history  *history  // nil: the event has not failed in this run
+	lo        int16 // the lease of the aggregate
+	seq       int64 // of the event that blocks it
+	id        pgtype.UUID
+	attempts  int       // that failed under this lease
+	due       time.Time // next attempt; zero while an operator must decide
+	transient bool      // caused by an outage and kept in memory only
+	unsaved   bool      // the row is still to be written
+	history   *history  // nil: the event has not failed in this run
 }
 
 func (b *block) isSuspect() bool { return b.history != nil && b.history.suspect }
 
-// maxHeld is how many rows are read at most to find the aggregates that a run of
-// shards has held back. One may have many rows that wait: somebody parked them.
+// maxHeld limits the rows read to find the blocked aggregates of a span. One
+// aggregate can have many waiting rows if an operator parked them.
 const maxHeld = 100_000
 
-// loadBlocks reads what rows say holds aggregates back: of new leases before
-// anything of them is sent, of all now and then, since people retry and discard
-// events.
+// loadBlocks reads the blocked aggregates of new leases before their events are
+// sent. It also reloads all leases periodically, because operators retry and
+// discard events.
 func (r *reader) loadBlocks(ctx context.Context) error {
 	began := time.Now()
 	r.mu.Lock()
@@ -57,17 +57,17 @@ func (r *reader) loadBlocks(ctx context.Context) error {
 	return nil
 }
 
-// loadSpan reports whether it knows of all aggregates in a run of shards that are held
-// back.
+// loadSpan loads the blocked aggregates of a span and reports whether it found
+// all.
 func (r *reader) loadSpan(ctx context.Context, s span, epochs *byLease[int64]) (all bool, err error) {
-	r.failing.Lock() // what the rows say and what we know of them must not pass each other
+	r.failing.Lock() // keeps the rows consistent with r.blocked
 	defer r.failing.Unlock()
 	found := make(map[aggregate]*block)
 	after := place{shard: -1}
 	for read := 0; !all && read < maxHeld && len(found) < r.cfg.MaxBlocked; {
 		count, err := r.loadHeld(ctx, s, epochs, &after, found)
 		if err != nil {
-			return false, fmt.Errorf("read what holds events back: %w", err)
+			return false, fmt.Errorf("read blocked aggregates: %w", err)
 		}
 		all = count < r.heldPage()
 		read += count
@@ -81,7 +81,7 @@ func (r *reader) loadSpan(ctx context.Context, s span, epochs *byLease[int64]) (
 		if same {
 			row.history = b.history
 		}
-		if b.lo < s.lo || b.lo > s.hi || b.passing && !same || b.unsaved || r.inMind[b.seq] != nil {
+		if b.lo < s.lo || b.lo > s.hi || b.transient && !same || b.unsaved || r.inMemory[b.seq] != nil {
 			delete(found, a)
 			continue
 		}
@@ -90,12 +90,12 @@ func (r *reader) loadSpan(ctx context.Context, s span, epochs *byLease[int64]) (
 		}
 	}
 	for a, b := range found {
-		if l := r.held.at(b.lo); l != nil && l.epoch == epochs.at(b.lo) { // it may have gone meanwhile
+		if l := r.held.at(b.lo); l != nil && l.epoch == epochs.at(b.lo) { // the lease may have been lost meanwhile
 			r.blocked[a] = b
 		}
 	}
-	for _, l := range r.lanes {
-		r.sift(l, time.Now())
+	for _, st := range r.streams {
+		r.prune(st, time.Now())
 	}
 	for lo, l := range r.held.all() {
 		if lo >= s.lo && lo <= s.hi && l.epoch == epochs.at(lo) {
@@ -105,7 +105,7 @@ func (r *reader) loadSpan(ctx context.Context, s span, epochs *byLease[int64]) (
 	return all, nil
 }
 
-// place is one in the order of shards, and of events within each.
+// place is a paging position, ordered by shard and seq.
 type place struct {
 	shard int16
 	seq   int64
@@ -114,8 +114,8 @@ type place struct {
 // heldPage is how many rows are read at once.
 func (r *reader) heldPage() int { return r.cfg.MaxBlocked + 1 }
 
-// loadHeld reads the next page of rows that hold aggregates back, and counts them. The
-// first one of an aggregate is what holds it.
+// loadHeld reads and counts the next page of blocking rows. The first row of an
+// aggregate defines its block.
 func (r *reader) loadHeld(ctx context.Context, s span, epochs *byLease[int64], after *place, found map[aggregate]*block) (count int, err error) {
 	rows, err := r.pool.Query(ctx, r.sql("blocked"), s.lo, s.hi, r.heldPage(), r.cfg.Quarantine == Hold, after.shard, after.seq)
 	if err != nil {
@@ -149,20 +149,20 @@ func (r *reader) loadHeld(ctx context.Context, s span, epochs *byLease[int64], a
 	return count, err
 }
 
-// holds reports whether an event is held back: what was written before the one that
-// blocks its aggregate is not. It is called with mu held.
+// holds reports whether an event is held back. Events written before the
+// blocking event are not. It is called with mu held.
 func (r *relayRun) holds(a aggregate, seq int64) bool {
 	b := r.blocked[a]
 	return b != nil && seq >= b.seq
 }
 
-// unblockNow lets an aggregate go on: the reader must find again what it passed
-// over. Only the reader calls it, with mu held, between two reads: else it could
-// take a later event of the aggregate before an earlier one.
+// unblockNow unblocks an aggregate and rewinds the reader to its skipped
+// events. Only the reader calls it, with mu held, between two reads. Otherwise
+// it could accept a later event of the aggregate before an earlier one.
 func (r *relayRun) unblockNow(a aggregate) {
 	if b := r.blocked[a]; b != nil {
-		if l := r.lanes[a.kind]; l != nil && l.alone() {
-			l.passed(b.seq)
+		if s := r.streams[a.kind]; s != nil && s.detached() {
+			s.skipped(b.seq)
 		} else {
 			r.floor = min(r.floor, b.seq-1)
 		}
@@ -170,13 +170,14 @@ func (r *relayRun) unblockNow(a aggregate) {
 	delete(r.blocked, a)
 }
 
-// notOvertaking is the heads before which nothing of their aggregate is on its way:
-// somebody may have parked an event behind others. It is called with mu held.
+// notOvertaking returns the due events that have no predecessor in progress. An
+// operator may have parked an event in the middle of an aggregate. It is called
+// with mu held.
 func (r *relayRun) notOvertaking(due map[aggregate]pgtype.UUID) []pgtype.UUID {
 	if len(due) == 0 {
 		return nil
 	}
-	for _, e := range r.inMind {
+	for _, e := range r.inMemory {
 		if b := r.blocked[e.aggregate]; b != nil && e.seq < b.seq {
 			delete(due, e.aggregate)
 		}
@@ -184,8 +185,8 @@ func (r *relayRun) notOvertaking(due map[aggregate]pgtype.UUID) []pgtype.UUID {
 	return slices.Collect(maps.Values(due))
 }
 
-// forgetBlocks forgets what was known of a lease that is no longer ours, or was
-// not until now. It is called with mu held.
+// forgetBlocks drops the blocks of a lease that changed its owner. It is called
+// with mu held.
 func (r *relayRun) forgetBlocks(lo int16) {
 	for a, b := range r.blocked {
 		if b.lo == lo {
@@ -194,18 +195,18 @@ func (r *relayRun) forgetBlocks(lo int16) {
 	}
 }
 
-// tooManyBlocked reports whether no new events are read, and says so once. It
-// is called with mu held.
+// tooManyBlocked reports whether reading must pause, and logs that once. It is
+// called with mu held.
 func (r *reader) tooManyBlocked() bool {
 	blocked := len(r.blocked)
-	for _, l := range r.lanes {
-		blocked -= l.suspects // an outage of one lane must not stop the others
+	for _, s := range r.streams {
+		blocked -= s.suspects // an outage of one stream must not stop the others
 	}
 	over := r.unknown || blocked >= r.cfg.MaxBlocked
-	if over && !r.crowded {
+	if over && !r.overLimit {
 		r.cfg.Logger.Error("relay publishes nothing new: too many aggregates are held back by an event that failed; see `semel outbox list -quarantined`",
 			slog.String("relay", r.cfg.Name), slog.Int("aggregates", blocked), slog.Int("limit", r.cfg.MaxBlocked))
 	}
-	r.crowded = over
+	r.overLimit = over
 	return over
 }

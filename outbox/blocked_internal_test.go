@@ -10,9 +10,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A lease is lost while the reader waits for what its rows hold back. What it then hears
-// of an aggregate that is another's is forgotten: the relay would ask for that event at
-// each look, and take nothing else.
+// A lease is lost while the reader loads its blocks. They must be dropped, or
+// the relay would request the blocking event in every poll and accept nothing
+// else.
 func TestLoadSpan_LeaseLostMeanwhile(t *testing.T) {
 	t.Parallel()
 
@@ -36,8 +36,9 @@ func TestLoadSpan_LeaseLostMeanwhile(t *testing.T) {
 	require.Empty(t, run.blocked)
 }
 
-// The head of a blocked aggregate is due. It is not tried while its lease is not read, nor
-// while an earlier event of its aggregate is on its way: somebody parked it by hand.
+// A due blocking event is not retried while its lease is unreadable. A manually
+// parked event also waits while an earlier event of its aggregate is in
+// progress.
 func TestPrepare_HeadsThatMustWait(t *testing.T) {
 	t.Parallel()
 
@@ -52,49 +53,49 @@ func TestPrepare_HeadsThatMustWait(t *testing.T) {
 	require.Empty(t, rd.prepare().due)
 	run.held.at(0).leaving = false
 
-	run.inMind[2] = &event{seq: 2, aggregate: a, msg: &handler.Message{}}
+	run.inMemory[2] = &event{seq: 2, aggregate: a, msg: &handler.Message{}}
 	require.Empty(t, rd.prepare().due)
-	clear(run.inMind)
+	clear(run.inMemory)
 	require.Len(t, rd.prepare().due, 1)
 }
 
-// A backlog that is held back is passed over without its payloads, also where they are so
-// large that a read has room for few: else what was written behind it would wait for it.
+// A blocked backlog is skipped without its payloads, even if only a few fit
+// into a read. Otherwise it would delay later events.
 func TestIsSparse(t *testing.T) {
 	t.Parallel()
 
 	rd := &reader{relayRun: &relayRun{Relay: &Relay{cfg: RelayConfig{Batch: 100}}}}
-	require.True(t, rd.isSparse(reading{heldBack: 50, taken: 49}))
-	require.False(t, rd.isSparse(reading{heldBack: 49}), "so few cost nothing")
-	require.True(t, rd.isSparse(reading{heldBack: 8, cut: true}))
-	require.False(t, rd.isSparse(reading{heldBack: 8, taken: 8, cut: true}))
+	require.True(t, rd.isSparse(readResult{heldBack: 50, taken: 49}))
+	require.False(t, rd.isSparse(readResult{heldBack: 49}), "too few events to justify a scan")
+	require.True(t, rd.isSparse(readResult{heldBack: 8, cut: true}))
+	require.False(t, rd.isSparse(readResult{heldBack: 8, taken: 8, cut: true}))
 }
 
-// Where events are so large that a read had no room for all it asked for, the next one
-// asks for fewer, and then for more again.
+// After a read reaches the byte limit, the number of requested events drops and
+// then grows again.
 func TestRoom(t *testing.T) {
 	t.Parallel()
 
 	rd := &reader{relayRun: &relayRun{Relay: &Relay{cfg: RelayConfig{Batch: 100}, ordered: true}}}
-	c := &cursor{gait: &gait{}}
+	c := &cursor{readState: &readState{}}
 	read := func(n int, cut bool) {
-		c.limit = c.gait.room(400)
+		c.limit = c.readState.room(400)
 		events := make([]*event, n)
 		for i := range events {
 			events[i] = &event{cut: cut && i == n-1}
 		}
-		require.Equal(t, cut, rd.learn(c, events))
+		require.Equal(t, cut, rd.adjustLimit(c, events))
 	}
-	require.Equal(t, 400, c.gait.room(400))
+	require.Equal(t, 400, c.readState.room(400))
 
 	read(3, true)
-	require.Equal(t, 3, c.gait.room(400))
+	require.Equal(t, 3, c.readState.room(400))
 	read(2, false)
-	require.Equal(t, 3, c.gait.room(400), "it found no more")
+	require.Equal(t, 3, c.readState.room(400), "a short read does not raise the limit")
 	read(3, false)
-	require.Equal(t, 6, c.gait.room(400))
+	require.Equal(t, 6, c.readState.room(400))
 	for range 8 {
-		read(c.gait.room(400), false)
+		read(c.readState.room(400), false)
 	}
-	require.Equal(t, 400, c.gait.room(400))
+	require.Equal(t, 400, c.readState.room(400))
 }

@@ -10,10 +10,10 @@ import (
 // byID runs a statement that changes many events by their ids, and returns how many
 // it changed. It is one round trip, and one transaction.
 //
-// PostgreSQL plans a prepared statement once for all after some runs. A relay of a
-// new outbox has them while that is empty, and a plan that suits an empty table reads
-// all of a full one: with a backlog of 100,000, noting 1,000 events took 10 s, until
-// the table was analyzed.
+// After a few runs, PostgreSQL caches a generic plan for a prepared statement.
+// A plan made for an empty outbox scans the whole table until the next ANALYZE.
+// With a backlog of 100,000, such a plan takes 10 s to record 1,000 events. So
+// byID disables sequential scans.
 func (r *relayRun) byID(ctx context.Context, sql string, args ...any) (rows int64, err error) {
 	b := &pgx.Batch{}
 	b.Queue(defaultWriterQueries.sql("by_id"))
@@ -21,6 +21,6 @@ func (r *relayRun) byID(ctx context.Context, sql string, args ...any) (rows int6
 		rows = tag.RowsAffected()
 		return nil
 	})
-	err = r.pool.SendBatch(ctx, b).Close() // the answer of the commit, too
+	err = r.pool.SendBatch(ctx, b).Close() // includes the result of the commit
 	return rows, err
 }

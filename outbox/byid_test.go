@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// What a relay has planned while the outbox was empty suits a full one too, though
-// nobody has analyzed it: each event is looked up by its id.
+// Statements planned on an empty outbox still use the primary key on a full
+// one, without ANALYZE.
 func TestRelay_PlansWhileEmpty(t *testing.T) {
 	t.Parallel()
 	for _, done := range []outbox.Done{outbox.Mark, outbox.Delete} {
@@ -21,7 +21,7 @@ func TestRelay_PlansWhileEmpty(t *testing.T) {
 			config, err := pgxpool.ParseConfig(b.URL)
 			require.NoError(t, err)
 			config.MaxConns = 6
-			config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan" // else after five runs
+			config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan" // normally considered after five runs
 			pool, err := pgxpool.NewWithConfig(t.Context(), config)
 			require.NoError(t, err)
 			t.Cleanup(pool.Close)
@@ -29,7 +29,7 @@ func TestRelay_PlansWhileEmpty(t *testing.T) {
 			sent := func(n int64) func() bool {
 				return func() bool { return relay.Stats().Kinds["order"].Sent == n }
 			}
-			for n := range int64(12) { // on whichever connection
+			for n := range int64(12) { // reach several connections
 				b.write(t, order("1", n+1))
 				relay.Wake()
 				require.Eventually(t, sent(n+1), deadline, tick)
@@ -42,7 +42,7 @@ func TestRelay_PlansWhileEmpty(t *testing.T) {
 
 			require.Eventually(t, sent(12+events), deadline, tick)
 			relay.stop()
-			pool.Close() // whose connections count what they did when they end
+			pool.Close() // connections flush their statistics on exit
 			require.Eventually(t, func() bool {
 				return query[int](t, b, `SELECT idx_tup_read::int FROM pg_stat_user_indexes
 					WHERE schemaname = $1 AND indexrelname = 'outbox_pkey'`, b.Schema) >= events

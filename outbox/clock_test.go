@@ -18,8 +18,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// noTimes finds times of day among what is sent to the database. There must be
-// none: a duration means the same on every host, a time of day only on its own.
+// noTimes collects timestamps sent to the database. Relays must send only
+// durations, which do not depend on the host's clock.
 type noTimes struct {
 	mu    sync.Mutex
 	found []string
@@ -41,8 +41,7 @@ func (n *noTimes) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.Tra
 
 func (n *noTimes) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// skewed returns a pool on which the database's clock differs by that much from
-// this host's, and the proxy in front of it.
+// skewed returns a pool that uses the schema's skewed clock, and its proxy.
 func (b *testBundle) skewed(t *testing.T, times *noTimes) (*faultproxy.Proxy, *pgxpool.Pool) {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
@@ -62,11 +61,9 @@ func (b *testBundle) skewed(t *testing.T, times *noTimes) (*faultproxy.Proxy, *p
 	return proxy, pool
 }
 
-// The clocks of the hosts on which relays run are an hour from the database's,
-// before or behind it, and so as much as that from each other's. All that relays
-// know of each other stands in the database by its own clock, and they tell it
-// only durations. Both take their share, order is kept, and what a dead one
-// owned is taken over when its lease has run out, not an hour later or at once.
+// The database's clock is an hour ahead of or behind the relays. Relays
+// coordinate by that clock and send only durations. Both get their share, order
+// is kept, and a dead relay's leases are taken over when they expire.
 func TestRelay_ClockSkew(t *testing.T) {
 	t.Parallel()
 

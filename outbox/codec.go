@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// undecodedError is the answer for an event whose payload cannot be decoded. It
-// says nothing of the broker.
+// undecodedError reports that a payload cannot be decoded. It is not evidence
+// of a broker outage.
 type undecodedError struct{ err error }
 
 func (e *undecodedError) Error() string { return e.err.Error() }
@@ -20,10 +20,10 @@ func (e *undecodedError) Unwrap() error { return e.err }
 
 func isUndecoded(err error) bool { return errors.As(err, new(*undecodedError)) }
 
-// undecodedEvery is how often it is logged that keys are away.
+// undecodedEvery is the minimum interval between logs of unavailable keys.
 const undecodedEvery = 10 * time.Second
 
-// decode undoes what the writer's codec did, before anybody sees the event.
+// decode decodes the payload before the validator and the publisher see it.
 func (r *relayRun) decode(ctx context.Context, e *event) error {
 	if !e.stored.Encoded {
 		return nil
@@ -38,19 +38,19 @@ func (r *relayRun) decode(ctx context.Context, e *event) error {
 	return nil
 }
 
-// withhold holds an aggregate back whose key cannot be had now. No attempt is
-// spent. It reports false if that is so for one aggregate after the other: then
-// their lane is to rest. It is called with mu held.
-func (r *relayRun) withhold(l *lane, e *event, err error) bool {
-	if time.Since(l.undecodedAt) > undecodedEvery {
-		l.undecodedAt = time.Now()
-		r.cfg.Logger.Error("relay cannot have the key of an event: it waits with its aggregate, no attempt is spent",
-			slog.String("relay", r.cfg.Name), slog.String("event_id", e.msg.ID), slog.String("aggregate_type", l.kind), slog.Any("error", err))
+// withhold blocks an aggregate whose encryption key is unavailable. No attempt
+// is spent. After too many such aggregates in a row it reports false, and the
+// stream must pause. It is called with mu held.
+func (r *relayRun) withhold(s *stream, e *event, err error) bool {
+	if time.Since(s.undecodedAt) > undecodedEvery {
+		s.undecodedAt = time.Now()
+		r.cfg.Logger.Error("encryption key unavailable: the aggregate waits, no attempt is spent",
+			slog.String("relay", r.cfg.Name), slog.String("event_id", e.msg.ID), slog.String("aggregate_type", s.kind), slog.Any("error", err))
 	}
-	if l.undecoded >= maxFailures {
+	if s.undecoded >= maxFailures {
 		return false
 	}
-	l.undecoded++
+	s.undecoded++
 	r.suspend(e, jitter.Draw(r.cfg.RetryDelay, r.cfg.RetryMaxDelay, 1))
 	return true
 }

@@ -21,7 +21,7 @@ import (
 
 const card = "4111111111111111"
 
-// secret is an event of order id whose payload nobody may find.
+// secret returns an event whose payload must not be stored in plain text.
 func secret(id string, version int64) outbox.Event {
 	e := order(id, version)
 	e.Payload = []byte(`{"card": "` + card + `"}`)
@@ -31,14 +31,14 @@ func secret(id string, version int64) outbox.Event {
 func TestWriter_WithCodec(t *testing.T) {
 	t.Parallel()
 
-	ours := func(tag byte) handler.Header {
+	keyIDHeader := func(tag byte) handler.Header {
 		return handler.Header{Name: handler.HeaderKeyID, Value: []byte("k9"), Tag: tag}
 	}
 	events := []outbox.Event{secret("1", 1), secret("2", 1), secret("3", 1), secret("4", 1), secret("5", 1)}
 	events[1].Headers = handler.Headers{{Name: "a", Value: []byte("1"), Tag: 'S'}, {Name: "b"}}
-	events[2].Headers = handler.Headers{{Name: "a"}, ours(0)}
+	events[2].Headers = handler.Headers{{Name: "a"}, keyIDHeader(0)}
 	events[3].Payload = []byte{}
-	events[4].Payload, events[4].Headers = nil, handler.Headers{ours(0)}
+	events[4].Payload, events[4].Headers = nil, handler.Headers{keyIDHeader(0)}
 	for i := range events {
 		events[i].ID = outbox.NewID()
 	}
@@ -75,7 +75,7 @@ func TestWriter_WithCodec(t *testing.T) {
 
 				r, err = plain.Load(t.Context(), b.Pool, e.ID)
 				require.NoError(t, err)
-				require.Equal(t, e.Headers, r.Headers, "the header is ours, not the event's")
+				require.Equal(t, e.Headers, r.Headers, "the key id header is removed")
 				require.Equal(t, e.Payload != nil, r.Encoded)
 				if r.Encoded {
 					require.Equal(t, "k1", r.KeyID)
@@ -86,28 +86,29 @@ func TestWriter_WithCodec(t *testing.T) {
 			_, err := plain.WithCodec(ring).Load(t.Context(), b.Pool, events[0].ID)
 			require.ErrorIs(t, err, handler.ErrCodec)
 
-			// A header with the tag of ours makes no payload look encoded.
+			// A user header with the reserved tag does not mark a payload as
+			// encoded.
 			for _, w := range []outbox.Writer{outbox.NewWriter(b.Schema), outbox.NewWriter(b.Schema).WithCodec(codectest.New("k2"))} {
 				b.writer = w
 				e := order("6", 1)
-				e.ID, e.Headers = outbox.NewID(), handler.Headers{ours('*')}
+				e.ID, e.Headers = outbox.NewID(), handler.Headers{keyIDHeader('*')}
 				b.write(t, e)
 				r, err := plain.WithCodec(codectest.New("k2")).Load(t.Context(), b.Pool, e.ID)
 				require.NoError(t, err)
-				require.Equal(t, handler.Headers{ours(0)}, r.Headers)
+				require.Equal(t, handler.Headers{keyIDHeader(0)}, r.Headers)
 				require.Equal(t, e.Payload, r.Payload)
 			}
 		})
 	}
 }
 
-// What cannot be encoded is not written, and the transaction is whole.
-func TestWriter_WithCodec_Away(t *testing.T) {
+// If encoding fails, nothing is written and the transaction stays usable.
+func TestWriter_WithCodec_Unavailable(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	ring := codectest.New("k1")
-	gone := errors.New("key service away")
+	gone := errors.New("key service unavailable")
 	ring.Fail(gone)
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 		err := b.writer.WithCodec(ring).Write(t.Context(), tx, secret("1", 1), secret("2", 1))
@@ -120,8 +121,8 @@ func TestWriter_WithCodec_Away(t *testing.T) {
 	require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
 }
 
-// Events of an old key, of a new one, and of before there was one go out as they
-// were written, in order.
+// Events with an old key, a new key or no key are published decoded and in
+// order.
 func TestRelay_Codec(t *testing.T) {
 	t.Parallel()
 
@@ -146,7 +147,7 @@ func TestRelay_Codec(t *testing.T) {
 			cfg.Codec = ring
 			cfg.Validate = func(m *handler.Message) error {
 				if !strings.Contains(string(m.Payload), card) {
-					return handler.Permanent(errors.New("not as it was written"))
+					return handler.Permanent(errors.New("payload is not decoded"))
 				}
 				return nil
 			}
@@ -156,21 +157,21 @@ func TestRelay_Codec(t *testing.T) {
 			requireOrder(t, p.messages(), 3*aggregates)
 			for _, m := range p.messages() {
 				require.Equal(t, secret(string(m.Key), m.Version).Payload, m.Payload)
-				_, ours := m.Headers.First(handler.HeaderKeyID)
-				require.False(t, ours)
+				_, found := m.Headers.First(handler.HeaderKeyID)
+				require.False(t, found)
 			}
 		})
 	}
 }
 
-// partly is a keyring that answers err for one key.
-type partly struct {
+// failingKeyring returns err for one key.
+type failingKeyring struct {
 	*codectest.Keyring
 	id  string
 	err atomic.Pointer[error]
 }
 
-func (p *partly) set(err error) {
+func (p *failingKeyring) set(err error) {
 	if err == nil {
 		p.err.Store(nil)
 		return
@@ -178,15 +179,15 @@ func (p *partly) set(err error) {
 	p.err.Store(&err)
 }
 
-func (p *partly) Decode(ctx context.Context, stored []byte, keyID string) ([]byte, error) {
+func (p *failingKeyring) Decode(ctx context.Context, stored []byte, keyID string) ([]byte, error) {
 	if err := p.err.Load(); err != nil && keyID == p.id {
 		return nil, *err
 	}
 	return p.Keyring.Decode(ctx, stored, keyID)
 }
 
-// An event whose key is missing holds back its own aggregate, says so in its row,
-// and goes out when the key is back.
+// An event with a missing key blocks only its aggregate and records the error.
+// It is published when the key returns.
 func TestRelay_KeyMissing(t *testing.T) {
 	t.Parallel()
 
@@ -220,8 +221,8 @@ func TestRelay_KeyMissing(t *testing.T) {
 	}
 }
 
-// Somebody runs a relay without the codec: what is encoded waits for one that has
-// it, and nothing goes out as it is stored.
+// A relay without the codec never publishes encoded payloads. They wait for a
+// relay that has it.
 func TestRelay_NoCodec(t *testing.T) {
 	t.Parallel()
 
@@ -247,7 +248,7 @@ func TestRelay_NoCodec(t *testing.T) {
 	requireOrder(t, p.messages(), 4)
 }
 
-// padded is a codec that makes a megabyte of everything.
+// padded is a codec that adds a megabyte to each payload.
 type padded struct{}
 
 func (padded) Encode(_ context.Context, payload []byte) ([]byte, string, error) {
@@ -258,15 +259,15 @@ func (padded) Decode(_ context.Context, stored []byte, _ string) ([]byte, error)
 	return stored[1<<20:], nil
 }
 
-// What a relay has in memory is counted in and out alike, whatever a codec makes
-// of it. Else it would stand still after some hours.
+// Memory accounting must add and subtract the same size, even if decoding
+// changes it. Otherwise the relay eventually stalls.
 func TestRelay_CodecCounted(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	b := setup(t)
 	b.writer = b.writer.WithCodec(padded{})
-	const n = 70 // and 64 MB are what a relay has in memory
+	const n = 70 // exceeds the relay's limit of 64 MB
 	var events []outbox.Event
 	for v := range int64(n) {
 		events = append(events, secret("1", v+1))
@@ -282,7 +283,7 @@ func TestRelay_CodecCounted(t *testing.T) {
 	requireOrder(t, p.messages(), n)
 }
 
-// A damaged payload is shown to a person at once.
+// A damaged payload is quarantined immediately.
 func TestRelay_Damaged(t *testing.T) {
 	t.Parallel()
 
@@ -291,33 +292,33 @@ func TestRelay_Damaged(t *testing.T) {
 	b.writer = b.writer.WithCodec(ring)
 	b.write(t, secret("bad", 1), secret("bad", 2), secret("good", 1))
 	b.exec(t, `UPDATE semel.outbox SET payload = payload || '\x00' WHERE aggregateid = 'bad' AND version = 1`)
-	told := make(chan outbox.Quarantined, 10)
+	reported := make(chan outbox.Quarantined, 10)
 	p, cfg := &recorder{ordered: true}, quick()
 	cfg.Codec = ring
-	cfg.OnQuarantine = func(_ context.Context, q outbox.Quarantined) { told <- q }
+	cfg.OnQuarantine = func(_ context.Context, q outbox.Quarantined) { reported <- q }
 	b.relay(t, p, cfg)
 
 	b.awaitStates(t, "bad", "quarantined pending")
 	b.awaitStates(t, "good", "published")
-	q := <-told
+	q := <-reported
 	require.ErrorIs(t, q.Err, handler.ErrCodec)
 	require.Equal(t, 1, q.Attempts)
 	require.NotContains(t, string(q.Message.Payload), card)
 }
 
-// While a key cannot be had no attempt is spent. Other types go on, and so do
-// aggregates of other keys, unless one after the other waits for this one.
-func TestRelay_KeysAway(t *testing.T) {
+// No attempt is spent while a key is unavailable. Other types continue. So do
+// aggregates with other keys, unless too many in a row need this key.
+func TestRelay_KeysUnavailable(t *testing.T) {
 	t.Parallel()
 
 	for _, ordered := range []bool{true, false} {
-		for _, n := range services.Sample([]int{3, 250}, 1) { // few, and more than one lane holds back one by one
+		for _, n := range services.Sample([]int{3, 250}, 1) { // below and above maxFailures
 			t.Run(fmt.Sprintf("ordered=%t/%d", ordered, n), func(t *testing.T) {
 				t.Parallel()
 
 				b := setup(t)
-				ring := &partly{Keyring: codectest.New("k1"), id: "k1"}
-				ring.set(handler.Unavailable(errors.New("key service away")))
+				ring := &failingKeyring{Keyring: codectest.New("k1"), id: "k1"}
+				ring.set(handler.Unavailable(errors.New("key service unavailable")))
 				plain := b.writer
 				b.writer = plain.WithCodec(ring)
 				for version := range int64(2) {
@@ -325,7 +326,7 @@ func TestRelay_KeysAway(t *testing.T) {
 						b.write(t, secret(fmt.Sprint(a), version+1))
 					}
 				}
-				var log logbook
+				var log logBuffer
 				p, cfg := &recorder{ordered: ordered}, quick()
 				cfg.Codec, cfg.Logger = ring, log.logger()
 				relay := b.relay(t, p, cfg)
@@ -343,9 +344,9 @@ func TestRelay_KeysAway(t *testing.T) {
 					b.awaitStates(t, "other key", "published published published published published")
 				}
 				require.Eventually(t, func() bool { return relay.Stats().Kinds["invoice"].Sent == 5 }, deadline, tick)
-				require.Eventually(t, func() bool { return strings.Contains(log.String(), "cannot have the key") }, deadline, tick)
+				require.Eventually(t, func() bool { return strings.Contains(log.String(), "encryption key unavailable") }, deadline, tick)
 				require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE attempts > 0 OR next_attempt_at IS NOT NULL`))
-				require.Equal(t, 0, strings.Count(log.String(), "the broker is left alone"), "it did nothing wrong")
+				require.Equal(t, 0, strings.Count(log.String(), "circuit breaker open"), "the broker did not fail")
 
 				ring.set(nil)
 				require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent >= int64(2*n) }, deadline, tick)

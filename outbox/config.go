@@ -12,20 +12,19 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Quarantine is what becomes of the aggregate of an event that the relay gave
-// up on.
+// Quarantine is the policy for the aggregate of a quarantined event.
 type Quarantine int
 
 const (
-	// Hold keeps the aggregate's later events back until a person has decided
-	// on the one in quarantine. The default.
+	// Hold blocks the aggregate's later events until an operator retries or
+	// discards the quarantined event. It is the default.
 	Hold Quarantine = iota
 
-	// Continue goes on with the aggregate's later events: consumers see a gap.
+	// Continue publishes the aggregate's later events, so consumers see a gap.
 	Continue
 )
 
-// Done is what becomes of the row of a published event.
+// Done is the policy for the row of a published event.
 type Done int
 
 const (
@@ -37,113 +36,115 @@ const (
 	Delete
 )
 
-// Quarantined tells of an event that the relay gave up on.
+// Quarantined describes an event that the relay has quarantined.
 type Quarantined struct {
-	Message  *handler.Message // its payload as it is stored, if Err is that it cannot be decoded ([handler.ErrCodec])
-	Attempts int              // failed ones, in its whole life
+	Message  *handler.Message // the payload is still encoded if Err wraps [handler.ErrCodec]
+	Attempts int              // total number of failed attempts
 	Err      error
 }
 
-// RelayConfig is everything about a relay that has a default. The zero value
-// is ready to use.
+// RelayConfig holds the optional settings of a relay. The zero value is ready
+// to use.
 type RelayConfig struct {
 	// Schema is the schema that holds Semel's tables. Defaults to
 	// [schema.Default], "semel".
 	Schema string
 
-	// Name tells people which relay it is. Defaults to host name and process id.
+	// Name identifies the relay to operators. Defaults to host name and process
+	// id.
 	Name string
 
 	// Batch is how many events are read, and published, at once. Defaults to 100.
 	Batch int
 
-	// Window is how many events of one aggregate type a publisher that does not
-	// keep order by itself ([handler.OrderedPublisher]) may have unconfirmed, one
-	// of each aggregate. Defaults to 1,000.
+	// Window limits the unconfirmed events per aggregate type if the publisher
+	// does not keep order itself ([handler.OrderedPublisher]). Each aggregate
+	// has at most one unconfirmed event. Defaults to 1,000.
 	//
-	// A publisher that sends fewer at once ([handler.LimitedPublisher]) is given no
-	// more than that, shared by the types that have something to publish.
+	// A lower limit of a [handler.LimitedPublisher] takes precedence. The
+	// aggregate types with pending events share that limit.
 	Window int
 
-	// Lease is how long shards stay a relay's own after it last said that it is
-	// alive: how long its events wait after it was killed. Defaults to 60 s.
+	// Lease is how long a relay owns its shards after its last renewal. If the
+	// relay is killed, their events wait this long. Defaults to 60 s.
 	Lease time.Duration
 
 	// AttemptTimeout bounds one attempt to publish. Defaults to 5 s. For a
 	// [handler.SlowPublisher] (HTTP: 25 s), the default rises as far as Lease and MaxAge allow.
 	AttemptTimeout time.Duration
 
-	// RetryDelay and RetryMaxDelay shape the pause after a failed attempt: after
-	// the n-th it is drawn evenly from 0 to min(RetryMaxDelay, RetryDelay·2ⁿ).
-	// Default to 1 s and 30 s.
+	// RetryDelay and RetryMaxDelay set the backoff. After the n-th failed
+	// attempt, the delay is uniformly random between 0 and min(RetryMaxDelay,
+	// RetryDelay·2ⁿ). They default to 1 s and 30 s.
 	RetryDelay    time.Duration
 	RetryMaxDelay time.Duration
 
-	// MaxAge is how long after its first failed attempt an event goes into
-	// quarantine. Only a failed attempt puts it there: an outage of the broker
-	// is none. If the publisher keeps reporting an outage for one event after it
-	// confirmed a later one of the same aggregate type, that is a failed attempt.
-	// Defaults to 24 h.
+	// MaxAge is the time from an event's first failed attempt to its
+	// quarantine. Only a failed attempt causes quarantine; a broker outage does
+	// not. Repeated outage reports for one event count as failed attempts once
+	// a later event of its aggregate type is confirmed. Defaults to 24 h.
 	MaxAge time.Duration
 
-	// Poll is how long at most an event waits for a relay at rest that nobody
-	// woke. Defaults to 1 s.
+	// Poll is the longest polling interval of an idle relay that is not woken.
+	// Defaults to 1 s.
 	Poll time.Duration
 
-	// MaxBlocked is how many aggregates may be held back at once. At more the
-	// relay reads no new events until some go on. Defaults to 1,000.
+	// MaxBlocked limits the number of blocked aggregates. At the limit, the
+	// relay reads no new events until some aggregates are unblocked. Defaults
+	// to 1,000.
 	MaxBlocked int
 
 	// StatementTimeout bounds each statement of the relay. Defaults to 10 s.
 	StatementTimeout time.Duration
 
-	// Quarantine is what becomes of the aggregate of an event that the relay
-	// gave up on. Defaults to [Hold].
+	// Quarantine is the policy for the aggregate of a quarantined event.
+	// Defaults to [Hold].
 	Quarantine Quarantine
 
-	// Done is what becomes of published rows. Defaults to [Mark].
+	// Done is the policy for published rows. Defaults to [Mark].
 	Done Done
 
-	// Retention is how long published and discarded events stay before the
-	// relay purges them: now and then, in small steps, and one relay of all that
-	// run. Nothing is recognised by these rows, they are for people who look up
-	// what was sent; with [Delete] only discarded ones are left. Negative, as
-	// [KeepForever], purges nothing. Defaults to 7 days.
+	// Retention is how long published and discarded events are kept. One of the
+	// running relays purges them periodically, in small batches. The rows are a
+	// history for operators; deduplication does not use them. With [Delete],
+	// only discarded events remain. A negative value, such as [KeepForever],
+	// disables purging. Defaults to 7 days.
 	Retention time.Duration
 
-	// Archive, if set, is where events go before the purge deletes them, see
-	// [Store.Purge]. While it cannot be written to, nothing is purged; the log
-	// and [Stats] say so, and the relay tries again by itself.
+	// Archive, if set, receives events before the purge deletes them, see
+	// [Store.Purge]. While it is not writable, nothing is purged. The relay
+	// reports the error in the log and in [Stats], and retries.
 	Archive ArchiveStore
 
-	// ArchiveRetention is how long the archive is to keep an object, as its manifest
-	// says. Defaults to ten years.
+	// ArchiveRetention is how long the archive must keep an object. It is
+	// recorded in the manifest. Defaults to ten years.
 	ArchiveRetention time.Duration
 
-	// Codec decodes payloads that were written with one, see [Writer.WithCodec],
-	// before Validate and the publisher see them, in at most half of AttemptTimeout.
-	// An event that it cannot decode holds its aggregate back: without an attempt
-	// while its error says that the key cannot be had now ([handler.Unavailable]), in
-	// quarantine at once where it says that none will help ([handler.Permanent]),
-	// else, and without a Codec, as a failed attempt.
+	// Codec decodes payloads written with [Writer.WithCodec], before Validate
+	// and the publisher see them. It gets at most half of AttemptTimeout.
+	//
+	// An event that cannot be decoded blocks its aggregate. An error marked
+	// [handler.Unavailable] spends no attempt. An error marked
+	// [handler.Permanent] quarantines the event immediately. Any other error,
+	// or a missing Codec, is a failed attempt.
 	Codec handler.Codec
 
-	// Validate, if set, is asked before an event is published. An error marked by
-	// [handler.Permanent] (an unknown schema version, for one) puts it into
-	// quarantine at once; any other is a failed attempt. It must be quick, and
-	// safe for concurrent use.
+	// Validate, if set, is called before an event is published. An error marked
+	// [handler.Permanent], such as an unknown schema version, quarantines the
+	// event immediately. Any other error is a failed attempt. It must be fast
+	// and safe for concurrent use.
 	Validate func(*handler.Message) error
 
-	// OnQuarantine, if set, is told of each event that the relay gave up on. It
-	// must be quick, and safe for concurrent use.
+	// OnQuarantine, if set, is called for each quarantined event. It must be
+	// fast and safe for concurrent use.
 	OnQuarantine func(context.Context, Quarantined)
 
-	// Logger gets what an operator should see. Defaults to [slog.Default].
+	// Logger receives the relay's log. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
-// minConnections is how many connections a relay uses at once: it reads,
-// it notes what was published, it holds its leases, it listens.
+// minConnections covers reading, recording results, renewing leases and
+// listening.
 const minConnections = 4
 
 func (c RelayConfig) withDefaults() RelayConfig {
@@ -173,7 +174,8 @@ func (c RelayConfig) withDefaults() RelayConfig {
 	return c
 }
 
-// withDefaultsFor also gives a slow publisher its time, within the bounds of validate.
+// withDefaultsFor also raises the default timeout for a slow publisher, as far
+// as validate allows.
 func (c RelayConfig) withDefaultsFor(publisher handler.Publisher) RelayConfig {
 	d := c.withDefaults()
 	if slow, ok := publisher.(handler.SlowPublisher); ok && c.AttemptTimeout == 0 {
@@ -218,10 +220,10 @@ func (c RelayConfig) validate(maxConns int32) error {
 		refuse("RetryMaxDelay is %s; it must not be below RetryDelay, which is %s", c.RetryMaxDelay, c.RetryDelay)
 	}
 	if c.Lease < 2*c.AttemptTimeout {
-		refuse("Lease is %s; it must be at least twice AttemptTimeout, which is %s: else an owner could not send for most of it", c.Lease, c.AttemptTimeout)
+		refuse("Lease is %s; it must be at least twice AttemptTimeout, which is %s: otherwise the relay cannot send during most of its lease", c.Lease, c.AttemptTimeout)
 	}
 	if c.MaxAge < c.AttemptTimeout+c.RetryMaxDelay {
-		refuse("MaxAge is %s; it must hold one attempt and one pause, %s", c.MaxAge, c.AttemptTimeout+c.RetryMaxDelay)
+		refuse("MaxAge is %s; it must cover one attempt and one pause, %s", c.MaxAge, c.AttemptTimeout+c.RetryMaxDelay)
 	}
 	if maxConns < minConnections {
 		refuse("the pool has %d connections; the relay needs %d (raise pool_max_conns)", maxConns, minConnections)
@@ -239,10 +241,10 @@ func (c RelayConfig) validate(maxConns int32) error {
 		refuse("ArchiveRetention is %s; it must not be negative", c.ArchiveRetention)
 	}
 	if c.Archive != nil && c.Done == Delete {
-		refuse("Done is Delete: an event that is deleted at once never comes to the Archive; leave Done at Mark, or Archive out")
+		refuse("Done is Delete: deleted events never reach the Archive; use Mark, or unset Archive")
 	}
 	if c.Archive != nil && c.Retention < 0 {
-		refuse("Retention is KeepForever: what is never purged never comes to the Archive; say after what time it does, or leave Archive out")
+		refuse("Retention is KeepForever: only purged events reach the Archive; set a Retention, or unset Archive")
 	}
 	return errors.Join(errs...)
 }

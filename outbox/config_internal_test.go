@@ -44,9 +44,8 @@ func TestShareOf(t *testing.T) {
 	}
 }
 
-// A lease is over as soon as one of the clocks says so: a machine that was
-// suspended shows it only in the wall clock, one whose clock was set back only
-// in the monotonic one.
+// A lease expires as soon as either clock passes its end. The monotonic clock
+// misses a suspend, and the wall clock can be set back.
 func TestBefore(t *testing.T) {
 	t.Parallel()
 

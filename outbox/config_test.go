@@ -13,7 +13,7 @@ import (
 // lazyPool is a pool that connects to nothing.
 func lazyPool(t *testing.T, params string) *pgxpool.Pool {
 	t.Helper()
-	pool, err := pgxpool.New(t.Context(), "postgres://nobody@127.0.0.1:1/none?"+params)
+	pool, err := pgxpool.New(t.Context(), "postgres://unused@127.0.0.1:1/none?"+params)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	return pool
@@ -34,12 +34,12 @@ func TestNewRelay_Refused(t *testing.T) {
 		{"Negative", outbox.RelayConfig{Poll: -1}, "Poll is -1ns"},
 		{"LeaseUnderTwoAttempts", outbox.RelayConfig{Lease: 9 * time.Second}, "Lease is 9s; it must be at least twice AttemptTimeout, which is 5s"},
 		{"Backoff", outbox.RelayConfig{RetryDelay: time.Minute}, "RetryMaxDelay is 30s; it must not be below RetryDelay, which is 1m0s"},
-		{"AgeUnderOneAttemptAndPause", outbox.RelayConfig{MaxAge: 34 * time.Second}, "MaxAge is 34s; it must hold one attempt and one pause, 35s"},
+		{"AgeUnderOneAttemptAndPause", outbox.RelayConfig{MaxAge: 34 * time.Second}, "MaxAge is 34s; it must cover one attempt and one pause, 35s"},
 		{"Quarantine", outbox.RelayConfig{Quarantine: 7}, "Quarantine is 7"},
 		{"Retention", outbox.RelayConfig{Retention: time.Second}, "Retention is 1s; it must be at least 1m0s, or KeepForever"},
 		{"Done", outbox.RelayConfig{Done: -1}, "Done is -1"},
-		{"DeleteWithArchive", outbox.RelayConfig{Done: outbox.Delete, Archive: outbox.DirectoryArchive("a")}, "Done is Delete: an event that is deleted at once never comes to the Archive"},
-		{"KeepWithArchive", outbox.RelayConfig{Retention: outbox.KeepForever, Archive: outbox.DirectoryArchive("a")}, "Retention is KeepForever: what is never purged never comes to the Archive"},
+		{"DeleteWithArchive", outbox.RelayConfig{Done: outbox.Delete, Archive: outbox.DirectoryArchive("a")}, "Done is Delete: deleted events never reach the Archive"},
+		{"KeepWithArchive", outbox.RelayConfig{Retention: outbox.KeepForever, Archive: outbox.DirectoryArchive("a")}, "Retention is KeepForever: only purged events reach the Archive"},
 		{"ArchiveRetention", outbox.RelayConfig{ArchiveRetention: -1}, "ArchiveRetention is -1ns"},
 	}
 	pool := lazyPool(t, "pool_max_conns=4")
@@ -60,5 +60,5 @@ func TestNewRelay_Refused(t *testing.T) {
 	require.ErrorContains(t, err, "publisher is nil")
 	_, err = outbox.NewRelay(lazyPool(t, "pool_max_conns=3"), &recorder{}, outbox.RelayConfig{Batch: -1})
 	require.ErrorContains(t, err, "the pool has 3 connections; the relay needs 4")
-	require.ErrorContains(t, err, "Batch is -1", "all at once")
+	require.ErrorContains(t, err, "Batch is -1", "all errors are reported together")
 }

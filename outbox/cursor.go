@@ -6,113 +6,116 @@ import (
 	"time"
 )
 
-// cursor is a place in the outbox from which the reader reads on. Most lanes are
-// read together. One that was full, or whose broker is away, goes alone from
-// where its events were passed over, until it has caught up: a backlog of one
-// topic, however long, keeps no other from what was written behind it.
+// cursor is a read position in the outbox. Most streams share one cursor. A
+// stream that is full, or whose broker is unavailable, is detached. It gets its
+// own cursor, from its first skipped event until it has caught up. So the
+// backlog of one topic never delays another topic.
 type cursor struct {
-	lane  *lane // nil: all that go together
-	floor int64 // seq
-	limit int   // how many events to take at most
-	gait  *gait
+	stream    *stream // nil: the shared cursor
+	floor     int64   // seq
+	limit     int     // how many events to take at most
+	readState *readState
 }
 
-// gait is how a cursor comes along.
-type gait struct {
-	few    int           // how many events a read had room for; 0: as many as it may take
-	sparse bool          // most of what was read last was held back
-	took   time.Duration // the last read
-	due    time.Time     // when to read next; zero unless the last read only passed over events
+// readState is the state that a cursor keeps between reads.
+type readState struct {
+	fit    int           // how many events fit into a read; 0: no such limit
+	sparse bool          // most events of the last read were held back
+	took   time.Duration // duration of the last read
+	due    time.Time     // next read; zero unless the last read only skipped events
 }
 
-// caughtUp is the place of a lane that goes alone while it is read: nothing was
-// passed over yet.
+// caughtUp is the resume position of a detached stream during a read, until an
+// event is skipped.
 const caughtUp = math.MaxInt64
 
-// alone reports whether the lane is read by a cursor of its own. It is called
-// with mu held.
-func (l *lane) alone() bool { return l.resume != 0 }
+// detached reports whether the stream has its own cursor. It is called with mu
+// held.
+func (s *stream) detached() bool { return s.resume != 0 }
 
-// passed notes that the reader must come back to seq before it takes anything
-// of the lane behind it. It is called with mu held.
-func (l *lane) passed(seq int64) {
-	if l.resume == 0 || seq < l.resume {
-		l.resume = seq
+// skipped records that the reader must return to seq before it accepts later
+// events of the stream. It is called with mu held.
+func (s *stream) skipped(seq int64) {
+	if s.resume == 0 || seq < s.resume {
+		s.resume = seq
 	}
 }
 
-// goBack sets all cursors back to behind seq. It is called with mu held.
-func (r *relayRun) goBack(seq int64) {
+// rewind moves all cursors back to read the events after seq. It is called with
+// mu held.
+func (r *relayRun) rewind(seq int64) {
 	r.floor = min(r.floor, seq)
-	for _, l := range r.lanes {
-		if l.alone() && seq < l.resume {
-			l.resume = seq + 1
+	for _, s := range r.streams {
+		if s.detached() && seq < s.resume {
+			s.resume = seq + 1
 		}
 	}
 }
 
-// cursors are who is to be read now. It is called with mu held.
+// cursors returns the cursors that are due for a read. It is called with mu
+// held.
 func (r *reader) cursors(now time.Time) []*cursor {
 	var cursors []*cursor
-	for _, l := range r.lanes {
-		if r.hungry(l, now) && !now.Before(l.gait.due) {
-			cursors = append(cursors, &cursor{lane: l, limit: l.gait.room(r.laneRoom() - len(l.queue)), gait: &l.gait})
+	for _, s := range r.streams {
+		if r.needsEvents(s, now) && !now.Before(s.readState.due) {
+			cursors = append(cursors, &cursor{stream: s, limit: s.readState.room(r.streamCapacity() - len(s.queue)), readState: &s.readState})
 		}
 	}
-	if now.Before(r.pack.due) && r.anyAlone() {
+	if now.Before(r.shared.due) && r.anyDetached() {
 		return cursors
 	}
-	return append(cursors, &cursor{limit: r.pack.room(max(r.cfg.Batch, r.laneRoom()-len(r.inMind))), gait: &r.pack})
+	return append(cursors, &cursor{limit: r.shared.room(max(r.cfg.Batch, r.streamCapacity()-len(r.inMemory))), readState: &r.shared})
 }
 
-// room is how many events a read asks for. What it has no room for the database has
-// sent in vain: where events are large the next one asks for fewer.
-func (g *gait) room(limit int) int {
-	if g.few > 0 {
-		return min(limit, g.few)
+// room returns how many events to request. Rows beyond the byte limit of a read
+// are wasted, so it requests fewer when events are large.
+func (g *readState) room(limit int) int {
+	if g.fit > 0 {
+		return min(limit, g.fit)
 	}
 	return limit
 }
 
-// learn takes in whether a read had room for all events that it asked for.
-func (r *reader) learn(c *cursor, events []*event) (cut bool) {
-	g := c.gait
+// adjustLimit adapts the size of the next read, and reports whether this one
+// reached the byte limit.
+func (r *reader) adjustLimit(c *cursor, events []*event) (cut bool) {
+	g := c.readState
 	switch n := len(events); {
 	case n > 0 && events[n-1].cut:
-		g.few = n
+		g.fit = n
 		return true
-	case g.few > 0 && n == c.limit:
-		if g.few *= 2; g.few >= r.laneRoom() {
-			g.few = 0
+	case g.fit > 0 && n == c.limit:
+		if g.fit *= 2; g.fit >= r.streamCapacity() {
+			g.fit = 0
 		}
 	}
 	return false
 }
 
-// hungry reports whether a lane that goes alone takes events now. It is called
+// needsEvents reports whether a detached stream accepts events. It is called
 // with mu held.
-func (r *reader) hungry(l *lane, now time.Time) bool {
-	return l.alone() && len(l.queue) <= r.laneRoom()/2 && !l.waits(now)
+func (r *reader) needsEvents(s *stream, now time.Time) bool {
+	return s.detached() && len(s.queue) <= r.streamCapacity()/2 && !s.waits(now)
 }
 
-// start puts a cursor where it is to read on.
+// start positions a cursor for its next read.
 func (r *reader) start(c *cursor, p *plan) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c.floor = r.floor
-	if l := c.lane; l != nil {
-		c.floor = l.resume - 1
-		l.resume = caughtUp
+	if s := c.stream; s != nil {
+		c.floor = s.resume - 1
+		s.resume = caughtUp
 	}
 	c.floor = min(c.floor, p.back)
 }
 
-// readFrom reads on from a cursor in all that is ours.
-func (r *reader) readFrom(ctx context.Context, c *cursor, p *plan) (found reading, err error) {
+// readFrom reads from a cursor in all owned shards.
+func (r *reader) readFrom(ctx context.Context, c *cursor, p *plan) (found readResult, err error) {
 	began := time.Now()
 	r.start(c, p)
 	found.last = c.floor
-	behind := int64(-1) // the lowest place that a read came to which did not come to the end
+	behind := int64(-1) // lowest position of a span that has more events
 	for _, s := range p.spans {
 		got, err := r.readSpan(ctx, c, s, p)
 		if err != nil || got.torn {
@@ -129,70 +132,71 @@ func (r *reader) readFrom(ctx context.Context, c *cursor, p *plan) (found readin
 	if behind >= 0 {
 		found.more, found.last = true, max(behind, c.floor)
 	}
-	c.gait.took = time.Since(began)
-	c.gait.sparse = r.isSparse(found)
+	c.readState.took = time.Since(began)
+	c.readState.sparse = r.isSparse(found)
 	return found, nil
 }
 
-// isSparse reports whether so much of what was read was held back that the next read
-// leaves the payloads out. Of large events few fit into one read.
-func (r *reader) isSparse(found reading) bool {
+// isSparse reports whether so many events were held back that the next read
+// should omit payloads. If events are large, a few are enough.
+func (r *reader) isSparse(found readResult) bool {
 	return found.heldBack > found.taken && (found.cut || found.heldBack >= r.cfg.Batch/2)
 }
 
-// arrive moves a cursor to where reading came to, or leaves it where it was.
-func (r *reader) arrive(c *cursor, p *plan, got reading, err error) {
+// advance moves a cursor to the end of a read, unless the read failed or was
+// torn.
+func (r *reader) advance(c *cursor, p *plan, got readResult, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	reached := min(got.last, p.back)
 	if err != nil || got.torn {
 		reached, got.more = min(c.floor, p.back), true
 	}
-	c.gait.due = time.Time{}
+	c.readState.due = time.Time{}
 	if got.more && got.taken == 0 && !got.torn {
-		c.gait.due = time.Now().Add(r.pace(c))
+		c.readState.due = time.Now().Add(r.pace(c))
 	}
-	if l := c.lane; l == nil {
+	if s := c.stream; s == nil {
 		r.more = got.more
 		r.floor = reached
 		if !r.back && (!got.more || r.floor >= r.from) {
 			r.back, r.took = true, time.Since(r.pass)
 		}
-	} else if got.more || l.resume != caughtUp {
-		l.passed(reached + 1)
+	} else if got.more || s.resume != caughtUp {
+		s.skipped(reached + 1)
 	} else {
-		l.resume = 0
+		s.resume = 0
 		r.floor = min(r.floor, reached)
 	}
 }
 
-// pace is how long a cursor rests that only passes over events, longer where there
-// is but one lane: nobody that is known waits then. One read that took long, in a
-// database that was busy for a moment, keeps nobody waiting for longer than usual.
+// pace returns the pause of a cursor that only skips events. With a single
+// stream it is longer, because no known events are waiting. It is capped so
+// that one slow read does not cause a long delay.
 func (r *reader) pace(c *cursor) time.Duration {
-	most := max(r.cfg.Poll, c.gait.took)
-	if c.lane == nil && len(r.lanes) == 1 {
-		return min(50*c.gait.took, most)
+	most := max(r.cfg.Poll, c.readState.took)
+	if c.stream == nil && len(r.streams) == 1 {
+		return min(50*c.readState.took, most)
 	}
-	return min(10*c.gait.took, most)
+	return min(10*c.readState.took, most)
 }
 
-// nextDue is when the next cursor is to be read that only passes over events;
-// zero if there is none. It is called with mu held.
+// nextDue returns the earliest read time of the cursors that only skip events,
+// or zero. It is called with mu held.
 func (r *reader) nextDue(now time.Time) time.Time {
-	due := r.pack.due
-	for _, l := range r.lanes {
-		if r.hungry(l, now) && !l.gait.due.IsZero() && (due.IsZero() || l.gait.due.Before(due)) {
-			due = l.gait.due
+	due := r.shared.due
+	for _, s := range r.streams {
+		if r.needsEvents(s, now) && !s.readState.due.IsZero() && (due.IsZero() || s.readState.due.Before(due)) {
+			due = s.readState.due
 		}
 	}
 	return due
 }
 
-// anyAlone is called with mu held.
-func (r *relayRun) anyAlone() bool {
-	for _, l := range r.lanes {
-		if l.alone() {
+// anyDetached is called with mu held.
+func (r *relayRun) anyDetached() bool {
+	for _, s := range r.streams {
+		if s.detached() {
 			return true
 		}
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// inDatabase is the bundle in a database of its own: a slot decodes all that
-// happens in its database, and other tests drop and rewrite tables in theirs.
+// inDatabase returns a bundle in a separate database. A slot decodes all
+// changes in its database, and other tests drop and rewrite tables.
 func (b *testBundle) inDatabase(t *testing.T) *testBundle {
 	t.Helper()
 	b.exec(t, `CREATE DATABASE `+b.Schema+` ENCODING 'UTF8' TEMPLATE template0`)
@@ -41,9 +41,9 @@ func (b *testBundle) inDatabase(t *testing.T) *testBundle {
 	return &testBundle{DB: &pgtest.DB{Schema: b.Schema, Pool: pool}, writer: b.writer}
 }
 
-// Debezium's event router reads the table by its default columns, from a
-// publication of inserts only: it takes an UPDATE, which is how a relay marks,
-// for a mistake. This reads the log as its connector does, through pgoutput.
+// Debezium's event router reads the table by its default columns. It treats the
+// relay's UPDATE as an error, so the publication has only inserts. The test
+// reads the log through pgoutput, like the connector.
 func TestDebezium_ReadsTheTable(t *testing.T) {
 	t.Parallel()
 
@@ -54,7 +54,7 @@ func TestDebezium_ReadsTheTable(t *testing.T) {
 	b = b.inDatabase(t)
 	name := "semel_test_" + strings.ToLower(rand.Text()[:20])
 	b.exec(t, `CREATE PUBLICATION `+name+` FOR TABLE semel.outbox WITH (publish = 'insert')`)
-	require.Eventually(t, func() bool { // 16.9 and 17.5 ask for gigabytes where others change tables meanwhile
+	require.Eventually(t, func() bool { // 16.9 and 17.5 request gigabytes during concurrent DDL
 		_, err := b.Pool.Exec(t.Context(), `SELECT pg_create_logical_replication_slot($1, 'pgoutput')`, name)
 		var refused *pgconn.PgError
 		require.False(t, err != nil && (!errors.As(err, &refused) || refused.Code != "XX000"), "%v", err)

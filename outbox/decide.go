@@ -8,31 +8,30 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Retry makes events due now that wait or are in quarantine, as if they had
-// never failed: the pauses between attempts and their maximum age begin anew.
-// The relay notices within half a second.
+// Retry makes waiting or quarantined events due immediately. It resets their
+// backoff and their maximum age. The relay notices within half a second.
 //
-// It returns the ids that it changed, in the order given. The others were not
-// held back, or no longer: load one to see what became of it. A relay whose
-// policy is [Continue] has published later events of the aggregate already:
-// consumers see this one behind them.
+// It returns the ids that it changed, in the order given. The other events were
+// neither waiting nor quarantined; [Store.Load] shows their state. Under
+// [Continue], later events of the aggregate are already published, so consumers
+// receive the retried event after them.
 func (s Store) Retry(ctx context.Context, q querier, ids ...string) (changed []string, err error) {
 	return each(ctx, q, "retry", s.queries().sql("retry"), ids)
 }
 
-// Discard decides that events are never published; the relay goes on with what
-// they held back within half a second. An event that is pending, waiting or in
-// quarantine can be discarded. One that the relay has in hand may be published
-// all the same; its state says so then.
+// Discard marks pending, waiting or quarantined events so that they are never
+// published. The relay continues with their aggregates within half a second. An
+// event that the relay has already read may still be published, and its state
+// then shows that.
 //
-// It returns the ids that it changed, in the order given. For the others a relay
-// was faster, or another person: load one to see what became of it.
+// It returns the ids that it changed, in the order given. The other events may
+// already be published or discarded; [Store.Load] shows their state.
 func (s Store) Discard(ctx context.Context, q querier, ids ...string) (changed []string, err error) {
 	return each(ctx, q, "discard", s.queries().sql("discard"), ids)
 }
 
-// each runs a statement for one event at a time: one that locked several rows
-// could meet a relay that notes them in another order.
+// each runs a statement for one event at a time. Locking several rows could
+// deadlock with a relay that updates them in another order.
 func each(ctx context.Context, q querier, doing, sql string, ids []string) (changed []string, err error) {
 	parsed := make([]uuid.UUID, len(ids))
 	for i, id := range ids {

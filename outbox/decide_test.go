@@ -31,7 +31,7 @@ func TestStore_Retry(t *testing.T) {
 		require.Equal(t, outbox.StateWaiting, r.State)
 		require.WithinDuration(t, time.Now(), r.NextAttemptAt, 10*time.Minute)
 		require.Zero(t, r.FirstFailedAt)
-		require.Positive(t, r.Attempts, "those of its whole life")
+		require.Positive(t, r.Attempts, "the total of attempts is kept")
 		require.Zero(t, query[int](t, b, `SELECT lease_attempts FROM semel.outbox WHERE id = $1`, id))
 	}
 
@@ -47,7 +47,7 @@ func TestStore_Discard(t *testing.T) {
 
 	_, err := store.Discard(t.Context(), b.Pool, eventID(1), "evt_1")
 	require.ErrorIs(t, err, outbox.ErrNotFound)
-	require.Equal(t, "pending", b.states(t, "1"), "nothing is done if one id is none")
+	require.Equal(t, "pending", b.states(t, "1"), "one invalid id prevents all changes")
 
 	changed, err := store.Discard(t.Context(), b.Pool, eventID(1), eventID(2), eventID(3), eventID(4), eventID(5), eventID(99))
 	require.NoError(t, err)
@@ -56,9 +56,8 @@ func TestStore_Discard(t *testing.T) {
 	require.Equal(t, "discarded", b.states(t, "2"))
 }
 
-// An event that no broker takes is in quarantine. Once the reason is mended a
-// person retries it: it and what it held back go out in order. Another one is
-// discarded: what it held back goes on without it.
+// An operator retries one quarantined event, and its aggregate is published in
+// order. Another event is discarded, and its aggregate continues without it.
 func TestDecisions_ReachARunningRelay(t *testing.T) {
 	t.Parallel()
 
@@ -104,13 +103,13 @@ func TestDecisions_ReachARunningRelay(t *testing.T) {
 	require.Empty(t, changed, "the relay was faster")
 }
 
-// Who may look may not decide.
+// The operator role can read events but cannot change them.
 func TestDecisions_Rights(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	store := b.oneOfEach(t)
-	operator, relay := b.asPart(t, schema.Operator), b.asPart(t, schema.Relay)
+	operator, relay := b.asRole(t, schema.Operator), b.asRole(t, schema.Relay)
 
 	_, err := store.Status(t.Context(), operator)
 	require.NoError(t, err)

@@ -1,21 +1,20 @@
-// Package outbox writes events in the transaction that makes them true, and
-// publishes them afterwards.
+// Package outbox writes events in the same transaction as the change that they
+// describe, and publishes them afterwards.
 //
-// A service that changes its database and must tell others cannot do both at
-// once: whichever it does second may never happen. So the event is a row,
-// written by [Write] beside the change; both commit or neither does. A [Relay]
-// reads the rows and publishes them, as often as it takes, always under the
-// same id, and per aggregate in the order in which they were written.
+// A service cannot update its database and notify a broker atomically: the
+// second step may never happen. So [Write] stores the event as a row, which
+// commits or rolls back with the change. A [Relay] reads the rows and publishes
+// each at least once, always under the same id. Events of one aggregate are
+// published in the order written.
 //
-// That order is the order of a number drawn while the writer holds the
-// aggregate. Writers of one aggregate must exclude each other before they
-// write: by updating its row, by a version check, or with [Lock] where they
-// only insert.
+// A sequence number, assigned on insert, defines that order. Writers of one
+// aggregate must therefore exclude each other before they write. They can
+// update its row, check a version, or call [Lock] if they only insert.
 //
-// Payloads stand in the table as they are written, unless the [Writer] has a codec
-// ([Writer.WithCodec]). Then the relay needs it too ([RelayConfig.Codec]), and what
-// reads the table by itself, Debezium for one, finds encoded payloads.
+// Payloads are stored unchanged unless the [Writer] has a codec
+// ([Writer.WithCodec]). Then the relay needs it too ([RelayConfig.Codec]), and
+// direct readers of the table, such as Debezium, see encoded payloads.
 //
-// Writers in other languages call the function outbox_write of the schema; what it
-// takes is in docs/sql.md.
+// Writers in other languages call the SQL function outbox_write, see
+// docs/outbox.md.
 package outbox

@@ -2,21 +2,21 @@ package outbox
 
 import "time"
 
-// enqueue hands events that were read under these leases, for one lane alone or
-// for all that are together (nil), to their lanes, and counts those that
-// something holds back.
-func (r *relayRun) enqueue(events []*event, epochs *byLease[int64], alone *lane) (taken, heldBack int) {
+// enqueue adds events to their streams, and counts the accepted and the held
+// back ones. They were read under epochs for the detached stream, or by the
+// shared cursor if that is nil.
+func (r *relayRun) enqueue(events []*event, epochs *byLease[int64], detached *stream) (taken, heldBack int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
 	for _, e := range events {
 		e.epoch = epochs.at(e.lo)
-		if l := r.held.at(e.lo); l == nil || l.leaving || !r.may(e, now) {
-			r.restart = true // it was passed over, and may be ours again
+		if l := r.held.at(e.lo); l == nil || l.leaving || !r.maySend(e, now) {
+			r.restart = true // the event is skipped, and its lease may return
 			continue
 		}
-		if !r.wanted(e.seq, e.aggregate, alone) {
-			if r.inMind[e.seq] == nil {
+		if !r.wanted(e.seq, e.aggregate, detached) {
+			if r.inMemory[e.seq] == nil {
 				heldBack++
 			}
 			continue
@@ -24,68 +24,67 @@ func (r *relayRun) enqueue(events []*event, epochs *byLease[int64], alone *lane)
 		r.admit(e)
 		taken++
 	}
-	r.startLanes()
+	r.startStreams()
 	return taken, heldBack
 }
 
-// enqueueHeads hands the heads of blocked aggregates to their lanes.
+// enqueueHeads hands the heads of blocked aggregates to their streams.
 func (r *relayRun) enqueueHeads(events []*event, epochs *byLease[int64]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
 	for _, e := range events {
 		e.epoch, e.retry = epochs.at(e.lo), true
-		if l := r.held.at(e.lo); l == nil || l.leaving || !r.may(e, now) {
+		if l := r.held.at(e.lo); l == nil || l.leaving || !r.maySend(e, now) {
 			r.restart = true
 			continue
 		}
 		b := r.blocked[e.aggregate]
-		if !r.stopped && r.inMind[e.seq] == nil && b != nil && b.seq == e.seq && !b.unsaved {
+		if !r.stopped && r.inMemory[e.seq] == nil && b != nil && b.seq == e.seq && !b.unsaved {
 			r.admit(e)
 		}
 	}
-	r.startLanes()
+	r.startStreams()
 }
 
 func (r *relayRun) admit(e *event) {
-	r.inMind[e.seq] = e
+	r.inMemory[e.seq] = e
 	r.top = max(r.top, e.seq)
 	r.bytes += e.size
-	l := r.lane(e.aggregate.kind)
-	l.queue = append(l.queue, e)
+	s := r.stream(e.aggregate.kind)
+	s.queue = append(s.queue, e)
 }
 
-func (r *relayRun) startLanes() {
-	for _, l := range r.lanes {
-		r.startLane(l)
+func (r *relayRun) startStreams() {
+	for _, s := range r.streams {
+		r.startStream(s)
 	}
 	if r.restart {
-		poked(r.poke)
+		signal(r.wakeReader)
 	}
 }
 
-// wanted reports whether an event that was read for one lane alone, or for all
-// that are together, may go to its lane now. If the lane has no room, none of
-// its later events may before this one has been read again. It is called with mu
-// held.
-func (r *relayRun) wanted(seq int64, a aggregate, alone *lane) bool {
-	if r.stopped || r.restart || r.holds(a, seq) || seq <= r.top && r.inMind[seq] != nil {
+// wanted reports whether an event may enter its stream. detached is nil for the
+// shared cursor. If the stream is full, later events cannot enter until this
+// one is read again. It is called with mu held.
+func (r *relayRun) wanted(seq int64, a aggregate, detached *stream) bool {
+	if r.stopped || r.restart || r.holds(a, seq) || seq <= r.top && r.inMemory[seq] != nil {
 		return false
 	}
-	l := r.lane(a.kind)
+	s := r.stream(a.kind)
 	switch {
-	case alone != nil && l != alone:
-		return false // it is read with its own
-	case l.alone() && l != alone:
-	case len(l.queue) < r.laneRoom() && !l.waits(time.Now()) && (l.resume == 0 || l.resume > seq):
+	case detached != nil && s != detached:
+		return false // another cursor reads it
+	case s.detached() && s != detached:
+	case len(s.queue) < r.streamCapacity() && !s.waits(time.Now()) && (s.resume == 0 || s.resume > seq):
 		return true
 	}
-	l.passed(seq)
+	s.skipped(seq)
 	return false
 }
 
 // drop forgets an event. It is called with mu held.
 func (r *relayRun) drop(e *event) {
-	delete(r.inMind, e.seq)
+	delete(r.inMemory, e.seq)
 	r.bytes -= e.size
 }

@@ -18,36 +18,37 @@ import (
 // Bounds of an event.
 const (
 	// MaxName is the longest aggregate type, aggregate id, type or header name,
-	// in bytes: what AMQP can carry.
+	// in bytes. It is the limit of AMQP.
 	MaxName = 255
 
-	// MaxPayload is the largest payload in bytes. Brokers allow less unless they
-	// are told otherwise.
+	// MaxPayload is the largest payload in bytes. Brokers allow less by
+	// default.
 	MaxPayload = 16 << 20
 )
 
 // ErrBadEvent is returned for an event that could never be published.
 var ErrBadEvent = errors.New("unusable event")
 
-// Event is something that happened to an aggregate, as others are told.
-// AggregateType, AggregateID and Type are required.
+// Event describes a change of an aggregate to other services. AggregateType,
+// AggregateID and Type are required.
 type Event struct {
 	// ID is how consumers recognise copies: a UUID in lower case, canonical
 	// form. Defaults to a new one, see [NewID].
 	ID string
 
-	// AggregateType is the kind of thing it happened to, "order" for one. By
-	// default it decides the topic or exchange.
+	// AggregateType is the kind of aggregate, such as "order". By default it
+	// selects the topic or exchange.
 	AggregateType string
 
-	// AggregateID is which of them. It is the ordering key on the broker.
+	// AggregateID identifies the aggregate. It is the ordering key on the
+	// broker.
 	AggregateID string
 
-	// Type says what happened: "OrderPaid".
+	// Type is the kind of event, such as "OrderPaid".
 	Type string
 
-	// Version is the sequence number of the aggregate, as its writer counts. It
-	// travels as the header message-version. Zero: none.
+	// Version is the aggregate's sequence number, assigned by the writer. It is
+	// sent as the header message-version. Zero means none.
 	Version int64
 
 	// Payload is the body. Nil is a tombstone on Kafka, else the same as empty.
@@ -56,16 +57,18 @@ type Event struct {
 	// ContentType is the media type of Payload.
 	ContentType string
 
-	// OccurredAt is when it happened. Zero: the relay tells when it was written.
+	// OccurredAt is the time of the event. If it is zero, the relay sends the
+	// time of the write.
 	OccurredAt time.Time
 
 	// CorrelationID, CausationID and Source default to the conversation, the
 	// message and the consumer of the handler in which the event is written.
 	CorrelationID, CausationID, Source string
 
-	// Headers are sent along. A handler's trace (traceparent, tracestate) goes
-	// on by itself unless it is given here. Of the handled message's trace, an invalid
-	// traceparent is dropped, and tracestate is cut to 512 characters by whole entries.
+	// Headers are sent with the event. The handled message's trace context
+	// (traceparent, tracestate) is inherited unless it is set here. An invalid
+	// inherited traceparent is dropped, and an inherited tracestate is cut to
+	// 512 characters by whole entries.
 	Headers handler.Headers
 }
 
@@ -73,7 +76,7 @@ type Event struct {
 // events are higher. It is safe for concurrent use.
 func NewID() string { return uuid.Must(uuid.NewV7()).String() }
 
-// check returns an error wrapping [ErrBadEvent] that names everything wrong.
+// check returns an error wrapping [ErrBadEvent] that lists all invalid fields.
 func (e *Event) check() error {
 	var errs []error
 	for _, f := range [...]struct {
@@ -94,10 +97,10 @@ func (e *Event) check() error {
 		errs = append(errs, checkText(fmt.Sprintf("name of header %d", i+1), h.Name, true))
 	}
 	if id, err := uuid.Parse(e.ID); err != nil || id.String() != e.ID {
-		errs = append(errs, fmt.Errorf("ID %.64q is no UUID in canonical lower case: leave it empty, or use NewID", e.ID))
+		errs = append(errs, fmt.Errorf("ID %.64q is not a UUID in canonical lower case: leave it empty, or use NewID", e.ID))
 	}
 	if size := len(e.Payload); size > MaxPayload {
-		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: put it elsewhere and send where it is", size, MaxPayload))
+		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: store it elsewhere and send a reference", size, MaxPayload))
 	}
 	if year := e.OccurredAt.UTC().Year(); year < 0 || year > 9999 {
 		errs = append(errs, fmt.Errorf("OccurredAt is in the year %d", year))
@@ -120,8 +123,8 @@ func checkText(field, value string, required bool) error {
 	return nil
 }
 
-// caused fills what e does not say from the message whose handler writes it.
-func (e *Event) caused(by *handler.Cause) {
+// inherit fills the empty fields of e from the message being handled.
+func (e *Event) inherit(by *handler.Cause) {
 	if by == nil || by.Message == nil {
 		return
 	}
@@ -155,8 +158,8 @@ func (e *Event) inheritTrace(received handler.Headers) {
 	}
 }
 
-// text is an id from outside if it can stand in an event, else nothing: what
-// others send must not keep us from writing.
+// text returns a received id, or "" if it is not valid in an event. Invalid
+// input must not make the write fail.
 func text(id string) string {
 	if checkText("", id, false) != nil {
 		return ""

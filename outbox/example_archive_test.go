@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Events that were published long ago go to a folder, and are deleted when they were
-// read back from there. Later somebody wants to see one again.
+// This example archives old events in a directory, deletes them after
+// verification, and restores them.
 func ExampleDirectoryArchive() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -23,7 +23,7 @@ func ExampleDirectoryArchive() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // a folder of an example
+	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if err := outbox.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: "42", Type: "OrderPaid"}); err != nil {
 			return err
@@ -43,7 +43,7 @@ func ExampleDirectoryArchive() {
 	}
 	fmt.Println(deleted, "archived and deleted")
 
-	var object string // the newest; its name also stands in the manifest, and in the file's path
+	var object string // the name is also in the manifest and the file's path
 	if err := pool.QueryRow(ctx, `SELECT object FROM semel.archive_batches ORDER BY archived_at DESC LIMIT 1`).Scan(&object); err != nil {
 		log.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func ExampleDirectoryArchive() {
 	}
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		restored, skipped, err := store.Restore(ctx, tx, archived)
-		fmt.Println(restored, "restored,", skipped, "were there")
+		fmt.Println(restored, "restored,", skipped, "skipped")
 		return err
 	})
 	if err != nil {
@@ -65,5 +65,5 @@ func ExampleDirectoryArchive() {
 	// Output:
 	// 1 archived and deleted
 	// published order 42 OrderPaid
-	// 1 restored, 0 were there
+	// 1 restored, 0 skipped
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// What the relay gave up on waits for a person. Here it is discarded: the later
-// events of the order go on without it.
+// This example discards a quarantined event, which unblocks the later events of
+// its order.
 func ExampleStore() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -47,7 +47,7 @@ func ExampleStore() {
 	// 1 discarded
 }
 
-// What is published is kept for a week.
+// This example keeps published events for a week.
 func ExampleStore_Purge() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// To Kafka, into the topic that is called as the aggregate type is.
+// This example publishes to the Kafka topic named after the aggregate type.
 func ExampleNewRelay() {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()

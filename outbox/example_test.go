@@ -47,8 +47,7 @@ func (p *printer) Deliver(_ context.Context, d *handler.Delivery) error {
 	return nil
 }
 
-// The event is written with the change that it tells of: both commit, or
-// neither does.
+// The event and the change that it describes commit or roll back together.
 func ExampleWrite() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
@@ -70,7 +69,7 @@ func ExampleWrite() {
 	// Output: OrderPaid 42 1 {"id": 42}
 }
 
-// Writers that only insert must keep each other apart.
+// Writers that only insert must exclude each other.
 func ExampleLock() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

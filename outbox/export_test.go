@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/purging"
 )
 
-// WithMaxCounted bounds what a status counts.
+// WithMaxCounted limits the events that Status counts.
 func (s Store) WithMaxCounted(n int) Store {
 	q := *s.queries()
 	q.maxCounted = n
@@ -22,12 +22,13 @@ func (s Store) WithMaxObject(n int64) Store {
 	return Store{q: &q}
 }
 
-// PurgeEvery makes a relay purge, and look whether it is time, so often.
+// PurgeEvery sets a relay's purge interval and how often it checks for its
+// turn.
 func PurgeEvery(r *Relay, every, look time.Duration) {
 	r.purges = purging.Rhythm{Every: every, Look: look}
 }
 
-// Purges is the loop in which a relay purges, alone.
+// Purges runs only the relay's purge loop.
 func Purges(ctx context.Context, r *Relay) { r.newRun(ctx).purge(ctx) }
 
 // TakePurgeTurn asks whether a relay may purge.
@@ -35,10 +36,10 @@ func TakePurgeTurn(ctx context.Context, r *Relay, every time.Duration) (bool, er
 	return r.takePurgeTurn(ctx, NewStore(r.cfg.Schema), every)
 }
 
-// DraftName is the name under which a folder's object is written.
+// DraftName returns the temporary file name of an object.
 func DraftName(name string, data []byte) string { return draftName(name, data) }
 
-// Sealed is the line of an object in JSON.
+// Sealed adds the checksum to a JSON object.
 func Sealed(object []byte) []byte { return sealed(bytes.Clone(object)) }
 
 // ReadLine reads a line of the archive.

@@ -13,45 +13,45 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// HeaderAttempt is the header that says the how manieth attempt to publish an
-// event it is, from the second on. It is no part of the event's identity.
+// HeaderAttempt is the header with the number of the publish attempt. It is set
+// from the second attempt on, and is not part of the event's identity.
 const HeaderAttempt = "publish-attempt"
 
-// reading is what reading came to.
-type reading struct {
-	last            int64 // seq; of several spans, up to where all were read
-	more            bool  // there may be more behind it
-	torn            bool  // something may be missing in it: nothing was taken
-	cut             bool  // it had no room for more
+// readResult is the result of a read.
+type readResult struct {
+	last            int64 // seq up to which all spans were read
+	more            bool  // more events may follow
+	torn            bool  // the read may have missed events, so none was accepted
+	cut             bool  // the read reached its byte limit
 	taken, heldBack int
 }
 
-// readSpan reads on from a cursor in a run of shards.
-func (r *reader) readSpan(ctx context.Context, c *cursor, s span, p *plan) (reading, error) {
-	if c.gait.sparse {
+// readSpan reads from a cursor in one span.
+func (r *reader) readSpan(ctx context.Context, c *cursor, s span, p *plan) (readResult, error) {
+	if c.readState.sparse {
 		return r.scanSpan(ctx, c, s, p)
 	}
 	rows, err := r.query(ctx, r.sql("read"), c.floor, s.lo, s.hi, c.limit, r.horizon.last)
 	if err != nil {
-		return reading{}, err
+		return readResult{}, err
 	}
-	got := reading{more: len(rows) == c.limit, cut: r.learn(c, rows)}
+	got := readResult{more: len(rows) == c.limit, cut: r.adjustLimit(c, rows)}
 	if len(rows) > 0 {
 		got.last = rows[len(rows)-1].seq
 		got.more = got.more || rows[len(rows)-1].cut
 	}
-	return r.takeWhole(ctx, c, rows, p, got)
+	return r.enqueueComplete(ctx, c, rows, p, got)
 }
 
-// scanSpan looks at many events without their payloads, and loads those that
-// nothing holds back.
-func (r *reader) scanSpan(ctx context.Context, c *cursor, s span, p *plan) (reading, error) {
+// scanSpan scans many events without their payloads, and loads those that are
+// not held back.
+func (r *reader) scanSpan(ctx context.Context, c *cursor, s span, p *plan) (readResult, error) {
 	rows, err := r.pool.Query(ctx, r.sql("scan"), c.floor, s.lo, s.hi, scanned, r.horizon.last)
 	if err != nil {
-		return reading{}, fmt.Errorf("read the outbox: %w", err)
+		return readResult{}, fmt.Errorf("read the outbox: %w", err)
 	}
 	var (
-		got   reading
+		got   readResult
 		seq   int64
 		id    pgtype.UUID
 		a     aggregate
@@ -60,7 +60,7 @@ func (r *reader) scanSpan(ctx context.Context, c *cursor, s span, p *plan) (read
 	)
 	_, err = pgx.ForEachRow(rows, []any{&seq, &id, &a.kind, &a.id}, func() error {
 		count++
-		if len(free) == c.limit { // the rest is for the next time
+		if len(free) == c.limit { // the next read continues here
 			got.more = true
 			return nil
 		}
@@ -68,45 +68,45 @@ func (r *reader) scanSpan(ctx context.Context, c *cursor, s span, p *plan) (read
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		switch {
-		case r.wanted(seq, a, c.lane):
+		case r.wanted(seq, a, c.stream):
 			free = append(free, id)
-		case r.inMind[seq] == nil:
+		case r.inMemory[seq] == nil:
 			got.heldBack++
 		}
 		return nil
 	})
 	if err != nil {
-		return reading{}, fmt.Errorf("read the outbox: %w", err)
+		return readResult{}, fmt.Errorf("read the outbox: %w", err)
 	}
 	got.more = got.more || count == scanned
 	if len(free) > 0 {
 		events, err := r.load(ctx, free)
 		if err != nil {
-			return reading{}, err
+			return readResult{}, err
 		}
-		r.learn(c, events)
-		if n := len(events); n > 0 && events[n-1].cut { // what it had no room for comes next time
+		r.adjustLimit(c, events)
+		if n := len(events); n > 0 && events[n-1].cut { // the next read gets the events that did not fit
 			got.last, got.more = events[n-1].seq, true
 		}
 		held := got.heldBack
-		got, err = r.takeWhole(ctx, c, events, p, got)
+		got, err = r.enqueueComplete(ctx, c, events, p, got)
 		got.heldBack = held
 		return got, err
 	}
 	return got, nil
 }
 
-// takeWhole takes what was read, unless something may be missing in it.
-func (r *reader) takeWhole(ctx context.Context, c *cursor, events []*event, p *plan, got reading) (reading, error) {
+// enqueueComplete enqueues the events, unless the read may have missed some.
+func (r *reader) enqueueComplete(ctx context.Context, c *cursor, events []*event, p *plan, got readResult) (readResult, error) {
 	if len(events) == 0 {
 		return got, nil
 	}
-	whole, err := r.whole(ctx, c, p)
+	whole, err := r.complete(ctx, c, p)
 	if err != nil || !whole {
 		got.torn = true
 		return got, err
 	}
-	got.taken, got.heldBack = r.enqueue(events, p.epochs, c.lane)
+	got.taken, got.heldBack = r.enqueue(events, p.epochs, c.stream)
 	return got, nil
 }
 
@@ -126,7 +126,7 @@ func (r *reader) query(ctx context.Context, sql string, args ...any) ([]*event, 
 		if err := row.scan(rows); err != nil {
 			return nil, fmt.Errorf("read the outbox: %w", err)
 		}
-		e := row.event(rows.RawValues(), r.words)
+		e := row.event(rows.RawValues(), r.interner)
 		events = append(events, e)
 		if size += e.size; size > maxRead {
 			e.cut = true
@@ -139,10 +139,10 @@ func (r *reader) query(ctx context.Context, sql string, args ...any) ([]*event, 
 	return events, nil
 }
 
-// eventRow takes the columns of queries/read.sql. It serves one row after the other:
-// what an event keeps is its own.
+// eventRow holds the columns of queries/read.sql. It is reused for each row,
+// and scan resets it so that events share no memory.
 type eventRow struct {
-	id       pgtype.UUID // read as it is; uuid.UUID goes through text
+	id       pgtype.UUID // scanned directly; uuid.UUID is converted through text
 	seq      int64
 	version  int64
 	shard    int16
@@ -154,7 +154,7 @@ type eventRow struct {
 	targets  [17]any
 }
 
-// The columns of queries/read.sql that are text: they are taken as they came.
+// The text columns of queries/read.sql, which are read from the raw values.
 const (
 	kindColumn        = 3
 	aggregateColumn   = 4
@@ -166,8 +166,8 @@ const (
 	tagsColumn        = 15
 )
 
-// scan takes a row. Most columns of most rows are NULL, and what is not scanned
-// costs nothing.
+// scan reads a row. Most columns are usually NULL, and skipping them saves
+// time.
 func (f *eventRow) scan(rows pgx.Rows) error {
 	*f = eventRow{targets: [...]any{
 		&f.seq, &f.id, &f.shard, nil, nil, nil, &f.version, pgscan.Bytes(&f.payload), nil,
@@ -181,26 +181,25 @@ func (f *eventRow) scan(rows pgx.Rows) error {
 	return rows.Scan(f.targets[:]...)
 }
 
-// event makes an event of the row.
-func (f *eventRow) event(text [][]byte, words words) *event {
+func (f *eventRow) event(text [][]byte, interner interner) *event {
 	e := &event{seq: f.seq, id: f.id, lo: leaseOf(f.shard), attempts: f.attempts, size: len(f.payload)}
 	for _, value := range f.values {
 		e.size += len(value)
 	}
-	e.aggregate = aggregate{words.text(text[kindColumn]), string(text[aggregateColumn])}
+	e.aggregate = aggregate{interner.text(text[kindColumn]), string(text[aggregateColumn])}
 	stored, names, values, tags := msgrow.Unmark(f.names, f.values, string(text[tagsColumn]))
 	if stored.Encoded {
 		e.stored, e.stored.Bytes = stored, f.payload
 	}
 	e.own = handler.Message{
 		ID:            e.id.String(),
-		Type:          words.text(text[typeColumn]),
+		Type:          interner.text(text[typeColumn]),
 		Key:           []byte(e.aggregate.id),
 		Version:       f.version,
 		CorrelationID: string(text[correlationColumn]),
 		CausationID:   string(text[causationColumn]),
-		Source:        words.text(text[sourceColumn]),
-		ContentType:   words.text(text[contentTypeColumn]),
+		Source:        interner.text(text[sourceColumn]),
+		ContentType:   interner.text(text[contentTypeColumn]),
 		OccurredAt:    msgrow.UTC(f.occurred),
 		Payload:       f.payload,
 		Headers:       headersOf(names, values, tags),
@@ -213,23 +212,23 @@ func (f *eventRow) event(text [][]byte, words words) *event {
 	return e
 }
 
-// words are texts that come again and again, each kept once.
-type words map[string]string
+// interner keeps one copy of each recurring string.
+type interner map[string]string
 
-// maxWords and maxWord, in bytes, bound them: somebody may have a type for each event,
-// or a very long one.
+// maxInterned and maxInternedSize (bytes) bound an interner, because event
+// types may be unique or very long.
 const (
-	maxWords = 1000
-	maxWord  = 255
+	maxInterned     = 1000
+	maxInternedSize = 255
 )
 
-func (w words) text(raw []byte) string {
-	if len(raw) > maxWord {
+func (w interner) text(raw []byte) string {
+	if len(raw) > maxInternedSize {
 		return string(raw)
 	}
 	word, ok := w[string(raw)]
 	if !ok {
-		if len(w) >= maxWords {
+		if len(w) >= maxInterned {
 			clear(w)
 		}
 		word = string(raw)
@@ -238,7 +237,6 @@ func (w words) text(raw []byte) string {
 	return word
 }
 
-// AggregateType is the aggregate type of a message that a relay publishes: what
-// a publisher routes by, kafka.NewPublisher(client).Route(outbox.AggregateType)
-// for one.
+// AggregateType returns the aggregate type of a message that a relay publishes.
+// Use it for routing: kafka.NewPublisher(client).Route(outbox.AggregateType).
 func AggregateType(msg *handler.Message) string { return msg.Origin.Topic }

@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What docs/sql.md shows for psql and for Python runs as it stands there, in a
-// process of its own, and the event is published.
+// The documented psql and Python examples run unchanged in their own processes,
+// and their event is published.
 func TestFunctions_FromOtherLanguages(t *testing.T) {
 	t.Parallel()
 
@@ -49,7 +49,7 @@ func TestFunctions_FromOtherLanguages(t *testing.T) {
 
 			b.awaitPublished(t, 1)
 			msg := p.messages()[0]
-			require.Contains(t, out, msg.ID, "the id is the function's answer")
+			require.Contains(t, out, msg.ID, "the function returns the id")
 			require.Equal(t, "OrderPaid", msg.Type)
 			require.Equal(t, "ORD-1", string(msg.Key))
 			require.Equal(t, "application/json", msg.ContentType)
@@ -76,8 +76,8 @@ func example(t *testing.T, language string) string {
 	return blocks[0][1]
 }
 
-// searchPathAsOption is a connection string for clients of libpq, which know no
-// parameter search_path.
+// searchPathAsOption rewrites a connection string for libpq, which has no
+// search_path parameter.
 func searchPathAsOption(url string) string {
 	return regexp.MustCompile(`\bsearch_path=(\w+)`).ReplaceAllString(url, "options=-csearch_path%3D$1")
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// columns are all of the rows in the order of seq, but for those that differ
-// from event to event.
+// columns returns the rows as JSON in seq order, without seq, id and
+// created_at.
 func (b *testBundle) columns(t *testing.T) []string {
 	t.Helper()
 	rows, err := b.Pool.Query(t.Context(), `SELECT (to_jsonb(o) - 'seq' - 'id' - 'created_at')::text FROM outbox AS o ORDER BY seq`)
@@ -27,7 +27,7 @@ func (b *testBundle) columns(t *testing.T) []string {
 	return all
 }
 
-// An event that outbox_write has written is the one that Write would have.
+// outbox_write stores the same row as Write.
 func TestFunctions_LikeWrite(t *testing.T) {
 	t.Parallel()
 
@@ -79,8 +79,8 @@ func TestFunctions_LikeWrite(t *testing.T) {
 	require.Equal(t, own, query[string](t, b, `SELECT semel.outbox_write('order', '1', 'OrderSeen', '{}', id => $1)::text`, own))
 }
 
-// What Write refuses is refused, and a header that would say what a parameter
-// says. No error shows the payload.
+// The functions reject the same events as Write, and headers that duplicate a
+// parameter. No error contains the payload.
 func TestFunctions_BadEvents(t *testing.T) {
 	t.Parallel()
 
@@ -101,7 +101,7 @@ func TestFunctions_BadEvents(t *testing.T) {
 		{"MessageID", "order", "1", "OrderPaid", `{"message-id": "1"}`, `header "message-id" is not for the writer to set`, "parameter id"},
 		{"MessageVersion", "order", "1", "OrderPaid", `{"message-version": "1"}`, `header "message-version" is not for the writer to set`, "parameter version"},
 		{"PublishAttempt", "order", "1", "OrderPaid", `{"publish-attempt": "1"}`, `header "publish-attempt" is not for the writer to set`, "The relay counts"},
-		{"OtherLetters", "order", "1", "OrderPaid", `{"Content-Type": "text/plain"}`, `header "Content-Type" is one of ours in other letters`, "Write content-type."},
+		{"OtherCase", "order", "1", "OrderPaid", `{"Content-Type": "text/plain"}`, `header "Content-Type" is one of ours in other letters`, "Write content-type."},
 		{"Time", "order", "1", "OrderPaid", `{"occurred-at": "yesterday"}`, `header "occurred-at" is no time`, "RFC 3339"},
 		{"TimeWithoutZone", "order", "1", "OrderPaid", `{"occurred-at": "2026-03-01T12:00:00"}`, `header "occurred-at" is no time`, "RFC 3339"},
 		{"Month", "order", "1", "OrderPaid", `{"occurred-at": "2026-13-01T12:00:00Z"}`, `header "occurred-at" is no time`, "RFC 3339"},
@@ -135,8 +135,8 @@ func requireRefused(t *testing.T, err error, want, hint string) {
 	require.NotContains(t, refused.Message+refused.Detail+refused.Hint, "secret")
 }
 
-// A writer waits for the one before it of the same aggregate, in whatever
-// language: only then is its number drawn.
+// SQL and Go writers of one aggregate wait for each other before they get a
+// seq.
 func TestFunctions_WaitForTheAggregate(t *testing.T) {
 	t.Parallel()
 
@@ -192,8 +192,8 @@ func argsOf(sql string, version int64) []any {
 	return nil
 }
 
-// Many writers of few aggregates, half in SQL and half in Go, each reading what
-// the one before it wrote: the relay publishes them as they were written.
+// SQL and Go writers compete for a few aggregates, and each reads its
+// predecessor's version. The relay publishes the events in the order written.
 func TestFunctions_KeepOrderBesideGo(t *testing.T) {
 	t.Parallel()
 
@@ -247,7 +247,7 @@ func TestFunctions_KeepOrderBesideGo(t *testing.T) {
 	requireOrder(t, p.messages(), writers*rounds)
 }
 
-// Ids rise as time does, also within a millisecond, and none comes twice.
+// Ids are unique and increase with time, even within a millisecond.
 func TestFunctions_NewID(t *testing.T) {
 	t.Parallel()
 
@@ -257,7 +257,7 @@ func TestFunctions_NewID(t *testing.T) {
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
 
-	const timed = len("0191e2a0-0000-7abc") // what follows is random
+	const timed = len("0191e2a0-0000-7abc") // the rest is random
 	seen, moments := map[string]bool{}, map[string]bool{}
 	last := ""
 	for _, id := range ids {
@@ -266,27 +266,27 @@ func TestFunctions_NewID(t *testing.T) {
 		seen[id], moments[last] = true, true
 	}
 	require.Len(t, seen, len(ids))
-	require.Greater(t, len(moments), 1000, "a millisecond has more than one")
+	require.Greater(t, len(moments), 1000, "ids have sub-millisecond precision")
 	require.True(t, query[bool](t, b, `SELECT at BETWEEN trunc(extract(epoch FROM before) * 1000) AND extract(epoch FROM after) * 1000 FROM (
 		SELECT clock_timestamp() AS before, ('x' || left(replace(outbox_new_id()::text, '-', ''), 12))::bit(48)::bigint AS at, clock_timestamp() AS after) AS o`))
 }
 
-// Who may write may do so with the functions, and nothing else: they run with the
-// rights of their caller. What stands in the caller's search path changes nothing.
+// The functions run with the caller's rights, so only roles that may insert can
+// use them. The caller's search path has no effect.
 func TestFunctions_AsWriter(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	for _, part := range []schema.Role{schema.Application, schema.Writer} {
-		writer := b.asPart(t, part)
+		writer := b.asRole(t, part)
 		_, err := writer.Exec(t.Context(), `SELECT outbox_lock('order', '1'), outbox_write('order', '1', 'OrderPaid', '{}'), outbox_write_bytes('order', '1', 'OrderPaid', '')`)
 		require.NoError(t, err)
 		_, err = writer.Exec(t.Context(), `SELECT * FROM outbox`)
 		require.ErrorContains(t, err, "permission denied")
 	}
-	_, err := b.asPart(t, schema.Operator).Exec(t.Context(), `SELECT outbox_write('order', '1', 'OrderPaid', '{}')`)
+	_, err := b.asRole(t, schema.Operator).Exec(t.Context(), `SELECT outbox_write('order', '1', 'OrderPaid', '{}')`)
 	require.ErrorContains(t, err, "permission denied")
-	writer := b.asPart(t, schema.Writer)
+	writer := b.asRole(t, schema.Writer)
 	require.NoError(t, pgx.BeginFunc(t.Context(), writer, func(tx pgx.Tx) error { return b.writer.Write(t.Context(), tx, order("2", 1)) }))
 	_, err = writer.Exec(t.Context(), `DELETE FROM outbox`)
 	require.ErrorContains(t, err, "permission denied")

@@ -16,9 +16,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// asPart returns a pool of a role that has the rights of a part, in a database
-// where nobody may do anything unasked.
-func (b *testBundle) asPart(t *testing.T, part schema.Role) *pgxpool.Pool {
+// asRole returns a pool for a new user with only the grants of the given role.
+// It revokes the default EXECUTE right from PUBLIC.
+func (b *testBundle) asRole(t *testing.T, part schema.Role) *pgxpool.Pool {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
@@ -39,18 +39,18 @@ func (b *testBundle) asPart(t *testing.T, part schema.Role) *pgxpool.Pool {
 	return pool
 }
 
-// The rights that semel migrate grants prints carry all that a relay does, and
-// let an application write.
+// The output of semel migrate grants is sufficient for a relay and for a
+// writing application.
 func TestGrants(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	application, operator := b.asPart(t, schema.Application), b.asPart(t, schema.Operator)
+	application, operator := b.asRole(t, schema.Application), b.asRole(t, schema.Operator)
 	var broken atomic.Bool
 	broken.Store(true)
 	cfg := quick()
 	cfg.Schema, cfg.Logger = b.Schema, slog.New(slog.DiscardHandler)
-	relay, err := outbox.NewRelay(b.asPart(t, schema.Relay), &recorder{answer: refusing("1", &broken, errNo)}, cfg)
+	relay, err := outbox.NewRelay(b.asRole(t, schema.Relay), &recorder{answer: refusing("1", &broken, errNo)}, cfg)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -75,7 +75,7 @@ func TestGrants(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A relay that cannot work says so when it starts.
+// Run returns an error if the schema or a right is missing.
 func TestRelay_Start(t *testing.T) {
 	t.Parallel()
 
@@ -93,7 +93,7 @@ func TestRelay_Start(t *testing.T) {
 	require.ErrorContains(t, err, "start relay: ")
 	require.ErrorContains(t, err, "run `semel migrate up")
 
-	err = run(b.asPart(t, schema.Operator), b.Schema)
+	err = run(b.asRole(t, schema.Operator), b.Schema)
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "GRANT UPDATE ON")
 }

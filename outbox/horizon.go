@@ -8,41 +8,42 @@ import (
 	"time"
 )
 
-// horizonFor is how long the reader may read before it looks up again.
+// horizonFor is how long the reader may use a horizon before refreshing it.
 const horizonFor = 100 * time.Millisecond
 
-// horizon is how far the reader may read, and what may still appear behind it.
+// horizon limits how far the reader may read, and tracks where events may still
+// appear at positions that it has passed.
 //
-// An event's seq is drawn before its transaction commits. When that has
-// happened, the next writer of the same aggregate goes on at once: its event
-// stands before the reader, the late one behind it, and must be found first. So
-// the reader knows which transactions may have drawn a seq that it has passed,
-// and goes back as soon as one of them has ended. It reads nothing that was
-// drawn after it looked: such an event may follow a late one that it does not
-// know of yet. And it looks again before it takes what it has read: it may have
-// seen the second event of a transaction, and not the first.
+// An event gets its seq before its transaction commits, so it can appear after
+// the reader has passed that seq. The next event of its aggregate may follow
+// immediately and must not be published first. So the reader tracks the
+// transactions that may hold a passed seq, and rewinds when one ends.
+//
+// The reader ignores seqs assigned after the last refresh, because they may
+// follow an event of an untracked transaction. It also refreshes before it
+// accepts a read, which may contain a transaction's second event without the
+// first.
 type horizon struct {
-	last    int64            // seq that may be read
-	writers map[string]int64 // transactions that may have drawn seqs behind this one
+	last    int64            // highest seq that may be read
+	writers map[string]int64 // open transactions; each may hold seqs above its value
 	looked  time.Time
 }
 
-// nothing is where to go back to when there is no need.
-const nothing = math.MaxInt64
+// noRewind is the rewind position when no rewind is needed.
+const noRewind = math.MaxInt64
 
-// move takes in that last was drawn, and that no transaction but writers may
-// have drawn a seq up to there and not have ended. It returns the seq behind
-// which events may have appeared.
+// move records the last assigned seq and the open transactions that may hold
+// seqs up to it. It returns the seq after which new events may have appeared.
 func (h *horizon) move(last int64, writers []string) (back int64) {
-	back = nothing
-	if last < h.last { // a replica that lags was promoted: it draws the same ones again
+	back = noRewind
+	if last < h.last { // a lagging replica was promoted and reuses seqs
 		back, h.last, h.writers = 0, 0, nil
 	}
 	running := make(map[string]int64, len(writers))
 	for _, w := range writers {
 		from, known := h.writers[w]
 		switch {
-		case strings.HasPrefix(w, "-1/"): // prepared: it had another name before
+		case strings.HasPrefix(w, "-1/"): // preparing a transaction changes its id
 			from = 0
 		case !known:
 			from = h.last
@@ -69,9 +70,9 @@ func (h *horizon) straddles(seq int64) bool {
 	return false
 }
 
-// lookUp moves the horizon, if it is time, and sets the cursors back to where
-// events may have appeared.
-func (r *reader) lookUp(ctx context.Context) error {
+// refreshHorizon moves the horizon when that is due, and rewinds the cursors to
+// where events may have appeared.
+func (r *reader) refreshHorizon(ctx context.Context) error {
 	if r.again || (r.more && time.Since(r.horizon.looked) < horizonFor) {
 		return nil
 	}
@@ -79,14 +80,14 @@ func (r *reader) lookUp(ctx context.Context) error {
 	return err
 }
 
-// whole reports whether what was read behind a cursor may be taken. If not, part
-// of it may be missing, and the cursors are set back to where.
-func (r *reader) whole(ctx context.Context, c *cursor, p *plan) (bool, error) {
+// complete reports whether a read from the cursor may be accepted. Otherwise
+// the read may have missed events, and the cursors are rewound.
+func (r *reader) complete(ctx context.Context, c *cursor, p *plan) (bool, error) {
 	if !r.horizon.straddles(c.floor) {
 		return true, nil
 	}
 	back, err := r.moveHorizon(ctx)
-	p.back = min(p.back, back) // what ended just now was perhaps not seen yet
+	p.back = min(p.back, back) // the read may have missed a transaction that just ended
 	return back >= c.floor, err
 }
 
@@ -95,12 +96,12 @@ func (r *reader) moveHorizon(ctx context.Context) (back int64, err error) {
 	var last int64
 	var writers []string
 	if err := r.pool.QueryRow(ctx, r.sql("horizon"), r.cfg.Schema).Scan(&last, &writers); err != nil {
-		return nothing, fmt.Errorf("look who writes to the outbox: %w", err)
+		return noRewind, fmt.Errorf("list the open writers of the outbox: %w", err)
 	}
 	r.horizon.looked = looked
 	back = r.horizon.move(last, writers)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.goBack(back)
+	r.rewind(back)
 	return back, nil
 }

@@ -10,24 +10,24 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A relay owns ranges of four shards by lease. The database's clock says when
-// one runs out; the relay itself stops sending an attempt's time before.
+// A lease covers four shards and expires by the database's clock. The relay
+// stops sending one AttemptTimeout earlier.
 const (
 	shards        = 256
 	shardsOfLease = 4
 	leases        = shards / shardsOfLease
 )
 
-// lease is a range of shards that is ours.
+// lease is a range of shards that this relay owns.
 type lease struct {
 	epoch   int64
 	until   time.Time // send nothing after that
-	leaving bool      // it belongs to another one's share: finish, and let go
-	loaded  bool      // what holds its aggregates back is known
+	leaving bool      // assigned to another relay: finish and release
+	loaded  bool      // its blocked aggregates are loaded
 }
 
-// readable reports whether events under the lease are read now, and sent. There may
-// be no lease.
+// readable reports whether the lease's events may be read and sent. l may be
+// nil.
 func (l *lease) readable(now time.Time) bool {
 	return l != nil && l.loaded && !l.leaving && before(now, l.until)
 }
@@ -35,18 +35,17 @@ func (l *lease) readable(now time.Time) bool {
 // leaseOf is the first shard of a shard's range.
 func leaseOf(shard int16) int16 { return shard - shard%shardsOfLease }
 
-// before reports whether now is before t by the monotonic clock and by the wall
-// clock: a machine that was suspended shows it only in the one, one whose clock
-// was set only in the other.
+// before reports whether now is before t by both the monotonic and the wall
+// clock. The monotonic clock misses a suspend, and the wall clock can be set
+// back.
 func before(now, t time.Time) bool {
 	return now.Before(t) && now.Round(0).Before(t.Round(0))
 }
 
-// heartbeat is how often a relay looks at who else is alive.
+// heartbeat is how often a relay checks which relays are alive.
 func (c RelayConfig) heartbeat() time.Duration { return min(c.Lease/6, time.Second) }
 
-// keepLeases keeps what is ours and takes what falls to us until the relay
-// ends.
+// keepLeases renews and rebalances the leases until ctx ends.
 func (r *relayRun) keepLeases(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -61,24 +60,25 @@ func (r *relayRun) keepLeases(ctx context.Context) {
 		}
 		renew := time.Since(renewed) >= r.cfg.Lease/3
 		began := time.Now()
-		// A statement that is broken off may still take leases, and after we have given
-		// all back: it comes to its end first.
+		// A cancelled statement could still acquire leases after the shutdown
+		// has released them all. So it is not cancelled with ctx.
 		err := r.share(r.work, renew)
 		switch {
 		case err == nil && renew:
 			renewed = began
 		case err != nil && ctx.Err() == nil && !failing:
-			r.cfg.Logger.ErrorContext(ctx, "relay cannot hold its shards: it stops when its lease runs out, and goes on by itself",
+			r.cfg.Logger.ErrorContext(ctx, "relay cannot maintain its leases: retrying, publishing pauses when they expire",
 				slog.String("relay", r.cfg.Name), slog.Any("error", err))
 		case err == nil && failing:
-			r.cfg.Logger.InfoContext(ctx, "relay holds its shards again", slog.String("relay", r.cfg.Name))
+			r.cfg.Logger.InfoContext(ctx, "relay maintains its leases again", slog.String("relay", r.cfg.Name))
 		}
 		failing = err != nil
 		timer.Reset(r.cfg.heartbeat())
 	}
 }
 
-// share brings what we own in line with our share among the relays that live.
+// share acquires and releases leases to match this relay's share among the live
+// relays.
 func (r *relayRun) share(ctx context.Context, renew bool) error {
 	ctx, cancel := context.WithTimeout(ctx, min(r.cfg.StatementTimeout, r.cfg.Lease/3))
 	defer cancel()
@@ -96,18 +96,18 @@ func (r *relayRun) share(ctx context.Context, renew bool) error {
 		return fmt.Errorf("look for other relays: %w", err)
 	}
 	rank := slices.Index(members, [16]byte(r.id))
-	if rank < 0 { // somebody's clock, or a long pause: say again that we live
+	if rank < 0 { // our registration expired after a clock change or a long pause
 		rank, members = len(members), append(members, r.id)
 	}
 	mine := shareOf(rank, len(members))
-	if err := r.letGo(ctx, mine); err != nil {
+	if err := r.release(ctx, mine); err != nil {
 		return err
 	}
-	return r.take(ctx, mine)
+	return r.acquire(ctx, mine)
 }
 
-// shareOf is which leases fall to the relay of a rank: as many as to any other,
-// give or take one, side by side.
+// shareOf returns the adjacent leases assigned to the relay of a rank. Shares
+// differ by at most one lease.
 func shareOf(rank, members int) []int16 {
 	var mine []int16
 	for i := rank * leases / members; i < (rank+1)*leases/members; i++ {
@@ -118,15 +118,15 @@ func shareOf(rank, members int) []int16 {
 
 func (r *relayRun) renew(ctx context.Context) error {
 	if _, err := r.pool.Exec(ctx, r.sql("announce"), r.id, r.cfg.Name, r.cfg.Lease); err != nil {
-		return fmt.Errorf("say that the relay is alive: %w", err)
+		return fmt.Errorf("register the relay as alive: %w", err)
 	}
-	if _, err := r.pool.Exec(ctx, r.sql("bury")); err != nil {
-		return fmt.Errorf("forget dead relays: %w", err)
+	if _, err := r.pool.Exec(ctx, r.sql("delete_dead_relays")); err != nil {
+		return fmt.Errorf("delete dead relays: %w", err)
 	}
 	sent := time.Now()
 	held, err := r.leases(ctx, r.sql("renew"), r.id, r.cfg.Lease)
 	if err != nil {
-		return fmt.Errorf("prolong leases: %w", err)
+		return fmt.Errorf("renew leases: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -144,23 +144,23 @@ func (r *relayRun) renew(ctx context.Context) error {
 			r.hold(lo, &lease{epoch: epoch, until: until})
 		}
 	}
-	poked(r.poke)
+	signal(r.wakeReader)
 	return nil
 }
 
-// lose gives up a lease that is another's by now. What is on its way is noted
-// in vain: its epoch has passed.
+// lose drops a lease that another relay has taken. The results of its events in
+// progress are rejected, because their epoch is stale.
 func (r *relayRun) lose(lo int16) {
 	r.held.put(lo, nil)
 	r.forgetBlocks(lo)
 	r.counters.leasesLost.Add(1)
-	r.cfg.Logger.Warn("relay lost shards to another one: it was too slow to prolong its lease",
+	r.cfg.Logger.Warn("relay lost shards to another relay: lease not renewed in time",
 		slog.String("relay", r.cfg.Name), slog.Int("first_shard", int(lo)))
 }
 
-// letGo gives back the leases that fall to others, once nothing of them is on
-// its way.
-func (r *relayRun) letGo(ctx context.Context, mine []int16) error {
+// release releases the leases assigned to other relays, once they have no
+// events in progress.
+func (r *relayRun) release(ctx context.Context, mine []int16) error {
 	r.mu.Lock()
 	leaving := false
 	for lo, l := range r.held.all() {
@@ -174,7 +174,7 @@ func (r *relayRun) letGo(ctx context.Context, mine []int16) error {
 	if leaving {
 		busy := r.busy()
 		for lo, l := range r.held.all() {
-			if l.leaving && !busy[lo] { // also one that is ours again: it may be given back already, and we not know
+			if l.leaving && !busy[lo] { // even if reassigned to us: an earlier release may have succeeded
 				idle, epochs = append(idle, lo), append(epochs, l.epoch)
 			}
 		}
@@ -183,9 +183,9 @@ func (r *relayRun) letGo(ctx context.Context, mine []int16) error {
 	if len(idle) == 0 {
 		return nil
 	}
-	// Nothing can come to be on its way: what leaves is not read any more.
+	// The leases stay idle, because a leaving lease is not read.
 	if _, err := r.pool.Exec(ctx, r.sql("release"), r.id, idle, epochs); err != nil {
-		return fmt.Errorf("give leases back: %w", err)
+		return fmt.Errorf("release leases: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -196,17 +196,18 @@ func (r *relayRun) letGo(ctx context.Context, mine []int16) error {
 	return nil
 }
 
-// busy says of which leases something is on its way. It is called with mu held.
+// busy returns the leases that have events in progress. It is called with mu
+// held.
 func (r *relayRun) busy() map[int16]bool {
 	busy := make(map[int16]bool)
-	for _, e := range r.inMind {
+	for _, e := range r.inMemory {
 		busy[e.lo] = true
 	}
 	return busy
 }
 
-// take takes those of mine that nobody holds.
-func (r *relayRun) take(ctx context.Context, mine []int16) error {
+// acquire takes the free leases of this relay's share.
+func (r *relayRun) acquire(ctx context.Context, mine []int16) error {
 	r.mu.Lock()
 	wanted := slices.DeleteFunc(slices.Clone(mine), func(lo int16) bool { return r.held.at(lo) != nil })
 	if len(wanted) > 0 {
@@ -220,7 +221,7 @@ func (r *relayRun) take(ctx context.Context, mine []int16) error {
 	sent := time.Now()
 	taken, err := r.leases(ctx, r.sql("acquire"), r.id, r.cfg.Lease, wanted)
 	if err != nil {
-		return fmt.Errorf("take leases: %w", err)
+		return fmt.Errorf("acquire leases: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -228,14 +229,13 @@ func (r *relayRun) take(ctx context.Context, mine []int16) error {
 		r.hold(lo, &lease{epoch: epoch, until: sent.Add(r.cfg.Lease - r.cfg.AttemptTimeout)})
 	}
 	if len(taken) > 0 {
-		poked(r.poke)
+		signal(r.wakeReader)
 	}
 	return nil
 }
 
-// hold adds a lease to what is ours. It is read from the start, even if it was
-// ours a moment ago: what was known of it then is forgotten. It is called with mu
-// held.
+// hold adds an owned lease. It is read from the start, and state from an
+// earlier ownership is dropped. It is called with mu held.
 func (r *relayRun) hold(lo int16, l *lease) {
 	r.forgetBlocks(lo)
 	r.held.put(lo, l)
@@ -252,7 +252,7 @@ func (r *relayRun) leases(ctx context.Context, sql string, args ...any) (map[int
 	var lo int16
 	var epoch int64
 	_, err = pgx.ForEachRow(rows, []any{&lo, &epoch}, func() error {
-		if lo >= 0 && lo < shards && lo == leaseOf(lo) { // any other was made by hand, and has no shards
+		if lo >= 0 && lo < shards && lo == leaseOf(lo) { // other rows were inserted manually and have no shards
 			got[lo] = epoch
 		}
 		return nil
@@ -260,7 +260,7 @@ func (r *relayRun) leases(ctx context.Context, sql string, args ...any) (map[int
 	return got, err
 }
 
-// leave gives everything back. Errors are left to the lease's end.
+// leave releases all leases. After an error they expire instead.
 func (r *relayRun) leave() {
 	ctx, cancel := context.WithTimeout(r.work, r.cfg.StatementTimeout)
 	defer cancel()
@@ -268,22 +268,23 @@ func (r *relayRun) leave() {
 	r.held = byLease[*lease]{}
 	r.mu.Unlock()
 	if _, err := r.pool.Exec(ctx, r.sql("leave"), r.id); err != nil {
-		r.cfg.Logger.Warn("relay could not give its shards back: others take them when its lease runs out",
+		r.cfg.Logger.Warn("relay could not release its leases: other relays take over when they expire",
 			slog.String("relay", r.cfg.Name), slog.Any("error", err))
 	}
 }
 
-// may reports whether e may be sent now. It is called with mu held.
-func (r *relayRun) may(e *event, now time.Time) bool {
+// maySend reports whether the lease of e allows sending it. It is called with
+// mu held.
+func (r *relayRun) maySend(e *event, now time.Time) bool {
 	l := r.held.at(e.lo)
 	return l != nil && l.epoch == e.epoch && before(now, l.until)
 }
 
-// span is a run of leases side by side, as shards.
+// span is the shard range of adjacent leases.
 type span struct{ lo, hi int16 }
 
-// spans are the shards to read, joined where they touch. It is called with mu
-// held.
+// spans returns the merged shard ranges of the selected leases. It is called
+// with mu held.
 func (r *relayRun) spans(of func(*lease) bool) []span {
 	var spans []span
 	for lo := int16(0); lo < shards; lo += shardsOfLease {

@@ -15,11 +15,11 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// noPublisher is never asked.
+// noPublisher is never called.
 type noPublisher struct{ handler.Publisher }
 
-// newRun is a relay that does nothing by itself, and owns the lease of shard 0
-// under epoch 5.
+// newRun returns a run that is not started and owns the lease of shard 0 under
+// epoch 5.
 func newRun(t *testing.T) (*relayRun, *pgtest.DB) {
 	t.Helper()
 	db := pgtest.New(t)
@@ -38,90 +38,88 @@ func owner(t *testing.T, db *pgtest.DB) (id *uuid.UUID) {
 	return id
 }
 
-// An event was dropped because its lease had run out, others of its batch were
-// not. When the lease is prolonged, the next one of its aggregate must not be
-// there any more: it would go out first.
-func TestTakeBatch_LeaseRunsOutAndIsProlonged(t *testing.T) {
+// An event is dropped because its lease expired. Its successor must be dropped
+// too, or it would be sent first after the renewal.
+func TestTakeBatch_LeaseExpiresAndIsRenewed(t *testing.T) {
 	t.Parallel()
 
 	run, _ := newRun(t)
 	run.held.put(4, &lease{epoch: 7, until: time.Now().Add(time.Hour)})
 	a, x := aggregate{"order", "a"}, aggregate{"order", "x"}
-	l := run.lane("order")
+	s := run.stream("order")
 	for _, e := range []*event{
 		{seq: 1, lo: 0, epoch: 5, aggregate: a}, {seq: 2, lo: 4, epoch: 7, aggregate: x}, {seq: 3, lo: 0, epoch: 5, aggregate: a},
 	} {
 		e.msg = &handler.Message{}
-		run.inMind[e.seq] = e
-		l.queue = append(l.queue, e)
+		run.inMemory[e.seq] = e
+		s.queue = append(s.queue, e)
 	}
 	run.held.at(0).until = time.Now()
 
-	batch := run.takeBatch(l, 1)
+	batch := run.takeBatch(s, 1)
 	run.held.at(0).until = time.Now().Add(time.Hour)
 
 	require.Len(t, batch, 1)
 	require.EqualValues(t, 2, batch[0].seq)
-	require.Empty(t, run.takeBatch(l, 1))
+	require.Empty(t, run.takeBatch(s, 1))
 	require.True(t, run.restart, "the reader finds both again")
 }
 
-// The answer to giving a lease back was lost, and then it falls to us again:
-// others may own it by now. It is ours only once it was taken anew.
-func TestLetGo_AnswerLost(t *testing.T) {
+// The response to a release is lost, and the lease is assigned to this relay
+// again. Another relay may own it, so it must be reacquired.
+func TestRelease_ResponseLost(t *testing.T) {
 	t.Parallel()
 
 	run, db := newRun(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 
-	require.Error(t, run.letGo(ctx, nil))
-	require.NoError(t, run.letGo(t.Context(), []int16{0}))
+	require.Error(t, run.release(ctx, nil))
+	require.NoError(t, run.release(t.Context(), []int16{0}))
 
 	require.Empty(t, run.held)
 	require.Nil(t, owner(t, db))
 }
 
-// A statement that comes late does not give back what was taken anew.
-func TestLetGo_Late(t *testing.T) {
+// A delayed statement does not release a reacquired lease.
+func TestRelease_Late(t *testing.T) {
 	t.Parallel()
 
 	run, db := newRun(t)
 	run.held.at(0).epoch = 4
 
-	require.NoError(t, run.letGo(t.Context(), nil))
+	require.NoError(t, run.release(t.Context(), nil))
 
 	require.Equal(t, run.id, *owner(t, db))
 }
 
-// The database says that a lease is ours, under an epoch that we do not know:
-// it was taken by a statement whose answer was lost. It is not read while
-// something of the epoch before is on its way.
+// A statement whose response was lost acquired a lease under a new epoch. The
+// lease is not read while events of the previous epoch are in progress.
 func TestRenew_TakenUnknowingly(t *testing.T) {
 	t.Parallel()
 
 	run, _ := newRun(t)
 	run.held.at(0).epoch = 4
-	run.inMind[1] = &event{seq: 1, lo: 0, epoch: 4, msg: &handler.Message{}}
+	run.inMemory[1] = &event{seq: 1, lo: 0, epoch: 4, msg: &handler.Message{}}
 
 	require.NoError(t, run.renew(t.Context()))
 	require.Empty(t, run.held)
 
-	clear(run.inMind)
+	clear(run.inMemory)
 	require.NoError(t, run.renew(t.Context()))
 	require.EqualValues(t, 5, run.held.at(0).epoch)
 }
 
-// A lease is lost and taken anew while the reader waits for the database, so
-// that it sees the same shards as before. It must read them from the start.
-func TestTake_LostInBetween(t *testing.T) {
+// A lease is lost and reacquired during a query, so the reader sees the same
+// shards. It must still read them from the start.
+func TestAcquire_LostInBetween(t *testing.T) {
 	t.Parallel()
 
 	run, db := newRun(t)
 	rd := &reader{relayRun: run}
 	rd.prepare()
 	run.floor = 100
-	ahead := run.lane("order")
+	ahead := run.stream("order")
 	ahead.resume = 90
 	rd.prepare()
 	require.EqualValues(t, 100, run.floor)
@@ -129,40 +127,39 @@ func TestTake_LostInBetween(t *testing.T) {
 	_, err := db.Pool.Exec(t.Context(), `UPDATE relay_leases SET owner = NULL, epoch = 6 WHERE lo = 0`)
 	require.NoError(t, err)
 	run.lose(0)
-	require.NoError(t, run.take(t.Context(), []int16{0}))
+	require.NoError(t, run.acquire(t.Context(), []int16{0}))
 	run.held.at(0).loaded = true
 
 	rd.prepare()
 	require.Zero(t, run.floor)
-	require.EqualValues(t, 1, ahead.resume, "a lane that goes alone begins anew too")
+	require.EqualValues(t, 1, ahead.resume, "a detached stream restarts too")
 }
 
-// Once an event has failed nothing of its aggregate waits in the lane: the
-// reader may let it go on before the lane is looked at again.
-func TestSort_EmptiesTheLane(t *testing.T) {
+// After a failure, the aggregate's events leave the stream immediately. The
+// reader may unblock the aggregate before the stream is next pruned.
+func TestApplyResults_PrunesTheStream(t *testing.T) {
 	t.Parallel()
 
 	run, _ := newRun(t)
 	a, x := aggregate{"order", "a"}, aggregate{"order", "x"}
-	l := run.lane("order")
+	s := run.stream("order")
 	var events []*event
 	for i, of := range []aggregate{a, x, a, x} {
 		e := &event{seq: int64(i + 1), epoch: 5, aggregate: of, msg: &handler.Message{}}
-		run.inMind[e.seq] = e
+		run.inMemory[e.seq] = e
 		events = append(events, e)
 	}
-	l.queue = slices.Clone(events[2:])
+	s.queue = slices.Clone(events[2:])
 
-	run.sort(l, events[:2:2], []error{handler.Unavailable(errNoAnswer), nil}, func(bool) {})
+	run.applyResults(s, events[:2:2], []error{handler.Unavailable(errNoAnswer), nil}, func(bool) {})
 
-	require.Equal(t, events[3:], l.queue)
-	require.NotContains(t, run.inMind, int64(3))
+	require.Equal(t, events[3:], s.queue)
+	require.NotContains(t, run.inMemory, int64(3))
 }
 
-// A lease was lost and taken anew while events were on their way: one batch has
-// confirmations of both epochs. What was sent under the one that has passed is not
-// noted, whatever the row says of the other.
-func TestNotePublished_TwoEpochsOfALease(t *testing.T) {
+// A lease is lost and reacquired, so one batch has confirmations from two
+// epochs. Only those of the current epoch are recorded.
+func TestRecordPublished_TwoEpochsOfALease(t *testing.T) {
 	t.Parallel()
 
 	for _, done := range []Done{Mark, Delete} {
@@ -171,7 +168,7 @@ func TestNotePublished_TwoEpochsOfALease(t *testing.T) {
 		events := insertEvents(t, db, 4)
 		events[1].epoch, events[3].epoch = 5, 5
 
-		require.NoError(t, run.notePublished(events))
+		require.NoError(t, run.recordPublished(events))
 
 		var left []int64
 		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT array_agg(seq ORDER BY seq) FROM outbox WHERE published_at IS NULL`).Scan(&left))
@@ -180,9 +177,9 @@ func TestNotePublished_TwoEpochsOfALease(t *testing.T) {
 	}
 }
 
-// The rows of one of two epochs are noted, and a row of the other one is locked: what is
-// noted is not noted again.
-func TestNoteAll_TwoEpochsAndALock(t *testing.T) {
+// The results of one epoch are recorded, and a row of the other epoch is
+// locked. No result is recorded twice.
+func TestRecordAll_TwoEpochsAndALock(t *testing.T) {
 	t.Parallel()
 
 	run, db := newRun(t)
@@ -193,13 +190,13 @@ func TestNoteAll_TwoEpochsAndALock(t *testing.T) {
 	_, err = person.Exec(t.Context(), `SELECT FROM outbox WHERE seq = $1 FOR UPDATE`, events[1].seq)
 	require.NoError(t, err)
 
-	err = run.noteAll([]result{{event: events[0]}, {event: events[1]}})
+	err = run.recordAll([]result{{event: events[0]}, {event: events[1]}})
 
 	require.NoError(t, person.Rollback(t.Context()))
 	require.ErrorContains(t, err, "has locked the rows of 1 events")
 	require.EqualValues(t, 1, run.Stats().Stale)
 	require.Equal(t, events[:1], run.forget)
-	require.NoError(t, run.noteAll([]result{{event: events[1]}}))
+	require.NoError(t, run.recordAll([]result{{event: events[1]}}))
 	require.EqualValues(t, 1, run.Stats().Stale)
 }
 

@@ -18,15 +18,15 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// brief is a config whose leases run out soon.
+// brief returns a config with short leases.
 func brief() outbox.RelayConfig {
 	cfg := quick()
 	cfg.Lease, cfg.AttemptTimeout = 2*time.Second, 200*time.Millisecond
 	return cfg
 }
 
-// What a dead relay owned is published by others once its lease has run out,
-// and not before.
+// Another relay takes over a dead relay's shards when its leases expire, and
+// not earlier.
 func TestRelay_Takeover(t *testing.T) {
 	t.Parallel()
 
@@ -43,9 +43,9 @@ func TestRelay_Takeover(t *testing.T) {
 	require.Equal(t, int64(8), query[int64](t, b, `SELECT min(epoch) FROM semel.relay_leases`))
 }
 
-// Case O3: the lease ends in the middle of a batch, and the old owner wakes up.
-// What it still wants to note is rejected, counted and told; the tail of its
-// batch is not sent (langwatch#7037).
+// Case O3: the lease expires during a batch, and then the old owner resumes.
+// Its results are rejected, counted and logged, and its remaining events are
+// not sent (langwatch#7037).
 func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	t.Parallel()
 
@@ -56,7 +56,7 @@ func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	}
 	b.write(t, events...)
 	proxy, pool := b.through(t)
-	log := &logbook{}
+	log := &logBuffer{}
 	cfg := brief()
 	cfg.Schema, cfg.Logger, cfg.Batch = b.Schema, log.logger(), 10
 	sent := make(chan struct{}, 100)
@@ -64,7 +64,7 @@ func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	var frozen atomic.Bool
 	frozen.Store(true)
 	old := &recorder{ordered: true, answer: func(context.Context, *handler.Message) error {
-		if frozen.Load() { // as a process that is stopped: not even its deadline is seen
+		if frozen.Load() { // ignores the deadline, like a stopped process
 			sent <- struct{}{}
 			<-wake
 			frozen.Store(false)
@@ -77,7 +77,7 @@ func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- first.Run(ctx) }()
 	<-sent
-	proxy.Pause() // it cannot prolong its lease
+	proxy.Pause() // prevents lease renewal
 
 	second := &recorder{ordered: true}
 	b.relay(t, second, brief())
@@ -88,13 +88,13 @@ func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	proxy.Resume()
 
 	require.Eventually(t, func() bool { return first.Stats().Stale == 10 }, deadline, 10*time.Millisecond)
-	require.Eventually(t, func() bool { return strings.Contains(log.String(), "published events that it may not note") }, deadline, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(log.String(), "relay published stale events") }, deadline, 10*time.Millisecond)
 	stop()
 	require.NoError(t, <-done)
 	require.Len(t, old.messages(), 10, "the tail was not sent")
 }
 
-// through returns a pool whose connections can be disturbed.
+// through returns a pool that connects through a fault proxy.
 func (b *testBundle) through(t *testing.T) (*faultproxy.Proxy, *pgxpool.Pool) {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
@@ -112,14 +112,13 @@ func (b *testBundle) through(t *testing.T) (*faultproxy.Proxy, *pgxpool.Pool) {
 	return proxy, pool
 }
 
-// The database is away: nothing is sent that cannot be noted for ever, and it
-// goes on by itself.
-func TestRelay_DatabaseAway(t *testing.T) {
+// The relay resumes after a database outage, without duplicates.
+func TestRelay_DatabaseUnavailable(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	proxy, pool := b.through(t)
-	log := &logbook{}
+	log := &logBuffer{}
 	cfg := brief()
 	cfg.Schema, cfg.Logger = b.Schema, log.logger()
 	p := &recorder{ordered: true}
@@ -143,15 +142,14 @@ func TestRelay_DatabaseAway(t *testing.T) {
 	requireOrder(t, p.messages(), 2)
 }
 
-func (l *logbook) await(t *testing.T, text string) {
+func (l *logBuffer) await(t *testing.T, text string) {
 	t.Helper()
 	require.Eventually(t, func() bool { return strings.Contains(l.String(), text) }, deadline, 10*time.Millisecond, text)
 }
 
-// A relay is stopped while it takes its leases. A statement that is broken off in its
-// commit still takes them, and after all was given back: they had no owner that
-// lives, and nobody published their events until they ran out. It comes to its end,
-// and then all is given back.
+// A relay is stopped while it acquires leases. A statement cancelled during its
+// commit could acquire them after the final release, which blocks their events
+// until expiry. So the statement completes first.
 func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 	t.Parallel()
 
@@ -169,7 +167,7 @@ func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 	require.Eventually(t, func() bool { return taking() == 1 }, deadline, tick)
 	relay.stop()
 	require.Zero(t, taking())
-	require.True(t, query[bool](t, b, `SELECT is_called FROM semel.ends`), "it was not broken off")
+	require.True(t, query[bool](t, b, `SELECT is_called FROM semel.ends`), "the statement was not cancelled")
 	require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relay_leases WHERE owner IS NOT NULL`))
 	require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relays`))
 }

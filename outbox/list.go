@@ -19,30 +19,31 @@ var ErrNotFound = errors.New("no such event")
 // defaultLimit is the size of a list.
 const defaultLimit = 100
 
-// Filter says which events to list. The zero value is all.
+// Filter selects the events to list. The zero value matches all.
 type Filter struct {
-	// State is where they stand. Empty: anywhere.
+	// State selects events in this state. Empty matches all.
 	State State
 
-	// AggregateType and AggregateID must be equal where they are not empty.
+	// AggregateType and AggregateID must match exactly, unless they are empty.
 	AggregateType string
 	AggregateID   string
 
-	// Older leaves out what was written less long ago, by the database's clock.
+	// Older selects events written at least this long ago, by the database's
+	// clock.
 	Older time.Duration
 
 	// Limit is how many to list at most. Defaults to 100.
 	Limit int
 }
 
-// List returns events without payloads and headers. What is still to be
-// published comes oldest first: what everything behind it waits for. Else the
-// newest ids come first, which are the newest events unless writers make ids of
-// their own. q is a pool, a connection or a transaction.
+// List returns events without payloads and headers. A list of pending, waiting
+// or quarantined events starts with the oldest. Other lists start with the
+// highest id, which is the newest event unless writers choose their own ids. q
+// is a pool, a connection or a transaction.
 //
-// What is pending, waiting or in quarantine is found quickly, however many
-// published events are kept. An aggregate is looked for among all of a state:
-// for published ones that takes a scan.
+// Listing pending, waiting or quarantined events is fast regardless of the
+// number of published events. An aggregate filter scans all events of the
+// state, which is slow for published ones.
 func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) {
 	limit := f.Limit
 	if limit == 0 {
@@ -52,7 +53,7 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 		return nil, fmt.Errorf("list events: limit %d and age %s must not be negative", f.Limit, f.Older)
 	}
 	if states := [...]State{"", StatePending, StateWaiting, StateQuarantined, StatePublished, StateDiscarded}; !slices.Contains(states[:], f.State) {
-		return nil, fmt.Errorf("list events: there is no state %q, but: %q", f.State, states[1:])
+		return nil, fmt.Errorf("list events: unknown state %q, want one of %q", f.State, states[1:])
 	}
 	args := []any{f.AggregateType, f.AggregateID, f.Older, limit}
 	sql := s.queries().sql("list")
@@ -77,9 +78,10 @@ func (s Store) List(ctx context.Context, q querier, f Filter) ([]Record, error) 
 }
 
 // Load returns an event with its payload and headers. q is a pool, a connection
-// or a transaction. The error wraps [ErrNotFound] when there is none with this id,
-// and [handler.ErrCodec] when the store has a codec that cannot decode the payload.
-// Without one [Record.Encoded] says that it should have.
+// or a transaction. The error wraps [ErrNotFound] for an unknown id, and
+// [handler.ErrCodec] if the store's codec cannot decode the payload. A store
+// without a codec returns an encoded payload unchanged and sets
+// [Record.Encoded].
 func (s Store) Load(ctx context.Context, q querier, id string) (*Record, error) {
 	parsed, err := parseID(id)
 	if err != nil {
@@ -104,7 +106,7 @@ func (s Store) Load(ctx context.Context, q querier, id string) (*Record, error) 
 	return &r, nil
 }
 
-// parseID reads an event's id. What is none is nobody's.
+// parseID parses an event id. An invalid UUID returns ErrNotFound.
 func parseID(id string) (uuid.UUID, error) {
 	parsed, err := uuid.Parse(id)
 	if err != nil {

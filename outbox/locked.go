@@ -1,5 +1,3 @@
-// What is noted where somebody has locked rows, or the database refuses one.
-
 package outbox
 
 import (
@@ -13,29 +11,29 @@ import (
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
-// lockedError says that events could not be noted because somebody's transaction has
-// locked their rows. It says nothing of the database.
+// lockedError reports that results were not recorded because another
+// transaction has locked their rows. It does not indicate a database outage.
 type lockedError struct{ events int }
 
 func (e *lockedError) Error() string {
-	return fmt.Sprintf("a transaction that is open has locked the rows of %d events: end it", e.events)
+	return fmt.Sprintf("an open transaction has locked the rows of %d events: commit it or roll it back", e.events)
 }
 
-// isLocked reports whether a statement would have had to wait for somebody's lock.
+// isLocked reports whether a statement failed on another transaction's lock.
 func isLocked(err error) bool {
 	return sqlstate.Is(err, sqlstate.LockTimeout) || errors.As(err, new(*lockedError))
 }
 
-// isRefusal reports whether the database took part and said no: what is wrong is this
-// one row, and others are noted all the same.
+// isRefusal reports whether the database rejected a particular row. Other
+// results can still be recorded.
 func isRefusal(err error) bool {
 	return isLocked(err) || sqlstate.IsRefusedRow(err)
 }
 
-// noteUnlocked notes what was published but for the events whose rows somebody has
-// locked: a person who looks at one in an open transaction keeps no other from being
-// noted. Those it tells by an error, and by their flag.
-func (r *relayRun) noteUnlocked(events []*event) error {
+// recordUnlocked records the published events whose rows are not locked, so
+// that one locked row does not delay the others. It flags the locked events and
+// returns a lockedError for them.
+func (r *relayRun) recordUnlocked(events []*event) error {
 	if len(events) == 0 {
 		return nil
 	}
@@ -54,11 +52,11 @@ func (r *relayRun) noteUnlocked(events []*event) error {
 		if err != nil {
 			return err
 		}
-		unnoted, err := collectIDs(ctx, tx, r.sql("unnoted"), ids)
+		unrecorded, err := collectIDs(ctx, tx, r.sql("unrecorded"), ids)
 		if err != nil {
 			return err
 		}
-		for _, id := range unnoted {
+		for _, id := range unrecorded {
 			locked[id] = true
 		}
 		for _, id := range free {
@@ -76,7 +74,7 @@ func (r *relayRun) noteUnlocked(events []*event) error {
 		}
 	}
 	if len(free) > 0 {
-		if err := r.notePublished(free); err != nil {
+		if err := r.recordPublished(free); err != nil {
 			return err
 		}
 	}

@@ -17,21 +17,21 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// logbook keeps what was logged.
-type logbook struct {
+// logBuffer collects log output.
+type logBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (l *logbook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-func (l *logbook) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.Write(p)
 }
 
-func (l *logbook) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.String()
@@ -57,9 +57,10 @@ func TestRelay_LateCommit(t *testing.T) {
 	require.Len(t, p.messages(), 2)
 }
 
-// Case O2: two relays, one aggregate, and sends that are slow or fail. With
-// SKIP LOCKED the second relay sends what comes after (kafkaflow-contrib#24).
-// Case O5: of those that do not fail each is sent once.
+// Case O2: two relays share one aggregate, and sends are slow or fail. With
+// SKIP LOCKED, the second relay would send later events first
+// (kafkaflow-contrib#24).
+// Case O5: each event that does not fail is sent once.
 func TestRelay_TwoRelaysKeepOrder(t *testing.T) {
 	t.Parallel()
 
@@ -91,8 +92,8 @@ func TestRelay_TwoRelaysKeepOrder(t *testing.T) {
 	}
 }
 
-// A backlog of one aggregate behind a failing event does not keep the relay
-// from others that came later.
+// The backlog of a blocked aggregate does not delay later events of other
+// aggregates.
 func TestRelay_BacklogBehindAFailure(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -148,7 +149,7 @@ func TestRelay_ComeAndGo(t *testing.T) {
 	requireOrder(t, p.messages(), aggregates*each)
 }
 
-// awaitLeases waits until so many relays have so many leases.
+// awaitLeases waits until the relays have the given numbers of leases.
 func (b *testBundle) awaitLeases(t *testing.T, want ...int) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -158,7 +159,7 @@ func (b *testBundle) awaitLeases(t *testing.T, want ...int) {
 	}, deadline, 10*time.Millisecond, "leases %v", want)
 }
 
-// By choice the rows of what was published are deleted at once.
+// With Delete, published rows are deleted immediately.
 func TestRelay_DoneDelete(t *testing.T) {
 	t.Parallel()
 
@@ -180,9 +181,8 @@ func TestRelay_DoneDelete(t *testing.T) {
 	require.Zero(t, relay.Stats().Stale)
 }
 
-// Nothing is noted as published while the publisher has not answered. An event
-// that is noted and then lost with the broker, or the process, is never sent
-// again.
+// An event is marked as published only after its confirmation. Otherwise a
+// crash of the broker or the process would lose it.
 func TestRelay_MarksAfterTheConfirm(t *testing.T) {
 	t.Parallel()
 

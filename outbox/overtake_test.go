@@ -18,9 +18,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case O1: the transaction that commits late is of an aggregate that goes on at
-// once. Its second event stands behind what the relay has read, its first one
-// before it: the second must not be published first.
+// Case O1: an event commits after the relay has passed its seq, and its
+// successor follows immediately. The successor must not be published first.
 func TestRelay_LateCommitKeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -45,8 +44,8 @@ func TestRelay_LateCommitKeepsOrder(t *testing.T) {
 	requireOrder(t, p.messages(), 3*rounds)
 }
 
-// An unused sequence reports 1 as its last value. A relay that took that value for
-// drawn did not go back for the first event, and published its successor first.
+// An unused sequence reports 1 as its last value. A relay that treats this
+// value as assigned misses the first event and publishes its successor first.
 func TestRelay_FirstEventCommitsLate(t *testing.T) {
 	t.Parallel()
 
@@ -74,8 +73,8 @@ func TestRelay_FirstEventCommitsLate(t *testing.T) {
 	requireOrder(t, p.messages(), 3)
 }
 
-// A transaction has written two events of an aggregate, one behind the reader
-// and one before it, and commits while the reader reads.
+// A transaction writes two events of an aggregate, one on each side of the
+// reader's position. It commits during a read.
 func TestRelay_CommitDuringARead(t *testing.T) {
 	t.Parallel()
 
@@ -112,8 +111,8 @@ func TestRelay_CommitDuringARead(t *testing.T) {
 	requireOrder(t, p.messages(), 4*rounds)
 }
 
-// A transaction commits when the reader has read past its event, and before it
-// looks again at who writes.
+// A transaction commits after the reader has passed its event, and before the
+// horizon is refreshed.
 func TestRelay_CommitBehindARead(t *testing.T) {
 	t.Parallel()
 
@@ -130,7 +129,7 @@ func TestRelay_CommitBehindARead(t *testing.T) {
 	b.relayOn(t, pool, p, quick())
 	const rounds = 10
 	for i := range rounds {
-		long := b.begin(t) // it makes the reader look again
+		long := b.begin(t) // forces a horizon refresh
 		require.NoError(t, b.writer.Write(t.Context(), long, order("long", int64(i+1))))
 		b.write(t, order("other", int64(3*i+1)))
 		b.awaitPublished(t, 6*i+1)
@@ -168,8 +167,8 @@ func (a afterRead) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.Trac
 	}
 }
 
-// The server's clock was set back between two events of an aggregate. Their
-// order is that of the number that was drawn while its writer held it.
+// The server's clock is set back between two events of an aggregate. Their
+// order still follows seq.
 func TestRelay_ClockSetBack(t *testing.T) {
 	t.Parallel()
 
@@ -187,9 +186,8 @@ func TestRelay_ClockSetBack(t *testing.T) {
 	requireOrder(t, p.messages(), len(events))
 }
 
-// Part of a batch finds its part of the broker away while later events of the
-// same aggregate wait in the lane already. They must not go out before it when
-// it may go on.
+// An event hits a partial outage while its successors are already queued. They
+// must not overtake it when the aggregate resumes.
 func TestRelay_OutageOfAPartKeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -200,10 +198,10 @@ func TestRelay_OutageOfAPartKeepsOrder(t *testing.T) {
 	p := &recorder{ordered: true, answer: func(ctx context.Context, msg *handler.Message) error {
 		switch {
 		case string(msg.Key) == "far" && first.CompareAndSwap(true, false):
-			takes(ctx, 300*time.Millisecond) // until all is read
+			delay(ctx, 300*time.Millisecond) // until all is read
 			return handler.Unavailable(errNo)
 		case string(msg.Key) == "slow":
-			takes(ctx, 700*time.Millisecond) // until the aggregate may go on
+			delay(ctx, 700*time.Millisecond) // until the aggregate is unblocked
 		}
 		return nil
 	}}
@@ -225,9 +223,8 @@ func TestRelay_OutageOfAPartKeepsOrder(t *testing.T) {
 	requireOrder(t, p.messages(), len(events))
 }
 
-// An event that has failed before finds its part of the broker away. Its
-// aggregate still waits for it.
-func TestRelay_RetryFindsAPartAway(t *testing.T) {
+// A retried event hits a partial outage. Its aggregate stays blocked.
+func TestRelay_RetryDuringPartialOutage(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -235,7 +232,7 @@ func TestRelay_RetryFindsAPartAway(t *testing.T) {
 	p := &recorder{ordered: true}
 	p.answer = func(ctx context.Context, msg *handler.Message) error {
 		if string(msg.Key) != "bad" || msg.Version != 1 {
-			takes(ctx, time.Millisecond) // so that others are in its batch
+			delay(ctx, time.Millisecond) // so that others are in its batch
 			return nil
 		}
 		switch n := attempts.Add(1); {
@@ -249,7 +246,7 @@ func TestRelay_RetryFindsAPartAway(t *testing.T) {
 	}
 	events := []outbox.Event{order("bad", 1), order("bad", 2)}
 	const others = 600
-	for v := range int64(others) { // there is always something that gets through
+	for v := range int64(others) { // keeps confirmations arriving
 		events = append(events, order("good", v+1))
 	}
 	b.write(t, events...)
@@ -259,15 +256,15 @@ func TestRelay_RetryFindsAPartAway(t *testing.T) {
 	require.Equal(t, []int64{1, 2}, b.sentOf(p, "bad"))
 }
 
-// takes is how long a broker takes for an answer.
-func takes(ctx context.Context, d time.Duration) {
+// delay simulates latency.
+func delay(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }
 
-// sentOf is which versions of an aggregate were confirmed, in order.
+// sentOf returns the confirmed versions of an aggregate, in order.
 func (b *testBundle) sentOf(p *recorder, aggregate string) (versions []int64) {
 	for _, m := range p.messages() {
 		if string(m.Key) == aggregate {
@@ -277,8 +274,8 @@ func (b *testBundle) sentOf(p *recorder, aggregate string) (versions []int64) {
 	return versions
 }
 
-// By policy an aggregate goes on without an event that is refused for good.
-// What waits in the lane behind it goes on in order.
+// With Continue, the queued successors of a quarantined event are published in
+// order.
 func TestRelay_ContinueKeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -286,10 +283,10 @@ func TestRelay_ContinueKeepsOrder(t *testing.T) {
 	p := &recorder{ordered: true, answer: func(ctx context.Context, msg *handler.Message) error {
 		switch {
 		case string(msg.Key) == "bad" && msg.Version == 1:
-			takes(ctx, 300*time.Millisecond) // until all is read
+			delay(ctx, 300*time.Millisecond) // until all is read
 			return handler.Permanent(errNo)
 		case string(msg.Key) == "slow":
-			takes(ctx, 300*time.Millisecond) // until that is noted
+			delay(ctx, 300*time.Millisecond) // until the failure is recorded
 		}
 		return nil
 	}}
@@ -305,8 +302,8 @@ func TestRelay_ContinueKeepsOrder(t *testing.T) {
 	require.Equal(t, []int64{2, 3}, b.sentOf(p, "bad"))
 }
 
-// Two events of one aggregate are held back, by hand or from a time with
-// another policy: when the first goes on, the second still holds the third.
+// An aggregate has two blocking events, after a manual edit or a policy change.
+// When the first is published, the second still blocks the third.
 func TestRelay_TwoHeldEvents(t *testing.T) {
 	t.Parallel()
 
@@ -325,8 +322,8 @@ func TestRelay_TwoHeldEvents(t *testing.T) {
 	b.awaitStates(t, "1", "published discarded published")
 }
 
-// A failed attempt is noted late: another relay owns the shard by then and may
-// have passed the event. It must not start to wait behind its back.
+// A failure arrives after another relay has taken the shard. It must not be
+// recorded, because the new owner would not know of the block.
 func TestRelay_LateFailureIsNotNoted(t *testing.T) {
 	t.Parallel()
 
@@ -354,8 +351,8 @@ func TestRelay_LateFailureIsNotNoted(t *testing.T) {
 	require.Equal(t, "pending", b.states(t, "1"))
 }
 
-// The backlog of an aggregate that is held back is long, and the database slow:
-// the relay still comes to what is behind it.
+// On a slow database, the relay still reaches the events after a long blocked
+// backlog.
 func TestRelay_LongBacklogOnASlowDatabase(t *testing.T) {
 	t.Parallel()
 
@@ -366,7 +363,7 @@ func TestRelay_LongBacklogOnASlowDatabase(t *testing.T) {
 	cfg, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
 	cfg.MaxConns = 6
-	cfg.ConnConfig.Tracer = beforeQuery{"LIMIT $4", func() { takes(t.Context(), 130*time.Millisecond) }}
+	cfg.ConnConfig.Tracer = beforeQuery{"LIMIT $4", func() { delay(t.Context(), 130*time.Millisecond) }}
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)

@@ -14,10 +14,9 @@ import (
 	"github.com/semel-go/semel/internal/sqlfiles"
 )
 
-// A relay runs these statements for every batch, or every half second: none may
-// read the rows that are done with, whether it is planned for its arguments or
-// once for all. SEMEL_TEST_PUBLISHED says how many there are (make soak: 5
-// million).
+// A relay runs these statements for every batch or every half second. None may
+// read published rows, with a custom or a generic plan. SEMEL_TEST_PUBLISHED
+// sets their number (make soak: 5 million).
 func TestPlans_BesidePublishedRows(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -53,7 +52,7 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 		{"Mark", sql("mark"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
 		{"Remove", sql("remove"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
 		{"Free", sql("free"), ids, "outbox_pkey"},
-		{"Unnoted", sql("unnoted"), ids, "outbox_pkey"},
+		{"Unrecorded", sql("unrecorded"), ids, "outbox_pkey"},
 		{"Fail", sql("fail"), `'ffffffff-0000-0000-0000-000000000001', ` + owner + `, 1, 'no', false, '1 s', '1 h', '0 s'`, "outbox_pkey"},
 	}
 	for _, tt := range tests {

@@ -16,41 +16,42 @@ import (
 // defaultPurgeBatch is how many rows one transaction deletes.
 const defaultPurgeBatch = 10_000
 
-// PurgeConfig is everything about a purge that has a default.
+// PurgeConfig holds the optional settings of a purge.
 type PurgeConfig struct {
 	// Batch is how many events one transaction deletes at most, and how many one
 	// object of the archive holds. Defaults to 10,000.
 	Batch int
 
-	// Archive, if set, is where events go first: none is deleted before it was
-	// read back from there. See [Store.Purge].
+	// Archive, if set, receives the events first. No event is deleted before it
+	// was read back from the archive. See [Store.Purge].
 	Archive ArchiveStore
 
-	// ArchiveRetention is how long the archive is to keep an object, as its manifest
-	// says. Defaults to ten years.
+	// ArchiveRetention is how long the archive must keep an object. It is
+	// recorded in the manifest. Defaults to ten years.
 	ArchiveRetention time.Duration
 
-	// Progress, if set, is told after each batch how many are deleted so far, and
-	// which part of the table (0 to 1) is done.
+	// Progress, if set, is called after each batch with the total of deleted
+	// events and the scanned fraction of the table (0 to 1).
 	Progress func(deleted int64, part float64)
 }
 
-// Purge deletes the events that were published, or discarded, longer ago than
-// olderThan by the database's clock. Whatever is still to be published stays,
-// however old it is. It returns how many it deleted, also with an error.
+// Purge deletes the events that were published or discarded more than olderThan
+// ago, by the database's clock. All other events stay, regardless of their age.
+// It returns the number of deleted events, even with an error.
 //
-// Each batch is a short transaction of its own, so db is a pool or a connection
-// and no transaction. The purge rests between batches to leave room for
-// writers and relays.
+// Each batch is its own short transaction, so db must be a pool or a
+// connection, not a transaction. The purge pauses between batches to leave
+// capacity for writers and relays.
 //
-// With [PurgeConfig.Archive] a batch is an object of gzipped JSON Lines with a
-// manifest beside it. What goes into it is committed first, then it is written,
-// read back and compared, and then its rows are deleted. Whoever purges next goes on
-// with what somebody began who died; any number may purge at once. A row that
-// was changed by hand meanwhile stays and is archived anew. While the
-// archive fails, or has an object with other bytes, nothing is deleted: the error
-// says which ([ArchiveError]). Where events were archived once, a purge without
-// an archive is refused.
+// With [PurgeConfig.Archive], each batch becomes an object of gzipped JSON
+// Lines and a manifest. Purge commits the list of events, writes the object,
+// verifies it by reading it back, and then deletes the rows. After a crash, the
+// next purge resumes the batch. Purges may run concurrently. A row that is
+// changed meanwhile stays and is archived again.
+//
+// While the archive fails or has a conflicting object, nothing is deleted, and
+// the error names the object ([ArchiveError]). Once an outbox has been
+// archived, a purge without an archive is refused.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db querier, olderThan time.Duration, cfg PurgeConfig) (deleted int64, err error) {
@@ -95,8 +96,9 @@ func (s Store) heap(db querier) heapwalk.Tables {
 	return heapwalk.Tables{Lookup: heapwalk.ByQuery(db.Query), Schema: s.queries().schema, Names: []string{"outbox"}}
 }
 
-// refuseUnarchived returns an error if what is purged goes to an archive: a process that
-// was not told of it, an older one or a person's, must not delete what belongs there.
+// refuseUnarchived returns an error if the outbox uses an archive. A process
+// without that setting, such as an older deployment or a manual purge, must not
+// delete events.
 func (s Store) refuseUnarchived(ctx context.Context, db querier) error {
 	rows, err := db.Query(ctx, s.queries().sql("archive_any"))
 	archived := false
@@ -105,11 +107,11 @@ func (s Store) refuseUnarchived(ctx context.Context, db querier) error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("look whether it goes to an archive: %w", err)
+		return fmt.Errorf("check whether the outbox is archived: %w", err)
 	case archived:
 		return errArchived
 	}
 	return nil
 }
 
-var errArchived = errors.New("what is purged here goes to an archive: say which, or delete the rows of archive_batches if that is over")
+var errArchived = errors.New("this outbox is purged to an archive: specify the archive, or delete the rows of archive_batches to stop archiving")

@@ -12,8 +12,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// fill writes n events of each state, all a month old: written, published and
-// discarded then. They lie side by side in the same blocks.
+// fill writes n month-old events of each state, interleaved in the same blocks.
 func (b *testBundle) fill(t *testing.T, n int) {
 	t.Helper()
 	b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, created_at, published_at, discarded_at, next_attempt_at, quarantined_at)
@@ -39,7 +38,8 @@ func (b *testBundle) counts(t *testing.T) map[string]int {
 	return counts
 }
 
-// Case O10: a purge meets pending and quarantined events among old ones (seed documents)
+// Case O10: a purge finds pending and quarantined events among old ones. It
+// deletes only published and discarded events.
 func TestPurge(t *testing.T) {
 	t.Parallel()
 
@@ -67,14 +67,14 @@ func TestPurge(t *testing.T) {
 	require.Zero(t, deleted)
 }
 
-// What people and relays decide while a purge is on its way is not undone.
+// A purge keeps the events that relays publish concurrently.
 func TestPurge_WhileRelaysWork(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	const each = 3000
 	b.fill(t, each)
-	b.exec(t, `UPDATE semel.outbox SET next_attempt_at = NULL, quarantined_at = NULL`) // all go out
+	b.exec(t, `UPDATE semel.outbox SET next_attempt_at = NULL, quarantined_at = NULL`) // makes them pending
 	p := &recorder{ordered: true}
 	b.relay(t, p, quick())
 	b.relay(t, p, quick())

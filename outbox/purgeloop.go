@@ -12,7 +12,7 @@ import (
 // KeepForever is the [RelayConfig.Retention] of a relay that purges nothing.
 const KeepForever time.Duration = -1
 
-// purge deletes old events now and then until ctx ends; of all relays, one does.
+// purge deletes old events periodically until ctx ends. The relays take turns.
 func (r *relayRun) purge(ctx context.Context) {
 	if r.cfg.Retention < 0 {
 		return
@@ -26,9 +26,9 @@ func (r *relayRun) purge(ctx context.Context) {
 		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
 			return r.takePurgeTurn(ctx, store, every)
 		},
-		Purge: func(ctx context.Context, goesOn func(int64, float64)) (int64, error) {
+		Purge: func(ctx context.Context, progress func(int64, float64)) (int64, error) {
 			deleted, err := store.Purge(ctx, r.pool, r.cfg.Retention, PurgeConfig{
-				Progress: goesOn, Archive: r.cfg.Archive, ArchiveRetention: r.cfg.ArchiveRetention,
+				Progress: progress, Archive: r.cfg.Archive, ArchiveRetention: r.cfg.ArchiveRetention,
 			})
 			if ctx.Err() == nil {
 				r.counters.purged(deleted, err)
@@ -39,8 +39,8 @@ func (r *relayRun) purge(ctx context.Context) {
 	}.Run(ctx)
 }
 
-// takePurgeTurn reports whether this relay may purge: yes if none took the turn
-// for so long, which the database notes. With 0 it takes the turn in any case.
+// takePurgeTurn reports whether this relay may purge. It may if no relay took
+// the turn within the interval every. An interval of 0 always takes the turn.
 func (r *Relay) takePurgeTurn(ctx context.Context, store Store, every time.Duration) (taken bool, err error) {
 	tag, err := r.pool.Exec(ctx, store.q.sql("purge_turn"), every)
 	if err != nil {

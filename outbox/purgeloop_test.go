@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// lines are what was logged.
+// lines collects log output.
 type lines struct {
 	mu   sync.Mutex // guards text
 	text bytes.Buffer
@@ -43,7 +43,7 @@ func (l *lines) all() string {
 	return l.text.String()
 }
 
-// purging runs a relay that looks often whether it is time to purge.
+// purging runs a relay that checks frequently for its purge turn.
 func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Duration, cfg outbox.RelayConfig, log *lines) (stop func()) {
 	t.Helper()
 	cfg.Schema, cfg.Logger = b.Schema, slog.New(slog.NewTextHandler(log, nil))
@@ -64,14 +64,14 @@ func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Durati
 		case err := <-done:
 			require.NoError(t, err)
 		case <-time.After(deadline):
-			t.Error("the relay does not end")
+			t.Error("the relay did not stop")
 		}
 	})
 	t.Cleanup(stop)
 	return stop
 }
 
-// turn is when the outbox was purged last, by somebody's turn.
+// turn returns when a relay last took the purge turn.
 func (b *testBundle) turn(t *testing.T) time.Time {
 	t.Helper()
 	return query[time.Time](t, b, `SELECT purging_at FROM semel.relay_leases WHERE lo = 0`)
@@ -83,14 +83,14 @@ func (b *testBundle) old(t *testing.T) int {
 	return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE coalesce(published_at, discarded_at) < now() - interval '7 days'`)
 }
 
-// due makes it time to purge.
+// due makes a purge due.
 func (b *testBundle) due(t *testing.T) {
 	t.Helper()
 	b.exec(t, `UPDATE semel.relay_leases SET purging_at = clock_timestamp() - interval '7 h' WHERE lo = 0`)
 }
 
-// Relays purge what was published long ago, and nothing that is to be published
-// yet. Of all of them one does, and one that starts again does not do it again.
+// Relays purge old published events and keep unpublished ones. Only one relay
+// purges, and a restart does not repeat the purge.
 func TestRelay_Purges(t *testing.T) {
 	t.Parallel()
 
@@ -119,9 +119,9 @@ func TestRelay_Purges(t *testing.T) {
 	require.Equal(t, map[string]int{"published": 2, "quarantined": quarantined}, b.counts(t))
 	turn := b.turn(t)
 	require.True(t, turn.After(began))
-	require.Equal(t, 1, log.count("old rows are purged"), "one of them")
+	require.Equal(t, 1, log.count("old rows are purged"), "only one relay purges")
 	require.Equal(t, 1, log.count("deleted=200"))
-	for i, stop := range stops { // they start again
+	for i, stop := range stops { // restart the relays
 		stop()
 		stops[i] = b.purging(t, pools[i], 6*time.Hour, outbox.RelayConfig{}, log)
 	}
@@ -133,7 +133,7 @@ func TestRelay_Purges(t *testing.T) {
 	require.Equal(t, turn, b.turn(t), "restarts purge nothing")
 }
 
-// A relay looks many times, and the database says when it is time again.
+// A relay purges again after each interval.
 func TestRelay_PurgesAgain(t *testing.T) {
 	t.Parallel()
 
@@ -146,8 +146,7 @@ func TestRelay_PurgesAgain(t *testing.T) {
 	}
 }
 
-// A clock that was ahead when somebody purged, on a server that is not there any
-// more, does not stop purges for ever.
+// A future timestamp from a former server's clock does not stop purging.
 func TestRelay_PurgesAfterAClockAhead(t *testing.T) {
 	t.Parallel()
 
@@ -159,12 +158,12 @@ func TestRelay_PurgesAfterAClockAhead(t *testing.T) {
 	require.Eventually(t, func() bool { return b.old(t) == 0 }, deadline, tick)
 }
 
-// What may not be purged is said once, and the relay goes on.
+// A missing DELETE right is logged once, and the relay continues.
 func TestRelay_MayNotPurge(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := b.asPart(t, schema.Relay)
+	pool := b.asRole(t, schema.Relay)
 	log := &lines{}
 	b.purging(t, pool, time.Millisecond, outbox.RelayConfig{}, log)
 	b.write(t, order("1", 1))
@@ -172,7 +171,7 @@ func TestRelay_MayNotPurge(t *testing.T) {
 	b.exec(t, `REVOKE DELETE ON semel.outbox FROM `+pool.Config().ConnConfig.User)
 
 	require.Eventually(t, func() bool { return log.count("old rows are not purged, this role may not") == 1 }, deadline, tick)
-	for range 3 { // it goes on trying, and says no more
+	for range 3 { // retries are not logged
 		turn := b.turn(t)
 		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
 	}
@@ -198,7 +197,7 @@ func TestRelay_KeepsForever(t *testing.T) {
 	require.NoError(t, ctx.Err(), "there is no loop")
 }
 
-// Of many relays that ask at once one may purge.
+// Only one of many concurrent relays gets the purge turn.
 func TestRelay_TakesTurns(t *testing.T) {
 	t.Parallel()
 
@@ -227,14 +226,16 @@ func TestRelay_TakesTurns(t *testing.T) {
 	b.due(t)
 	require.EqualValues(t, 1, ask())
 	require.Zero(t, ask())
-	for range 2 { // whoever is still at it says so
+	for range 2 { // a running purge renews its turn
 		taken, err := outbox.TakePurgeTurn(t.Context(), relay, 0)
 		require.NoError(t, err)
 		require.True(t, taken)
 	}
 }
 
-// Case O10: the archive of a relay is away for a while: nothing is deleted, it is said once, in the log and in Stats, and goes on by itself when the archive is back (seed documents)
+// Case O10: a relay's archive is temporarily unavailable, so nothing is
+// deleted. The error appears in Stats and once in the log, and purging resumes
+// when the archive returns.
 func TestRelay_Archives(t *testing.T) {
 	t.Parallel()
 
@@ -252,7 +253,7 @@ func TestRelay_Archives(t *testing.T) {
 
 	require.Eventually(t, func() bool { return relay.Stats().PurgeError != nil }, deadline, tick)
 	require.ErrorContains(t, relay.Stats().PurgeError, dir)
-	for range 3 { // it goes on trying, and says no more
+	for range 3 { // retries are not logged
 		turn := b.turn(t)
 		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
 	}

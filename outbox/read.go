@@ -13,29 +13,29 @@ import (
 )
 
 const (
-	// sweepEvery is how often the reader begins again at seq 0: seq is drawn
-	// before a transaction commits, so events may appear behind it.
+	// sweepEvery is how often the reader restarts at seq 0. A seq is assigned
+	// before its transaction commits, so events may appear at passed positions.
 	sweepEvery = 500 * time.Millisecond
 
-	// sweepShare: at most one part in so many of the reader's time goes into that,
-	// however many rows it passes that are done with but not vacuumed yet.
+	// Sweeps take at most 1/sweepShare of the reader's time, regardless of the
+	// number of rows that await vacuum.
 	sweepShare = 20
 
-	// scanned is how many events one look passes over at most, to find some that
-	// nothing holds back.
+	// scanned limits the events that one scan examines to find unblocked ones.
 	scanned = 4000
 
-	// maxRead is how many bytes of payloads one read keeps at most, and maxBytes
-	// how many a relay has in memory before it reads no more.
+	// maxRead limits the payload bytes of one read. The relay stops reading
+	// while it has maxBytes in memory.
 	maxRead  = 8 << 20
 	maxBytes = 64 << 20
 
-	// quickPoll is the rest after something was found; it doubles up to Poll.
+	// quickPoll is the pause after a poll that found events. It doubles up to
+	// Poll.
 	quickPoll = 25 * time.Millisecond
 
-	// busy is how many events a second, and atOnce how many in one look, are so
-	// many that the reader rests for busyPoll, and nobody wakes it before: it finds
-	// them in larger batches then, and leaves the database to the writers.
+	// Above busy events a second, with at least atOnce in one poll, the reader
+	// pauses for busyPoll and ignores wake-ups. That gives larger batches and
+	// leaves database capacity to the writers.
 	busy     = 800
 	atOnce   = 8
 	busyPoll = 50 * time.Millisecond
@@ -44,23 +44,23 @@ const (
 // reader finds events to publish. It belongs to one goroutine.
 type reader struct {
 	*relayRun
-	words    words
-	horizon  horizon
-	more     bool          // the last look did not come to the horizon
-	again    bool          // the last look took nothing, because something may have been missing
-	before   []span        // what was read last
-	pack     gait          // of the lanes that are read together
-	crowded  bool          // too many aggregates are held back
-	unknown  bool          // and nobody knows which: there are more than were read
-	blocks   time.Time     // when what holds aggregates back was last read whole
-	blocksIn time.Duration // until that is read again
-	pass     time.Time     // when the reader last began at seq 0 again
-	from     int64         // where it was then
-	back     bool          // it is there again
-	took     time.Duration // how long that took
-	idle     time.Duration // the rest before this one
-	looked   time.Time     // when the last look ended
-	gather   time.Time     // nobody wakes the reader before: more is to come
+	interner  interner
+	horizon   horizon
+	more      bool          // the last poll did not reach the horizon
+	again     bool          // the last poll was torn and must be repeated
+	before    []span        // spans of the last poll
+	shared    readState     // of the shared cursor
+	overLimit bool          // too many aggregates are held back
+	unknown   bool          // not all blocked aggregates could be loaded
+	blocks    time.Time     // when all blocks were last loaded
+	blocksIn  time.Duration // interval until the next such load
+	pass      time.Time     // start of the last sweep
+	from      int64         // position before that sweep
+	back      bool          // the sweep has reached that position
+	took      time.Duration // how long that took
+	idle      time.Duration // the previous pause
+	looked    time.Time     // when the last poll ended
+	gather    time.Time     // wake-ups are deferred until then to collect a batch
 
 	oid       int64     // of the table
 	inspected time.Time // when the table was last checked
@@ -68,11 +68,11 @@ type reader struct {
 
 // read reads until ctx ends or the table changes.
 func (r *relayRun) read(ctx context.Context, oid int64) {
-	rd := &reader{relayRun: r, words: words{}, oid: oid, inspected: time.Now()}
+	rd := &reader{relayRun: r, interner: interner{}, oid: oid, inspected: time.Now()}
 	backoff := jitter.New(50*time.Millisecond, r.cfg.Poll)
 	failing := false
 	for {
-		rest, err := rd.look(ctx)
+		rest, err := rd.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -82,7 +82,7 @@ func (r *relayRun) read(ctx context.Context, oid int64) {
 			return
 		case err != nil:
 			if !failing {
-				r.cfg.Logger.ErrorContext(ctx, "relay cannot read the outbox: it goes on by itself when the database answers",
+				r.cfg.Logger.ErrorContext(ctx, "relay cannot read the outbox: retrying",
 					slog.String("relay", r.cfg.Name), slog.Any("error", err))
 			}
 			failing, rest = true, backoff.NextBackOff()
@@ -98,7 +98,8 @@ func (r *relayRun) read(ctx context.Context, oid int64) {
 	}
 }
 
-// wait waits for d, until somebody pokes or, if that counts, has written.
+// wait waits for d or for wakeReader. If wakes is set, it also returns on
+// [Relay.Wake], and then reports true.
 func (r *relayRun) wait(ctx context.Context, d time.Duration, wakes bool) (woken bool) {
 	if d <= 0 {
 		return false
@@ -112,15 +113,15 @@ func (r *relayRun) wait(ctx context.Context, d time.Duration, wakes bool) (woken
 	select {
 	case <-ctx.Done():
 	case <-timer.C:
-	case <-r.poke:
+	case <-r.wakeReader:
 	case <-written:
 		return true
 	}
 	return false
 }
 
-// look reads once, and says how long to rest before the next time.
-func (r *reader) look(ctx context.Context) (rest time.Duration, err error) {
+// poll reads once and returns the pause before the next poll.
+func (r *reader) poll(ctx context.Context) (rest time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	r.finish()
@@ -130,7 +131,7 @@ func (r *reader) look(ctx context.Context) (rest time.Duration, err error) {
 	if err := r.loadBlocks(ctx); err != nil {
 		return 0, err
 	}
-	if err := r.lookUp(ctx); err != nil {
+	if err := r.refreshHorizon(ctx); err != nil {
 		return 0, err
 	}
 	r.again = false
@@ -144,12 +145,12 @@ func (r *reader) look(ctx context.Context) (rest time.Duration, err error) {
 		r.enqueueHeads(rows, p.epochs)
 	}
 	if p.hold {
-		return p.rest, nil // who makes room pokes
+		return p.rest, nil // freeing capacity wakes the reader
 	}
-	var found reading
+	var found readResult
 	for _, c := range p.cursors {
 		got, err := r.readFrom(ctx, c, p)
-		r.arrive(c, p, got, err)
+		r.advance(c, p, got, err)
 		switch {
 		case err != nil:
 			return 0, err
@@ -163,19 +164,19 @@ func (r *reader) look(ctx context.Context) (rest time.Duration, err error) {
 	return r.pause(p, found), nil
 }
 
-// plan is what one look is about.
+// plan is the work of one poll.
 type plan struct {
 	cursors []*cursor
 	spans   []span
 	epochs  *byLease[int64]
 	due     []pgtype.UUID // heads of blocked aggregates
 	hold    bool          // read nothing new
-	rest    time.Duration // at most, until something is due
-	back    int64         // seq behind which events may have appeared meanwhile
+	rest    time.Duration // longest pause until something is due
+	back    int64         // seq after which events may have appeared meanwhile
 }
 
-// finish forgets what is done, and lets the aggregates go on that waited for it,
-// unless another row holds them: that is read next.
+// finish drops finished events and unblocks their aggregates. Their blocks are
+// reloaded next, because another row may block them too.
 func (r *reader) finish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -192,32 +193,32 @@ func (r *reader) finish() {
 	r.unblock = r.unblock[:0]
 }
 
-// prepare does what must not happen while rows are on their way: it lets
-// aggregates and lanes go on, and begins sweeps.
+// prepare makes the changes that are unsafe during a read: it resumes
+// aggregates and streams, and starts sweeps.
 func (r *reader) prepare() *plan {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p := &plan{back: nothing, rest: r.cfg.Poll}
+	p := &plan{back: noRewind, rest: r.cfg.Poll}
 	now := time.Now()
 	until := func(t time.Time) { p.rest = max(min(p.rest, t.Sub(now)), time.Millisecond) }
 	due := make(map[aggregate]pgtype.UUID)
 	for a, b := range r.blocked {
 		switch {
-		case b.isSuspect() || b.due.IsZero() || b.unsaved || r.inMind[b.seq] != nil:
+		case b.isSuspect() || b.due.IsZero() || b.unsaved || r.inMemory[b.seq] != nil:
 		case b.due.After(now):
 			until(b.due)
-		case b.passing:
+		case b.transient:
 			r.unblockNow(a)
 		case !r.held.at(b.lo).readable(now): // its next owner tries it
-		case r.lanes[a.kind] == nil || !r.lanes[a.kind].waits(now):
+		case r.streams[a.kind] == nil || !r.streams[a.kind].waits(now):
 			due[a] = b.id
 		}
 	}
 	r.dueSuspects(now, due, until)
 	p.due = r.notOvertaking(due)
-	for _, l := range r.lanes {
-		if l.waits(now) {
-			until(l.until)
+	for _, s := range r.streams {
+		if s.waits(now) {
+			until(s.until)
 		}
 	}
 	if r.beginsSweep() {
@@ -225,12 +226,12 @@ func (r *reader) prepare() *plan {
 		r.floor = 0
 	}
 	p.spans = r.spans(func(l *lease) bool { return l.readable(now) })
-	if r.restart || !slices.Equal(p.spans, r.before) { // how far they are counts for the shards it was reached with
+	if r.restart || !slices.Equal(p.spans, r.before) { // positions are valid only for the same shards
 		r.restart, r.before = false, p.spans
-		r.goBack(0)
+		r.rewind(0)
 	}
-	crowded := r.tooManyBlocked()
-	p.hold = crowded || len(r.inMind) >= (len(r.lanes)+3)*r.laneRoom() || r.bytes >= maxBytes
+	overLimit := r.tooManyBlocked()
+	p.hold = overLimit || len(r.inMemory) >= (len(r.streams)+3)*r.streamCapacity() || r.bytes >= maxBytes
 	r.holding = p.hold
 	p.epochs = r.epochs(p.spans)
 	if !p.hold {
@@ -239,11 +240,11 @@ func (r *reader) prepare() *plan {
 	return p
 }
 
-// beginsSweep reports whether it is time to begin at seq 0 again. Never before
-// the reader is back where it was the last time, and not while a lane goes
-// alone: behind a long backlog it would come to nothing new.
+// beginsSweep reports whether to restart at seq 0. The previous sweep must be
+// complete, and no stream may be detached. Otherwise a long backlog would keep
+// the reader from reaching new events.
 func (r *reader) beginsSweep() bool {
-	return r.back && !r.anyAlone() && time.Since(r.pass) >= max(sweepEvery, sweepShare*r.took)
+	return r.back && !r.anyDetached() && time.Since(r.pass) >= max(sweepEvery, sweepShare*r.took)
 }
 
 func (r *relayRun) epochs(spans []span) *byLease[int64] {
@@ -256,12 +257,12 @@ func (r *relayRun) epochs(spans []span) *byLease[int64] {
 	return epochs
 }
 
-// pause says how long to rest before the next look.
-func (r *reader) pause(p *plan, found reading) time.Duration {
+// pause returns the delay before the next poll.
+func (r *reader) pause(p *plan, found readResult) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	passing := r.anyAlone()
-	if found.more && (found.taken > 0 || !passing) {
+	skipping := r.anyDetached()
+	if found.more && (found.taken > 0 || !skipping) {
 		r.idle = 0
 		return 0
 	}
@@ -278,7 +279,7 @@ func (r *reader) pause(p *plan, found reading) time.Duration {
 	}
 	r.looked = now
 	rest := min(r.idle, p.rest)
-	if due := r.nextDue(now); passing && !due.IsZero() {
+	if due := r.nextDue(now); skipping && !due.IsZero() {
 		rest = max(0, min(rest, due.Sub(now)))
 	}
 	return rest

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// State is where an event stands.
+// State is the publishing state of an event.
 type State string
 
 // The states of an event.
@@ -19,53 +19,54 @@ const (
 	// StatePending: a relay publishes it when its turn comes.
 	StatePending State = "pending"
 
-	// StateWaiting: an attempt failed, the next one is due later. It holds its
-	// aggregate until then.
+	// StateWaiting: an attempt failed. The event blocks its aggregate until it
+	// is retried.
 	StateWaiting State = "waiting"
 
-	// StateQuarantined: the relay gave up on it. It holds its aggregate, unless
-	// the relay's policy is [Continue], until a person decides.
+	// StateQuarantined: the relay has stopped retrying. Unless the policy is
+	// [Continue], the event blocks its aggregate until an operator retries or
+	// discards it.
 	StateQuarantined State = "quarantined"
 
-	// StatePublished: the broker has confirmed it, and the relay has noted that.
+	// StatePublished: the relay has recorded the broker's confirmation.
 	StatePublished State = "published"
 
-	// StateDiscarded: a person decided that it is never published.
+	// StateDiscarded: an operator decided not to publish the event.
 	StateDiscarded State = "discarded"
 )
 
-// Record is an event in the outbox, and what became of it.
+// Record is a stored event with its publishing state.
 type Record struct {
-	// Event is what was written. A list leaves Payload and Headers out.
+	// Event is the event as written. [Store.List] omits Payload and Headers.
 	Event
 
-	// Encoded says that Payload is as it is stored, because the store has no codec,
-	// see [Store.WithCodec]. KeyID names the key that it was encoded with, if it was,
-	// also where it is decoded. A list leaves both out.
+	// Encoded reports that Payload is still encoded because the store has no
+	// codec, see [Store.WithCodec]. KeyID names the key of a payload that is
+	// stored encoded, even after decoding. [Store.List] omits both.
 	Encoded bool
 	KeyID   string
 
-	// Seq is the place in the order of its aggregate.
+	// Seq orders the events of an aggregate.
 	Seq int64
 
-	// Shard is the shard of its aggregate: who owns it publishes it.
+	// Shard is the aggregate's shard. The relay that owns it publishes the
+	// event.
 	Shard int
 
-	// State is where it stands.
+	// State is the current state.
 	State State
 
 	// CreatedAt is when it was written.
 	CreatedAt time.Time
 
 	// PublishedAt, NextAttemptAt, QuarantinedAt, DiscardedAt and FirstFailedAt
-	// are zero where that did not happen, or has no end: somebody has parked the
-	// event by hand.
+	// are zero if unset or infinite, as for a manually parked event.
 	PublishedAt, NextAttemptAt, QuarantinedAt, DiscardedAt, FirstFailedAt time.Time
 
-	// Attempts is how many attempts failed, in its whole life.
+	// Attempts is the total number of failed attempts.
 	Attempts int
 
-	// LastError is what the last of them said.
+	// LastError is the error text of the last failed attempt.
 	LastError string
 }
 
@@ -99,7 +100,7 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	r.OccurredAt, r.CreatedAt = msgrow.UTC(occurred), msgrow.UTC(created)
 	r.PublishedAt, r.NextAttemptAt, r.QuarantinedAt = msgrow.UTC(published), msgrow.UTC(nextAttempt), msgrow.UTC(quarantined)
 	r.DiscardedAt, r.FirstFailedAt, r.LastError = msgrow.UTC(discarded), msgrow.UTC(failing), lastError.String
-	switch { // as the view events says
+	switch { // must match the view "events"
 	case published.Valid:
 		r.State = StatePublished
 	case discarded.Valid:

@@ -22,9 +22,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Relay publishes the events of an outbox. Any number of them, in any number
-// of processes, share the work: each owns some of the shards for a while, and
-// the events of one aggregate are all in one shard. Make one with [NewRelay].
+// Relay publishes the events of an outbox. Any number of relays, in any number
+// of processes, share the work by leasing shards. All events of an aggregate
+// are in one shard. Create a Relay with [NewRelay].
 type Relay struct {
 	pool      *pgxpool.Pool
 	publisher handler.Publisher
@@ -33,13 +33,13 @@ type Relay struct {
 	cfg       RelayConfig
 	sql       sqlfiles.Set
 	counters  counters
-	woken     chan struct{} // one place: somebody has written
+	woken     chan struct{} // signals that events were written
 	purges    purging.Rhythm
 }
 
-// NewRelay returns a relay of the outbox to publisher. It validates and does no
-// I/O; bad values are reported all at once. Pool and publisher stay the
-// caller's. The relay uses four connections of the pool.
+// NewRelay returns a relay that sends the outbox to publisher. It does no I/O
+// and reports all invalid settings together. The caller keeps ownership of pool
+// and publisher. The relay uses four connections of the pool.
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
 	case pool == nil:
@@ -68,8 +68,8 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	}, nil
 }
 
-// Wake makes a relay at rest look for events at once. Call it after a commit
-// in the same process. It never blocks and is safe for concurrent use.
+// Wake makes an idle relay poll immediately. Call it after a commit in the same
+// process. It never blocks and is safe for concurrent use.
 func (r *Relay) Wake() {
 	select {
 	case r.woken <- struct{}{}:
@@ -77,13 +77,13 @@ func (r *Relay) Wake() {
 	}
 }
 
-// Run publishes events until ctx ends. It blocks. Then it publishes no more,
-// notes what was confirmed, gives its shards back, and returns nil.
+// Run blocks and publishes events until ctx ends. Then it records the confirmed
+// events, releases its shards and returns nil.
 //
-// While the database or the broker is away it waits, and says so in the log;
-// no attempt is spent. Run returns an error when it cannot start: the tables
-// are missing, are of another version, or may not be used, or the database was
-// restored without its sequences.
+// While the database or the broker is unavailable, Run logs that and waits
+// without spending attempts. It returns an error if it cannot start. That
+// happens if the tables are missing, inaccessible or of another version, or
+// were restored without their sequences.
 //
 // If the outbox table or its sequence is replaced meanwhile, Run logs an error and
 // gives its shards back. It continues as soon as it could start on the new table.
@@ -104,36 +104,36 @@ func (r *Relay) Run(ctx context.Context) error {
 // runOn publishes from the table with this oid until ctx ends or the table changes.
 func (r *Relay) runOn(ctx context.Context, oid int64) {
 	ctx, cancel := context.WithCancel(ctx)
-	work, stop := context.WithCancel(context.WithoutCancel(ctx)) // what drains outlives ctx
+	work, stop := context.WithCancel(context.WithoutCancel(ctx)) // the drain outlives ctx
 	defer stop()
 	run := r.newRun(work)
-	var keeper, noter, purger sync.WaitGroup
+	var keeper, recorder, purger sync.WaitGroup
 	keeper.Go(func() { run.keepLeases(ctx) })
 	keeper.Go(func() { run.listen(ctx) })
 	purger.Go(func() { run.purge(ctx) })
-	noter.Go(run.note)
+	recorder.Go(run.recordResults)
 	run.read(ctx, oid)
 	cancel()
 	run.drain()
-	keeper.Wait() // it takes no more
+	keeper.Wait() // no lease is acquired after this
 	run.leave()
 	stop()
-	noter.Wait()
-	purger.Wait() // a slow archive keeps nobody else from our shards
+	recorder.Wait()
+	purger.Wait() // last, so that a slow archive does not delay the handover
 }
 
 func (r *Relay) newRun(work context.Context) *relayRun {
 	return &relayRun{
-		Relay:   r,
-		id:      uuid.Must(uuid.NewV7()),
-		work:    work,
-		blocked: make(map[aggregate]*block),
-		inMind:  make(map[int64]*event),
-		lanes:   make(map[string]*lane),
-		poke:    make(chan struct{}, 1),
-		toNote:  make(chan struct{}, 1),
-		tick:    make(chan struct{}, 1),
-		noted:   make(chan struct{}),
+		Relay:      r,
+		id:         uuid.Must(uuid.NewV7()),
+		work:       work,
+		blocked:    make(map[aggregate]*block),
+		inMemory:   make(map[int64]*event),
+		streams:    make(map[string]*stream),
+		wakeReader: make(chan struct{}, 1),
+		toRecord:   make(chan struct{}, 1),
+		tick:       make(chan struct{}, 1),
+		recorded:   make(chan struct{}),
 	}
 }
 
@@ -149,25 +149,25 @@ func (r *Relay) check(ctx context.Context) (oid int64, err error) {
 	return r.checkTable(ctx)
 }
 
-// checkSequence finds a database that was restored, or replicated, without its
-// sequences: events beyond them would not be seen, and new ones of their aggregates
-// would go first.
+// checkSequence detects a database that was restored or replicated without its
+// sequences. The reader would miss events beyond the sequence, and new events
+// would overtake them.
 func (r *Relay) checkSequence(ctx context.Context) error {
 	looking, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	var drawn, highest int64
 	err := r.pool.QueryRow(looking, r.sql("sequence")).Scan(&drawn, &highest)
 	switch {
-	case err != nil && looking.Err() != nil && ctx.Err() == nil: // much that is published and not vacuumed yet
-		r.cfg.Logger.WarnContext(ctx, "relay could not see in time where the sequence of the outbox stands, and goes on", slog.String("relay", r.cfg.Name))
+	case err != nil && looking.Err() != nil && ctx.Err() == nil: // many published rows await vacuum
+		r.cfg.Logger.WarnContext(ctx, "relay skips the check of the outbox sequence: timed out", slog.String("relay", r.cfg.Name))
 		return nil
 	case err != nil:
-		return fmt.Errorf("look at the sequence of the outbox: %w", err)
+		return fmt.Errorf("check the sequence of the outbox: %w", err)
 	case highest <= drawn:
 		return nil
 	}
 	in := cmp.Or(r.cfg.Schema, schema.Default)
-	return fmt.Errorf("the sequence of the outbox stands at %d, and an event with seq %d waits: stop who writes events, and run SELECT setval('%s', (SELECT max(seq) FROM %s))",
+	return fmt.Errorf("the sequence of the outbox is at %d, but a pending event has seq %d: stop all writers, and run SELECT setval('%s', (SELECT max(seq) FROM %s))",
 		drawn, highest, pgx.Identifier{in, "outbox_seq_seq"}.Sanitize(), pgx.Identifier{in, "outbox"}.Sanitize())
 }
 
@@ -175,40 +175,40 @@ func (r *Relay) checkSequence(ctx context.Context) error {
 type relayRun struct {
 	*Relay
 	id   uuid.UUID       // of this run; the owner of its leases
-	work context.Context //nolint:containedctx // what publishing and noting live in: it ends when the drain is over
+	work context.Context //nolint:containedctx // scopes publishing and recording until the drain ends
 
-	poke   chan struct{} // one place: the reader should look again
-	toNote chan struct{} // one place: there is something to note
-	tick   chan struct{} // one place: the leases should be looked at
+	wakeReader chan struct{} // signals the reader to poll again
+	toRecord   chan struct{} // signals new results
+	tick       chan struct{} // signals that the leases need a check
 
-	publishing sync.WaitGroup // goroutines of lanes
+	publishing sync.WaitGroup // goroutines of streams
 
-	mu      sync.Mutex // guards all below, and what events, lanes, leases and blocks point to
-	held    byLease[*lease]
-	blocked map[aggregate]*block
-	inMind  map[int64]*event // by seq: read, and not done with
-	top     int64            // the highest seq that ever was in mind: most that is read is behind it
-	lanes   map[string]*lane
-	results []result      // to be noted
-	noting  int           // results that are being noted
-	noted   chan struct{} // closed, and made anew, when some were
-	forget  []*event      // done with; the reader forgets them before its next read
-	unblock []aggregate
-	stopped bool  // publish no more
-	restart bool  // the reader must begin at seq 0
-	holding bool  // the reader reads nothing new until something is done with
-	floor   int64 // everything up to here was read; a hint
-	bytes   int   // of the payloads in mind
+	mu        sync.Mutex // guards all below, and what events, streams, leases and blocks point to
+	held      byLease[*lease]
+	blocked   map[aggregate]*block
+	inMemory  map[int64]*event // by seq: read and not finished
+	top       int64            // highest seq ever in memory; saves most lookups
+	streams   map[string]*stream
+	results   []result      // to be recorded
+	recording int           // number of results being recorded
+	recorded  chan struct{} // closed and replaced after each batch of results
+	forget    []*event      // finished; the reader drops them before its next read
+	unblock   []aggregate
+	stopped   bool  // publish no more
+	restart   bool  // the reader must begin at seq 0
+	holding   bool  // the reader pauses until an event finishes
+	floor     int64 // everything up to here was read; a hint
+	bytes     int   // of the payloads in memory
 
-	// failing is held while failed attempts are noted, and while the reader reads
-	// them. It is taken before mu.
+	// failing is held while failed attempts are recorded or read. It is taken
+	// before mu.
 	failing sync.Mutex
 }
 
-// aggregate is the thing whose events keep their order.
+// aggregate is the unit of ordering.
 type aggregate struct{ kind, id string }
 
-// event is a row on its way through a relay.
+// event is a row that a relay is processing.
 type event struct {
 	seq       int64
 	id        pgtype.UUID
@@ -218,46 +218,46 @@ type event struct {
 	attempts  int
 	ticket    int64          // of the running attempt, see blame
 	retry     bool           // it is the head of a blocked aggregate, and due
-	cut       bool           // the read ended here: it had enough bytes
-	noted     bool           // its result is in the database, guarded by mu
-	locked    bool           // somebody has locked its row: only who notes results looks at it
+	cut       bool           // the read reached its byte limit here
+	recorded  bool           // its result is in the database, guarded by mu
+	locked    bool           // another transaction locks its row; used only by recordResults
 	size      int            // of its payload and headers as they are stored
 	stored    msgrow.Payload // how it is encoded; zero once msg has it decoded
 	msg       *handler.Message
-	own       handler.Message // what msg points to, unless it was decoded
+	own       handler.Message // the target of msg, unless the payload was decoded
 }
 
-// poked wakes whoever waits on a channel of one place.
-func poked(c chan struct{}) {
+// signal sends on a channel of capacity one without blocking.
+func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-// drain waits until what is being published has its answer and is noted.
+// drain waits until the attempts in progress have ended and are recorded.
 func (r *relayRun) drain() {
 	r.mu.Lock()
 	r.stopped = true
-	for _, l := range r.lanes {
-		r.dropQueue(l)
+	for _, s := range r.streams {
+		r.dropQueue(s)
 	}
 	r.mu.Unlock()
 	r.publishing.Wait() // bounded by the attempt timeout
 
-	patience := time.NewTimer(2 * r.cfg.StatementTimeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(2 * r.cfg.StatementTimeout)
+	defer timeout.Stop()
 	for {
 		r.mu.Lock()
-		left, noted := len(r.results)+r.noting, r.noted
+		left, recorded := len(r.results)+r.recording, r.recorded
 		r.mu.Unlock()
 		if left == 0 {
 			return
 		}
 		select {
-		case <-noted:
-		case <-patience.C:
-			r.cfg.Logger.Warn("relay ends before it could note what was published: it is published again, under the same ids",
+		case <-recorded:
+		case <-timeout.C:
+			r.cfg.Logger.Warn("relay stopped before recording published events: they will be republished under the same ids",
 				slog.String("relay", r.cfg.Name), slog.Int("events", left))
 			return
 		}

@@ -16,7 +16,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// recorder is a publisher that notes what it confirms. It may refuse.
+// recorder is a publisher that keeps the confirmed messages. answer can reject
+// them.
 type recorder struct {
 	ordered bool
 	answer  func(ctx context.Context, msg *handler.Message) error // nil: confirm all
@@ -53,7 +54,7 @@ func (p *recorder) messages() []*handler.Message {
 	return append([]*handler.Message(nil), p.got...)
 }
 
-// running is a relay while it runs.
+// running is a started relay.
 type running struct {
 	*outbox.Relay
 	stop func()
@@ -90,7 +91,7 @@ func (b *testBundle) relayOn(t *testing.T, pool *pgxpool.Pool, p handler.Publish
 	return &running{Relay: relay, stop: stop}
 }
 
-// awaitPublished waits until so many rows are marked.
+// awaitPublished waits until n rows are marked as published.
 func (b *testBundle) awaitPublished(t *testing.T, n int) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -136,7 +137,7 @@ func TestRelay(t *testing.T) {
 
 			requireOrder(t, p.messages(), aggregates*each)
 			require.Equal(t, int64(aggregates*each), relay.Stats().Kinds["order"].Sent)
-			require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relay_leases WHERE owner IS NOT NULL`), "leases given back")
+			require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relay_leases WHERE owner IS NOT NULL`), "all leases are released")
 			require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relays`))
 		})
 	}

@@ -10,22 +10,22 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// ErrRestoreConflict is returned by [Store.Restore] for an event that the outbox has
-// otherwise than the archive.
-var ErrRestoreConflict = errors.New("the outbox has this event, and not as it was archived")
+// ErrRestoreConflict is returned by [Store.Restore] when an event in the outbox
+// differs from its archived copy.
+var ErrRestoreConflict = errors.New("event in the outbox differs from its archived copy")
 
-// restoredAtOnce is how many rows are on their way to the database at once.
+// restoredAtOnce is the number of rows sent in one batch.
 const restoredAtOnce = 500
 
-// Restore puts the events of an object back as they were: published, or discarded,
-// with their times, so that people see them where they look for events. No relay
-// publishes them again. Those that are there already, and are the same, are skipped;
-// one that is otherwise is an error wrapping [ErrRestoreConflict], and tx is to be
-// rolled back.
+// Restore inserts the events of an object into the outbox, so that operators
+// can look them up. They keep their state and times, and no relay publishes
+// them again. Identical existing events are skipped. If an existing event
+// differs, the error wraps [ErrRestoreConflict] and the caller must roll back
+// tx.
 //
-// A purge deletes them again when it comes, since they are old, and archives them
-// anew if it archives. To publish old events again, write new ones: under their own
-// ids, consumers that have forgotten them would act a second time.
+// The next purge deletes restored events again, after archiving them if it has
+// an archive. To publish old events again, write new ones. Under the original
+// ids, consumers that have purged those ids would repeat the effects.
 func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, skipped int, err error) {
 	for lines := a.lines; len(lines) > 0; {
 		part := lines[:min(restoredAtOnce, len(lines))]
@@ -43,7 +43,7 @@ func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, s
 	return restored, skipped, nil
 }
 
-// restore inserts rows and returns those whose ids are there already.
+// restore inserts rows and returns those whose ids already exist.
 func (s Store) restore(ctx context.Context, tx pgx.Tx, lines []archivedLine) (there []archivedLine, err error) {
 	batch := &pgx.Batch{}
 	for _, l := range lines {
@@ -54,11 +54,11 @@ func (s Store) restore(ctx context.Context, tx pgx.Tx, lines []archivedLine) (th
 			return nil
 		})
 	}
-	err = tx.SendBatch(ctx, batch).Close() // fills there
+	err = tx.SendBatch(ctx, batch).Close() // runs the callbacks
 	return there, err
 }
 
-// compare requires that the outbox has rows as the archive has them.
+// compare returns an error unless the outbox rows match the archived lines.
 func (s Store) compare(ctx context.Context, tx pgx.Tx, lines []archivedLine) error {
 	if len(lines) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func (s Store) compare(ctx context.Context, tx pgx.Tx, lines []archivedLine) err
 	for i, l := range lines {
 		ids[i] = pgtype.UUID{Bytes: l.row.ID, Valid: true}
 	}
-	c, err := s.copyRows(ctx, tx, ids, ever())
+	c, err := s.copyRows(ctx, tx, ids, infinity())
 	if err != nil {
 		return err
 	}

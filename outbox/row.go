@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// row is a checked event as the table takes it.
+// row is a validated event with its encoded payload.
 type row struct {
 	Event
 	stored msgrow.Payload
@@ -59,13 +59,14 @@ func columns(rows []row) []any {
 // noTag stands for a header without an AMQP type.
 const noTag = '-'
 
-// arrays are headers as they are stored: none as NULL, tags only if one has one.
+// arrays returns the header columns. All are NULL without headers, and tags is
+// NULL if no header has a tag.
 func (r *row) arrays() (names []string, values [][]byte, tags *string) {
 	if len(r.Headers) == 0 && !r.stored.Encoded {
 		return nil, nil, nil
 	}
 	n := len(r.Headers)
-	names, values = make([]string, n, n+1), make([][]byte, n, n+1) // one for what says how the payload is encoded
+	names, values = make([]string, n, n+1), make([][]byte, n, n+1) // one more for the key id header
 	letters, tagged := make([]byte, n), false
 	for i, h := range r.Headers {
 		names[i], values[i], letters[i] = h.Name, h.Value, noTag
@@ -81,8 +82,8 @@ func (r *row) arrays() (names []string, values [][]byte, tags *string) {
 	return names, values, null(text)
 }
 
-// headersOf undoes [arrays]. A row written by hand may have arrays of different
-// lengths; what is missing counts as not given.
+// headersOf reverses [row.arrays]. A manually written row may have arrays of
+// different lengths; missing elements are treated as unset.
 func headersOf(names []string, values [][]byte, tags string) handler.Headers {
 	if len(names) == 0 {
 		return nil
@@ -125,7 +126,7 @@ func lockNumber(parts ...string) int64 {
 func hashOf(parts ...string) []byte {
 	h := sha256.New()
 	for _, part := range parts {
-		_ = binary.Write(h, binary.BigEndian, uint32(len(part))) //nolint:gosec // names are short; a hash takes everything
+		_ = binary.Write(h, binary.BigEndian, uint32(len(part))) //nolint:gosec // names are short; a hash write never fails
 		h.Write([]byte(part))
 	}
 	return h.Sum(nil)

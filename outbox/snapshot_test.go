@@ -11,11 +11,10 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case O9: somebody reads in a transaction that keeps its snapshot, a backup or
-// a report, for as long as events are written and published. A queue that goes
-// by the oldest snapshot stands still all that while (NikolayS/pgque). The relay
-// publishes, in order. What it costs is measured by `make bench`
-// (relay.held_snapshot): none of the rows that are done with can be vacuumed.
+// Case O9: a backup or a report holds a snapshot while events are written. A
+// queue that depends on the oldest snapshot stalls (NikolayS/pgque), but the
+// relay publishes in order. Published rows cannot be vacuumed meanwhile; `make
+// bench` measures that cost (relay.held_snapshot).
 func TestRelay_HeldSnapshot(t *testing.T) {
 	t.Parallel()
 
@@ -33,7 +32,7 @@ func TestRelay_HeldSnapshot(t *testing.T) {
 				return n
 			}
 			require.Equal(t, 1, pending(), "the snapshot is taken")
-			var assigned bool // a writer that goes on holds more back than one that only reads
+			var assigned bool // a transaction with an xid holds back more than a read-only one
 			require.NoError(t, reader.QueryRow(t.Context(), `SELECT pg_current_xact_id() IS NOT NULL`).Scan(&assigned))
 			p := &recorder{ordered: true}
 			cfg := quick()
@@ -51,7 +50,7 @@ func TestRelay_HeldSnapshot(t *testing.T) {
 
 			require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent == 1+rounds*aggregates }, deadline, tick)
 			requireOrder(t, p.messages(), 1+rounds*aggregates)
-			require.Equal(t, 1, pending(), "it was held until the end")
+			require.Equal(t, 1, pending(), "the snapshot was held until the end")
 		})
 	}
 }

@@ -6,41 +6,41 @@ import (
 	"sync/atomic"
 )
 
-// Stats is what a relay did since it was made.
+// Stats holds the counters of a relay since its creation.
 type Stats struct {
 	// Kinds has the counts of each aggregate type.
 	Kinds map[string]KindStats
 
-	// Outages counts attempts that found the broker away. They are spent on no
-	// event.
+	// Outages counts attempts that found the broker unavailable. They do not
+	// count against any event.
 	Outages int64
 
-	// Stale counts events that were published, or failed, and could not be noted
-	// because they were another's by then.
+	// Stale counts results that were not recorded because the relay no longer
+	// owned the event.
 	Stale int64
 
 	// LeasesLost counts shard ranges that another relay took because this one was
 	// too slow.
 	LeasesLost int64
 
-	// Purged counts events that were deleted because they were old. With
-	// [RelayConfig.Archive] they are there.
+	// Purged counts the old events that were deleted, after archiving if
+	// [RelayConfig.Archive] is set.
 	Purged int64
 
-	// PurgeError is why this relay's last purge failed, the archive's reason too. Nil
-	// again after one that went well.
+	// PurgeError is the error of this relay's last purge, including archive
+	// errors. A successful purge resets it to nil.
 	PurgeError error
 }
 
 // KindStats are the counts of one aggregate type.
 type KindStats struct {
-	Sent        int64 // confirmed, and noted
+	Sent        int64 // confirmed and recorded
 	Failed      int64 // failed attempts
 	Quarantined int64
 }
 
-// Stats returns what the relay did since it was made. It is safe for
-// concurrent use.
+// Stats returns a snapshot of the relay's counters. It is safe for concurrent
+// use.
 func (r *Relay) Stats() Stats {
 	c := &r.counters
 	c.mu.Lock()
@@ -54,7 +54,7 @@ func (r *Relay) Stats() Stats {
 type counters struct {
 	outages, stale, leasesLost atomic.Int64
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	kinds      map[string]KindStats
 	deleted    int64
 	purgeError error

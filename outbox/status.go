@@ -13,52 +13,52 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// maxCounted bounds what a status costs when very much is pending.
+// maxCounted bounds the cost of a status with a large backlog.
 const maxCounted = 1_000_000
 
-// Status is what an outbox looks like at a moment.
+// Status is a snapshot of an outbox.
 type Status struct {
-	// Kinds has each aggregate type of which an event is still to be published,
-	// sorted.
+	// Kinds lists the aggregate types with events still to be published, sorted
+	// by name.
 	Kinds []KindStatus
 
-	// AtLeast says that more may be pending, or held back, than was counted: a
-	// million of each.
+	// AtLeast reports that the counts are lower bounds. Counting stops at a
+	// million pending events and a million blocking events.
 	AtLeast bool
 
-	// Relays are those that are alive, in the order in which they share the
-	// shards.
+	// Relays lists the live relays in the order of their shards.
 	Relays []RelayStatus
 
 	// UnownedShards is how many of the 256 shards no relay owns. Their events
 	// wait.
 	UnownedShards int
 
-	// Rows is how many events the table holds in all, published ones too, as the
-	// database last estimated it; -1 while it never has. Bytes is what the table
-	// takes on disk, with its indexes.
+	// Rows is the database's last estimate of all events, including published
+	// ones, or -1 without an estimate. Bytes is the disk size of the table and
+	// its indexes.
 	Rows, Bytes int64
 }
 
-// KindStatus counts what is still to be published of an aggregate type.
+// KindStatus counts the events of an aggregate type that are still to be
+// published.
 type KindStatus struct {
 	AggregateType                 string
 	Pending, Waiting, Quarantined int64
 
-	// Oldest is how long ago the oldest event was written that is pending or
-	// waiting, by the database's clock. 0: there is none.
+	// Oldest is the age of the oldest pending or waiting event, by the
+	// database's clock. It is 0 if there is none.
 	Oldest time.Duration
 }
 
 // RelayStatus is a relay that is alive.
 type RelayStatus struct {
-	ID        string // of this run of it
+	ID        string // identifies this run of the relay
 	Name      string
 	StartedAt time.Time
 	Shards    int // that it owns
 }
 
-// Total sums up all aggregate types; the oldest is the oldest of all.
+// Total sums the counts of all aggregate types. Oldest is their maximum.
 func (s *Status) Total() KindStatus {
 	var total KindStatus
 	for _, k := range s.Kinds {
@@ -70,13 +70,13 @@ func (s *Status) Total() KindStatus {
 	return total
 }
 
-// Status tells what is still to be published, and who publishes. It reads
-// nothing of what is published, so that it is cheap however much of that is
-// kept. q is a pool, a connection or a transaction.
+// Status reports the backlog and the live relays. It reads no published events,
+// so their number does not affect its cost. q is a pool, a connection or a
+// transaction.
 func (s Store) Status(ctx context.Context, q querier) (*Status, error) {
 	st, err := s.status(ctx, q)
 	if err != nil {
-		return nil, fmt.Errorf("look at the outbox: %w", err)
+		return nil, fmt.Errorf("read the outbox status: %w", err)
 	}
 	return st, nil
 }

@@ -10,10 +10,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Store is the outbox of one schema for the people who look after it: they see
-// what waits and why, decide on what the relay gave up on, and purge what is
-// published. The zero value is the default schema, [schema.Default]. It is safe
-// for concurrent use.
+// Store lets operators inspect, retry, discard and purge the events of one
+// schema. The zero value uses [schema.Default]. It is safe for concurrent use.
 type Store struct {
 	q     *storeQueries // nil: the default schema's
 	codec handler.Codec // nil: payloads are loaded as they are stored
@@ -21,20 +19,19 @@ type Store struct {
 
 type storeQueries struct {
 	sql        sqlfiles.Set
-	schema     string // its name
-	maxCounted int    // bounds a status
-	maxObject  int64  // bounds an object of the archive
+	schema     string
+	maxCounted int   // bounds a status
+	maxObject  int64 // bounds an object of the archive
 }
 
 var defaultStoreQueries = newStoreQueries(schema.Default)
 
-// NewStore returns the store of another schema than the default.
+// NewStore returns the store of the named schema.
 func NewStore(schemaName string) Store {
 	return Store{q: newStoreQueries(schemaName)}
 }
 
-// WithCodec returns a store of the same table that loads payloads as they were
-// before codec encoded them.
+// WithCodec returns a copy of the store that decodes payloads with codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s
@@ -58,7 +55,7 @@ func (s Store) queries() *storeQueries {
 	return defaultStoreQueries
 }
 
-// querier asks: a pool, a connection and a transaction can.
+// querier is a pool, a connection or a transaction.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }

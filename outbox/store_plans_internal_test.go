@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// People look while much is published: that must not be read for it. A purge
-// reads the blocks of its batch and no others.
+// Operator queries must not scan published rows. A purge reads only the blocks
+// of its batch.
 func TestPlans_OfTheStore(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -55,7 +55,7 @@ func TestPlans_OfTheStore(t *testing.T) {
 			})
 		}
 	}
-	t.Run("List", func(t *testing.T) { // with its arguments: a limit unknown could be all
+	t.Run("List", func(t *testing.T) { // custom plan only: a generic plan cannot know the limit
 		plan := planOf(t, db, "force_custom_plan", q.sql("list"), `'', '', '0 s', 100, 'published'`)
 		require.Contains(t, plan, "Index Scan Backward using outbox_pkey", plan)
 	})

@@ -69,7 +69,7 @@ func TestStore_Status(t *testing.T) {
 	require.Equal(t, []int64{1, 1}, []int64{few.Total().Pending, few.Total().Waiting + few.Total().Quarantined})
 }
 
-// Two relays share the shards; what a third one held that died is nobody's.
+// Two relays share the shards. The shards of a dead relay count as unowned.
 func TestStore_Status_Relays(t *testing.T) {
 	t.Parallel()
 
@@ -121,7 +121,7 @@ func TestStore_List(t *testing.T) {
 		{name: "Published", filter: outbox.Filter{State: outbox.StatePublished}, want: []int{4}},
 		{name: "Discarded", filter: outbox.Filter{State: outbox.StateDiscarded}, want: []int{5}},
 		{name: "OfAnAggregate", filter: outbox.Filter{AggregateType: "order", AggregateID: "1"}, want: []int{1}},
-		{name: "OfNone", filter: outbox.Filter{State: outbox.StateWaiting, AggregateID: "1"}, want: nil},
+		{name: "NoMatch", filter: outbox.Filter{State: outbox.StateWaiting, AggregateID: "1"}, want: nil},
 		{name: "Older", filter: outbox.Filter{Older: 10 * time.Minute}, want: []int{3, 1}},
 		{name: "OlderPending", filter: outbox.Filter{State: outbox.StatePending, Older: 10 * time.Minute}, want: []int{1}},
 		{name: "Limit", filter: outbox.Filter{Limit: 2}, want: []int{6, 5}},

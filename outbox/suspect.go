@@ -13,13 +13,13 @@ import (
 )
 
 // A suspect is an event whose failure may be its own or an outage. It blocks its
-// aggregate in memory and spends no attempt. The lane searches on through other
+// aggregate in memory and spends no attempt. The stream searches on through other
 // aggregates, because only their results can tell the two causes apart.
 const (
-	// searchStep is how many suspects fail in a row before their lane rests.
+	// searchStep is how many suspects fail in a row before their stream pauses.
 	searchStep = 32
 
-	// maxSuspects bounds the search of a lane, unless MaxBlocked is higher.
+	// maxSuspects bounds the search of a stream, unless MaxBlocked is higher.
 	maxSuspects = 10_000
 
 	// maxGrace is how long a blamed suspect spends no attempt: a short outage of
@@ -29,23 +29,23 @@ const (
 
 // judge handles a failure that the event may have caused. If it may as well be an
 // outage, judge returns the reason. It is called with mu held.
-func (r *relayRun) judge(l *lane, e *event, err error, published int) (outage error) {
+func (r *relayRun) judge(s *stream, e *event, err error, published int) (outage error) {
 	h := cmp.Or(r.historyOf(e), &history{})
-	blamed := l.blame.fail(h, e.ticket, symptomOf(err))
+	blamed := s.blame.fail(h, e.ticket, symptomOf(err))
 	switch {
 	case isOutage(err):
 		outage = err
 	case blamed || published > 0:
-	case handler.IsPermanent(err) && l.permanents >= maxPermanents:
+	case handler.IsPermanent(err) && s.permanents >= maxPermanents:
 		outage = errManyPermanents
-	case !r.failedBefore(e) && l.failures >= maxFailures:
+	case !r.failedBefore(e) && s.failures >= maxFailures:
 		outage = fmt.Errorf("%w: %w", errManyFailures, err)
 	}
 	if outage != nil && !blamed {
 		h.blamed, h.due = 0, time.Time{}
-		l.blame.doubt(h)
-		l.searched++
-		l.searching = r.setAside(l, e, h)
+		s.blame.doubt(h)
+		s.searched++
+		s.searching = r.setAside(s, e, h)
 		return outage
 	}
 	now := time.Now()
@@ -55,13 +55,13 @@ func (r *relayRun) judge(l *lane, e *event, err error, published int) (outage er
 	age := now.Sub(h.blamedAt)
 	if grace := min(maxGrace, r.cfg.MaxAge/4); outage != nil && age < grace {
 		h.due = now.Add(min(grace-age, jitter.Draw(r.cfg.RetryDelay, r.cfg.RetryMaxDelay, h.blamed)))
-		r.setAside(l, e, h)
+		r.setAside(s, e, h)
 		return nil
 	}
 	if r.failedBefore(e) {
 		age = 0 // the row has the time, and an operator may have reset it
 	}
-	r.spendAttempt(l, e, h, err, age)
+	r.spendAttempt(s, e, h, err, age)
 	return nil
 }
 
@@ -79,67 +79,68 @@ func (r *relayRun) historyOf(e *event) *history {
 // failedBefore reports whether the event's row blocks its aggregate. It is called with mu held.
 func (r *relayRun) failedBefore(e *event) bool {
 	b := r.blocked[e.aggregate]
-	return e.retry && (b == nil || !b.passing)
+	return e.retry && (b == nil || !b.transient)
 }
 
-// setAside makes an event a suspect. It reports false if the lane has no room for
+// setAside makes an event a suspect. It reports false if the stream has no room for
 // more. It is called with mu held.
-func (r *relayRun) setAside(l *lane, e *event, h *history) bool {
+func (r *relayRun) setAside(s *stream, e *event, h *history) bool {
 	h.suspect = true
 	switch b := r.blocked[e.aggregate]; {
 	case b != nil && b.seq == e.seq:
 		b.history = h
 	case e.retry || r.holds(e.aggregate, e.seq): // its block has changed meanwhile
-	case r.searchedAll(l):
-		l.passed(e.seq)
+	case r.searchedAll(s):
+		s.skipped(e.seq)
 	default:
-		l.suspects++
-		r.block(e, &block{passing: true, due: time.Now(), history: h})
+		s.suspects++
+		r.block(e, &block{transient: true, due: time.Now(), history: h})
 	}
 	r.drop(e)
-	poked(r.poke)
-	return !r.searchedAll(l)
+	signal(r.wakeReader)
+	return !r.searchedAll(s)
 }
 
-func (r *relayRun) searchedAll(l *lane) bool {
-	return l.suspects >= max(maxSuspects, r.cfg.MaxBlocked)
+func (r *relayRun) searchedAll(s *stream) bool {
+	return s.suspects >= max(maxSuspects, r.cfg.MaxBlocked)
 }
 
-// dueSuspects counts the suspects of all lanes and adds those to due that are retried
-// now. It tells until when to look again. It is called with mu held.
+// dueSuspects counts the suspects of all streams and adds those to retry to
+// due. It calls until with the time of the next check. It is called with mu
+// held.
 func (r *reader) dueSuspects(now time.Time, due map[aggregate]pgtype.UUID, until func(time.Time)) {
-	for _, l := range r.lanes {
-		l.suspects = 0
+	for _, s := range r.streams {
+		s.suspects = 0
 	}
-	waiting, running := make(map[*lane][]candidate), make(map[*lane]int)
+	waiting, running := make(map[*stream][]candidate), make(map[*stream]int)
 	for a, b := range r.blocked {
 		if !b.isSuspect() {
 			continue
 		}
-		l := r.lane(a.kind)
-		if b.passing {
-			l.suspects++
+		s := r.stream(a.kind)
+		if b.transient {
+			s.suspects++
 		}
 		switch {
-		case r.inMind[b.seq] != nil:
-			running[l]++
+		case r.inMemory[b.seq] != nil:
+			running[s]++
 		case r.held.at(b.lo) == nil:
 			delete(r.blocked, a)
-		case b.due.IsZero() || l.waits(now) || !r.held.at(b.lo).readable(now) || r.bytes >= maxBytes:
+		case b.due.IsZero() || s.waits(now) || !r.held.at(b.lo).readable(now) || r.bytes >= maxBytes:
 		case b.due.After(now):
 			until(b.due)
 		case b.history.due.After(now):
 			until(b.history.due)
 		default:
-			waiting[l] = append(waiting[l], candidate{a, b})
+			waiting[s] = append(waiting[s], candidate{a, b})
 		}
 	}
-	for l, candidates := range waiting {
-		for _, c := range r.choose(l, candidates, running[l], now) {
+	for s, candidates := range waiting {
+		for _, c := range r.choose(s, candidates, running[s], now) {
 			due[c.aggregate] = c.id
 		}
-		if l.trialAt.After(now) {
-			until(l.trialAt)
+		if s.trialAt.After(now) {
+			until(s.trialAt)
 		}
 	}
 }
@@ -152,18 +153,18 @@ type candidate struct {
 
 // choose returns the suspects to retry, longest wait first. While the broker confirms
 // nothing, they take turns in single trials, and untried aggregates go before them.
-func (r *reader) choose(l *lane, candidates []candidate, running int, now time.Time) []candidate {
+func (r *reader) choose(s *stream, candidates []candidate, running int, now time.Time) []candidate {
 	byTurn := func(a, b candidate) int { return cmp.Compare(a.history.last, b.history.last) }
 	next := slices.MinFunc(candidates, byTurn)
 	ready := slices.DeleteFunc(candidates, func(c candidate) bool {
-		return c.history.blamed == 0 && !l.blame.passed(c.history)
+		return c.history.blamed == 0 && !s.blame.passed(c.history)
 	})
 	if len(ready) > 0 {
 		slices.SortFunc(ready, byTurn)
 		return ready[:min(len(ready), max(0, r.cfg.Batch-running))]
 	}
-	untried := l.alone() && !r.holding && !r.searchedAll(l)
-	if untried || running > 0 || now.Before(l.trialAt) {
+	untried := s.detached() && !r.holding && !r.searchedAll(s)
+	if untried || running > 0 || now.Before(s.trialAt) {
 		return nil
 	}
 	return []candidate{next}
@@ -185,9 +186,9 @@ func (r *reader) releaseMissing(asked []pgtype.UUID, found []*event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for a, b := range r.blocked {
-		if b.passing && missing[b.id] {
+		if b.transient && missing[b.id] {
 			r.unblock = append(r.unblock, a)
-			poked(r.poke)
+			signal(r.wakeReader)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestRelay_TableReplaced(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			log, cfg := &logbook{}, quick()
+			log, cfg := &logBuffer{}, quick()
 			cfg.Logger = log.logger()
 			b.relay(t, &recorder{}, cfg)
 			b.write(t, order("before", 1))

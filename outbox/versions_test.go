@@ -12,10 +12,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The tables are migrated while relays of this version work, and relays of a
-// newer one start beside them: all go on, and keep order together. One that
-// starts when a migration calls it too old says so, and so does one that is
-// newer than the tables.
+// The tables are migrated while relays run, and another relay joins. All
+// continue and keep order. A relay that is too old or too new for the tables
+// refuses to start.
 func TestRelay_OtherVersions(t *testing.T) {
 	t.Parallel()
 

@@ -18,21 +18,21 @@ import (
 )
 
 const (
-	// notifyEvery is how often a notifier tells the database at most.
+	// notifyEvery is the minimum interval between notifications.
 	notifyEvery = 10 * time.Millisecond
 
-	// probeTimeout is how long a relay waits for a notification of its own before
-	// it takes it that none comes through.
-	probeTimeout = 2 * time.Second
+	// notifyTimeout bounds sending a notification, and a relay's wait for its
+	// own test notification.
+	notifyTimeout = 2 * time.Second
 )
 
-// Notifier wakes relays in other processes, so that they need not wait for
-// their next look. Make one with [NewNotifier], let it run, and call Wake after
-// each commit, or let a [Writer] do so, see [Writer.AfterCommit].
+// Notifier wakes relays in other processes before their next poll. Create one
+// with [NewNotifier] and run it. Call Wake after each commit, or use
+// [Writer.AfterCommit].
 //
-// It notifies from a connection of its own and at most every 10 ms. NOTIFY
-// inside the transactions themselves would make their commits wait for each
-// other. A lost notification costs a poll's wait and nothing else.
+// It notifies on a separate connection, at most every 10 ms. NOTIFY inside the
+// writers' transactions would serialize their commits. A lost notification only
+// delays events until the next poll.
 type Notifier struct {
 	pool    *pgxpool.Pool
 	channel string
@@ -46,10 +46,10 @@ func NewNotifier(pool *pgxpool.Pool, schemaName string) *Notifier {
 }
 
 // Wake asks for a notification. It never blocks and is safe for concurrent use.
-func (n *Notifier) Wake() { poked(n.wake) }
+func (n *Notifier) Wake() { signal(n.wake) }
 
-// Run notifies until ctx ends. It blocks, and returns nil. What cannot be sent
-// is dropped: relays look by themselves.
+// Run blocks and sends notifications until ctx ends, then returns nil. Failed
+// notifications are dropped, because relays also poll.
 func (n *Notifier) Run(ctx context.Context) error {
 	for {
 		select {
@@ -68,14 +68,14 @@ func (n *Notifier) Run(ctx context.Context) error {
 }
 
 func notify(ctx context.Context, pool *pgxpool.Pool, channel, payload string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
 	_, err := pool.Exec(ctx, `SELECT pg_notify($1, $2)`, channel, payload)
 	return err
 }
 
-// channelOf is the channel of a schema's outbox. A channel's name is as short
-// as any other, so it holds a hash.
+// channelOf returns the notification channel of a schema. It uses a hash to
+// stay within the length limit of identifiers.
 func channelOf(schemaName string) string {
 	if schemaName == "" {
 		schemaName = schema.Default
@@ -84,25 +84,25 @@ func channelOf(schemaName string) string {
 	return "semel_outbox_" + hex.EncodeToString(sum[:8])
 }
 
-// errDeaf is why a relay does not listen.
-var errDeaf = errors.New("no notification comes through: behind a pooler in transaction mode there is none")
+// errNoNotifications makes a relay stop listening.
+var errNoNotifications = errors.New("notifications are not delivered, for example behind a pooler in transaction mode")
 
-// listen wakes the reader when somebody notifies, until ctx ends. Without it
-// the reader looks by itself.
+// listen wakes the reader on each notification until ctx ends. The reader polls
+// in any case.
 func (r *relayRun) listen(ctx context.Context) {
 	backoff := jitter.New(100*time.Millisecond, 30*time.Second)
-	told := false
+	logged := false
 	for ctx.Err() == nil {
 		err := r.listenOnce(ctx, backoff.Reset)
 		switch {
 		case ctx.Err() != nil:
 			return
-		case errors.Is(err, errDeaf):
+		case errors.Is(err, errNoNotifications):
 			r.cfg.Logger.InfoContext(ctx, "relay polls", slog.String("relay", r.cfg.Name), slog.Duration("at_rest_every", r.cfg.Poll), slog.Any("because", err))
 			return
-		case !told:
-			told = true
-			r.cfg.Logger.InfoContext(ctx, "relay lost the connection on which it listens: it polls meanwhile", slog.String("relay", r.cfg.Name), slog.Any("error", err))
+		case !logged:
+			logged = true
+			r.cfg.Logger.InfoContext(ctx, "relay lost its LISTEN connection: polling until it reconnects", slog.String("relay", r.cfg.Name), slog.Any("error", err))
 		}
 		timer := time.NewTimer(backoff.NextBackOff())
 		select {
@@ -113,12 +113,12 @@ func (r *relayRun) listen(ctx context.Context) {
 	}
 }
 
-func (r *relayRun) listenOnce(ctx context.Context, heard func()) error {
+func (r *relayRun) listenOnce(ctx context.Context, onListening func()) error {
 	pooled, err := r.pool.Acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("listen for new events: %w", err)
 	}
-	conn := pooled.Hijack() // it listens for as long as it lives: nobody else may get it
+	conn := pooled.Hijack() // a listening connection must not return to the pool
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
@@ -128,10 +128,10 @@ func (r *relayRun) listenOnce(ctx context.Context, heard func()) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+pgx.Identifier{channel}.Sanitize()); err != nil {
 		return fmt.Errorf("listen for new events: %w", err)
 	}
-	if err := r.probe(ctx, conn, channel); err != nil {
+	if err := r.checkNotifications(ctx, conn, channel); err != nil {
 		return err
 	}
-	heard()
+	onListening()
 	for {
 		if _, err := conn.WaitForNotification(ctx); err != nil {
 			return fmt.Errorf("listen for new events: %w", err)
@@ -140,13 +140,13 @@ func (r *relayRun) listenOnce(ctx context.Context, heard func()) error {
 	}
 }
 
-// probe finds out whether notifications come through.
-func (r *relayRun) probe(ctx context.Context, conn *pgx.Conn, channel string) error {
+// checkNotifications tests whether notifications are delivered.
+func (r *relayRun) checkNotifications(ctx context.Context, conn *pgx.Conn, channel string) error {
 	word := rand.Text()
 	if err := notify(ctx, r.pool, channel, word); err != nil {
-		return fmt.Errorf("try whether notifications come through: %w", err)
+		return fmt.Errorf("test notification delivery: %w", err)
 	}
-	waiting, cancel := context.WithTimeout(ctx, probeTimeout)
+	waiting, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
 	for {
 		got, err := conn.WaitForNotification(waiting)
@@ -156,9 +156,9 @@ func (r *relayRun) probe(ctx context.Context, conn *pgx.Conn, channel string) er
 		case err == nil:
 			r.Wake()
 		case ctx.Err() == nil && waiting.Err() != nil:
-			return errDeaf
+			return errNoNotifications
 		default:
-			return fmt.Errorf("try whether notifications come through: %w", err)
+			return fmt.Errorf("test notification delivery: %w", err)
 		}
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// lazy is a config whose relay looks by itself too seldom for a test.
+// lazy returns a config whose poll interval exceeds the test's duration.
 func lazy() outbox.RelayConfig {
 	cfg := quick()
 	cfg.Poll = time.Hour
 	return cfg
 }
 
-// A relay at rest is woken by its own process, and by others through the
+// An idle relay is woken by its own process, or by another process through the
 // database.
 func TestRelay_Wake(t *testing.T) {
 	t.Parallel()
@@ -66,8 +66,8 @@ func (b *testBundle) awaitListening(t *testing.T) {
 	}, deadline, tick)
 }
 
-// Behind a pooler in transaction mode no notification comes through. The relay
-// finds that out, says so, and polls.
+// A pooler in transaction mode delivers no notifications. The relay detects and
+// logs that, and polls.
 func TestRelay_PgBouncer(t *testing.T) {
 	t.Parallel()
 
@@ -90,7 +90,7 @@ func requireRelayPolls(t *testing.T, b *testBundle, url string) {
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	log := &logbook{}
+	log := &logBuffer{}
 	relayCfg := quick()
 	relayCfg.Schema, relayCfg.Logger = b.Schema, log.logger()
 	relay, err := outbox.NewRelay(pool, &recorder{}, relayCfg)

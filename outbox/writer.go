@@ -17,7 +17,7 @@ import (
 // schema, [schema.Default]. It is safe for concurrent use.
 type Writer struct {
 	q     *writerQueries // nil: the default schema's
-	wake  func()         // nil: nobody
+	wake  func()         // may be nil
 	codec handler.Codec  // nil: payloads are stored as they are
 }
 
@@ -27,23 +27,22 @@ type writerQueries struct {
 
 var defaultWriterQueries = newWriterQueries(schema.Default)
 
-// NewWriter returns the writer of another schema than the default.
+// NewWriter returns the writer of the named schema.
 func NewWriter(schemaName string) Writer {
 	return Writer{q: newWriterQueries(schemaName)}
 }
 
-// AfterCommit returns a writer that calls wake once the transaction of a handler
-// in which it wrote is committed: [Relay.Wake], [Notifier.Wake]. Outside of a
-// handler of an inbox nobody can know when a transaction commits: call them
-// yourself.
+// AfterCommit returns a writer that calls wake after a handler's transaction
+// has committed its events. Pass [Relay.Wake] or [Notifier.Wake]. Outside an
+// inbox handler, the writer cannot observe the commit, so call wake yourself.
 func (w Writer) AfterCommit(wake func()) Writer {
 	w.wake = wake
 	return w
 }
 
-// WithCodec returns a writer that stores payloads as codec encodes them. Relays of
-// the outbox need it too, see [RelayConfig.Codec]. The codec is called in the
-// caller's transaction; what it cannot encode is not written.
+// WithCodec returns a writer that encodes payloads with codec. The relays need
+// it too, see [RelayConfig.Codec]. The codec is called during the caller's
+// transaction. If encoding fails, nothing is written.
 func (w Writer) WithCodec(codec handler.Codec) Writer {
 	w.codec = codec
 	return w
@@ -72,10 +71,10 @@ func WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error {
 	return Writer{}.WriteSQL(ctx, tx, events...)
 }
 
-// Write writes events in tx, in one round trip: they are published once tx has
-// committed, and never if it does not. Events of one aggregate are published in
-// the order in which they are given and written, provided that writers of one
-// aggregate exclude each other before they call Write (see [Lock]).
+// Write writes events in tx, in one round trip. They are published only after
+// tx commits. Events of one aggregate are published in the order written,
+// provided that its writers exclude each other before calling Write (see
+// [Lock]).
 //
 // An event that could never be published is refused with [ErrBadEvent] before
 // anything is sent.
@@ -122,13 +121,12 @@ func (w Writer) WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error
 }
 
 // Lock makes other callers of Lock for the same aggregate wait until tx ends.
-// Writers that only insert need it: nothing else holds them apart, and the
-// events of one that commits later could be published first. Take it before
-// anything else that belongs to the aggregate is written. It waits as long as
-// tx's lock_timeout allows.
+// Writers that only insert need it, because otherwise their events could be
+// published out of commit order. Call it before any other write to the
+// aggregate. It waits as long as the lock_timeout of tx allows.
 //
-// The lock is an advisory one of the database; two aggregates may share it,
-// which costs them a wait and nothing else.
+// It uses a PostgreSQL advisory lock. Two aggregates may share a lock, which
+// only causes a wait.
 func Lock(ctx context.Context, tx pgx.Tx, aggregateType, aggregateID string) error {
 	if _, err := tx.Exec(ctx, defaultWriterQueries.sql("lock"), lockNumber(aggregateType, aggregateID)); err != nil {
 		return fmt.Errorf("lock aggregate %.64q of type %.64q: %w", aggregateID, aggregateType, err)
@@ -144,8 +142,8 @@ func LockSQL(ctx context.Context, tx *sql.Tx, aggregateType, aggregateID string)
 	return nil
 }
 
-// rowsOf checks events, fills in what they leave to the handler that writes them,
-// and to us, and encodes their payloads. The caller's events stay as they are.
+// rowsOf fills in defaults, validates the events and encodes their payloads. It
+// does not modify the caller's events.
 func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 	cause := handler.CauseFrom(ctx)
 	rows := make([]row, len(events))
@@ -153,7 +151,7 @@ func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 		if e.ID == "" {
 			e.ID = NewID()
 		}
-		e.caused(cause)
+		e.inherit(cause)
 		if err := e.check(); err != nil {
 			return nil, fmt.Errorf("write event %d of %d (%.64q) to the outbox: %w", i+1, len(events), e.Type, err)
 		}
@@ -166,7 +164,7 @@ func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 	return rows, nil
 }
 
-// named is how an error speaks of events.
+// named describes events for an error text.
 func named(events []Event) string {
 	if e := events[0]; len(events) == 1 {
 		return fmt.Sprintf("event %q of %s %q", e.Type, e.AggregateType, e.AggregateID)

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// writers are the doors to the outbox.
+// writers returns the write function of each driver.
 func writers() map[string]func(t *testing.T, b *testBundle, ctx context.Context, events ...outbox.Event) error {
 	return map[string]func(t *testing.T, b *testBundle, ctx context.Context, events ...outbox.Event) error{
 		"Pgx": func(t *testing.T, b *testBundle, ctx context.Context, events ...outbox.Event) error {
@@ -43,7 +43,7 @@ func inSQL(ctx context.Context, db *sql.DB, f func(*sql.Tx) error) error {
 	return tx.Commit()
 }
 
-// stored is a row as it lies in the table.
+// stored is a row of the table.
 type stored struct {
 	ID, AggregateType, AggregateID, Type              string
 	Version                                           *int64
@@ -116,7 +116,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// What was rolled back never happened.
+// A rollback removes the events.
 func TestWrite_RolledBack(t *testing.T) {
 	t.Parallel()
 
@@ -138,7 +138,7 @@ func TestWrite_Nothing(t *testing.T) {
 	require.Empty(t, b.rows(t))
 }
 
-// Events are numbered as they are given, however many they are.
+// Events get their seq in the order given, even in a large batch.
 func TestWrite_KeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -167,8 +167,8 @@ func TestWrite_BadEvents(t *testing.T) {
 		{"LongType", func(e *outbox.Event) { e.Type = strings.Repeat("x", 300) }, "Type has 300 bytes, at most 255"},
 		{"NUL", func(e *outbox.Event) { e.AggregateID = "a\x00b" }, `AggregateID "a\x00b" is not UTF-8 without NUL`},
 		{"NotUTF8", func(e *outbox.Event) { e.Source = "\xff" }, `Source "\xff" is not UTF-8`},
-		{"ID", func(e *outbox.Event) { e.ID = "evt_1" }, `ID "evt_1" is no UUID`},
-		{"UpperCaseID", func(e *outbox.Event) { e.ID = "0191E2A0-0000-7ABC-8000-0123456789AB" }, "is no UUID in canonical lower case"},
+		{"ID", func(e *outbox.Event) { e.ID = "evt_1" }, `ID "evt_1" is not a UUID`},
+		{"UpperCaseID", func(e *outbox.Event) { e.ID = "0191E2A0-0000-7ABC-8000-0123456789AB" }, "is not a UUID in canonical lower case"},
 		{"HeaderName", func(e *outbox.Event) { e.Headers = handler.Headers{{Name: "a"}, {}} }, "name of header 2 is empty"},
 		{"Payload", func(e *outbox.Event) { e.Payload = make([]byte, outbox.MaxPayload+1) }, "payload has 16777217 bytes"},
 		{"Year", func(e *outbox.Event) { e.OccurredAt = time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC) }, "OccurredAt is in the year 12026"},
@@ -192,7 +192,7 @@ func TestWrite_BadEvents(t *testing.T) {
 	require.Empty(t, b.rows(t))
 }
 
-// Written in a handler, an event says by itself what caused it.
+// An event written in a handler inherits its cause from the message.
 func TestWrite_InHandler(t *testing.T) {
 	t.Parallel()
 
@@ -220,18 +220,18 @@ func TestWrite_InHandler(t *testing.T) {
 	got = write(in(&handler.Message{ID: "evt_1", CorrelationID: "conversation"}), order("1", 1))
 	require.Equal(t, text("conversation"), got.Correlation)
 
-	said := order("1", 1)
-	said.CorrelationID, said.CausationID, said.Source = "a", "b", "c"
-	said.Headers = handler.Headers{{Name: "traceparent", Value: []byte("mine")}}
-	got = write(in(&handler.Message{ID: "evt_1", Headers: handler.Headers{{Name: "traceparent", Value: []byte(trace)}}}), said)
+	explicit := order("1", 1)
+	explicit.CorrelationID, explicit.CausationID, explicit.Source = "a", "b", "c"
+	explicit.Headers = handler.Headers{{Name: "traceparent", Value: []byte("mine")}}
+	got = write(in(&handler.Message{ID: "evt_1", Headers: handler.Headers{{Name: "traceparent", Value: []byte(trace)}}}), explicit)
 	require.Equal(t, []*string{text("a"), text("b"), text("c")}, []*string{got.Correlation, got.Causation, got.Source})
 	require.Equal(t, [][]byte{[]byte("mine")}, got.HeaderValues)
 
 	got = write(in(&handler.Message{ID: "\xff"}), order("1", 1))
-	require.Nil(t, got.Causation, "an id that is no text keeps nobody from writing")
+	require.Nil(t, got.Causation, "an invalid id is dropped and the write succeeds")
 }
 
-// Writers that only insert are held apart by Lock, and only those of one aggregate.
+// Lock excludes only the writers of the same aggregate.
 func TestLock(t *testing.T) {
 	t.Parallel()
 

@@ -79,7 +79,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 		require.Contains(t, lastError(t, db, kind), want.err)
 	}
 	p.stop(t, syscall.SIGTERM)
-	require.Equal(t, 2, strings.Count(p.stderr.String(), "event is in quarantine: a person must decide"))
+	require.Equal(t, 2, strings.Count(p.stderr.String(), "event is in quarantine: an operator must retry or discard it"))
 }
 
 // Manually inserted rows bypass the checks of outbox.Write. One has a 300-byte

@@ -177,7 +177,7 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "AssignNothing", args: []string{"dlq", "assign", "-to", "ann"}, code: 2, want: "semel dlq assign needs the ids of dead letters"},
 		{name: "AssignWithoutOwner", args: []string{"dlq", "assign", "1", "-yes"}, code: 2, want: "name the owner with -to"},
 		{name: "AssignBadID", args: []string{"dlq", "assign", "1", "evt_1", "-to", "ann"}, code: 2, want: `invalid dead letter id "evt_1"`},
-		{name: "AssignBadOwner", args: []string{"dlq", "assign", "1", "-to", "ann\x1b[2J", "-yes"}, code: 2, want: "-to: impossible owner"},
+		{name: "AssignBadOwner", args: []string{"dlq", "assign", "1", "-to", "ann\x1b[2J", "-yes"}, code: 2, want: "-to: invalid owner"},
 		{name: "ReplayNothing", args: []string{"dlq", "replay", "-yes"}, code: 2, want: "name dead letters by their ids, or choose them with -consumer, -reason, -type or -owner"},
 		{name: "ReplayBoth", args: []string{"dlq", "replay", "1", "-consumer", "shipping"}, code: 2, want: "not both"},
 		{name: "ReplayBadID", args: []string{"dlq", "replay", "0"}, code: 2, want: `invalid dead letter id "0"`},

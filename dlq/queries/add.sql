@@ -1,7 +1,7 @@
--- Puts a message in front of a person. Where it was before (replayed in vain, or
--- purged and dead again) the same row is opened again and shows this copy: that
--- is what a replay would run. Only first_failed_at, owner and the sums stay; where
--- somebody has set one of these to all that a column can hold, that is what it stays.
+-- Stores a dead letter. A row may exist after a failed replay, or after the
+-- message's record was purged. It is reopened with this copy, which a replay
+-- would use. Only first_failed_at, owner and the counters are kept. The
+-- counters saturate instead of overflowing.
 -- Locks the row. Index: dead_letters_consumer_id_message_id_idx.
 INSERT INTO semel.dead_letters AS d (
     consumer_id, message_id, fingerprint, reason, attempts, first_failed_at, last_failed_at, errors,

@@ -1,6 +1,6 @@
--- Puts a message whose id was seen with another payload in front of a person,
--- once for each payload. A further copy is counted and changes nothing else: a
--- person may have decided about this very payload, and it is the same.
+-- Stores a message whose id was seen with another payload, once per payload. A
+-- further copy is only counted, because an operator may have decided on this
+-- payload.
 -- Locks the row. Index: dead_letters_consumer_id_message_id_fingerprint_idx.
 INSERT INTO semel.dead_letters AS d (
     consumer_id, message_id, fingerprint, reason, attempts, first_failed_at, last_failed_at, errors,

@@ -1,5 +1,5 @@
--- Says who looks after a dead letter; '' is nobody. Returns whether it was open or
--- replaying, so that it could be said, and whether there is such a letter at all.
+-- Sets the owner of an open or replaying letter; '' removes it. Returns whether
+-- the letter was updated and whether it exists.
 -- Locks: its row. Index: dead_letters_pkey.
 WITH assigned AS (
     UPDATE semel.dead_letters AS d

@@ -1,6 +1,6 @@
--- Notes that a replay failed: the letter is open again, with the new errors. No
--- row: it was settled elsewhere. A mismatch stays one, since its reason decides
--- which rows it must be unique among.
+-- Records a failed replay and reopens the letter. No row: it was already
+-- closed. A mismatch keeps its reason, because the reason selects the unique
+-- index.
 -- Locks the row. Index: dead_letters_pkey.
 UPDATE semel.dead_letters
 SET state = 'open',

@@ -1,6 +1,6 @@
--- A page of dead letters, newest first, from id $5 (0: the newest) down; an empty
--- filter matches all. Payload and headers stay behind: a page of them could be
--- a gigabyte. Locks nothing.
+-- A page of dead letters, newest first, below id $5 (0: the first page). An
+-- empty filter matches all. Payload and headers are omitted, because a page of
+-- them could be a gigabyte. Locks nothing.
 -- Index: dead_letters_id_idx for open ones, else dead_letters_pkey.
 SELECT
     d.id, coalesce(c.name, '') AS consumer, d.state, coalesce(d.owner, '') AS owner, coalesce(d.decided_by, '') AS decided_by,

@@ -1,5 +1,5 @@
--- One dead letter with all that is kept of the message, and how that ended where it is
--- resolved. A mismatch is claimed again under the hash of its id and fingerprint.
+-- Loads a dead letter with its message and, if resolved, the outcome. A
+-- replayed mismatch is claimed under the hash of its id and fingerprint.
 -- Locks nothing. Index: dead_letters_pkey, processed_messages_pkey.
 SELECT
     d.id, coalesce(c.name, '') AS consumer, d.state, coalesce(d.owner, '') AS owner, coalesce(d.decided_by, '') AS decided_by,

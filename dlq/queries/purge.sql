@@ -1,13 +1,12 @@
--- Deletes dead letters that were closed before $3, and takes payload and header
--- values off those that were closed before $4 (NULL: none): at most $7 of them, of
--- the blocks from $1 on and before $2, of consumer $6 (NULL: of all). $5 says that
--- an open one counts as closed when it failed last. What is being replayed stays,
--- and so does what the inbox refers to: here is the only copy of that message. What
--- somebody has closed by hand without saying when counts as closed now.
--- Returns how many it found, and how many of them are deleted and redacted: others
--- may have been faster.
--- Locks: the rows it changes. Who has opened one again meanwhile has changed its
--- state or its time, and it stays.
+-- Deletes letters closed before $3 and redacts those closed before $4 (NULL:
+-- none). It handles at most $7 letters in blocks [$1, $2) for consumer $6
+-- (NULL: all). With $5, an open letter counts as closed at its last failure.
+-- Replaying letters stay. So do letters that the inbox refers to, which are the
+-- only copy of their message. A letter closed manually without a time gets the
+-- current time. Returns the found, deleted and redacted counts; a concurrent
+-- purge can lower the last two.
+-- Locks: the changed rows. A concurrently reopened letter has a new state or
+-- time, so it stays.
 -- Index: none, a TID range scan.
 WITH old AS MATERIALIZED (
     SELECT

@@ -1,7 +1,7 @@
--- Where a purge begins: the moments before which dead letters are deleted ($1 ago)
--- and redacted ($2 ago), NULL for never, the consumer of name $3, and how many
--- blocks the table of schema $4 has. None if nothing that is closed is old enough
--- and open ones ($5) are to stay, or if no such consumer is registered.
+-- Returns the cutoffs for deletion ($1 ago) and redaction ($2 ago), NULL for
+-- never. It also returns the id of consumer $3 and the block count of the table
+-- in schema $4. The count is 0 for an unregistered consumer. It is also 0 if no
+-- closed letter is old enough and open letters ($5) are excluded.
 -- Locks: nothing. Index: dead_letters_resolved_at_idx; consumers_name_key.
 WITH start AS MATERIALIZED (
     SELECT

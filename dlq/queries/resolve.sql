@@ -1,4 +1,5 @@
--- Notes that a dead message was handled after all. No row: it was settled elsewhere.
+-- Records that a dead letter's message was handled. No row: it was already
+-- closed.
 -- Locks the row. Index: dead_letters_pkey.
 UPDATE semel.dead_letters
 SET state = 'resolved',

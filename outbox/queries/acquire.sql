@@ -1,6 +1,6 @@
--- Takes the leases of a relay's share that are free or have run out, or that somebody
--- has made to last for ever and whose owner is dead.
--- Locks: their rows; those that another relay takes at this moment are passed over.
+-- Acquires the free or expired leases of a relay's share. It also takes a dead
+-- owner's lease that was manually set to never expire.
+-- Locks: their rows; rows that another relay is acquiring are skipped.
 WITH free AS MATERIALIZED (
     SELECT l.lo
     FROM semel.relay_leases AS l

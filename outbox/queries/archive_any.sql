@@ -1,3 +1,3 @@
--- Reports whether anything was ever archived, or is to be.
+-- Reports whether any archive batch exists, done or open.
 -- Locks: nothing.
 SELECT EXISTS (SELECT FROM semel.archive_batches)

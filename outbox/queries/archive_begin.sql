@@ -1,5 +1,5 @@
--- Begins a batch, unless somebody has one that is not done: what is read after this
--- went into none before.
+-- Begins a batch unless one is open. Rows read afterwards are in no earlier
+-- batch.
 -- Locks: the index entry, for a moment. Index: archive_batches_open_idx.
 INSERT INTO semel.archive_batches (id)
 VALUES ($1)

@@ -1,6 +1,6 @@
--- Deletes rows that are in the archive, each only as the version that went there.
--- Returns how many there still were.
--- Locks: the rows it deletes, which nobody changes any more. Index: none, TID scans.
+-- Deletes rows that still have their archived version, and returns the count.
+-- Locks: the deleted rows, which relays no longer update. Index: none, TID
+-- scans.
 WITH gone AS (
     DELETE FROM semel.outbox AS o
     USING unnest($1::uuid[], $2::text[], $3::text[]) AS archived (id, place, xmin)

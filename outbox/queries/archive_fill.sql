@@ -1,5 +1,5 @@
--- Commits what is in a batch, before anything is written to the archive. No row:
--- somebody else was faster.
+-- Commits the contents of a batch before its object is written. No row: another
+-- purge was faster.
 -- Locks: its row. Index: archive_batches_pkey.
 UPDATE semel.archive_batches AS b
 SET event_ids = $2::uuid[],

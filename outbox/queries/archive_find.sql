@@ -1,6 +1,6 @@
--- Finds at most $4 events that were published or discarded before $3, of the blocks
--- from $1 on and before $2, and how many bytes each has. What is still to be
--- published has neither time, and never matches.
+-- Returns id and size of at most $4 events in blocks [$1, $2) that were
+-- published or discarded before $3. Other events have neither time and never
+-- match.
 -- Locks: nothing. Index: none, a TID range scan.
 SELECT
     o.id,

@@ -1,5 +1,5 @@
--- Gives a batch up whose rows have changed before its object was written. Nothing of
--- it is deleted: that begins when it is verified.
+-- Abandons a batch whose rows changed before its object was written. Its events
+-- still exist, because deletion starts after verification.
 -- Locks: its row. Index: archive_batches_pkey.
 DELETE FROM semel.archive_batches AS b
 WHERE b.id = $1

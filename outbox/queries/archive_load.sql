@@ -1,6 +1,5 @@
--- The rows of these events, as far as they were published or discarded before $2, in
--- the order of the archive, and which version of each row it is: an update makes a
--- new one.
+-- Loads the given events that were published or discarded before $2, in archive
+-- order. ctid and xmin identify the row version, which an update changes.
 -- Locks: nothing. Index: outbox_pkey.
 SELECT
     o.ctid::text, o.xmin::text, o.seq, o.id, o.aggregatetype, o.aggregateid, o.type, o.version,

@@ -1,4 +1,4 @@
--- Puts a row of the archive back as it was. No row: there is an event with this id.
+-- Restores an archived row unchanged. No row: an event with this id exists.
 -- Locks: the row. Index: outbox_pkey.
 INSERT INTO semel.outbox (
     seq, id, aggregatetype, aggregateid, type, version,

@@ -1,5 +1,5 @@
--- Notes that the object of a batch was read back and is right. No row: somebody
--- else gave the batch up, since its rows had changed before there was an object.
+-- Marks the object of a batch as verified. No row: another purge abandoned the
+-- batch because its rows changed before the object was written.
 -- Locks: its row. Index: archive_batches_pkey.
 UPDATE semel.archive_batches AS b
 SET verified_at = coalesce(b.verified_at, clock_timestamp())

@@ -1,7 +1,7 @@
--- The events of a run of shards that hold their aggregates back, of each
--- aggregate the first one first: it waits for its next attempt, or ($4) it is in
--- quarantine. They are read page by page: $5 and $6 are where the one before ended. A
--- time may be infinite: somebody has parked the event.
+-- Reads a page of the blocking events in a shard range, after position ($5,
+-- $6). An event blocks if it waits for a retry or, with $4, is quarantined. The
+-- earliest event of an aggregate comes first. A manually parked event may have
+-- an infinite time.
 -- Locks: nothing. Index: outbox_blocked_idx.
 SELECT
     o.aggregatetype, o.aggregateid, o.shard, o.seq, o.id, o.lease_attempts, coalesce(o.lease_epoch, 0), o.quarantined_at IS NOT NULL,

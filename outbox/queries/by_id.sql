@@ -1,5 +1,4 @@
--- Lets the next statements of the transaction look events up by their ids, also where
--- they are planned while the outbox is empty, and wait but a moment for a row that
--- somebody has locked.
+-- Makes the next statements of the transaction use the index on id, even if
+-- planned on an empty outbox. It also limits their wait for a locked row.
 -- Locks: nothing.
 SELECT set_config('enable_seqscan', 'off', true), set_config('lock_timeout', '1s', true)

@@ -1,5 +1,4 @@
--- A person decides that an event is never published. No row: it is published or
--- discarded already.
+-- Discards an event. No row: it is already published or discarded.
 -- Locks: its row. Index: outbox_pkey.
 UPDATE semel.outbox AS o
 SET discarded_at = clock_timestamp()

@@ -1,9 +1,9 @@
--- Notes a failed attempt, for as long as the shard is ours. The event waits for
--- its next one, or goes into quarantine: at once ($5), or when the next one
--- would come after the maximum age ($7), which counts from the first failure.
--- $8 is how long the event failed before it spent an attempt.
--- Locks: the row of the event, if nobody else has, and then the lease, so that the next
--- owner knows of it before it reads. Index: outbox_pkey.
+-- Records a failed attempt if the relay still owns the shard. The event is
+-- quarantined if $5 is true or its next attempt would exceed the maximum age
+-- $7. The age counts from the first failure. $8 is how long the event failed
+-- before it spent an attempt.
+-- Locks: the event's row without waiting, then the lease, so that the next
+-- owner sees the failure before it reads. Index: outbox_pkey.
 WITH mine AS MATERIALIZED (
     SELECT o.id, $5::boolean OR least(o.first_failed_at, clock_timestamp() - $8::interval) + $7::interval < clock_timestamp() + $6::interval AS given_up
     FROM semel.outbox AS o

@@ -1,4 +1,4 @@
--- The events that are still to be noted whose rows nobody else has locked.
+-- Returns the given events that are neither marked as published nor locked.
 -- Locks: their rows. Index: outbox_pkey.
 SELECT o.id
 FROM semel.outbox AS o

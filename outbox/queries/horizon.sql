@@ -1,9 +1,9 @@
--- The last seq that was drawn, and the transactions that may have drawn one and
--- have not ended. First the one, then the other ($1 is read inside, and OFFSET 0
--- keeps it so): a transaction that is not in the list draws higher ones.
--- A new or restarted sequence has not yet drawn its last_value.
--- Locks: nothing. A transaction that writes to a table locks it until it has
--- ended, and what it wrote is visible before it lets go.
+-- Returns the last assigned seq, and the open transactions that may hold a seq.
+-- The lateral reference and OFFSET 0 force the sequence to be read first. So an
+-- unlisted transaction can only get higher seqs. A new or restarted sequence
+-- has not yet assigned its last_value.
+-- Locks: nothing. A writer holds its table lock until it ends, and its rows are
+-- visible before the lock is released.
 SELECT CASE WHEN s.is_called THEN s.last_value ELSE s.last_value - 1 END, l.writers
 FROM semel.outbox_seq_seq AS s
 CROSS JOIN LATERAL (

@@ -1,5 +1,5 @@
--- Writes many events at once, in the order in which they are given. The headers
--- of all stand one behind the other; from and to say which are whose.
+-- Inserts many events in the order given. Their headers are concatenated;
+-- header_from and header_to give each event's range.
 -- Locks: the new rows. Their seq is drawn here, after the sort.
 INSERT INTO semel.outbox (
     id, aggregatetype, aggregateid, type, version, payload, content_type, occurred_at,

@@ -1,5 +1,5 @@
--- What is still to be published, by aggregate type. At most $1 events that are
--- pending, and as many that are held back, are counted.
+-- Counts the backlog by aggregate type: at most $1 pending and $1 blocking
+-- events.
 -- Locks: nothing. Index: outbox_ready_idx, outbox_blocked_idx.
 SELECT
     o.aggregatetype,

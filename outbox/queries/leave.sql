@@ -1,4 +1,4 @@
--- A relay ends, and gives everything back.
+-- Unregisters a relay and releases its leases.
 -- Locks: its row and those of its leases. Index: relays_pkey.
 WITH gone AS (
     DELETE FROM semel.relays AS r

@@ -1,4 +1,4 @@
--- One event with all that is known of it.
+-- Loads one event with its payload, headers and state.
 -- Locks: nothing. Index: outbox_pkey.
 SELECT
     o.seq, o.id, o.shard, o.aggregatetype, o.aggregateid, o.type, o.version, o.content_type,

@@ -1,3 +1,3 @@
--- Lets one writer of an aggregate go on at a time, until the transaction ends.
--- Locks: an advisory one of the database, by the aggregate's number.
+-- Excludes other writers of an aggregate until the transaction ends.
+-- Locks: an advisory lock on the aggregate's hash.
 SELECT pg_advisory_xact_lock($1)

@@ -1,5 +1,5 @@
--- Notes what a broker has confirmed, for as long as its shards are ours: $2 are their
--- leases, $3 the epochs under which the events were read.
+-- Marks confirmed events as published if the relay still owns their shards. $2
+-- are their leases, $3 the epochs under which they were read.
 -- Locks: the rows of the events. Index: outbox_pkey.
 UPDATE semel.outbox AS o
 SET published_at = clock_timestamp()

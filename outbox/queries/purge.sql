@@ -1,8 +1,7 @@
--- Deletes at most $4 events that were published or discarded before $3, of the
--- blocks from $1 on and before $2. What is still to be published has neither
--- time, and never matches. Returns how many it found, and how many of them nobody
--- else has deleted.
--- Locks: the rows it deletes, which nobody changes any more. Index: none, a TID
+-- Deletes at most $4 events in blocks [$1, $2) that were published or discarded
+-- before $3. Other events have neither time and never match. Returns the found
+-- and deleted counts, which differ after a concurrent delete.
+-- Locks: the deleted rows, which relays no longer update. Index: none, a TID
 -- range scan.
 WITH old AS MATERIALIZED (
     SELECT p.ctid AS place

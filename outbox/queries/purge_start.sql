@@ -1,5 +1,5 @@
--- Where a purge begins: the moment before which events are old, and how many
--- blocks the outbox of schema $2 has. What is written later is not old.
+-- Returns the cutoff of a purge and the block count of the outbox in schema $2.
+-- Rows written later are too new to purge.
 -- Locks: nothing.
 SELECT
     timestamptz_send(clock_timestamp() - $1::interval),

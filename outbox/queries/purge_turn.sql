@@ -1,6 +1,6 @@
--- Takes the turn to purge the outbox. One row: go ahead. No row: a relay began, or
--- was still at it, less than $1 ago; a new outbox has nothing old. A time ahead of
--- the clock is another machine's, and says nothing.
+-- Takes the turn to purge the outbox. No row: a relay took or renewed the turn
+-- less than $1 ago, or the outbox is new. A future time comes from another
+-- machine's clock and is ignored.
 -- Locks: the row of the first lease, for a moment. Index: relay_leases_pkey.
 UPDATE semel.relay_leases AS l
 SET purging_at = clock_timestamp()

@@ -1,5 +1,5 @@
--- The next events of a run of shards behind seq $1, that nothing holds back.
--- $5 is the horizon, see horizon.go. $1 is only a hint: now and then it is 0.
+-- Reads the pending events of a shard range after seq $1. $5 is the horizon,
+-- see horizon.go. $1 is only a hint: a sweep resets it to 0.
 -- Locks: nothing. Index: outbox_ready_idx.
 SELECT
     o.seq, o.id, o.shard, o.aggregatetype, o.aggregateid, o.type, o.version, o.payload, o.content_type,

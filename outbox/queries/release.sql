@@ -1,5 +1,5 @@
--- Gives leases back before they run out. The epoch keeps a statement that comes
--- late from giving back what was taken anew.
+-- Releases leases before they expire. The epoch keeps a delayed statement from
+-- releasing a reacquired lease.
 -- Locks: their rows.
 UPDATE semel.relay_leases AS l
 SET owner = NULL,

@@ -1,5 +1,5 @@
--- Deletes what a broker has confirmed, for as long as its shards are ours: $2 are their
--- leases, $3 the epochs under which the events were read.
+-- Deletes confirmed events if the relay still owns their shards. $2 are their
+-- leases, $3 the epochs under which they were read.
 -- Locks: the rows of the events. Index: outbox_pkey.
 DELETE FROM semel.outbox AS o
 WHERE o.id = ANY ($1::uuid[])

@@ -1,4 +1,4 @@
--- Prolongs the leases of a relay.
+-- Renews the leases of a relay.
 -- Locks: their rows.
 UPDATE semel.relay_leases AS l
 SET expires_at = clock_timestamp() + $2::interval

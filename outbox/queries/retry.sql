@@ -1,5 +1,5 @@
--- A person lets an event be tried again at once; its pauses and its maximum age
--- begin anew. No row: nothing holds it back, or it is published or discarded.
+-- Makes an event due immediately, and resets its backoff and maximum age. No
+-- row: it is pending, published or discarded.
 -- Locks: its row. Index: outbox_pkey.
 UPDATE semel.outbox AS o
 SET next_attempt_at = clock_timestamp(),

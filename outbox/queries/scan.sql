@@ -1,4 +1,5 @@
--- As read.sql, but only what tells whether an event is held back: for when most are.
+-- Like read.sql, but returns only identifying columns. It is used when most
+-- events are held back.
 -- Locks: nothing. Index: outbox_ready_idx.
 SELECT o.seq, o.id, o.aggregatetype, o.aggregateid
 FROM semel.outbox AS o

@@ -1,5 +1,6 @@
--- The identity of the outbox of schema $1, its own sequence if that is not the one
--- that horizon.sql reads, and whether a ready event stands beyond the horizon.
+-- Returns the oid of the outbox in schema $1, and its sequence if horizon.sql
+-- reads a different one. It also reports whether a ready event is beyond the
+-- horizon.
 -- Locks: nothing. Index: outbox_ready_idx.
 SELECT
     t.name::regclass::oid::bigint,

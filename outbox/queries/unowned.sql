@@ -1,4 +1,4 @@
--- How many shards nobody owns that is alive.
+-- Counts the shards without a live owner.
 -- Locks: nothing. Index: none, the table is tiny.
 SELECT coalesce(sum(l.hi - l.lo + 1), 0)::int
 FROM semel.relay_leases AS l

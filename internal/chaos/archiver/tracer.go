@@ -17,9 +17,9 @@ type tracedKey struct{}
 // TraceQueryStart implements [pgx.QueryTracer].
 func (t tracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	for begins, point := range map[string]wire.Point{
-		"-- Commits what is in a batch":                         wire.BatchCommitted,
-		"-- Notes that the object of a batch was read back":     wire.Verified,
-		"-- Deletes rows that are in the archive, each only as": wire.MidDelete,
+		"-- Commits the contents of a batch":                     wire.BatchCommitted,
+		"-- Marks the object of a batch as verified":             wire.Verified,
+		"-- Deletes rows that still have their archived version": wire.MidDelete,
 	} {
 		if strings.HasPrefix(data.SQL, begins) {
 			return context.WithValue(ctx, tracedKey{}, point)

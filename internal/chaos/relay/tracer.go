@@ -26,7 +26,7 @@ type tracedKey struct{}
 // TraceQueryStart implements [pgx.QueryTracer].
 func (t tracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	return context.WithValue(ctx, tracedKey{}, &traced{
-		renews: strings.Contains(data.SQL, "-- Prolongs the leases"),
+		renews: strings.Contains(data.SQL, "-- Renews the leases"),
 		reads:  strings.Contains(data.SQL, "WHERE o.seq > $1"),
 	})
 }
@@ -49,7 +49,7 @@ func (t tracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceQu
 func (t tracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
 	q := &traced{}
 	for _, s := range data.Batch.QueuedQueries {
-		if !strings.Contains(s.SQL, "-- Notes what a broker has confirmed") {
+		if !strings.Contains(s.SQL, "-- Marks confirmed events as published") {
 			continue
 		}
 		ids, ok := s.Arguments[0].([]*pgtype.UUID)

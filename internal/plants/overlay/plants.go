@@ -73,17 +73,17 @@ func plants() map[string]Plant {
 			answers = make([]error, len(msgs))`}},
 		"two-owners":          {{"outbox/queries/acquire.sql", "l.owner IS NULL", "true"}},
 		"order-by-created-at": {{"outbox/queries/read.sql", "ORDER BY o.seq", "ORDER BY o.created_at"}},
-		"delete-before-verify": {{"outbox/archive_purge.go", "stored, err := a.secure(ctx, b, c)", `
+		"delete-before-verify": {{"outbox/archive_purge.go", "stored, err := a.writeAndVerify(ctx, b, c)", `
 			all := map[[16]byte][32]byte{}
 			for _, r := range c.rows {
 				all[r.id] = r.hash
 			}
-			early, err := a.clear(ctx, c, all)
+			early, err := a.deleteArchived(ctx, c, all)
 			if err != nil {
 				return early, err
 			}
 			defer func() { deleted += early }()
-			stored, err := a.secure(ctx, b, c)`}},
+			stored, err := a.writeAndVerify(ctx, b, c)`}},
 		"no-lock": {{"internal/chaos/campaign/writers.go", "outbox.Lock(ctx, tx, kind, id)", "error(nil)"}},
 	}
 }

@@ -25,33 +25,33 @@ type result struct {
 }
 
 const (
-	// maxNoted is how many events one statement notes at most.
-	maxNoted = 1000
+	// maxRecorded limits the events that one statement records.
+	maxRecorded = 1000
 
-	// noteLinger is how long few results wait for others that are about to come:
-	// each statement that notes is a commit.
-	noteLinger = 20 * time.Millisecond
+	// recordLinger is how long a small set of results waits for more, because
+	// each statement costs a commit.
+	recordLinger = 20 * time.Millisecond
 )
 
-// note writes results down until the relay has ended. What cannot be written is
-// tried again: it was confirmed, and nobody else may forget it.
-func (r *relayRun) note() {
+// recordResults writes results to the database until the relay stops. It
+// retries failed writes so that confirmations are not lost.
+func (r *relayRun) recordResults() {
 	backoff := jitter.New(50*time.Millisecond, time.Second)
 	failing, refusing := false, false
 	for {
 		select {
 		case <-r.work.Done():
 			return
-		case <-r.toNote:
+		case <-r.toRecord:
 		}
-		if r.moreToNote() {
-			r.rests(noteLinger)
+		if r.moreToRecord() {
+			r.sleep(recordLinger)
 		}
 		for results := r.takeResults(); len(results) > 0; results = r.takeResults() {
-			err := r.noteAll(results)
+			err := r.recordAll(results)
 			if err == nil {
 				if failing {
-					r.cfg.Logger.Info("relay notes what is published again", slog.String("relay", r.cfg.Name))
+					r.cfg.Logger.Info("relay records published events again", slog.String("relay", r.cfg.Name))
 				}
 				failing, refusing = false, false
 				backoff.Reset()
@@ -62,30 +62,30 @@ func (r *relayRun) note() {
 			}
 			switch refused := isRefusal(err); {
 			case refused && !refusing:
-				r.cfg.Logger.Error("relay cannot note what became of some events: it tries again, and goes on with all others",
+				r.cfg.Logger.Error("relay cannot record the results of some events: retrying, other events continue",
 					slog.String("relay", r.cfg.Name), slog.Any("error", err))
 				refusing = true
 			case !refused && !failing:
-				r.cfg.Logger.Error("relay cannot note what is published: it tries again; if its lease runs out first, the events are published once more under the same ids",
+				r.cfg.Logger.Error("relay cannot record published events: retrying, they are republished under the same ids if the lease expires",
 					slog.String("relay", r.cfg.Name), slog.Any("error", err))
 				failing = true
 			}
-			if r.putBack(results, err) == len(results) { // else others need not wait for these
-				r.rests(backoff.NextBackOff())
+			if r.putBack(results, err) == len(results) { // back off only without progress
+				r.sleep(backoff.NextBackOff())
 			}
 		}
 	}
 }
 
-// moreToNote reports whether there are but few results, and others on their way.
-func (r *relayRun) moreToNote() bool {
+// moreToRecord reports whether there are few results and more are expected.
+func (r *relayRun) moreToRecord() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.stopped && len(r.results) < r.cfg.Batch && len(r.inMind) > len(r.results)+len(r.forget)
+	return !r.stopped && len(r.results) < r.cfg.Batch && len(r.inMemory) > len(r.results)+len(r.forget)
 }
 
-// rests waits for d, at most until the relay has ended.
-func (r *relayRun) rests(d time.Duration) {
+// sleep waits for d or until the relay has stopped.
+func (r *relayRun) sleep(d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -97,41 +97,42 @@ func (r *relayRun) rests(d time.Duration) {
 func (r *relayRun) takeResults() []result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := min(len(r.results), maxNoted)
+	n := min(len(r.results), maxRecorded)
 	results := r.results[:n:n]
 	r.results = r.results[n:]
 	if len(r.results) == 0 {
 		r.results = nil
 	}
-	r.noting = n
-	close(r.noted)
-	r.noted = make(chan struct{})
+	r.recording = n
+	close(r.recorded)
+	r.recorded = make(chan struct{})
 	return results
 }
 
-// putBack returns the results that are not noted, and counts them. Those that the
-// database refuses are left to the next owner where the lease is to go: the shards do not
-// stand still for them.
+// putBack requeues and counts the unrecorded results. If the lease is ending,
+// results that the database rejected are left to the next owner. They must not
+// delay the handover.
 func (r *relayRun) putBack(results []result, cause error) (count int) {
 	refused := isRefusal(cause)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, res := range results {
 		switch l := r.held.at(res.event.lo); {
-		case res.event.noted:
+		case res.event.recorded:
 		case refused && (r.stopped || l == nil || l.leaving):
-			r.leaveOff(res.event)
+			r.abandon(res.event)
 		default:
 			r.results = append(r.results, res)
 			count++
 		}
 	}
-	r.noting = 0
+	r.recording = 0
 	return count
 }
 
-// leaveOff ends an event that was not noted. It is called with mu held.
-func (r *relayRun) leaveOff(e *event) {
+// abandon finishes an event without recording its result. It is called with mu
+// held.
+func (r *relayRun) abandon(e *event) {
 	r.counters.stale.Add(1)
 	r.settle(e)
 	if b := r.blocked[e.aggregate]; b != nil && b.seq == e.seq {
@@ -140,7 +141,7 @@ func (r *relayRun) leaveOff(e *event) {
 	}
 }
 
-func (r *relayRun) noteAll(results []result) error {
+func (r *relayRun) recordAll(results []result) error {
 	published := make([]*event, 0, len(results))
 	var locked []*event
 	for _, res := range results {
@@ -153,11 +154,11 @@ func (r *relayRun) noteAll(results []result) error {
 		}
 	}
 	if len(published) > 0 {
-		err := r.notePublished(published)
+		err := r.recordPublished(published)
 		switch {
 		case isLocked(err):
 			for _, e := range published {
-				if !e.noted { // some may be: two epochs are two statements
+				if !e.recorded { // each epoch has its own statement, so some may be recorded
 					locked = append(locked, e)
 				}
 			}
@@ -165,13 +166,13 @@ func (r *relayRun) noteAll(results []result) error {
 			return err
 		}
 	}
-	refused := r.noteUnlocked(locked)
+	refused := r.recordUnlocked(locked)
 	if refused != nil && !isRefusal(refused) {
 		return refused
 	}
 	for i := range results {
-		if res := &results[i]; res.err != nil && !res.event.noted {
-			err := r.noteFailed(res)
+		if res := &results[i]; res.err != nil && !res.event.recorded {
+			err := r.recordFailed(res)
 			if err != nil && !isRefusal(err) {
 				return err
 			}
@@ -181,8 +182,8 @@ func (r *relayRun) noteAll(results []result) error {
 	return refused
 }
 
-func (r *relayRun) notePublished(events []*event) error {
-	ids := make([]*pgtype.UUID, len(events)) // encoded as they are; any other type goes through text
+func (r *relayRun) recordPublished(events []*event) error {
+	ids := make([]*pgtype.UUID, len(events)) // encoded directly; other types are converted through text
 	var los []int16
 	var epochs []int64
 	var first byLease[*event]
@@ -191,11 +192,11 @@ func (r *relayRun) notePublished(events []*event) error {
 		case f == nil:
 			first.put(e.lo, e)
 			los, epochs = append(los, e.lo), append(epochs, e.epoch)
-		case f.epoch != e.epoch: // the lease was lost and taken anew between the two
-			if err := r.notePublished(events[:i]); err != nil {
+		case f.epoch != e.epoch: // the lease was lost and reacquired between the two
+			if err := r.recordPublished(events[:i]); err != nil {
 				return err
 			}
-			return r.notePublished(events[i:])
+			return r.recordPublished(events[i:])
 		}
 		ids[i] = &e.id
 	}
@@ -207,11 +208,11 @@ func (r *relayRun) notePublished(events []*event) error {
 	defer cancel()
 	rows, err := r.byID(ctx, sql, ids, los, epochs, r.id)
 	if err != nil {
-		return fmt.Errorf("note %d published events: %w", len(events), err)
+		return fmt.Errorf("record %d published events: %w", len(events), err)
 	}
 	if stale := int64(len(events)) - rows; stale > 0 {
 		r.counters.stale.Add(stale)
-		r.cfg.Logger.Warn("relay published events that it may not note: its lease had run out, or somebody else was done with them; they may be published twice, under the same ids",
+		r.cfg.Logger.Warn("relay published stale events: lease expired or events already finished, duplicates with the same ids are possible",
 			slog.String("relay", r.cfg.Name), slog.Int64("events", stale))
 	}
 	r.mu.Lock()
@@ -234,14 +235,14 @@ func (r *relayRun) notePublished(events []*event) error {
 // settle ends an event; the reader forgets it before its next read. It is
 // called with mu held.
 func (r *relayRun) settle(e *event) {
-	e.noted = true
+	e.recorded = true
 	r.forget = append(r.forget, e)
 	if e.retry || r.holding {
-		poked(r.poke)
+		signal(r.wakeReader)
 	}
 }
 
-func (r *relayRun) noteFailed(res *result) error {
+func (r *relayRun) recordFailed(res *result) error {
 	e := res.event
 	ctx, cancel := context.WithTimeout(r.work, r.cfg.StatementTimeout)
 	defer cancel()
@@ -251,9 +252,9 @@ func (r *relayRun) noteFailed(res *result) error {
 	var attempts, inLease int
 	err := r.pool.QueryRow(ctx, r.sql("fail"), &e.id, r.id, e.epoch, storable(describe(res.err)), res.permanent, res.delay, r.cfg.MaxAge, res.age).
 		Scan(&quarantined, &attempts, &inLease)
-	gone := errors.Is(err, pgx.ErrNoRows) // published or discarded by others, or not ours any more
+	gone := errors.Is(err, pgx.ErrNoRows) // already published or discarded, or the lease is lost
 	if err != nil && !gone {
-		return fmt.Errorf("note a failed attempt at event %s: %w", e.msg.ID, err)
+		return fmt.Errorf("record a failed attempt of event %s: %w", e.msg.ID, err)
 	}
 
 	r.mu.Lock()
@@ -270,18 +271,18 @@ func (r *relayRun) noteFailed(res *result) error {
 			b.due = time.Now().Add(res.delay)
 		}
 	}
-	poked(r.poke)
+	signal(r.wakeReader)
 	r.mu.Unlock()
 	if gone {
 		r.counters.stale.Add(1)
 		return nil
 	}
-	r.tellFailed(res, quarantined, attempts)
+	r.reportFailed(res, quarantined, attempts)
 	return nil
 }
 
-// tellFailed tells people of a failed attempt that is noted.
-func (r *relayRun) tellFailed(res *result, quarantined bool, attempts int) {
+// reportFailed counts and logs a recorded failure, and calls OnQuarantine.
+func (r *relayRun) reportFailed(res *result, quarantined bool, attempts int) {
 	e := res.event
 	attrs := []any{
 		slog.String("relay", r.cfg.Name), slog.String("event_id", e.msg.ID), slog.String("event_type", e.msg.Type),
@@ -294,13 +295,13 @@ func (r *relayRun) tellFailed(res *result, quarantined bool, attempts int) {
 		return
 	}
 	r.counters.add(e.aggregate.kind, func(k *KindStats) { k.Failed++; k.Quarantined++ })
-	r.cfg.Logger.Error("event is in quarantine: a person must decide", attrs...)
+	r.cfg.Logger.Error("event is in quarantine: an operator must retry or discard it", attrs...)
 	if r.cfg.OnQuarantine != nil {
 		r.cfg.OnQuarantine(r.work, Quarantined{Message: e.msg, Attempts: attempts, Err: res.err})
 	}
 }
 
-// storable is text as the database takes it.
+// storable replaces the bytes that PostgreSQL text cannot hold.
 func storable(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "�"), "\x00", "�")
 }

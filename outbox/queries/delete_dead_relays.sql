@@ -1,5 +1,5 @@
--- Forgets relays that died long ago, or that somebody has made to live for ever: one
--- that does says so again.
+-- Deletes relays that expired long ago or were manually set to never expire. A
+-- live relay registers again.
 -- Locks: their rows.
 DELETE FROM semel.relays AS r
 WHERE r.alive_until < clock_timestamp() - interval '1 day'

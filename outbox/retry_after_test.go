@@ -10,10 +10,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// What a broker asks for is neither an attempt each millisecond nor the end of an
-// event: a pause of none is none less than ours, and one beyond the maximum age leaves
-// time for other attempts.
-func TestRelay_AskedToComeBack(t *testing.T) {
+// A Retry-After of zero does not shorten the backoff. A value beyond MaxAge is
+// capped, which leaves time for more attempts.
+func TestRelay_RetryAfter(t *testing.T) {
 	t.Parallel()
 
 	for name, asked := range map[string]time.Duration{"AtOnce": 0, "InAYear": 365 * 24 * time.Hour} {
@@ -28,7 +27,7 @@ func TestRelay_AskedToComeBack(t *testing.T) {
 			b.relay(t, p, cfg)
 			require.Eventually(t, func() bool { return query[int](t, b, `SELECT attempts::int FROM semel.outbox`) == 1 }, deadline, tick)
 			require.True(t, query[bool](t, b, `SELECT quarantined_at IS NULL AND next_attempt_at < clock_timestamp() + interval '6 hours 1 minute' FROM semel.outbox`))
-			least := 100 * time.Millisecond // of a pause that is drawn between none and an hour
+			least := 100 * time.Millisecond // the backoff is random between zero and an hour
 			if asked > 0 {
 				least = 5 * time.Hour
 			}

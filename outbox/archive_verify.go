@@ -11,18 +11,18 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// secure has a batch in the archive and returns what it reads back from there: its
-// lines, and they are right. Nil: the batch is given up, since its rows have changed
-// and were not archived.
+// writeAndVerify writes a batch to the archive, reads it back and returns the
+// verified lines. It returns nil if the batch was abandoned because its rows
+// changed before they were archived.
 //
-// Whoever runs this after a crash, or beside somebody else, finds what there is
-// already, and writes the same where there is nothing.
-func (a *archiving) secure(ctx context.Context, b *archiveBatch, c *archiveCopy) ([]archivedLine, error) {
+// It is idempotent: after a crash, or next to another purge, it writes only the
+// missing files, with the same contents.
+func (a *archiving) writeAndVerify(ctx context.Context, b *archiveBatch, c *archiveCopy) ([]archivedLine, error) {
 	object, err := a.archive.Read(ctx, b.object)
 	if errors.Is(err, ErrNotArchived) {
 		switch {
-		case b.verified: // some of its rows may be nowhere else any more
-			return nil, fmt.Errorf("object %q was in the archive, and is not any more: bring it back, no event is purged until then: %w", b.object, err)
+		case b.verified: // the object may be the only copy of some rows
+			return nil, fmt.Errorf("object %q has disappeared from the archive: restore it, no event is purged until then: %w", b.object, err)
 		case c.sum != b.sum:
 			return nil, a.giveUp(ctx, b)
 		}
@@ -39,22 +39,22 @@ func (a *archiving) secure(ctx context.Context, b *archiveBatch, c *archiveCopy)
 	case err != nil:
 		return nil, err
 	case sum != b.sum || len(lines) != b.events:
-		return nil, &ArchiveError{Object: b.object, Err: fmt.Errorf("%w: no event is purged until somebody has looked", ErrArchiveConflict)}
+		return nil, &ArchiveError{Object: b.object, Err: fmt.Errorf("%w: no event is purged until the conflict is resolved", ErrArchiveConflict)}
 	}
 	if err := a.writeManifest(ctx, b, object, lines); err != nil {
 		return nil, err
 	}
-	if err := a.settleObjects(ctx, b, object); err != nil {
+	if err := a.syncObjects(ctx, b, object); err != nil {
 		return nil, err
 	}
-	if ours, err := a.noteVerified(ctx, b); err != nil || !ours {
+	if ours, err := a.markVerified(ctx, b); err != nil || !ours {
 		return nil, err
 	}
 	return lines, nil
 }
 
-// writeManifest writes the manifest beside an object, unless it is there, and
-// compares it with the object.
+// writeManifest writes the manifest if it is missing, and compares it with the
+// object.
 func (a *archiving) writeManifest(ctx context.Context, b *archiveBatch, object []byte, lines []archivedLine) error {
 	name, whole := ManifestName(b.object), sha256.Sum256(object)
 	data, err := a.archive.Read(ctx, name)
@@ -84,9 +84,9 @@ func (a *archiving) writeManifest(ctx context.Context, b *archiveBatch, object [
 	return m.check(b.object, object, lines, b.sum)
 }
 
-// settleObjects has the store say that nothing can be lost any more, before anything is
-// deleted: what was found there may be of somebody who died before it had said so.
-func (a *archiving) settleObjects(ctx context.Context, b *archiveBatch, object []byte) error {
+// syncObjects repeats Create so that both files are durable before rows are
+// deleted. Their first writer may have crashed before Create returned.
+func (a *archiving) syncObjects(ctx context.Context, b *archiveBatch, object []byte) error {
 	if b.verified {
 		return nil
 	}
@@ -104,9 +104,9 @@ func (a *archiving) settleObjects(ctx context.Context, b *archiveBatch, object [
 // deletedAtOnce is how many rows of an object one transaction deletes.
 const deletedAtOnce = 1000
 
-// clear deletes rows that are in the archive as they are: one that somebody has
-// changed meanwhile stays, and is archived again as it is then.
-func (a *archiving) clear(ctx context.Context, c *archiveCopy, archived map[[16]byte][sha256.Size]byte) (deleted int64, err error) {
+// deleteArchived deletes the rows that match their archived lines. A changed
+// row stays and is archived again later.
+func (a *archiving) deleteArchived(ctx context.Context, c *archiveCopy, archived map[[16]byte][sha256.Size]byte) (deleted int64, err error) {
 	var ids []pgtype.UUID
 	var places, xmins []string
 	for i, r := range c.rows {
@@ -123,7 +123,7 @@ func (a *archiving) clear(ctx context.Context, c *archiveCopy, archived map[[16]
 			_, err = pgx.ForEachRow(rows, []any{&n}, func() error { return nil })
 		}
 		if err != nil {
-			return deleted, fmt.Errorf("delete events that are archived: %w", err)
+			return deleted, fmt.Errorf("delete archived events: %w", err)
 		}
 		deleted += n
 		ids, places, xmins = ids[:0], places[:0], xmins[:0]
@@ -131,7 +131,7 @@ func (a *archiving) clear(ctx context.Context, c *archiveCopy, archived map[[16]
 	return deleted, nil
 }
 
-// hashes are the hashes of lines by the ids of their events.
+// hashes maps event ids to the hashes of their lines.
 func hashes(lines []archivedLine) map[[16]byte][sha256.Size]byte {
 	m := make(map[[16]byte][sha256.Size]byte, len(lines))
 	for _, l := range lines {

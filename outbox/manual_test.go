@@ -15,10 +15,10 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Rows that no writer of ours makes: times without end, arrays with nothing in
-// them or in two dimensions. A row that cannot be read would keep all events from
-// being read that come with it, of all aggregates, for ever.
-func TestRelay_RowsByHand(t *testing.T) {
+// Manually written rows can have infinite times and empty or two-dimensional
+// arrays. An unreadable row would permanently block all events in the same
+// read.
+func TestRelay_ManualRows(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -45,7 +45,7 @@ func TestRelay_RowsByHand(t *testing.T) {
 	}
 	require.Len(t, got, 8)
 	for _, key := range []string{"for ever", "since ever"} {
-		require.WithinDuration(t, time.Now(), got[key].OccurredAt, deadline, "when it was written stands for a time that is none")
+		require.WithinDuration(t, time.Now(), got[key].OccurredAt, deadline, "created_at replaces an infinite time")
 	}
 	require.Equal(t, handler.Headers{{Name: "", Value: []byte("1")}, {Name: "a", Value: []byte("2")}}, got["no name"].Headers)
 	require.Equal(t, handler.Headers{
@@ -68,9 +68,9 @@ func TestRelay_RowsByHand(t *testing.T) {
 	require.EqualValues(t, 8, deleted)
 }
 
-// Somebody parks an event: it waits for ever, and so does what follows of its
-// aggregate. All others go on, and the figures say so.
-func TestRelay_ParkedByHand(t *testing.T) {
+// A manually parked event blocks its aggregate indefinitely. Other aggregates
+// continue, and the status shows the waiting event.
+func TestRelay_ParkedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -94,8 +94,8 @@ func TestRelay_ParkedByHand(t *testing.T) {
 	b.awaitPublished(t, 3)
 }
 
-// What stands before a parked event goes out, what stands behind it waits: until it is
-// discarded, and also where it is due while the ones before it are still on their way.
+// Events before a parked event are published. Later events wait until it is
+// published or discarded.
 func TestRelay_ParkedAmongOthers(t *testing.T) {
 	t.Parallel()
 
@@ -122,8 +122,8 @@ func TestRelay_ParkedAmongOthers(t *testing.T) {
 	}
 }
 
-// One aggregate has more parked events than a relay reads at once. It does not hide that
-// others are held back too: their second events would go out before their first ones.
+// One aggregate has more parked events than fit into a page. The relay must
+// still find the other blocked aggregates, or it would reorder their events.
 func TestRelay_ManyParkedOfOneAggregate(t *testing.T) {
 	t.Parallel()
 
@@ -143,9 +143,9 @@ func TestRelay_ManyParkedOfOneAggregate(t *testing.T) {
 	requireOrder(t, p.messages(), 2*others)
 }
 
-// More aggregates are held back than a relay may know of. It publishes nothing new until
-// it knows all of them.
-func TestRelay_MoreHeldBackThanItKnows(t *testing.T) {
+// More than MaxBlocked aggregates are blocked. The relay publishes nothing new
+// until it has loaded them all.
+func TestRelay_MoreThanMaxBlocked(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -161,9 +161,9 @@ func TestRelay_MoreHeldBackThanItKnows(t *testing.T) {
 	requireOrder(t, p.messages(), 2*aggregates)
 }
 
-// A failed attempt that cannot be noted, for what somebody's trigger says, keeps no other
-// failure from being noted; and numbers at their end fail nothing.
-func TestRelay_FailureThatCannotBeNoted(t *testing.T) {
+// A trigger rejects the record of one failed attempt. Other failures are still
+// recorded, even with extreme column values.
+func TestRelay_FailureThatCannotBeRecorded(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -181,17 +181,17 @@ func TestRelay_FailureThatCannotBeNoted(t *testing.T) {
 		return errors.New("no")
 	}}, quick())
 
-	noted := func() int {
+	recorded := func() int {
 		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE last_error IS NOT NULL`)
 	}
-	require.Eventually(t, func() bool { return noted() == 5 }, deadline, tick)
+	require.Eventually(t, func() bool { return recorded() == 5 }, deadline, tick)
 	b.exec(t, `DROP TRIGGER refuse ON semel.outbox`)
-	require.Eventually(t, func() bool { return noted() == 6 }, deadline, tick)
+	require.Eventually(t, func() bool { return recorded() == 6 }, deadline, tick)
 	relay.stop()
 	require.Equal(t, "quarantined", query[string](t, b, `SELECT state FROM semel.events WHERE aggregateid = 'early'`))
 }
 
-// A publisher that writes to a message harms nobody's row.
+// A publisher that changes a message's id does not affect which row is updated.
 func TestRelay_PublisherWritesToTheMessage(t *testing.T) {
 	t.Parallel()
 
@@ -206,9 +206,9 @@ func TestRelay_PublisherWritesToTheMessage(t *testing.T) {
 	b.awaitStates(t, "a", "quarantined")
 }
 
-// Somebody has set the epochs of the leases back, made a dead relay and its lease live
-// for ever, and added a lease that has no shards.
-func TestRelay_LeasesByHand(t *testing.T) {
+// An operator resets the lease epochs, makes a dead relay and its lease never
+// expire, and adds leases without shards.
+func TestRelay_LeasesEditedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -238,8 +238,8 @@ func TestRelay_LeasesByHand(t *testing.T) {
 	relay.stop()
 }
 
-// The tables were restored, or replicated, without their sequences. A relay says so: it
-// would not see what stands beyond them.
+// The tables were restored or replicated without their sequences. The relay
+// refuses to start, because it would miss events.
 func TestRelay_SequenceBehind(t *testing.T) {
 	t.Parallel()
 
@@ -251,7 +251,7 @@ func TestRelay_SequenceBehind(t *testing.T) {
 
 	err = relay.Run(t.Context())
 
-	require.ErrorContains(t, err, "the sequence of the outbox stands at 1, and an event with seq 2 waits")
+	require.ErrorContains(t, err, "the sequence of the outbox is at 1, but a pending event has seq 2")
 	_, repair, found := strings.Cut(err.Error(), "and run ")
 	require.True(t, found)
 	b.exec(t, repair)
@@ -260,9 +260,9 @@ func TestRelay_SequenceBehind(t *testing.T) {
 	b.awaitPublished(t, 2)
 }
 
-// Somebody looks at two events in a transaction and goes to lunch. No other waits for that
-// to be noted, whether it was published or failed, and none is published twice.
-func TestRelay_LockedByHand(t *testing.T) {
+// An idle transaction locks two events. The results of all other events are
+// recorded, and no event is published twice.
+func TestRelay_LockedRows(t *testing.T) {
 	t.Parallel()
 
 	for _, done := range []outbox.Done{outbox.Mark, outbox.Delete} {
@@ -272,8 +272,8 @@ func TestRelay_LockedByHand(t *testing.T) {
 		for n := range free {
 			b.write(t, order(fmt.Sprint("good", n), 1), order(fmt.Sprint("bad", n), 1))
 		}
-		lunch := b.begin(t)
-		_, err := lunch.Exec(t.Context(), `SELECT FROM outbox WHERE aggregateid LIKE '% locked' FOR UPDATE`)
+		idleTx := b.begin(t)
+		_, err := idleTx.Exec(t.Context(), `SELECT FROM outbox WHERE aggregateid LIKE '% locked' FOR UPDATE`)
 		require.NoError(t, err)
 		p := &recorder{ordered: true, answer: func(_ context.Context, msg *handler.Message) error {
 			if strings.HasPrefix(string(msg.Key), "bad") {
@@ -282,27 +282,27 @@ func TestRelay_LockedByHand(t *testing.T) {
 			return nil
 		}}
 		cfg := quick()
-		cfg.Done, cfg.StatementTimeout = done, 2*deadline // nothing may wait for as long
+		cfg.Done, cfg.StatementTimeout = done, 2*deadline // waiting for the timeout fails the test
 		relay := b.relay(t, p, cfg)
-		noted := func(good, bad int64) func() bool {
+		recorded := func(good, bad int64) func() bool {
 			return func() bool {
 				k := relay.Stats().Kinds["order"]
 				return k.Sent == good && k.Quarantined == bad
 			}
 		}
 
-		require.Eventually(t, noted(free, free), deadline, tick)
-		require.NoError(t, lunch.Rollback(t.Context()))
-		require.Eventually(t, noted(free+1, free+1), deadline, tick)
+		require.Eventually(t, recorded(free, free), deadline, tick)
+		require.NoError(t, idleTx.Rollback(t.Context()))
+		require.Eventually(t, recorded(free+1, free+1), deadline, tick)
 		relay.stop()
 		require.Len(t, p.messages(), free+1)
 		require.Zero(t, relay.Stats().Stale)
 	}
 }
 
-// An event is locked by hand, and its shards are to go to another relay. They go: the
-// next owner publishes it once more, under its id, sooner than everything behind it waits.
-func TestRelay_LockedByHandWhileItsShardsMove(t *testing.T) {
+// An event's row is locked while its shard moves to another relay. The handover
+// proceeds, and the next owner publishes the event again under the same id.
+func TestRelay_LockedRowDuringHandover(t *testing.T) {
 	t.Parallel()
 
 	for _, answer := range []error{nil, errNo} {
@@ -310,8 +310,8 @@ func TestRelay_LockedByHandWhileItsShardsMove(t *testing.T) {
 		// The second relay gets the upper half of the shards.
 		id := query[string](t, b, `SELECT n::text FROM generate_series(1, 1000) AS n WHERE shard('order', n::text) >= 128 LIMIT 1`)
 		b.write(t, order(id, 1))
-		lunch := b.begin(t)
-		_, err := lunch.Exec(t.Context(), `SELECT FROM outbox FOR UPDATE`)
+		idleTx := b.begin(t)
+		_, err := idleTx.Exec(t.Context(), `SELECT FROM outbox FOR UPDATE`)
 		require.NoError(t, err)
 		var asked atomic.Int64
 		first := b.relay(t, &recorder{ordered: true, answer: func(context.Context, *handler.Message) error {
@@ -326,7 +326,7 @@ func TestRelay_LockedByHandWhileItsShardsMove(t *testing.T) {
 			return query[bool](t, b, `SELECT count(*) = 2 AND max(n) = 32 FROM (SELECT count(*) AS n FROM relay_leases GROUP BY owner) AS o`)
 		}, deadline, tick, "the relays share the shards")
 		require.EqualValues(t, 1, first.Stats().Stale)
-		require.NoError(t, lunch.Rollback(t.Context()))
+		require.NoError(t, idleTx.Rollback(t.Context()))
 		require.Eventually(t, func() bool { return second.Stats().Kinds["order"].Sent == 1 }, deadline, tick)
 		first.stop()
 		second.stop()

@@ -10,9 +10,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
-// Somebody has written into errors what no program of ours does. Whoever lists the
-// dead letters, or looks at this one, reads it all the same, and all the others.
-func TestStore_ErrorsByHand(t *testing.T) {
+// A manually edited errors column does not break List or Load.
+func TestStore_ErrorsEditedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -36,10 +35,9 @@ func TestStore_ErrorsByHand(t *testing.T) {
 	}
 }
 
-// Somebody has set the sums of dead letters to all that a column can hold. One more
-// copy, and one more failure, are noted all the same: a message whose letter cannot
-// be written would be tried for ever.
-func TestStore_SumsByHand(t *testing.T) {
+// Counters at their maximum do not overflow. A message whose letter cannot be
+// written would be retried forever.
+func TestStore_CountersSaturate(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -54,9 +52,9 @@ func TestStore_SumsByHand(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, counted)
 		for _, one := range []int64{id, mismatch} {
-			noted, err := b.store.Fail(t.Context(), tx, one, dlq.Failure{Reason: dlq.Exhausted, Attempts: 8})
+			recorded, err := b.store.Fail(t.Context(), tx, one, dlq.Failure{Reason: dlq.Exhausted, Attempts: 8})
 			require.NoError(t, err)
-			require.True(t, noted)
+			require.True(t, recorded)
 		}
 	})
 	for _, one := range []int64{id, mismatch} {
@@ -66,9 +64,9 @@ func TestStore_SumsByHand(t *testing.T) {
 	}
 }
 
-// Somebody has closed letters by hand, and said nothing of when. They are kept from
-// when a purge has seen them for as long as all others, and not for ever.
-func TestStore_PurgeClosedByHand(t *testing.T) {
+// For a letter closed manually without a time, retention starts when a purge
+// first scans it.
+func TestStore_PurgeClosedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -82,7 +80,7 @@ func TestStore_PurgeClosedByHand(t *testing.T) {
 	done, err := b.store.Purge(t.Context(), b.pool, cfg)
 	require.NoError(t, err)
 	require.Equal(t, dlq.Purged{Deleted: 1}, done)
-	require.Equal(t, []string{"whole", "whole", "whole", "whole", "whole", "gone"}, b.fates(t, ids...))
+	require.Equal(t, []string{"whole", "whole", "whole", "whole", "whole", "gone"}, b.purgeStates(t, ids...))
 
 	for _, later := range []struct {
 		days int
@@ -94,13 +92,13 @@ func TestStore_PurgeClosedByHand(t *testing.T) {
 		b.exec(t, `UPDATE semel.dead_letters SET resolved_at = resolved_at - make_interval(days => $1)`, later.days)
 		_, err = b.store.Purge(t.Context(), b.pool, cfg)
 		require.NoError(t, err)
-		require.Equal(t, later.want, b.fates(t, ids[:5]...), later.days)
+		require.Equal(t, later.want, b.purgeStates(t, ids[:5]...), later.days)
 	}
 }
 
-// Somebody has marked a letter as redacted with a time that is none. It has no payload
-// all the same, which must not be taken for an empty one.
-func TestStore_RedactedByHand(t *testing.T) {
+// A letter with an infinite or extreme redacted_at counts as redacted. Its
+// missing payload must not be mistaken for an empty one.
+func TestStore_RedactedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

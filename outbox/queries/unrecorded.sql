@@ -1,4 +1,4 @@
--- The events that are still to be noted.
+-- Returns the given events that are not marked as published.
 -- Locks: nothing. Index: outbox_pkey.
 SELECT o.id
 FROM semel.outbox AS o

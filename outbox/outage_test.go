@@ -1,0 +1,160 @@
+package outbox_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/outbox"
+)
+
+// Case O6: the broker stalls or reports an outage. A relay that publishes
+// inside its read transaction holds locks and spends attempts meanwhile
+// (MassTransit#4299; sentry#67045). This relay does neither, and no event is
+// lost or reordered.
+func TestRelay_Outage(t *testing.T) {
+	t.Parallel()
+
+	answers := map[string]func(context.Context) error{
+		"Unavailable": func(context.Context) error { return handler.Unavailable(errNo) },
+		"Silent": func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		},
+	}
+	for name, answer := range answers {
+		for _, ordered := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s/ordered=%t", name, ordered), func(t *testing.T) {
+				t.Parallel()
+
+				b := setup(t)
+				var unavailable atomic.Bool
+				unavailable.Store(true)
+				p := &recorder{ordered: ordered, answer: func(ctx context.Context, _ *handler.Message) error {
+					if unavailable.Load() {
+						return answer(ctx)
+					}
+					return nil
+				}}
+				var events []outbox.Event
+				for v := range int64(10) {
+					for a := range 30 {
+						events = append(events, order(fmt.Sprint(a), v+1))
+					}
+				}
+				b.write(t, events...)
+				cfg := quick()
+				cfg.AttemptTimeout = 50 * time.Millisecond
+				log := &logBuffer{}
+				cfg.Logger = log.logger()
+				relay := b.relay(t, p, cfg)
+
+				require.Eventually(t, func() bool { return relay.Stats().Outages >= 5 }, deadline, 10*time.Millisecond)
+				require.Eventually(t, func() bool { return strings.Contains(log.String(), "circuit breaker open") }, deadline, 10*time.Millisecond)
+				require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM pg_stat_activity WHERE state LIKE 'idle in transaction%' AND query LIKE '%' || $1 || '%'`, b.Schema), "no transaction is open")
+				unavailable.Store(false)
+
+				b.awaitPublished(t, 300)
+				requireOrder(t, p.messages(), 300)
+				require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`), "no attempt is spent")
+				require.Contains(t, log.String(), "relay publishes again")
+				require.Equal(t, 1, strings.Count(log.String(), "circuit breaker open"), "once for an outage")
+			})
+		}
+	}
+}
+
+// During a partial outage, the affected events wait without spending attempts.
+// Other events continue.
+func TestRelay_PartialOutage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var unavailable atomic.Bool
+	unavailable.Store(true)
+	p := &recorder{ordered: true, answer: refusing("far", &unavailable, handler.Unavailable(errNo))}
+	b.relay(t, p, quick())
+	b.write(t, order("near", 1), order("far", 1), order("near", 2), order("far", 2))
+
+	b.awaitStates(t, "near", "published published")
+	b.write(t, order("near", 3))
+	b.awaitStates(t, "near", "published published published")
+	unavailable.Store(false)
+	b.awaitStates(t, "far", "published published")
+	requireOrder(t, p.messages(), 5)
+	require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`))
+}
+
+// A rotated secret or a missing topic must not fill the quarantine. After a few
+// events the topic pauses, and other topics continue.
+func TestRelay_ManyPermanents(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var refused atomic.Bool
+	refused.Store(true)
+	p := &recorder{ordered: true, answer: func(_ context.Context, m *handler.Message) error {
+		if refused.Load() && m.Origin.Topic == "order" {
+			return handler.Permanent(errNo)
+		}
+		return nil
+	}}
+	var events []outbox.Event
+	for i := range 200 {
+		events = append(events, order(fmt.Sprint(i), 1))
+	}
+	other := outbox.Event{AggregateType: "invoice", AggregateID: "1", Type: "InvoiceSent", Version: 1}
+	b.write(t, append(events, other)...)
+	cfg := quick()
+	cfg.Batch = 7
+	relay := b.relay(t, p, cfg)
+
+	require.Eventually(t, func() bool { return relay.Stats().Kinds["invoice"].Sent == 1 }, deadline, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return relay.Stats().Outages >= 5 }, deadline, 10*time.Millisecond)
+	quarantined := query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE quarantined_at IS NOT NULL`)
+	require.GreaterOrEqual(t, quarantined, 10)
+	require.Less(t, quarantined, 20)
+
+	refused.Store(false)
+	b.awaitPublished(t, 201-quarantined)
+}
+
+// behindFailed permanently rejects the first event of each aggregate and
+// reports an outage for its successors.
+type behindFailed struct{}
+
+func (behindFailed) KeepsOrder() bool { return true }
+
+func (behindFailed) Publish(_ context.Context, msgs []*handler.Message) []error {
+	errs := make([]error, len(msgs))
+	for i, m := range msgs {
+		if errs[i] = handler.Unavailable(errNo); m.Version == 1 {
+			errs[i] = handler.Permanent(errNo)
+		}
+	}
+	return errs
+}
+
+// Errors for the successors of a rejected event do not count as an outage.
+func TestRelay_BehindARefusedEvent(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for i := range 5 {
+		b.write(t, order(fmt.Sprint(i), 1), order(fmt.Sprint(i), 2))
+	}
+	log := &logBuffer{}
+	cfg := quick()
+	cfg.Batch, cfg.Logger = 2, log.logger()
+	relay := b.relay(t, behindFailed{}, cfg)
+
+	require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Quarantined == 5 }, deadline, tick)
+	require.Zero(t, relay.Stats().Outages)
+	require.NotContains(t, log.String(), "circuit breaker open")
+}
