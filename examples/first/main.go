@@ -1,5 +1,5 @@
-// First is a consumer in one file. It is given one message twice and handles
-// it once. The README says what it needs.
+// First is a consumer in one file. It receives one message twice and handles it
+// once. See docs/start.md for the setup.
 package main
 
 import (

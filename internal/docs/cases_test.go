@@ -1,12 +1,14 @@
 package docs_test
 
 import (
-	"flag"
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,108 +18,73 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write docs/cases.md anew from the comments of the tests")
-
 var (
-	caseMark = regexp.MustCompile(`Cases? ([A-Z]\d+(?:(?:, | and )[A-Z]\d+)*)[:,]?\s+`)
+	caseMark = regexp.MustCompile(`Cases? [A-Z]\d+(?:(?:, | and )[A-Z]\d+)*[:,]? `)
 	caseID   = regexp.MustCompile(`[A-Z]\d+`)
 )
 
-const casesHead = `# Cases
+const (
+	casesPage = "docs/cases.md"
+	casesHead = "# Cases\n\nTo read a case, find its tests: `git grep -nw -A3 D4 -- '*_test.go'`.\n" +
+		"`go test ./internal/docs -run TestCases -update` generates this page.\n\n| Package | Cases |\n|---|---|\n"
+)
 
-How others failed, and the test that would fail if we did the same. The stories are the comments of the tests; after a change of one,
-` + "`go test ./internal/docs -update`" + ` writes this page anew.
-
-| case | story | test |
-|---|---|---|
-`
-
-// docs/cases.md has a row for each case that a test names, and no other.
 func TestCases(t *testing.T) {
 	t.Parallel()
 
-	var rows []string
-	for _, file := range goFiles(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
-		rows = append(rows, casesOf(t, file)...)
+	byPackage := map[string][]string{}
+	var all []string
+	for _, file := range goFiles(t, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {
+		for _, id := range casesOf(t, file) {
+			byPackage[path.Dir(file)] = append(byPackage[path.Dir(file)], id)
+			all = append(all, id)
+		}
 	}
-	slices.Sort(rows)
-	require.NotEmpty(t, rows)
-	page := casesHead
-	for _, row := range rows {
-		_, row, _ = strings.Cut(row, "\x00")
-		page += row + "\n"
-	}
-	if *update {
-		require.NoError(t, os.WriteFile(filepath.Join(root, "docs/cases.md"), []byte(page), 0o644))
-	}
-	require.Equal(t, page, read(t, "docs/cases.md"), "run: go test ./internal/docs -update")
-}
 
-// Every fault found in real use has a named test. Regenerating docs/cases.md would
-// hide the loss of one.
-func TestCases_EveryFaultHasATest(t *testing.T) {
-	t.Parallel()
-
-	var rows []string
-	for _, file := range goFiles(t, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
-		rows = append(rows, casesOf(t, file)...)
-	}
-	table := strings.Join(rows, "\n")
-	var missing []string
+	// Series A and B are faults from real use. Regenerating the page must not
+	// hide the loss of their tests.
 	for series, last := range map[string]int{"A": 16, "B": 20} {
 		for n := 1; n <= last; n++ {
-			if id := fmt.Sprint(series, n); !strings.Contains(table, "\x00| "+id+" |") {
-				missing = append(missing, id)
-			}
+			require.Contains(t, all, fmt.Sprint(series, n), "no test comment names this case")
 		}
 	}
-	require.Empty(t, missing, "no test comment names these cases")
+
+	page := []byte(casesHead)
+	for _, dir := range slices.Sorted(maps.Keys(byPackage)) {
+		ids := byPackage[dir]
+		slices.SortFunc(ids, func(a, b string) int {
+			return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+		})
+		page = fmt.Appendf(page, "| `%s` | `%s` |\n", dir, strings.Join(slices.Compact(ids), " "))
+	}
+	if *update {
+		require.NoError(t, os.WriteFile(filepath.Join(root, casesPage), page, 0o644))
+	}
+	require.Equal(t, string(page), read(t, casesPage), "run: go test ./internal/docs -run TestCases -update")
 }
 
-// casesOf returns the rows of a file, each behind what it is sorted by.
+// casesOf returns the cases that the comments of a file name.
 func casesOf(t *testing.T, file string) []string {
 	t.Helper()
-	fset := token.NewFileSet()
-	parsed, err := parser.ParseFile(fset, filepath.Join(root, file), nil, parser.ParseComments)
+	positions := token.NewFileSet()
+	parsed, err := parser.ParseFile(positions, file, read(t, file), parser.ParseComments|parser.SkipObjectResolution)
 	require.NoError(t, err)
-	var rows []string
+	var ids []string
 	for _, comment := range parsed.Comments {
-		text := strings.Join(strings.Fields(comment.Text()), " ") + " "
-		marks := caseMark.FindAllStringSubmatchIndex(text, -1)
-		if len(marks) == 0 {
-			continue
-		}
-		test := testAt(parsed, comment)
-		if test == "" {
-			t.Errorf("%s: a case stands outside of a test: %s", fset.Position(comment.Pos()), text)
-			continue
-		}
-		for i, mark := range marks {
-			end := len(text)
-			if i+1 < len(marks) {
-				end = marks[i+1][0]
-			}
-			story := strings.TrimSpace(text[mark[1]:end])
-			story = strings.ReplaceAll(strings.ToUpper(story[:1])+story[1:], "|", `\|`)
-			for _, id := range caseID.FindAllString(text[mark[2]:mark[3]], -1) {
-				order := fmt.Sprintf("%s%03s %s %s", id[:1], id[1:], file, test)
-				rows = append(rows, fmt.Sprintf("%s\x00| %s | %s | [%s](../%s) |", order, id, story, test, file))
-			}
+		for _, mark := range caseMark.FindAllString(strings.Join(strings.Fields(comment.Text()), " ")+" ", -1) {
+			require.True(t, belongsToTest(parsed, comment), "%s: a case is named outside a test", positions.Position(comment.Pos()))
+			ids = append(ids, caseID.FindAllString(mark, -1)...)
 		}
 	}
-	return rows
+	return ids
 }
 
-// testAt returns the test that a comment stands above or in.
-func testAt(file *ast.File, comment *ast.CommentGroup) string {
-	for _, decl := range file.Decls {
+func belongsToTest(file *ast.File, comment *ast.CommentGroup) bool {
+	return slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
 		f, ok := decl.(*ast.FuncDecl)
 		if !ok || !strings.HasPrefix(f.Name.Name, "Test") && !strings.HasPrefix(f.Name.Name, "Fuzz") {
-			continue
+			return false
 		}
-		if f.Doc == comment || f.Pos() <= comment.Pos() && comment.End() <= f.End() {
-			return f.Name.Name
-		}
-	}
-	return ""
+		return f.Doc == comment || f.Pos() <= comment.Pos() && comment.End() <= f.End()
+	})
 }

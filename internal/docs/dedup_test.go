@@ -12,9 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Who wants only the primitive compiles the primitive: a module outside of this
-// one that imports dedup gets no broker client, no net/http and nothing but
-// pgx and four packages of ours. The README says how many.
+// A module that imports only dedup compiles no broker client and no net/http.
 func TestDedup_CompilesLittle(t *testing.T) {
 	t.Parallel()
 
@@ -43,6 +41,6 @@ func TestDedup_CompilesLittle(t *testing.T) {
 	require.ElementsMatch(t,
 		append([]string{"example.com/shop", ours + "dedup", ours + "internal/heapwalk", ours + "internal/pgscan", ours + "internal/purgeable", ours + "internal/sqlfiles", ours + "internal/sqlstate", ours + "handler", ours + "schema"}, pgx...),
 		list(foreign, "."))
-	require.Contains(t, strings.Join(strings.Fields(read(t, "README.md")), " "),
-		fmt.Sprintf("Outside the standard library that compiles %d packages: pgx with what it needs (%d), `dedup` with five helpers, `handler` and `schema`.", len(pgx)+8, len(pgx)))
+	require.Contains(t, strings.Join(strings.Fields(read(t, "docs/start.md")), " "),
+		fmt.Sprintf("`dedup` compiles %d packages outside the standard library, %d of them for pgx.", len(pgx)+8, len(pgx)))
 }

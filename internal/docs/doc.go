@@ -1,4 +1,3 @@
-// Package docs holds no code but tests of what the documents say: the README
-// and what stands in docs. A snippet that does not compile, a command that does
-// not exist, a case or a failure without its test fail here.
+// Package docs has only tests. They check the README and the pages under docs
+// against the code: snippets, commands, log texts, tables, links and sizes.
 package docs

@@ -15,8 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Examples are run and their output is compared. These few are only compiled:
-// they need a broker that no test can start in its process.
+// Every example has an output, except those that need a RabbitMQ server.
 func TestExamples_HaveOutput(t *testing.T) {
 	t.Parallel()
 
@@ -42,8 +41,7 @@ func TestExamples_HaveOutput(t *testing.T) {
 	}, compiled)
 }
 
-// An example cannot skip itself: where no database is named, TestMain leaves it
-// out. So it is in every package whose examples open one.
+// An example cannot skip itself, so TestMain must skip it if no database is set.
 func TestExamples_SkippedWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -70,7 +68,8 @@ func TestExamples_SkippedWithoutDatabase(t *testing.T) {
 	for _, args := range [][]string{nil, {"-skip", "^TestNone"}} {
 		out, err := output("", args...)
 		require.NoError(t, err, out)
-		require.Contains(t, out, "SKIPPED, PROVES NOTHING: all examples, for DATABASE_URL is not set")
+		require.Contains(t, out, "SKIPPED, PROVES NOTHING: all examples")
+		require.Contains(t, out, "DATABASE_URL is not set")
 		require.NotContains(t, out, "=== RUN")
 	}
 	out, err := output("required")

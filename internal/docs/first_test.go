@@ -17,9 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What the README says under Start, in a database of its own: semel migrate up,
-// a table, the first program.
-func TestReadme_FirstProgram(t *testing.T) {
+func TestStart_FirstProgram(t *testing.T) {
 	t.Parallel()
 
 	database := newDatabase(t)
@@ -30,17 +28,17 @@ func TestReadme_FirstProgram(t *testing.T) {
 	}
 
 	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", run("go", "run", "./cmd/semel", "migrate", "up"))
-	createTable(t, database, read(t, "README.md"))
+	createTable(t, database, read(t, "docs/start.md"))
 	require.Equal(t, "processed\nduplicate\n", run("go", "run", "-C", "examples", "./first"))
-	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "the second time nothing is new")
+	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "second run")
 	require.Equal(t, "no dead letters\n", run("go", "run", "./cmd/semel", "dlq", "list"))
 }
 
-// createTable runs what the README gives to psql.
-func createTable(t *testing.T, database, readme string) {
+// createTable runs the first psql command of the page.
+func createTable(t *testing.T, database, page string) {
 	t.Helper()
-	_, command, found := strings.Cut(readme, "psql \"$DATABASE_URL\" -c '")
-	require.True(t, found, "README.md gives nothing to psql")
+	_, command, found := strings.Cut(page, "psql \"$DATABASE_URL\" -c '")
+	require.True(t, found, "the page has no psql command")
 	sql, _, _ := strings.Cut(command, "'\n")
 	conn, err := pgx.Connect(t.Context(), database)
 	require.NoError(t, err)
@@ -49,13 +47,13 @@ func createTable(t *testing.T, database, readme string) {
 	require.NoError(t, conn.Close(t.Context()))
 }
 
-// newDatabase makes a database beside the test database and drops it at the
-// end: the first program uses the default schema, which is nobody's alone.
+// newDatabase creates a temporary database and returns its URL. The documented
+// commands use the default schema, so tests cannot share a database.
 func newDatabase(t *testing.T) string {
 	t.Helper()
 	base, err := url.Parse(services.Postgres(t))
 	if err != nil || !strings.HasPrefix(base.Scheme, "postgres") {
-		t.Skip("SKIPPED, PROVES NOTHING: DATABASE_URL is no URL, so no other database can be put into it")
+		t.Skip("SKIPPED, PROVES NOTHING: DATABASE_URL is not in URL form")
 	}
 	admin, err := pgx.Connect(t.Context(), base.String())
 	require.NoError(t, err)

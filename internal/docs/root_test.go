@@ -1,9 +1,11 @@
 package docs_test
 
 import (
+	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,8 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// root is where the repository begins, seen from here.
+// root is the path of the repository from this package.
 const root = "../.."
+
+var update = flag.Bool("update", false, "regenerate docs/cases.md and the outputs in testdata")
 
 func read(t *testing.T, path string) string {
 	t.Helper()
@@ -21,9 +25,19 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// goFiles returns the Go files of the repository that match, by their path from
-// its root.
+// documents returns the Markdown files in the root and directly under docs.
+func documents(t *testing.T) []string {
+	t.Helper()
+	return files(t, regexp.MustCompile(`^(docs/)?[^/]+\.md$`).MatchString)
+}
+
 func goFiles(t *testing.T, match func(path string) bool) []string {
+	t.Helper()
+	return files(t, func(path string) bool { return strings.HasSuffix(path, ".go") && match(path) })
+}
+
+// files returns the matching paths, sorted and relative to root.
+func files(t *testing.T, match func(path string) bool) []string {
 	t.Helper()
 	var found []string
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -34,7 +48,7 @@ func goFiles(t *testing.T, match func(path string) bool) []string {
 			return filepath.SkipDir
 		}
 		rel, err := filepath.Rel(root, path)
-		if err == nil && !d.IsDir() && strings.HasSuffix(rel, ".go") && match(filepath.ToSlash(rel)) {
+		if err == nil && !d.IsDir() && match(filepath.ToSlash(rel)) {
 			found = append(found, filepath.ToSlash(rel))
 		}
 		return err

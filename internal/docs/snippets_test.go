@@ -2,39 +2,26 @@ package docs_test
 
 import (
 	"path"
-	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
-var fences = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
-
-// blocks returns the fenced blocks of a document that are of one language.
-func blocks(text, language string) []string {
-	var found []string
-	for _, m := range fences.FindAllStringSubmatch(text, -1) {
-		if m[1] == language {
-			found = append(found, m[2])
-		}
-	}
-	return found
-}
-
-// Every Go snippet of the README stands in an example that the compiler sees.
-func TestReadme_SnippetsAreExamples(t *testing.T) {
+// Every Go snippet is part of a compiled example, apart from its comments.
+func TestSnippets_AreExamples(t *testing.T) {
 	t.Parallel()
 
 	var examples strings.Builder
 	for _, file := range goFiles(t, isExample) {
-		examples.WriteString(unindented(read(t, file)) + "\n")
+		examples.WriteString(withoutComments(read(t, file)))
 	}
-	snippets := blocks(read(t, "README.md"), "go")
-	require.NotEmpty(t, snippets)
-	for _, snippet := range snippets {
-		if !strings.Contains(examples.String(), unindented(snippet)) {
-			t.Errorf("README.md: this snippet stands in no example_*_test.go and in no program under examples:\n%s", snippet)
+	for _, page := range documents(t) {
+		if page == "README.md" {
+			continue // TestReadme_Program runs its only snippet
+		}
+		for _, snippet := range blocks(read(t, page), "go") {
+			if !strings.Contains(examples.String(), withoutComments(snippet)) {
+				t.Errorf("%s: no example_*_test.go and no file under examples contains:\n%s", page, snippet)
+			}
 		}
 	}
 }
@@ -44,14 +31,16 @@ func isExample(file string) bool {
 	return strings.HasPrefix(file, "examples/") || strings.HasPrefix(name, "example_") && strings.HasSuffix(name, "_test.go")
 }
 
-// unindented is text without indentation and empty lines, each line between
-// line ends so that only whole lines match.
-func unindented(text string) string {
-	out := "\n"
-	for line := range strings.Lines(text) {
+// withoutComments also removes indentation and empty lines. The result starts
+// and ends with a newline, so that only whole lines match.
+func withoutComments(source string) string {
+	var out strings.Builder
+	out.WriteString("\n")
+	for line := range strings.Lines(source) {
+		line, _, _ = strings.Cut(" "+strings.TrimSpace(line), " //")
 		if line = strings.TrimSpace(line); line != "" {
-			out += line + "\n"
+			out.WriteString(line + "\n")
 		}
 	}
-	return out
+	return out.String()
 }

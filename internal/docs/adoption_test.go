@@ -12,16 +12,15 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What the README says about a service that exists, in a database of its own:
-// in with the ids that were handled before, and out again without a trace.
-func TestReadme_InAndOut(t *testing.T) {
+// The documented steps import handled ids, and later remove only Semel's schema.
+func TestStart_AddAndRemove(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	database := newDatabase(t)
 	conn, err := pgx.Connect(t.Context(), database)
 	require.NoError(t, err)
-	defer conn.Close(t.Context()) //nolint:errcheck // nothing hangs on it
+	defer conn.Close(t.Context()) //nolint:errcheck // the database is dropped next
 	do := func(sql string) {
 		t.Helper()
 		_, err := conn.Exec(t.Context(), sql)
@@ -38,12 +37,13 @@ func TestReadme_InAndOut(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	section := part(t, read(t, "README.md"), "\n## In a service that exists\n", "\n## ")
-	imports, commands := blocks(section, "sql"), blocks(section, "sh")
+	page := read(t, "docs/start.md")
+	imports := blocks(section(t, page, "Adding Semel to a service"), "sql")
+	commands := blocks(section(t, page, "Removing Semel"), "sh")
 	require.Len(t, imports, 1)
-	require.Len(t, commands, 2)
+	require.Len(t, commands, 1)
 
-	// The service as it was: its table of ids, one a UUID.
+	// Text ids and UUIDs are stored differently, so import one of each.
 	do(`CREATE TABLE handled_events (event_id text PRIMARY KEY)`)
 	do(`INSERT INTO handled_events VALUES ('evt_1'), ('0191e2a0-0000-7abc-8000-0123456789ab')`)
 	do(`CREATE TABLE shipments (order_id bigint NOT NULL)`)
@@ -54,7 +54,7 @@ func TestReadme_InAndOut(t *testing.T) {
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "evt_1 was handled before")
 	require.Zero(t, count(`SELECT count(*) FROM shipments`))
 
-	for line := range strings.Lines(commands[1]) {
+	for line := range strings.Lines(commands[0]) {
 		line, _, _ = strings.Cut(strings.TrimSpace(line), " #")
 		if sql, ok := strings.CutPrefix(line, `psql "$DATABASE_URL" -c '`); ok {
 			do(strings.TrimSuffix(sql, "'"))
@@ -64,7 +64,7 @@ func TestReadme_InAndOut(t *testing.T) {
 		require.Equal(t, "semel", args[0], line)
 		out, err := command(t, database, "go", append([]string{"run", "./cmd/semel"}, args[1:]...)...).CombinedOutput()
 		if strings.Contains(line, "down") && !strings.Contains(line, "-yes") {
-			require.Error(t, err, "%s must only say what it would do", line)
+			require.Error(t, err, "%s must be a dry run", line)
 			require.Contains(t, string(out), "drops, with all rows")
 			continue
 		}
@@ -74,20 +74,11 @@ func TestReadme_InAndOut(t *testing.T) {
 	require.Equal(t, 2, count(`SELECT count(*) FROM handled_events`))
 }
 
-// command is a command in the root of the repository, with DATABASE_URL set.
+// command returns a command that runs in root, with DATABASE_URL set.
 func command(t *testing.T, database, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = root
 	cmd.Env = append(os.Environ(), "DATABASE_URL="+database)
 	return cmd
-}
-
-// part returns what stands in text between begin and the next end.
-func part(t *testing.T, text, begin, end string) string {
-	t.Helper()
-	_, rest, found := strings.Cut(text, begin)
-	require.True(t, found, "there is no %q", begin)
-	rest, _, _ = strings.Cut(rest, end)
-	return rest
 }

@@ -17,17 +17,16 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// What docs/scaling.md says of lost commits. The database is as it was when half of
-// the messages were handled, and the broker has them all acknowledged. When it is
-// set back, those that were lost are handled and the others are duplicates; events
-// whose mark was lost are published again, under their ids.
+// Checks the section "Failover" of docs/guarantees.md. After a restore and a rewind,
+// lost messages are handled and the others are duplicates. Events are published
+// again under the same ids.
 func TestLostCommits(t *testing.T) {
 	t.Parallel()
 
 	database := newDatabase(t)
-	p := newPatient(t, database)
-	p.exec(t, `CREATE TABLE effects (id text NOT NULL)`)
-	p.writes(t, "1", "2")
+	b := setup(t, database)
+	b.exec(t, `CREATE TABLE effects (id text NOT NULL)`)
+	b.writeEvents(t, "1", "2")
 	messages := make([]*handler.Message, 10)
 	for i := range messages {
 		messages[i] = &handler.Message{ID: fmt.Sprintf("evt_%d", i), Payload: []byte("{}")}
@@ -45,29 +44,29 @@ func TestLostCommits(t *testing.T) {
 		}
 		return outcomes
 	}
-	handle(p.pool, messages[:5])
-	p.pool.Close()
-	restored := copied(t, database)
-	lost := newPatient(t, database)
+	handle(b.pool, messages[:5])
+	b.pool.Close()
+	restored := copyDatabase(t, database)
+	lost := setup(t, database)
 	handle(lost.pool, messages[5:])
 	before := published(t, lost, 2)
 	lost.pool.Close()
 
-	p = newPatient(t, restored)
-	outcomes := handle(p.pool, messages)
+	b = setup(t, restored)
+	outcomes := handle(b.pool, messages)
 
 	require.Equal(t, []handler.Outcome{
 		handler.Duplicate, handler.Duplicate, handler.Duplicate, handler.Duplicate, handler.Duplicate,
 		handler.Processed, handler.Processed, handler.Processed, handler.Processed, handler.Processed,
 	}, outcomes)
 	var effects, distinct int
-	require.NoError(t, p.pool.QueryRow(t.Context(), `SELECT count(*), count(DISTINCT id) FROM effects`).Scan(&effects, &distinct))
+	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT count(*), count(DISTINCT id) FROM effects`).Scan(&effects, &distinct))
 	require.Equal(t, []int{10, 10}, []int{effects, distinct})
-	require.ElementsMatch(t, before, published(t, p, 2))
+	require.ElementsMatch(t, before, published(t, b, 2))
 }
 
-// copied makes another database of what is in one that nobody uses.
-func copied(t *testing.T, database string) string {
+// copyDatabase copies a database that has no open connections.
+func copyDatabase(t *testing.T, database string) string {
 	t.Helper()
 	from, err := url.Parse(database)
 	require.NoError(t, err)
@@ -89,10 +88,10 @@ func copied(t *testing.T, database string) string {
 }
 
 // published returns the ids of the n events that a relay publishes.
-func published(t *testing.T, p *patient, n int) (ids []string) {
+func published(t *testing.T, b *testBundle, n int) (ids []string) {
 	t.Helper()
 	sent := make(chan string, n)
-	relay, err := outbox.NewRelay(p.pool, answering(func(msg *handler.Message) error {
+	relay, err := outbox.NewRelay(b.pool, publisherFunc(func(msg *handler.Message) error {
 		sent <- msg.ID
 		return nil
 	}), outbox.RelayConfig{})
