@@ -68,7 +68,7 @@ func TestRun_Purges(t *testing.T) {
 				require.NoError(t, r.sink.Deliver(t.Context(), sources[i].delivery(message(id), nil)))
 			}
 		}
-		require.Eventually(t, func() bool { return log.has("old rows are purged", fmt.Sprintf("deleted=%d", old)) }, deadline, tick)
+		require.Eventually(t, func() bool { return log.has("purged old rows", fmt.Sprintf("deleted=%d", old)) }, deadline, tick)
 		for n := range 50 {
 			id := fmt.Sprintf("round-%d-%d", round, n)
 			require.Eventually(t, func() bool { return sources[0].answer(id) == "settled" && sources[1].answer(id) == "settled" }, deadline, tick)
@@ -84,7 +84,7 @@ func TestRun_Purges(t *testing.T) {
 	turn := b.turn(t)
 	run(2)
 	require.Equal(t, turn, b.turn(t), "a restart does not purge again")
-	require.Equal(t, 1, log.count("old rows are purged"), "only one process purges")
+	require.Equal(t, 1, log.count("purged old rows"), "only one process purges")
 	require.Zero(t, log.count("level=WARN"))
 	require.Equal(t, 10, b.count(t, `SELECT count(*) FROM processed WHERE consumer = 'shipping' AND message LIKE 'young-%'`))
 	require.Equal(t, 10, b.count(t, `SELECT count(*) FROM processed_messages WHERE consumer_id = consumer_id('billing')`), "another consumer's records are kept")
@@ -111,13 +111,13 @@ func TestRun_MayNotPurge(t *testing.T) {
 			r := start(t, b.purging(t, pool, time.Millisecond, log, inbox.Config{}), src)
 
 			require.Eventually(t, func() bool {
-				return log.has("level=WARN", "old rows are not purged, this role may not", "42501", "consumer=shipping")
+				return log.has("level=WARN", "purge not permitted", "42501", "consumer=shipping")
 			}, deadline, tick)
 			require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
 			require.Eventually(t, func() bool { return src.answer("evt_1") == "settled" }, deadline, tick)
 			require.Equal(t, 11, b.count(t, `SELECT count(*) FROM processed_messages`))
 			b.exec(t, `GRANT `+right+` TO `+role)
-			require.Eventually(t, func() bool { return log.has("old rows are purged", "deleted=10") }, deadline, tick)
+			require.Eventually(t, func() bool { return log.has("purged old rows", "deleted=10") }, deadline, tick)
 			r.stop()
 			require.NoError(t, r.wait(t))
 			require.Equal(t, 1, log.count("level=WARN"))

@@ -210,7 +210,7 @@ func TestRelay_KeyMissing(t *testing.T) {
 			require.Eventually(t, func() bool {
 				return query[int](t, b, `SELECT attempts FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`) >= 3
 			}, deadline, tick)
-			require.Equal(t, `decode payload stored under key id "k1": codec of stored payloads: there is no key "k1"`,
+			require.Equal(t, `decode payload stored under key id "k1": codec of stored payloads: unknown key "k1"`,
 				query[string](t, b, `SELECT last_error FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`))
 			require.Len(t, p.messages(), 2)
 
@@ -236,7 +236,7 @@ func TestRelay_NoCodec(t *testing.T) {
 
 	b.awaitStates(t, "plain", "published")
 	require.Eventually(t, func() bool {
-		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE last_error LIKE '%under key id "k1"%there is none here%'`) == 2
+		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE last_error LIKE '%under key id "k1"%no codec is configured%'`) == 2
 	}, deadline, tick)
 	require.Len(t, p.messages(), 1)
 	wrong.stop()

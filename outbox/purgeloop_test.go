@@ -114,12 +114,12 @@ func TestRelay_Purges(t *testing.T) {
 	}
 	b.write(t, order("new", 1))
 
-	require.Eventually(t, func() bool { return log.count("old rows are purged") > 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return log.count("purged old rows") > 0 }, deadline, tick)
 	b.awaitStates(t, "new", "published")
 	require.Equal(t, map[string]int{"published": 2, "quarantined": quarantined}, b.counts(t))
 	turn := b.turn(t)
 	require.True(t, turn.After(began))
-	require.Equal(t, 1, log.count("old rows are purged"), "only one relay purges")
+	require.Equal(t, 1, log.count("purged old rows"), "only one relay purges")
 	require.Equal(t, 1, log.count("deleted=200"))
 	for i, stop := range stops { // restart the relays
 		stop()
@@ -142,7 +142,7 @@ func TestRelay_PurgesAgain(t *testing.T) {
 	b.purging(t, b.NewPool(t, 6), 100*time.Millisecond, outbox.RelayConfig{}, log)
 	for round := 1; round <= 3; round++ {
 		b.fill(t, 10)
-		require.Eventually(t, func() bool { return b.old(t) == 0 && log.count("old rows are purged") >= round }, deadline, tick)
+		require.Eventually(t, func() bool { return b.old(t) == 0 && log.count("purged old rows") >= round }, deadline, tick)
 	}
 }
 
@@ -170,15 +170,15 @@ func TestRelay_MayNotPurge(t *testing.T) {
 	b.awaitPublished(t, 1) // it has started, with all rights
 	b.exec(t, `REVOKE DELETE ON semel.outbox FROM `+pool.Config().ConnConfig.User)
 
-	require.Eventually(t, func() bool { return log.count("old rows are not purged, this role may not") == 1 }, deadline, tick)
+	require.Eventually(t, func() bool { return log.count("purge not permitted") == 1 }, deadline, tick)
 	for range 3 { // retries are not logged
 		turn := b.turn(t)
 		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
 	}
-	require.Equal(t, 1, log.count("may not"))
+	require.Equal(t, 1, log.count("not permitted"))
 	b.fill(t, 10)
 	b.exec(t, `GRANT DELETE ON semel.outbox TO `+pool.Config().ConnConfig.User)
-	require.Eventually(t, func() bool { return log.count("old rows are purged") == 1 }, deadline, tick)
+	require.Eventually(t, func() bool { return log.count("purged old rows") == 1 }, deadline, tick)
 }
 
 func TestRelay_KeepsForever(t *testing.T) {
@@ -257,7 +257,7 @@ func TestRelay_Archives(t *testing.T) {
 		turn := b.turn(t)
 		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
 	}
-	require.Equal(t, 1, log.count("old rows could not be purged"))
+	require.Equal(t, 1, log.count("purge failed: retrying later"))
 	require.Equal(t, old, b.old(t))
 
 	require.NoError(t, os.Mkdir(dir, 0o750))

@@ -8,14 +8,14 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Two kills of a provider's client at each point of the ledger of calls, while the
-// provider times out behind its work, resets connections, answers twice, and dies.
-// It knows idempotency keys for a quarter of the messages; for the others it makes an
-// invoice with each call. CHAOS_KILLS, CHAOS_POINT and CHAOS_PLANT narrow it and plant
-// a bug, as in TestChaos.
+// A provider client is killed twice at each point of a call. Meanwhile the
+// provider times out after its work, resets connections, responds twice, and
+// crashes. Only some messages use idempotency keys. For the others, each call
+// creates an invoice. CHAOS_KILLS, CHAOS_POINT and CHAOS_PLANT work as in
+// TestChaos.
 func TestChaos_Calls(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	prove(t, campaign.Config{Brokers: []wire.Broker{wire.Calls}}, wire.CallPoints())
+	runCampaign(t, campaign.Config{Brokers: []wire.Broker{wire.Calls}}, wire.CallPoints())
 }

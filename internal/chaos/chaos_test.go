@@ -16,9 +16,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// Two kills at each point on each broker. CHAOS_KILLS, CHAOS_POINT,
-// CHAOS_BROKER and CHAOS_PLANT narrow it and plant a bug, for the proof that
-// it would be seen (internal/plants).
+// Consumers are killed twice at each point on each broker. CHAOS_KILLS,
+// CHAOS_POINT and CHAOS_BROKER narrow the run. CHAOS_PLANT injects a bug (see
+// internal/plants).
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -35,12 +35,12 @@ func TestChaos(t *testing.T) {
 			services.RabbitMQ(t)
 		}
 	}
-	prove(t, config, wire.Points())
+	runCampaign(t, config, wire.Points())
 }
 
-// prove runs a campaign of two kills a group, or as the variables say, and requires
-// that the promise was kept.
-func prove(t *testing.T, config campaign.Config, points []wire.Point) {
+// runCampaign runs a campaign, by default with two kills per group, and
+// requires that it passes.
+func runCampaign(t *testing.T, config campaign.Config, points []wire.Point) {
 	t.Helper()
 	services.Postgres(t)
 	config.Plant, config.Progress = os.Getenv("CHAOS_PLANT"), t.Output()

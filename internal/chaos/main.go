@@ -1,6 +1,6 @@
-// Command chaos proves that no message is lost, doubled or reordered when
-// consumers are killed, no call to a provider when its clients are, no event when
-// purges that archive are, and none when relays are: see package campaign.
+// Command chaos kills consumers, provider clients, archiving purges and relays.
+// It checks that no message, call or event is lost, doubled or reordered. See
+// package campaign.
 //
 //	go run ./internal/chaos -n 300
 //	go run ./internal/chaos -n 150 -broker calls
@@ -9,9 +9,9 @@
 //	go run ./internal/chaos -n 50 -plant no-claim -broker memory,kafka -point after-commit
 //	go run ./internal/chaos -n 0 -relay-events 100000 -broker rabbitmq
 //
-// It prints a line for each point and broker and a last one that sums up, for
-// consumers and then for relays, and ends with status 1 unless all of it is
-// well. A point or a plant that only the ones know leaves the others out.
+// It prints one line per point and broker and a summary, first for consumers
+// and then for relays. It exits with status 1 unless all campaigns pass. It
+// skips campaigns that the chosen point or plant does not apply to.
 package main
 
 import (
@@ -39,31 +39,31 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	proofs, err := configure(args, stderr)
+	campaigns, err := configure(args, stderr)
 	if err != nil {
 		return err
 	}
-	if err := proofs.chooseByPlant(ctx); err != nil {
+	if err := campaigns.chooseByPlant(ctx); err != nil {
 		return err
 	}
 	var errs []error
-	if proofs.consumers.Kills > 0 {
-		summary, err := campaign.Run(ctx, proofs.consumers)
+	if campaigns.consumers.Kills > 0 {
+		summary, err := campaign.Run(ctx, campaigns.consumers)
 		if err != nil {
 			return err
 		}
 		summary.Write(stdout)
 		errs = append(errs, summary.Err())
 	}
-	for _, point := range proofs.flaps {
-		result, err := campaign.RunFlapping(ctx, point, proofs.consumers.Plant)
+	for _, point := range campaigns.flaps {
+		result, err := campaign.RunFlapping(ctx, point, campaigns.consumers.Plant)
 		if err != nil {
 			return errors.Join(append(errs, err)...)
 		}
 		result.Write(stdout)
 		errs = append(errs, result.Failure())
 	}
-	for _, fleet := range proofs.relays {
+	for _, fleet := range campaigns.relays {
 		result, err := campaign.RunRelays(ctx, fleet)
 		if err != nil {
 			return errors.Join(append(errs, err)...)
@@ -74,26 +74,26 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return errors.Join(errs...)
 }
 
-// proofs is what is to be proved.
-type proofs struct {
-	consumers campaign.Config        // no kills: nothing
+// campaigns lists the campaigns to run.
+type campaigns struct {
+	consumers campaign.Config        // skipped if Kills is 0
 	relays    []campaign.FleetConfig // one for each broker
 	flaps     []wire.Point
 }
 
-func configure(args []string, stderr io.Writer) (p proofs, err error) {
+func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	var fleet campaign.FleetConfig
-	flags.IntVar(&p.consumers.Kills, "n", 300, "how many kills of consumers must count, over all points and brokers; 0 is no consumers")
+	flags.IntVar(&p.consumers.Kills, "n", 300, "total consumer kills over all points and brokers; 0 skips consumers")
 	flags.StringVar(&p.consumers.Old, "old", "", "build half of the consumers, callers and relays from this git revision; other campaigns are left out")
-	flags.IntVar(&fleet.Events, "relay-events", 100_000, "how many events are published while relays are killed; 0 is no relays")
-	flags.IntVar(&fleet.Kills, "relay-kills", 10, "how many kills of relays must count at each point")
-	flags.IntVar(&fleet.Relays, "relays", 16, "how many relays run at once, each a process")
+	flags.IntVar(&fleet.Events, "relay-events", 100_000, "events to publish while relays are killed; 0 skips relays")
+	flags.IntVar(&fleet.Kills, "relay-kills", 10, "relay kills per point")
+	flags.IntVar(&fleet.Relays, "relays", 16, "number of concurrent relay processes")
 	flags.StringVar(&p.consumers.Plant, "plant", "", "build the consumers, or the relays, with this planted bug")
-	points := flags.String("point", "", fmt.Sprintf("some of %v for consumers, %v for relays, %v for calls, %v for an archive, %v for pauses, comma-separated; empty is all", wire.Points(), wire.RelayPoints(), wire.CallPoints(), wire.ArchivePoints(), wire.FlapPoints()))
+	points := flags.String("point", "", fmt.Sprintf("any of %v for consumers, %v for relays, %v for calls, %v for an archive, %v for pauses, comma-separated; empty is all", wire.Points(), wire.RelayPoints(), wire.CallPoints(), wire.ArchivePoints(), wire.FlapPoints()))
 	allBrokers := append(wire.Brokers(), wire.Calls, wire.Archive)
-	brokers := flags.String("broker", "", fmt.Sprintf("some of %v, comma-separated; empty is all for consumers, and Kafka for relays", allBrokers))
+	brokers := flags.String("broker", "", fmt.Sprintf("any of %v, comma-separated; empty is all for consumers, and Kafka for relays", allBrokers))
 	if err := flags.Parse(args); err != nil {
 		return p, err
 	}
@@ -107,16 +107,16 @@ func configure(args []string, stderr io.Writer) (p proofs, err error) {
 	if err != nil {
 		return p, fmt.Errorf("-point: %w", err)
 	}
-	p.consumers.Points, fleet.Points = selected, only(selected, wire.RelayPoints())
+	p.consumers.Points, fleet.Points = selected, intersect(selected, wire.RelayPoints())
 	if p.consumers.Brokers, err = wire.Select(*brokers, allBrokers); err != nil {
 		return p, fmt.Errorf("-broker: %w", err)
 	}
 	// With a plant or without consumers, the flapping points run only if they are named.
 	if slices.Contains(p.consumers.Brokers, wire.RabbitMQ) && (*points != "" || p.consumers.Kills > 0 && p.consumers.Plant == "") {
-		p.flaps = only(selected, wire.FlapPoints())
+		p.flaps = intersect(selected, wire.FlapPoints())
 	}
 	if fleet.Old = p.consumers.Old; fleet.Old != "" {
-		p.consumers.Brokers = only(p.consumers.Brokers, append(wire.Brokers(), wire.Calls))
+		p.consumers.Brokers = intersect(p.consumers.Brokers, append(wire.Brokers(), wire.Calls))
 		p.flaps = nil
 	}
 	if len(p.consumers.Brokers) == 0 || p.consumers.Groups() == 0 {
@@ -125,7 +125,7 @@ func configure(args []string, stderr io.Writer) (p proofs, err error) {
 	p.consumers.Progress, fleet.Progress, fleet.Plant = stderr, stderr, p.consumers.Plant
 	relayBrokers := []wire.Broker{wire.Kafka}
 	if *brokers != "" {
-		relayBrokers = only(p.consumers.Brokers, []wire.Broker{wire.Kafka, wire.RabbitMQ})
+		relayBrokers = intersect(p.consumers.Brokers, []wire.Broker{wire.Kafka, wire.RabbitMQ})
 	}
 	for _, fleet.Broker = range relayBrokers {
 		if fleet.Events > 0 && len(fleet.Points) > 0 {
@@ -138,8 +138,8 @@ func configure(args []string, stderr io.Writer) (p proofs, err error) {
 	return p, nil
 }
 
-// chooseByPlant leaves out relays, or consumers, that know nothing of the plant.
-func (p *proofs) chooseByPlant(ctx context.Context) error {
+// chooseByPlant skips relays or consumers if the plant does not affect them.
+func (p *campaigns) chooseByPlant(ctx context.Context) error {
 	if p.consumers.Plant == "" {
 		return nil
 	}
@@ -155,7 +155,6 @@ func (p *proofs) chooseByPlant(ctx context.Context) error {
 	return nil
 }
 
-// only returns those of selected that are among known.
-func only[T comparable](selected, known []T) []T {
+func intersect[T comparable](selected, known []T) []T {
 	return slices.DeleteFunc(slices.Clone(selected), func(v T) bool { return !slices.Contains(known, v) })
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// What the program refuses, it refuses before it starts anything.
+// The program rejects invalid usage before it starts any work.
 func TestProgram_Refuses(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -21,21 +21,21 @@ func TestProgram_Refuses(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	named := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
+	serviceEnv := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
 	tests := []struct {
 		name string
 		args []string
 		env  []string
 		want []string
 	}{
-		{name: "Flag", args: []string{"-nope"}, env: named, want: []string{"-nope", "-broker"}},
-		{name: "NoKills", args: []string{"-n", "-1"}, env: named, want: []string{"-n is -1: it must not be negative"}},
-		{name: "Point", args: []string{"-point", "after-lunch"}, env: named, want: []string{`unknown name "after-lunch"`, "mid-drain"}},
-		{name: "Broker", args: []string{"-broker", "kafka,nats"}, env: named, want: []string{`unknown name "nats"`, "rabbitmq"}},
-		{name: "Plant", args: []string{"-plant", "no-such"}, env: named, want: []string{`plant "no-such"`, "no-claim"}},
-		{name: "NoRelays", args: []string{"-relays", "0"}, env: named, want: []string{"-relays 0: they must be positive"}},
+		{name: "Flag", args: []string{"-nope"}, env: serviceEnv, want: []string{"-nope", "-broker"}},
+		{name: "NoKills", args: []string{"-n", "-1"}, env: serviceEnv, want: []string{"-n is -1: it must not be negative"}},
+		{name: "Point", args: []string{"-point", "after-lunch"}, env: serviceEnv, want: []string{`unknown name "after-lunch"`, "mid-drain"}},
+		{name: "Broker", args: []string{"-broker", "kafka,nats"}, env: serviceEnv, want: []string{`unknown name "nats"`, "rabbitmq"}},
+		{name: "Plant", args: []string{"-plant", "no-such"}, env: serviceEnv, want: []string{`plant "no-such"`, "no-claim"}},
+		{name: "NoRelays", args: []string{"-relays", "0"}, env: serviceEnv, want: []string{"-relays 0: they must be positive"}},
 		{name: "NoServices", want: []string{"DATABASE_URL is not set", "KAFKA_BROKERS is not set", "AMQP_URL is not set"}},
-		{name: "NoBroker", args: []string{"-broker", "rabbitmq"}, env: named[:1], want: []string{"AMQP_URL is not set"}},
+		{name: "NoBroker", args: []string{"-broker", "rabbitmq"}, env: serviceEnv[:1], want: []string{"AMQP_URL is not set"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

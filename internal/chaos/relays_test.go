@@ -12,10 +12,13 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Two kills of a relay at each point, through Kafka. CHAOS_POINT, CHAOS_BROKER
-// and CHAOS_PLANT narrow it and plant a bug, as in TestChaos. Case O4: killed
-// between the broker's answer and the mark, it is published again under the
-// same id. Case O5, scaled down: make chaos has 16 relays and 100,000 events.
+// Relays are killed twice at each point, on Kafka. CHAOS_POINT, CHAOS_BROKER
+// and CHAOS_PLANT work as in TestChaos.
+//
+// Case O4: a relay is killed between the broker's confirmation and the mark.
+// The event is published again with the same id.
+//
+// Case O5, scaled down: make chaos has 16 relays and 100,000 events.
 func TestChaos_Relays(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

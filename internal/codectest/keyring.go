@@ -1,5 +1,5 @@
-// Package codectest helps to test what is stored with a codec: a codec whose keys
-// come and go, and a look for a text in all tables of a schema.
+// Package codectest helps to test encoded storage. It provides a codec with
+// removable keys, and a text search over all tables of a schema.
 package codectest
 
 import (
@@ -16,14 +16,14 @@ import (
 
 // Keyring is a codec with AES-GCM. It is safe for concurrent use.
 type Keyring struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	keys    map[string]cipher.AEAD
 	current string
 	err     error
-	asked   int
+	calls   int
 }
 
-// New returns a keyring with keys of these ids. The last one encodes.
+// New returns a keyring with one key for each id. Encode uses the last key.
 func New(ids ...string) *Keyring {
 	k := &Keyring{keys: make(map[string]cipher.AEAD)}
 	for _, id := range ids {
@@ -32,7 +32,7 @@ func New(ids ...string) *Keyring {
 	return k
 }
 
-// Add adds a key, which encodes from now on.
+// Add adds a key, which later calls to Encode use.
 func (k *Keyring) Add(id string) {
 	key := sha256.Sum256([]byte(id))
 	block, err := aes.NewCipher(key[:])
@@ -55,18 +55,18 @@ func (k *Keyring) Remove(id string) {
 	delete(k.keys, id)
 }
 
-// Fail has both directions fail with err, until it is nil.
+// Fail makes Encode and Decode return err. A nil err ends the failures.
 func (k *Keyring) Fail(err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.err = err
 }
 
-// Asked returns how often the keyring was asked for anything.
+// Asked returns the number of calls to Encode and Decode.
 func (k *Keyring) Asked() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.asked
+	return k.calls
 }
 
 // Encode implements [handler.Codec].
@@ -91,7 +91,7 @@ func (k *Keyring) Decode(_ context.Context, stored []byte, keyID string) ([]byte
 	}
 	n := aead.NonceSize()
 	if len(stored) < n {
-		return nil, handler.Permanent(fmt.Errorf("%d bytes are too few", len(stored)))
+		return nil, handler.Permanent(fmt.Errorf("ciphertext too short: %d bytes", len(stored)))
 	}
 	payload, err := aead.Open(nil, stored[:n], stored[n:], nil)
 	if err != nil {
@@ -103,12 +103,12 @@ func (k *Keyring) Decode(_ context.Context, stored []byte, keyID string) ([]byte
 func (k *Keyring) key(id string) (cipher.AEAD, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.asked++
+	k.calls++
 	switch {
 	case k.err != nil:
 		return nil, k.err
 	case k.keys[id] == nil:
-		return nil, fmt.Errorf("there is no key %q", id)
+		return nil, fmt.Errorf("unknown key %q", id)
 	}
 	return k.keys[id], nil
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TablesWith returns the tables of a schema that have text in some row, also in
-// its columns of bytes and in lists of those.
+// TablesWith returns the tables of a schema that contain text in any column,
+// including bytea columns and bytea arrays.
 func TablesWith(t *testing.T, pool *pgxpool.Pool, schema, text string) []string {
 	t.Helper()
 	rows, err := pool.Query(t.Context(), `SELECT tablename FROM pg_tables WHERE schemaname = $1 ORDER BY tablename`, schema)

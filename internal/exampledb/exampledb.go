@@ -1,6 +1,6 @@
-// Package exampledb gives an Example a database of its own. An Example uses the
-// default schema, as a service does, and that schema of the test database is
-// nobody's alone. Package pgtest cannot help it: an Example has no testing.TB.
+// Package exampledb gives an Example its own database. Examples use the default
+// schema, which is shared in the test database. They cannot use package pgtest,
+// because they have no testing.TB.
 //
 // A package with such examples calls services.SkipExamples in its TestMain.
 package exampledb
@@ -21,26 +21,26 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// timeout bounds each thing done here; it is generous to a busy machine.
+// timeout bounds each operation, with a margin for busy machines.
 const timeout = 3 * time.Minute
 
-// Open makes a database beside the one that DATABASE_URL names, and returns a
-// pool on it. It has Semel's tables and those of a shop: a table orders, in
-// which order 42 is NEW. done closes the pool and drops the database.
+// Open creates a database on the server that DATABASE_URL names, and returns a
+// pool for it. The database has Semel's tables and a table orders, in which
+// order 42 is NEW. done closes the pool and drops the database.
 //
-// An Example has nobody to return an error to, so here errors end the program.
+// An Example cannot return an error, so errors terminate the program.
 func Open() (pool *pgxpool.Pool, done func()) {
 	base := strings.TrimSpace(os.Getenv(services.PostgresVariable))
 	if base == "" {
-		log.Fatalf("open a database for an example: this run must skip nothing, but %s is not set", services.PostgresVariable)
+		log.Fatalf("open example database: services are required, but %s is not set", services.PostgresVariable)
 	}
 	name := pgx.Identifier{"semel_example_" + strings.ToLower(rand.Text()[:16])}
-	must(administer(base, "CREATE DATABASE "+name.Sanitize()+" ENCODING 'UTF8' TEMPLATE template0"))
+	must(execAdmin(base, "CREATE DATABASE "+name.Sanitize()+" ENCODING 'UTF8' TEMPLATE template0"))
 	done = func() {
 		if pool != nil {
 			pool.Close()
 		}
-		must(administer(base, "DROP DATABASE "+name.Sanitize()+" WITH (FORCE)"))
+		must(execAdmin(base, "DROP DATABASE "+name.Sanitize()+" WITH (FORCE)"))
 	}
 	pool, err := connect(base, name[0])
 	if err != nil {
@@ -59,19 +59,19 @@ func Status(pool *pgxpool.Pool, order int64) string {
 	return status
 }
 
-// Await returns when an order has a status.
+// Await blocks until the order has the given status.
 func Await(pool *pgxpool.Pool, order int64, status string) {
-	late := time.After(timeout)
+	deadline := time.After(timeout)
 	for Status(pool, order) != status {
 		select {
 		case <-time.After(10 * time.Millisecond):
-		case <-late:
+		case <-deadline:
 			must(fmt.Errorf("wait for order %d to be %s: it is %s after %s", order, status, Status(pool, order), timeout))
 		}
 	}
 }
 
-// connect returns a pool on a new database, with all tables in it.
+// connect opens a pool for an empty database and creates the tables.
 func connect(base, database string) (*pgxpool.Pool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -94,21 +94,21 @@ func connect(base, database string) (*pgxpool.Pool, error) {
 	return pool, nil
 }
 
-// administer runs a statement in the test database.
-func administer(base, sql string) error {
+// execAdmin runs a statement in the test database.
+func execAdmin(base, sql string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, base)
 	if err != nil {
 		return err
 	}
-	defer conn.Close(ctx) //nolint:errcheck // nothing hangs on it
+	defer conn.Close(ctx) //nolint:errcheck // the statement has finished
 	_, err = conn.Exec(ctx, sql)
 	return err
 }
 
 func must(err error) {
 	if err != nil {
-		log.Fatalf("the database of an example: %v (to leave examples out: go test -skip ^Example)", err)
+		log.Fatalf("example database: %v (to skip examples: go test -skip ^Example)", err)
 	}
 }

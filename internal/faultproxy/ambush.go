@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Side is where a frame comes from.
+// Side identifies the sender of a frame.
 type Side int
 
 // The sides of a connection.
@@ -14,16 +14,15 @@ const (
 	FromServer
 )
 
-// Moment is when a connection is cut, as the one sees it whom the frame is for.
-// Either way the other side hears nothing any more: no answer to this frame,
-// and none that was on its way.
+// Moment is the point of a cut, as seen by the receiver of the frame. The
+// sender receives nothing after the cut, not even replies that are in flight.
 type Moment int
 
 // The moments.
 const (
-	Before Moment = iota + 1 // all before the frame arrives, and nothing of it
-	Amid                     // half of it arrives
-	After                    // it arrives, and is the last that does
+	Before Moment = iota + 1 // only the preceding frames arrive
+	Amid                     // half of the frame arrives
+	After                    // the frame arrives, and no later one
 )
 
 // String names the moment.
@@ -31,34 +30,33 @@ func (m Moment) String() string {
 	return [...]string{Before: "before", Amid: "amid", After: "after"}[m]
 }
 
-// Ambush counts frames, and cuts the connection of one of them. It is safe for
+// Ambush counts frames, and cuts a connection at a chosen frame. It is safe for
 // concurrent use.
 type Ambush struct {
-	side   Side
-	at     int
-	moment Moment
-	match  func(frame []byte) bool
-	sprung chan struct{}
+	side      Side
+	at        int
+	moment    Moment
+	match     func(frame []byte) bool
+	triggered chan struct{}
 
 	mu    sync.Mutex // guards the fields below, and is held while match runs
 	count int
 }
 
-// NewFramed starts a proxy as [New] does, before a server whose protocol it
-// knows.
+// NewFramed is like [New], but the proxy splits the traffic into frames.
 func NewFramed(tb testing.TB, upstream string, framing Framing) *Proxy {
 	tb.Helper()
 	return start(tb, upstream, framing)
 }
 
-// Ambush lies in wait for the frame of side that is the at-th for which match
-// is true; nil is all frames. 0 never cuts and only counts. A new call replaces
-// the one before, and each cuts once.
+// Ambush cuts a connection at the at-th frame from side for which match is
+// true. A nil match accepts every frame. If at is 0, frames are only counted.
+// Each call replaces the previous ambush, and cuts at most once.
 //
-// match sees the frames of all connections, one at a time and before they go
-// on, and must not keep them.
+// match receives the frames of all connections, one at a time, before they are
+// forwarded. It must not retain them.
 func (p *Proxy) Ambush(side Side, at int, moment Moment, match func(frame []byte) bool) *Ambush {
-	a := &Ambush{side: side, at: at, moment: moment, match: match, sprung: make(chan struct{})}
+	a := &Ambush{side: side, at: at, moment: moment, match: match, triggered: make(chan struct{})}
 	p.ambush.Store(a)
 	return a
 }
@@ -66,18 +64,18 @@ func (p *Proxy) Ambush(side Side, at int, moment Moment, match func(frame []byte
 // Lift ends the ambush: frames pass and are not counted.
 func (p *Proxy) Lift() { p.ambush.Store(nil) }
 
-// Count is how many frames there were.
+// Count returns the number of matching frames so far.
 func (a *Ambush) Count() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.count
 }
 
-// Sprung is closed when the connection was cut.
-func (a *Ambush) Sprung() <-chan struct{} { return a.sprung }
+// Sprung returns a channel that is closed after the cut.
+func (a *Ambush) Sprung() <-chan struct{} { return a.triggered }
 
-// meets reports whether this is the frame that the ambush waits for.
-func (a *Ambush) meets(side Side, frame []byte) bool {
+// isTarget counts a matching frame and reports whether it triggers the cut.
+func (a *Ambush) isTarget(side Side, frame []byte) bool {
 	if a == nil || side != a.side {
 		return false
 	}
@@ -90,8 +88,8 @@ func (a *Ambush) meets(side Side, frame []byte) bool {
 	return a.count == a.at
 }
 
-// passes is how much of a frame arrives that the ambush waited for.
-func (a *Ambush) passes(frame []byte) int {
+// forwardedBytes returns how many bytes of the target frame arrive.
+func (a *Ambush) forwardedBytes(frame []byte) int {
 	switch a.moment {
 	case Before:
 		return 0

@@ -17,13 +17,13 @@ import (
 func TestAmbush(t *testing.T) {
 	t.Parallel()
 
-	const half = "th" // after its length, of what is sent in one write; then comes four
+	const half = "th" // the first half of frame "thirteen", without its length
 	tests := []struct {
 		name   string
 		side   faultproxy.Side
 		moment faultproxy.Moment
-		server string // what it got in the end
-		client string // what it got in the end; the last write is answered by nobody
+		server string // received by the server
+		client string // received by the client after its last write
 	}{
 		{name: "ClientBefore", side: faultproxy.FromClient, moment: faultproxy.Before, server: "zero|one|two|"},
 		{name: "ClientAmid", side: faultproxy.FromClient, moment: faultproxy.Amid, server: "zero|one|two|" + half},
@@ -50,23 +50,23 @@ func TestAmbush(t *testing.T) {
 			require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection is still open")
 			select {
 			case <-ambush.Sprung():
-			case <-time.After(patience):
-				require.Fail(t, "the ambush was not sprung")
+			case <-time.After(waitTimeout):
+				require.Fail(t, "the ambush was not triggered")
 			}
 
-			require.Equal(t, 2, ambush.Count(), "two does not count, and four never came")
+			require.Equal(t, 2, ambush.Count(), "two does not match, and four is after the cut")
 			require.Equal(t, tt.client, readFrames(t, strings.NewReader(string(got))))
 			if tt.side == faultproxy.FromClient {
-				require.Eventually(t, func() bool { return readFrames(t, strings.NewReader(server.lines())) == tt.server }, patience, time.Millisecond)
+				require.Eventually(t, func() bool { return readFrames(t, strings.NewReader(server.lines())) == tt.server }, waitTimeout, time.Millisecond)
 			}
-			_, err = other.Write(frames("other", "thirteen")) // only the one connection, and only once
+			_, err = other.Write(frames("other", "thirteen")) // the cut affects one connection, once
 			require.NoError(t, err)
 			require.Equal(t, "other|thirteen|", readFrames(t, io.LimitReader(other, int64(len(frames("other", "thirteen"))))))
 		})
 	}
 }
 
-// A frame in many packets is one, and an ambush at 0 only counts.
+// A frame split across packets counts once. An ambush at 0 never cuts.
 func TestAmbush_Counts(t *testing.T) {
 	t.Parallel()
 
@@ -112,13 +112,13 @@ func TestFraming(t *testing.T) {
 
 			require.Equal(t, tt.want, tt.size([]byte(tt.bytes)))
 			for short := 1; short < 4; short++ {
-				require.Greater(t, tt.size([]byte(tt.bytes[:short])), short, "it is not all there")
+				require.Greater(t, tt.size([]byte(tt.bytes[:short])), short, "the frame is incomplete")
 			}
 		})
 	}
 }
 
-// setupFramed is setup with frames that have their length before them.
+// setupFramed is setup with length-prefixed frames.
 func setupFramed(t *testing.T) (*faultproxy.Proxy, *echo) {
 	t.Helper()
 	plain, server := setup(t)
@@ -133,7 +133,7 @@ func frames(texts ...string) []byte {
 	return b
 }
 
-// readFrames returns the texts with | after each one that is whole.
+// readFrames returns the frame bodies, with | after each complete one.
 func readFrames(t *testing.T, r io.Reader) string {
 	t.Helper()
 	all, err := io.ReadAll(r)

@@ -2,17 +2,17 @@ package faultproxy
 
 import "encoding/binary"
 
-// Framing knows where the messages of a protocol end, in either direction.
-// Each function is given bytes that begin with a message and returns how long
-// it is, or 0 while its length cannot be told. It is called from several
-// goroutines.
+// Framing finds the message boundaries of a protocol, in each direction. Each
+// function receives bytes that begin with a message, and returns its length.
+// While the length is unknown, the result must exceed len(bytes). The functions
+// are called concurrently.
 type Framing struct {
 	Client func(bytes []byte) int
 	Server func(bytes []byte) int
 }
 
-// Postgres is PostgreSQL's protocol, without TLS: what the client sends before
-// its session begins has no type byte, and its length begins with a zero.
+// Postgres returns the framing of the PostgreSQL protocol without TLS. Startup
+// messages have no type byte, and their length begins with a zero byte.
 func Postgres() Framing {
 	typed := func(b []byte) int { return 1 + length(b, 1) }
 	return Framing{
@@ -22,11 +22,12 @@ func Postgres() Framing {
 			}
 			return typed(b)
 		},
-		Server: typed, // but for the one byte that answers a wish for TLS
+		Server: typed, // does not cover the one-byte reply to SSLRequest
 	}
 }
 
-// AMQP is AMQP 0.9.1: frames, after a header of the client's that is none.
+// AMQP returns the framing of AMQP 0.9.1. The client's protocol header counts
+// as a frame.
 func AMQP() Framing {
 	const header, envelope = len("AMQP\x00\x00\x09\x01"), 1 + 2 + 4 + 1
 	frame := func(b []byte) int {
@@ -38,15 +39,14 @@ func AMQP() Framing {
 	return Framing{Client: frame, Server: frame}
 }
 
-// Kafka is Kafka's protocol: requests and responses with their length before
-// them.
+// Kafka returns the framing of Kafka's length-prefixed requests and responses.
 func Kafka() Framing {
 	message := func(b []byte) int { return 4 + length(b, 0) }
 	return Framing{Client: message, Server: message}
 }
 
-// length reads a length of four bytes. Without all of them the message is at
-// least as long as what would hold them.
+// length reads a four-byte length. If b is too short, it returns the size
+// needed to read the length.
 func length(b []byte, at int) int {
 	if len(b) < at+4 {
 		return at + 4

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// link is one client's connection and the one to the server that belongs to it.
+// link is a client connection and the corresponding server connection.
 type link struct {
 	proxy  *Proxy
 	client *net.TCPConn
@@ -42,21 +42,21 @@ func (l *link) cut() {
 	}
 }
 
-// swallow reads what the client sends, to no end, until it goes or is cut.
-func (l *link) swallow() {
+// discard drops the client's bytes until the connection closes.
+func (l *link) discard() {
 	_, _ = io.Copy(io.Discard, l.client)
 }
 
-// forward connects to the server and carries bytes until both sides are done.
+// forward connects to the server and copies bytes until both sides are done.
 func (l *link) forward(upstream string) {
 	server, ok := l.connect(upstream)
 	if !ok {
 		return
 	}
-	up, down := func() { l.carryUp(server) }, func() { l.carryDown(server) }
+	up, down := func() { l.forwardToServer(server) }, func() { l.forwardToClient(server) }
 	if l.proxy.framing.Client != nil {
-		up = func() { l.carryFrames(FromClient, l.client, server) }
-		down = func() { l.carryFrames(FromServer, server, l.client) }
+		up = func() { l.forwardFrames(FromClient, l.client, server) }
+		down = func() { l.forwardFrames(FromServer, server, l.client) }
 	}
 	var both sync.WaitGroup
 	both.Go(up)
@@ -88,8 +88,8 @@ func (l *link) connect(upstream string) (*net.TCPConn, bool) {
 	return l.server, true
 }
 
-// carryUp carries bytes from client to server, and looks at them for CutReply.
-func (l *link) carryUp(server *net.TCPConn) {
+// forwardToServer copies the client's bytes and applies the CutReply rule.
+func (l *link) forwardToServer(server *net.TCPConn) {
 	var seen window
 	buf := make([]byte, 32<<10)
 	for {
@@ -99,28 +99,27 @@ func (l *link) carryUp(server *net.TCPConn) {
 		}
 		r := seen.hit(&l.proxy.rule, buf[:n])
 		if r != nil {
-			_ = l.client.Close() // first: no answer is that fast
+			_ = l.client.Close() // close first, so that no reply can arrive
 		}
 		if _, errWrite := server.Write(buf[:n]); errWrite != nil {
 			l.cut()
 		}
 		if r != nil {
-			// The server gets all bytes and a clean end. Closing that side
-			// hard could take bytes away that it has not read yet.
+			// A full close could discard bytes that the server has not read.
 			_ = server.CloseWrite()
 			close(r.done)
 			return
 		}
 		if err != nil {
-			l.endOf(err, server)
+			l.propagateEnd(err, server)
 			return
 		}
 	}
 }
 
-// carryDown carries bytes from server to client. A client that is gone does not
-// end it: what the server still says is read, so that it can end in peace.
-func (l *link) carryDown(server *net.TCPConn) {
+// forwardToClient copies the server's bytes. It keeps reading after the client
+// disconnects, so that the server can shut down cleanly.
+func (l *link) forwardToClient(server *net.TCPConn) {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := server.Read(buf)
@@ -129,15 +128,15 @@ func (l *link) carryDown(server *net.TCPConn) {
 		}
 		_, _ = l.client.Write(buf[:n])
 		if err != nil {
-			l.endOf(err, l.client)
+			l.propagateEnd(err, l.client)
 			return
 		}
 	}
 }
 
-// endOf passes the end of one direction on: a clean end as such, for the other
-// direction may go on, and anything else as a cut.
-func (l *link) endOf(err error, to *net.TCPConn) {
+// propagateEnd turns EOF into a half-close, because the other direction may
+// continue. Any other error cuts the link.
+func (l *link) propagateEnd(err error, to *net.TCPConn) {
 	if errors.Is(err, io.EOF) {
 		_ = to.CloseWrite()
 		return
@@ -145,7 +144,7 @@ func (l *link) endOf(err error, to *net.TCPConn) {
 	l.cut()
 }
 
-// wait blocks while the proxy is paused. It is false when the link was cut.
+// wait blocks while the proxy is paused. It returns false if the link was cut.
 func (l *link) wait() bool {
 	select {
 	case <-l.proxy.flowing():
@@ -155,17 +154,17 @@ func (l *link) wait() bool {
 	}
 }
 
-// window is the end of what a client has sent since a rule was set.
+// window holds the last bytes that a client has sent since a rule was set.
 type window struct {
 	rule  *rule
 	bytes []byte
 }
 
-// windowSize is how far back a rule sees.
+// windowSize is the number of earlier bytes that a rule receives.
 const windowSize = 256
 
-// hit shows sent to the current rule. If it matches, and no other connection
-// was faster, the rule is returned and no longer set.
+// hit applies the current rule to sent. If this connection is the first to
+// match, hit clears the rule and returns it.
 func (w *window) hit(current *atomic.Pointer[rule], sent []byte) *rule {
 	r := current.Load()
 	if r != w.rule {

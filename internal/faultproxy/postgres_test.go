@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/pgtest"
 )
 
-// What CutReply is for: the server commits, the client never hears of it.
+// The server commits, but the client receives no reply.
 func TestProxy_CutReply_Commit(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -41,5 +41,5 @@ func TestProxy_CutReply_Commit(t *testing.T) {
 	require.Eventually(t, func() bool {
 		var n int
 		return db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM effects`).Scan(&n) == nil && n == 1
-	}, patience, time.Millisecond, "the server did not get the COMMIT")
+	}, waitTimeout, time.Millisecond, "the server did not get the COMMIT")
 }

@@ -15,7 +15,7 @@ import (
 // safe for concurrent use and ends with its test.
 type Proxy struct {
 	upstream  string
-	framing   Framing // zero: bytes
+	framing   Framing // zero for an unframed byte stream
 	listener  net.Listener
 	refuse    atomic.Bool
 	blackHole atomic.Bool
@@ -31,7 +31,7 @@ type Proxy struct {
 	closed bool
 }
 
-// New starts a proxy before the server at upstream (host:port).
+// New starts a proxy for the server at upstream (host:port).
 func New(tb testing.TB, upstream string) *Proxy {
 	tb.Helper()
 	return start(tb, upstream, Framing{})
@@ -51,10 +51,10 @@ func start(tb testing.TB, upstream string, framing Framing) *Proxy {
 // Addr is the host:port to connect to instead of the server's.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
-// Links is how many connections there are.
+// Links returns the number of open connections.
 func (p *Proxy) Links() int { return len(p.current()) }
 
-// Cut closes all connections now, whatever is on its way in them.
+// Cut closes all connections immediately, discarding bytes in flight.
 func (p *Proxy) Cut() {
 	for _, l := range p.current() {
 		l.cut()
@@ -62,12 +62,12 @@ func (p *Proxy) Cut() {
 }
 
 // Refuse closes new connections as soon as they are made, until it is called
-// with false. Those that exist stay.
+// with false. Existing connections stay open.
 func (p *Proxy) Refuse(on bool) { p.refuse.Store(on) }
 
-// BlackHole swallows what new connections send and never answers, until it is
-// called with false. A connection made meanwhile stays in the hole until it is
-// cut; those made before are not touched (see [Proxy.Pause]).
+// BlackHole discards the traffic of new connections, until it is called with
+// false. Those connections stay unresponsive until they are cut. Existing
+// connections are not affected (see [Proxy.Pause]).
 func (p *Proxy) BlackHole(on bool) { p.blackHole.Store(on) }
 
 // Pause stops forwarding, both ways, in all connections. Bytes wait; none are
@@ -91,16 +91,15 @@ func (p *Proxy) Resume() {
 	}
 }
 
-// CutReply lies in wait for bytes from a client for which match is true, such
-// as a COMMIT. It lets the server have them, and closes the client's
-// connection before any answer comes back. Then the returned channel is
-// closed, and later bytes pass again.
+// CutReply watches for client bytes for which match is true, such as a COMMIT.
+// It forwards them, and closes the client's connection before any reply
+// arrives. It then closes the returned channel, and forwards later traffic
+// normally.
 //
-// What match sees ends with the bytes just sent and begins up to 256 bytes
-// before them, so that a word in two packets is found; bytes from before the
-// call are not in it. It is called from several goroutines. A new call, also
-// with nil, replaces the one before. A proxy that knows its protocol has
-// [Proxy.Ambush] instead.
+// match receives the latest bytes and up to 256 earlier ones, so it finds a
+// word split across packets. It never receives bytes from before the call. It
+// is called concurrently. Each call to CutReply, even with nil, replaces the
+// previous rule. For a framed proxy, use [Proxy.Ambush] instead.
 func (p *Proxy) CutReply(match func(clientBytes []byte) bool) <-chan struct{} {
 	if match == nil {
 		p.rule.Store(nil)
@@ -125,7 +124,7 @@ func (p *Proxy) accept() {
 		p.running.Go(func() {
 			defer p.remove(l)
 			if p.blackHole.Load() {
-				l.swallow()
+				l.discard()
 			} else {
 				l.forward(p.upstream)
 			}
@@ -133,8 +132,8 @@ func (p *Proxy) accept() {
 	}
 }
 
-// add keeps a new link, unless it is refused. It asks under the lock, so that
-// no link slips in behind a Cut that follows Refuse.
+// add registers a link unless it is refused. It checks under the lock, so that
+// no link survives Refuse followed by Cut.
 func (p *Proxy) add(l *link) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -177,6 +176,6 @@ func (p *Proxy) close() {
 	p.running.Wait()
 }
 
-// dialTimeout only keeps a test from hanging: upstream is a server that the
-// test knows to be there.
+// dialTimeout only keeps a test from hanging: upstream is expected to be
+// running.
 const dialTimeout = 10 * time.Second

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 10 * time.Second
+const waitTimeout = 10 * time.Second
 
 func TestProxy_Forwards(t *testing.T) {
 	t.Parallel()
@@ -33,7 +33,7 @@ func TestProxy_Forwards(t *testing.T) {
 	}()
 	got, err := io.ReadAll(conn)
 
-	require.NoError(t, err) // the end of one side reaches the other
+	require.NoError(t, err) // the half-close is propagated
 	require.Equal(t, append(big, '\n'), got)
 }
 
@@ -48,7 +48,7 @@ func TestProxy_Cut(t *testing.T) {
 
 	requireClosed(t, first)
 	requireClosed(t, second)
-	requireEcho(t, dial(t, p)) // new ones are not touched
+	requireEcho(t, dial(t, p)) // new connections are not affected
 }
 
 func TestProxy_Refuse(t *testing.T) {
@@ -80,7 +80,7 @@ func TestProxy_BlackHole(t *testing.T) {
 
 	p.BlackHole(true)
 	lost := dial(t, p)
-	_, err := lost.Write(bytes.Repeat([]byte("lost\n"), 1<<20)) // more than buffers hold: it is read
+	_, err := lost.Write(bytes.Repeat([]byte("lost\n"), 1<<20)) // exceeds the buffers, so the proxy must read it
 	require.NoError(t, err)
 	requireSilence(t, lost)
 
@@ -140,20 +140,20 @@ func TestProxy_CutReply(t *testing.T) {
 	requireEcho(t, conn)
 	_, err = conn.Write([]byte("com"))
 	require.NoError(t, err)
-	_, err = io.ReadFull(conn, make([]byte, len("com"))) // so the word comes in two packets
+	_, err = io.ReadFull(conn, make([]byte, len("com"))) // splits the word across two packets
 	require.NoError(t, err)
 	_, err = conn.Write([]byte("mit now\n"))
 	require.NoError(t, err)
 
-	requireClosed(t, conn) // with no byte of an answer
+	requireClosed(t, conn) // without any reply
 	select {
 	case <-cut:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		require.Fail(t, "the cut was not reported")
 	}
 	server.waitFor(t, "commit now")
 
-	requireEcho(t, other) // only the one connection, and only once
+	requireEcho(t, other) // the cut affects one connection, once
 	_, err = other.Write([]byte("commit now\n"))
 	require.NoError(t, err)
 	require.Equal(t, "commit now", readLine(t, other))
@@ -169,7 +169,7 @@ func TestProxy_CutReply_Withdrawn(t *testing.T) {
 	requireEcho(t, dial(t, p))
 }
 
-// echo is a server that sends back what it gets, and remembers it.
+// echo is an echo server that records its input.
 type echo struct {
 	mu   sync.Mutex // guards got
 	got  bytes.Buffer
@@ -193,7 +193,7 @@ func setup(t *testing.T) (*faultproxy.Proxy, *echo) {
 			})
 		}
 	})
-	t.Cleanup(func() { // runs after the proxy's own: its connections are gone
+	t.Cleanup(func() { // runs after the proxy has closed its connections
 		require.NoError(t, listener.Close())
 		e.done.Wait()
 	})
@@ -214,7 +214,7 @@ func (e *echo) lines() string {
 
 func (e *echo) waitFor(t *testing.T, end string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return strings.HasSuffix(strings.TrimSpace(e.lines()), end) }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return strings.HasSuffix(strings.TrimSpace(e.lines()), end) }, waitTimeout, time.Millisecond)
 }
 
 func dial(t *testing.T, p *faultproxy.Proxy) *net.TCPConn {
@@ -222,7 +222,7 @@ func dial(t *testing.T, p *faultproxy.Proxy) *net.TCPConn {
 	conn, err := net.Dial("tcp", p.Addr())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	return conn.(*net.TCPConn)
 }
 
@@ -249,7 +249,7 @@ func requireClosed(t *testing.T, conn net.Conn) {
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection is still open")
 }
 
-// requireSilence requires that nothing comes for a short while. A proxy that
+// requireSilence requires that no data arrives for a short while. A proxy that
 // forwards would answer on loopback within microseconds.
 func requireSilence(t *testing.T, conn net.Conn) {
 	t.Helper()
@@ -257,5 +257,5 @@ func requireSilence(t *testing.T, conn net.Conn) {
 	n, err := conn.Read(make([]byte, 1))
 	require.Zero(t, n, "read a byte")
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 }

@@ -12,23 +12,23 @@ import (
 
 const (
 	firstBlocks = 128  // in the first step
-	maxBlocks   = 4096 // in any: 32 MB
-	maxRest     = time.Second
+	maxBlocks   = 4096 // per step: 32 MB
+	maxPause    = time.Second
 )
 
-// Step deletes at most limit rows that lie from from on and before to, and
-// commits. It returns how many it found, and how many of them it deleted: others
-// may have been faster.
+// Step deletes at most limit rows in the range [from, to), and commits. It
+// returns the numbers of rows found and deleted. They differ if another
+// transaction deleted rows first.
 type Step func(ctx context.Context, from, to pgtype.TID, limit int) (found, deleted int64, err error)
 
-// Progress is told after each step how many rows are deleted so far, and which
-// part of the table (0 to 1) is done.
+// Progress is called after each step with the total of deleted rows and the
+// completed fraction of the table (0 to 1).
 type Progress func(deleted int64, part float64)
 
-// Walk deletes step by step from the first blocks of a table, batch rows at
-// once at most, and returns how many are gone, also when it ends with an error.
-// Between two steps it rests twice as long as a step took, so that it takes at
-// most a third of what it could.
+// Walk runs step over the given number of blocks, deleting at most batch rows
+// at a time. It returns the number of deleted rows, even with an error. To
+// limit the load, it pauses between steps for twice the step's duration, up to
+// one second.
 func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Progress) (deleted int64, err error) {
 	size := int64(firstBlocks)
 	for at := int64(0); at < blocks; {
@@ -53,7 +53,7 @@ func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Prog
 			progress(deleted, float64(at)/float64(blocks))
 		}
 		if at < blocks {
-			if err := rest(ctx, min(2*time.Since(began), maxRest)); err != nil {
+			if err := pause(ctx, min(2*time.Since(began), maxPause)); err != nil {
 				return deleted, err
 			}
 		}
@@ -61,7 +61,7 @@ func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Prog
 	return deleted, nil
 }
 
-func rest(ctx context.Context, d time.Duration) error {
+func pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -72,5 +72,5 @@ func rest(ctx context.Context, d time.Duration) error {
 }
 
 func tid(block int64) pgtype.TID {
-	return pgtype.TID{BlockNumber: uint32(block), Valid: true} //nolint:gosec // PostgreSQL has no more blocks in a table
+	return pgtype.TID{BlockNumber: uint32(block), Valid: true} //nolint:gosec // block numbers are 32 bits
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/heapwalk"
 )
 
-// table has so many old rows in each of its blocks.
+// table holds the number of old rows in each block.
 type table []int64
 
 // step deletes as the database would.
@@ -49,18 +49,18 @@ func TestWalk(t *testing.T) {
 				rows[i] = tt.rows(i)
 				want += rows[i]
 			}
-			steps, told, part := 0, int64(0), 1.0
+			steps, reported, part := 0, int64(0), 1.0
 
 			deleted, err := heapwalk.Walk(t.Context(), int64(tt.blocks), tt.batch, func(ctx context.Context, from, to pgtype.TID, limit int) (int64, int64, error) {
 				steps++
 				require.Less(t, from.BlockNumber, to.BlockNumber)
 				require.LessOrEqual(t, int(to.BlockNumber), tt.blocks)
 				return rows.step(ctx, from, to, limit)
-			}, func(n int64, p float64) { told, part = n, p })
+			}, func(n int64, p float64) { reported, part = n, p })
 
 			require.NoError(t, err)
 			require.Equal(t, want, deleted)
-			require.Equal(t, want, told)
+			require.Equal(t, want, reported)
 			require.InDelta(t, 1, part, 1e-9)
 			require.LessOrEqual(t, steps, tt.wantSteps)
 			for _, left := range rows {
@@ -70,7 +70,7 @@ func TestWalk(t *testing.T) {
 	}
 }
 
-// What is gone is gone: an error says how much that is.
+// Walk returns the number of deleted rows together with an error.
 func TestWalk_Ended(t *testing.T) {
 	t.Parallel()
 
@@ -95,8 +95,8 @@ func TestWalk_Ended(t *testing.T) {
 	require.Equal(t, int64(100), deleted)
 }
 
-// What somebody else deletes at the same moment is found, and not deleted: there
-// may be more behind it all the same.
+// Rows deleted by a concurrent purge count as found, so Walk visits their
+// blocks again.
 func TestWalk_TwoAtOnce(t *testing.T) {
 	t.Parallel()
 
@@ -107,7 +107,7 @@ func TestWalk_TwoAtOnce(t *testing.T) {
 	first := true
 	deleted, err := heapwalk.Walk(t.Context(), 500, 100, func(ctx context.Context, from, to pgtype.TID, limit int) (int64, int64, error) {
 		found, n, err := rows.step(ctx, from, to, limit)
-		if first { // the other one was faster
+		if first { // the other purge deleted these rows
 			first, n = false, 0
 		}
 		return found, n, err

@@ -1,6 +1,6 @@
-// Package jitter makes the one backoff that Semel uses: full jitter. The n-th
-// delay is drawn evenly from 0 to min(ceiling, base·2ⁿ), which spreads many
-// failures at once better than any fixed schedule does
+// Package jitter implements Semel's only backoff: full jitter. The n-th delay
+// is drawn uniformly from 0 to min(ceiling, base·2ⁿ). This spreads simultaneous
+// retries better than a fixed schedule
 // (https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/).
 package jitter
 
@@ -30,9 +30,9 @@ func New(base, ceiling time.Duration) *backoff.ExponentialBackOff {
 	return b
 }
 
-// Draw returns one delay: the n-th after n-1 before it, for a schedule that is
-// kept elsewhere. n counts from 1; less, as somebody may write into a table, is the
-// first.
+// Draw returns the n-th delay, for callers that store their own attempt count.
+// n counts from 1. A lower value, for example from a manually edited row, is
+// treated as 1.
 func Draw(base, ceiling time.Duration, n int) time.Duration {
 	limit := ceiling
 	if shift := max(n, 1) - 1; shift < 62 && base <= ceiling>>shift {

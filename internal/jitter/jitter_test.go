@@ -20,7 +20,7 @@ func TestNew_DrawsAreFullJitter(t *testing.T) {
 	}{
 		{name: "Quick", base: 50 * time.Millisecond, ceiling: time.Second},
 		{name: "Stored", base: time.Second, ceiling: 30 * time.Second},
-		{name: "CeilingIsNoPowerOfBase", base: 3, ceiling: 100},
+		{name: "CeilingIsNotAPowerOfBase", base: 3, ceiling: 100},
 		{name: "BaseAboveCeiling", base: time.Minute, ceiling: time.Second},
 		{name: "BaseIsCeiling", base: time.Second, ceiling: time.Second},
 		{name: "Zero"},
@@ -45,9 +45,8 @@ func TestNew_DrawsAreFullJitter(t *testing.T) {
 	}
 }
 
-// A mean of half the bound tells full jitter from a schedule with a little
-// noise: the mean of 20,000 even draws is within 2 % of it, or the odds are
-// one in many millions.
+// Full jitter has a mean of half the bound. The mean of 20,000 uniform draws is
+// almost certainly within 2 % of that.
 func TestNew_MeanIsHalf(t *testing.T) {
 	t.Parallel()
 
@@ -66,8 +65,8 @@ func TestNew_MeanIsHalf(t *testing.T) {
 	require.Greater(t, highest, 990*time.Millisecond)
 }
 
-// Case: after 15 minutes the library's default gives up, and what waited for a
-// broker stops waiting without a word.
+// By default the backoff library stops after 15 minutes, which would silently
+// end reconnection to a broker.
 func TestNew_NeverStops(t *testing.T) {
 	t.Parallel()
 
@@ -89,8 +88,8 @@ func TestNew_ResetStartsAnew(t *testing.T) {
 	require.LessOrEqual(t, b.NextBackOff(), time.Millisecond)
 }
 
-// How many attempts failed stands in a table, and somebody may write there what is
-// no number of attempts: a delay comes of it, and no panic of all that waits with it.
+// The attempt count comes from a table that an operator can edit. An invalid
+// count must yield a delay, not a panic.
 func TestDraw_AnyNumber(t *testing.T) {
 	t.Parallel()
 

@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-// Row takes the columns of a message as they are stored. It may be used again
-// for the next row.
+// Row receives the stored columns of a message. It can be reused for the next
+// row.
 type Row struct {
 	message                                          handler.Message
 	rawID                                            []byte
@@ -26,7 +26,7 @@ type Row struct {
 	headerValues                                     [][]byte
 }
 
-// Targets is where the columns are scanned to.
+// Targets resets r and returns the scan targets for the columns.
 func (r *Row) Targets() []any {
 	*r = Row{}
 	m := &r.message
@@ -39,8 +39,8 @@ func (r *Row) Targets() []any {
 	}
 }
 
-// Message puts the message together that was scanned, as it came but for its
-// payload, which is as it is stored: see [Row.Payload].
+// Message rebuilds the scanned message as it was received. The payload remains
+// in its stored form: see [Row.Payload].
 func (r *Row) Message() *handler.Message {
 	undo := r.restorer()
 	m := r.message
@@ -67,14 +67,14 @@ func (r *Row) Message() *handler.Message {
 	return &m
 }
 
-// Payload is the payload that was scanned, to be decoded.
+// Payload returns the scanned payload, not yet decoded.
 func (r *Row) Payload() Payload {
 	p, _, _, _ := Unmark(r.headerNames, r.headerValues, r.headerTags.String)
 	p.Bytes = r.message.Payload
 	return p
 }
 
-// Altered is what had to be changed so that the row could be stored.
+// Altered returns the changes that were needed to store the row.
 func (r *Row) Altered() string { return r.altered.String }
 
 // restorer is the list of alterations of a stored row.
@@ -89,9 +89,9 @@ func (r restorer) text(column string, stored pgtype.Text) string {
 	return stored.String
 }
 
-// headers puts the arrays together again. A row written by hand may have
-// arrays of different lengths, or a name that is NULL; what is missing counts as
-// not given.
+// headers rebuilds the headers from their arrays. A handwritten row may have
+// arrays of different lengths or a NULL name. Missing elements are treated as
+// unset.
 func (r restorer) headers(names []string, headerValues [][]byte, tags string) handler.Headers {
 	if names == nil {
 		return nil
@@ -113,7 +113,7 @@ func (r restorer) headers(names []string, headerValues [][]byte, tags string) ha
 	return headers
 }
 
-// UTC is a time that was scanned; NULL is the zero time.
+// UTC converts a scanned time to UTC. NULL becomes the zero time.
 func UTC(t pgtype.Timestamptz) time.Time {
 	if !t.Valid {
 		return time.Time{}

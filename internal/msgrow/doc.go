@@ -1,8 +1,7 @@
-// Package msgrow keeps messages in columns: dead letters and the inbox hold
-// what came byte for byte, whatever PostgreSQL's text can hold of it.
+// Package msgrow maps messages to columns. Dead letters and the inbox preserve
+// a message byte for byte, including bytes that PostgreSQL's text type rejects.
 //
-// A table that keeps messages has these columns, in this order, in the
-// statements that write and read them:
+// Statements that read or write messages list these columns, in this order:
 //
 //	message_text, raw_id, message_type, key, message_version,
 //	correlation_id, causation_id, source, content_type, occurred_at,

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Alterations are the changes that storing a row needs, one a column:
-// "message_type escaped". [Row] undoes them where it can. The zero value is
+// Alterations lists the changes needed to store a row, one per column, such as
+// "message_type escaped". [Row] undoes them where possible. The zero value is
 // ready to use.
 type Alterations []string
 
@@ -21,7 +21,7 @@ const (
 	cut     = " cut"
 )
 
-// Columns are the names of what Values returns.
+// Columns returns the column names, in the order of [Alterations.Values].
 func Columns() []string {
 	return []string{
 		"message_text", "raw_id", "message_type", "key", "message_version",
@@ -32,13 +32,13 @@ func Columns() []string {
 	}
 }
 
-// Values returns the columns of m with this payload, the last one, altered, with
-// all that was noted so far.
+// Values returns the column values for m with the given payload. The last
+// column, altered, lists all alterations recorded so far.
 func (a *Alterations) Values(m *handler.Message, payload Payload) []any {
 	o := &m.Origin
 	text, raw := idValues(m.ID)
 	names, values, tags := payload.Mark(a.headers(m.Headers))
-	hasPlace := o.Position != "" || o.Partition != 0 || o.Offset != 0
+	hasPosition := o.Position != "" || o.Partition != 0 || o.Offset != 0
 	columns := []any{
 		text, raw, a.text("message_type", m.Type), m.Key,
 		pgtype.Int8{Int64: m.Version, Valid: m.Version != 0},
@@ -48,19 +48,19 @@ func (a *Alterations) Values(m *handler.Message, payload Payload) []any {
 		payload.Bytes, names, values, nullText(tags),
 
 		a.text("origin_transport", o.Transport), a.text("origin_topic", o.Topic),
-		pgtype.Int4{Int32: o.Partition, Valid: hasPlace},
-		pgtype.Int8{Int64: o.Offset, Valid: hasPlace},
+		pgtype.Int4{Int32: o.Partition, Valid: hasPosition},
+		pgtype.Int8{Int64: o.Offset, Valid: hasPosition},
 		a.text("origin_position", o.Position), a.text("origin_exchange", o.Exchange), a.text("origin_routing_key", o.RoutingKey),
 		a.Time("origin_time", o.Time), o.Redelivered,
 	}
 	return append(columns, a.Note())
 }
 
-// Note is what stands in the column altered.
+// Note returns the value of the column altered.
 func (a *Alterations) Note() pgtype.Text { return nullText(strings.Join(*a, ", ")) }
 
-// Time stores the zero time, which means "not given", as NULL. A broker's time
-// may be any number a producer made up; what no calendar holds is dropped.
+// Time stores the zero time as NULL. A producer can set any timestamp, so a
+// time outside the years 0 to 9999 is dropped.
 func (a *Alterations) Time(column string, t time.Time) pgtype.Timestamptz {
 	if t.IsZero() {
 		return pgtype.Timestamptz{}
@@ -85,7 +85,7 @@ func (a *Alterations) Texts(column string, list []string) []string {
 	return list
 }
 
-// Cut notes that a column holds less than there was.
+// Cut records that a column was truncated.
 func (a *Alterations) Cut(column string) { *a = append(*a, column+cut) }
 
 // text stores "" as NULL: both mean "not given".
@@ -97,26 +97,27 @@ func (a *Alterations) text(column, s string) pgtype.Text {
 	return nullText(s)
 }
 
-// headers stores headers as arrays: no headers as NULL, tags only if one has one.
+// headers converts headers to arrays. Nil headers become NULL. tags is empty
+// unless a header has a tag.
 func (a *Alterations) headers(headers handler.Headers) (names []string, headerValues [][]byte, tags string) {
 	if headers == nil {
 		return nil, nil, ""
 	}
 	names, headerValues = make([]string, len(headers)), make([][]byte, len(headers))
 	letters := make([]byte, len(headers))
-	odd, tagged := false, false
+	invalid, tagged := false, false
 	for i, h := range headers {
 		names[i], headerValues[i], letters[i] = h.Name, h.Value, noTag
 		if h.Tag == 0 {
 			continue
 		}
 		if !UsableTag(h.Tag) {
-			odd = true
+			invalid = true
 			continue
 		}
 		letters[i], tagged = h.Tag, true
 	}
-	if odd {
+	if invalid {
 		*a = append(*a, "header_tags"+dropped)
 	}
 	if tagged {
@@ -125,7 +126,7 @@ func (a *Alterations) headers(headers handler.Headers) (names []string, headerVa
 	return a.Texts("header_names", names), headerValues, tags
 }
 
-// idValues returns the id as text, or as bytes where it is no text.
+// idValues returns the id as text, or as bytes if it is not valid text.
 func idValues(id string) (text pgtype.Text, raw []byte) {
 	if storable(id) {
 		return pgtype.Text{String: id, Valid: true}, nil

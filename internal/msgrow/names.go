@@ -2,9 +2,9 @@ package msgrow
 
 import "github.com/jackc/pgx/v5/pgtype"
 
-// Names takes an array of texts as a row holds it, even one that was written by
-// hand: NULL is an empty text, a table of texts one list. One row that cannot be
-// read would keep all from being read that come with it.
+// Names scans any text array, including a handwritten one. NULL elements become
+// empty strings, and multidimensional arrays are flattened. Otherwise one
+// unreadable row would fail the whole query.
 type Names []string
 
 // SetDimensions implements [pgtype.ArraySetter].

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Payload is a payload as it stands in a row.
+// Payload is a payload in its stored form.
 type Payload struct {
 	Bytes   []byte // nil is NULL: a tombstone, or deleted
 	KeyID   string // of the codec
@@ -22,19 +22,19 @@ const (
 	// noTag stands for a header without an AMQP type.
 	noTag = '-'
 
-	// keyTag stands for the header that names the key of the payload. No header
-	// from outside gets it.
+	// keyTag marks the header that holds the payload's key id. External headers
+	// never get this tag.
 	keyTag = '*'
 
 	// maxKeyID bounds the id of a key, in bytes.
 	maxKeyID = 255
 )
 
-// UsableTag reports whether the tag of a header from outside can be stored.
+// UsableTag reports whether the tag of an external header can be stored.
 func UsableTag(tag byte) bool { return tag > ' ' && tag <= '~' && tag != noTag && tag != keyTag }
 
-// Encode returns a payload as it is to be stored. Without a codec that is as it
-// is, and a tombstone stays one.
+// Encode returns the stored form of a payload. A tombstone is left unchanged,
+// as is any payload if codec is nil. Errors wrap [handler.ErrCodec].
 func Encode(ctx context.Context, codec handler.Codec, payload []byte) (Payload, error) {
 	if codec == nil || payload == nil {
 		return Payload{Bytes: payload}, nil
@@ -47,9 +47,9 @@ func Encode(ctx context.Context, codec handler.Codec, payload []byte) (Payload, 
 	switch {
 	case err != nil:
 	case len(p.KeyID) > maxKeyID || !utf8.ValidString(p.KeyID):
-		err = fmt.Errorf("its key id %.64q is not text of at most %d bytes", p.KeyID, maxKeyID)
+		err = fmt.Errorf("key id %.64q is not text of at most %d bytes", p.KeyID, maxKeyID)
 	case len(p.Bytes) == 0 && len(payload) > 0:
-		err = fmt.Errorf("it made nothing of %d bytes", len(payload))
+		err = fmt.Errorf("codec returned no data for %d bytes", len(payload))
 	}
 	if err != nil {
 		return Payload{}, fmt.Errorf("encode payload: %w: %w", handler.ErrCodec, err)
@@ -60,12 +60,12 @@ func Encode(ctx context.Context, codec handler.Codec, payload []byte) (Payload, 
 	return p, nil
 }
 
-// Decode returns the payload as it was.
+// Decode returns the original payload. Errors wrap [handler.ErrCodec].
 func (p Payload) Decode(ctx context.Context, codec handler.Codec) ([]byte, error) {
 	if !p.Encoded || p.Bytes == nil {
 		return p.Bytes, nil
 	}
-	err := errors.New("there is none here: configure the one that the payload was stored with")
+	err := errors.New("no codec is configured: configure the codec that encoded the payload")
 	var payload []byte
 	if codec != nil {
 		err = guarded(func() (err error) {
@@ -77,33 +77,33 @@ func (p Payload) Decode(ctx context.Context, codec handler.Codec) ([]byte, error
 		return nil, fmt.Errorf("decode payload stored under key id %q: %w: %w", p.KeyID, handler.ErrCodec, err)
 	}
 	if payload == nil {
-		payload = []byte{} // it was no tombstone
+		payload = []byte{} // nil would mean a tombstone
 	}
 	return payload, nil
 }
 
-// guarded keeps a panic of a codec from taking the process with it.
+// guarded converts a panic of a codec into an error.
 func guarded(f func() error) (err error) {
 	defer func() {
 		switch value := recover().(type) {
 		case nil:
 		case runtime.Error:
-			err = fmt.Errorf("it panicked: %w", value)
+			err = fmt.Errorf("codec panicked: %w", value)
 		default:
-			err = fmt.Errorf("it panicked with a %T", value) // whose text may hold the payload
+			err = fmt.Errorf("codec panicked with a %T", value) // the value may contain the payload
 		}
 	}()
 	return f()
 }
 
-// IsAway reports whether err says that a key cannot be had now, and nothing
-// about the payload.
+// IsAway reports whether err means that a key is temporarily unavailable,
+// rather than that the payload is invalid.
 func IsAway(err error) bool {
 	return handler.IsUnavailable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }
 
-// Mark adds what says how the payload is encoded to the columns of headers.
-// Tags is one character for each header, or empty if none has any.
+// Mark appends the key id of an encoded payload to the header columns. tags has
+// one character per header, or is empty if no header has a tag.
 func (p Payload) Mark(names []string, values [][]byte, tags string) ([]string, [][]byte, string) {
 	if !p.Encoded {
 		return names, values, tags
@@ -114,8 +114,8 @@ func (p Payload) Mark(names []string, values [][]byte, tags string) ([]string, [
 	return append(names, handler.HeaderKeyID), append(values, []byte(p.KeyID)), tags + string(keyTag)
 }
 
-// Unmark undoes [Payload.Mark] with the columns of a row, and returns what it
-// said of the payload. The values are NULL where they were deleted.
+// Unmark reverses [Payload.Mark], and returns the payload's encoding and the
+// remaining header columns. values is nil if the header values were deleted.
 func Unmark(names []string, values [][]byte, tags string) (p Payload, _ []string, _ [][]byte, _ string) {
 	last := len(names) - 1
 	if last < 0 || len(tags) != len(names) || tags[last] != keyTag || names[last] != handler.HeaderKeyID {

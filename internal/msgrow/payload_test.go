@@ -32,7 +32,7 @@ func TestEncode(t *testing.T) {
 			stored, err := msgrow.Encode(t.Context(), ring, tt.payload)
 			require.NoError(t, err)
 			require.Equal(t, tt.payload != nil, stored.Encoded)
-			require.Equal(t, tt.payload == nil, stored.Bytes == nil, "NULL is a tombstone and nothing else")
+			require.Equal(t, tt.payload == nil, stored.Bytes == nil, "only a tombstone is NULL")
 			if tt.payload != nil {
 				require.Equal(t, "k1", stored.KeyID)
 				require.NotContains(t, string(stored.Bytes), "4111111111111111")
@@ -46,13 +46,12 @@ func TestEncode(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, msgrow.Payload{Bytes: tt.payload}, plain)
 			back, err = plain.Decode(t.Context(), ring)
-			require.NoError(t, err, "what was stored before there was a codec")
+			require.NoError(t, err, "a payload stored without a codec stays readable")
 			require.Equal(t, tt.payload, back)
 		})
 	}
 }
 
-// codec is made of two functions.
 type codec struct {
 	encode func(payload []byte) ([]byte, string, error)
 	decode func(stored []byte) ([]byte, error)
@@ -69,18 +68,18 @@ func (c codec) Decode(_ context.Context, stored []byte, _ string) ([]byte, error
 func TestEncode_Refused(t *testing.T) {
 	t.Parallel()
 
-	gone := errors.New("key service away")
+	errKeyService := errors.New("key service unavailable")
 	tests := []struct {
-		name   string
-		encode func([]byte) ([]byte, string, error)
-		says   string
+		name    string
+		encode  func([]byte) ([]byte, string, error)
+		wantErr string
 	}{
-		{name: "Error", encode: func([]byte) ([]byte, string, error) { return []byte("x"), "k", gone }, says: "key service away"},
-		{name: "Nothing", encode: func([]byte) ([]byte, string, error) { return nil, "k", nil }, says: "it made nothing of 6 bytes"},
-		{name: "LongKeyID", encode: func([]byte) ([]byte, string, error) { return []byte("x"), strings.Repeat("k", 256), nil }, says: "at most 255 bytes"},
-		{name: "KeyIDIsNoText", encode: func([]byte) ([]byte, string, error) { return []byte("x"), "\xff", nil }, says: "not text"},
-		{name: "Panic", encode: func(payload []byte) ([]byte, string, error) { panic("with " + string(payload)) }, says: "it panicked with a string"},
-		{name: "RuntimePanic", encode: func(payload []byte) ([]byte, string, error) { return payload[:100], "", nil }, says: "out of range"},
+		{name: "Error", encode: func([]byte) ([]byte, string, error) { return []byte("x"), "k", errKeyService }, wantErr: "key service unavailable"},
+		{name: "Nothing", encode: func([]byte) ([]byte, string, error) { return nil, "k", nil }, wantErr: "codec returned no data for 6 bytes"},
+		{name: "LongKeyID", encode: func([]byte) ([]byte, string, error) { return []byte("x"), strings.Repeat("k", 256), nil }, wantErr: "at most 255 bytes"},
+		{name: "KeyIDNotText", encode: func([]byte) ([]byte, string, error) { return []byte("x"), "\xff", nil }, wantErr: "not text"},
+		{name: "Panic", encode: func(payload []byte) ([]byte, string, error) { panic("with " + string(payload)) }, wantErr: "codec panicked with a string"},
+		{name: "RuntimePanic", encode: func(payload []byte) ([]byte, string, error) { return payload[:100], "", nil }, wantErr: "out of range"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -89,9 +88,9 @@ func TestEncode_Refused(t *testing.T) {
 			stored, err := msgrow.Encode(t.Context(), codec{encode: tt.encode}, []byte("secret"))
 
 			require.ErrorIs(t, err, handler.ErrCodec)
-			require.ErrorContains(t, err, tt.says)
+			require.ErrorContains(t, err, tt.wantErr)
 			require.NotContains(t, err.Error(), "secret")
-			require.Zero(t, stored, "nothing of it may be stored")
+			require.Zero(t, stored, "a failed encoding returns no data")
 		})
 	}
 }
@@ -103,25 +102,25 @@ func TestPayload_Decode_Refused(t *testing.T) {
 	_, err := stored.Decode(t.Context(), nil)
 	require.ErrorIs(t, err, handler.ErrCodec)
 	require.ErrorContains(t, err, `"k7"`)
-	require.ErrorContains(t, err, "there is none here")
+	require.ErrorContains(t, err, "no codec is configured")
 	require.False(t, msgrow.IsAway(err))
 
-	away := handler.Unavailable(errors.New("key service away"))
-	_, err = stored.Decode(t.Context(), codec{decode: func([]byte) ([]byte, error) { return nil, away }})
+	unavailable := handler.Unavailable(errors.New("key service unavailable"))
+	_, err = stored.Decode(t.Context(), codec{decode: func([]byte) ([]byte, error) { return nil, unavailable }})
 	require.ErrorIs(t, err, handler.ErrCodec)
-	require.ErrorIs(t, err, away)
+	require.ErrorIs(t, err, unavailable)
 	require.True(t, msgrow.IsAway(err))
 
 	_, err = stored.Decode(t.Context(), codec{decode: func([]byte) ([]byte, error) { panic("x") }})
 	require.ErrorIs(t, err, handler.ErrCodec)
 
-	stored.Bytes = nil // deleted, or somebody's own doing
+	stored.Bytes = nil // deleted or manually edited
 	payload, err := stored.Decode(t.Context(), nil)
 	require.NoError(t, err)
 	require.Nil(t, payload)
 }
 
-// FuzzUnmark: a row may have been written by hand, and what was marked comes back.
+// Unmark accepts any handwritten row, and reverses Mark.
 func FuzzUnmark(f *testing.F) {
 	f.Add("a", []byte("1"), "S", "k1", true)
 	f.Add(handler.HeaderKeyID, []byte("k1"), "-", "k2", true)
@@ -137,7 +136,7 @@ func FuzzUnmark(f *testing.F) {
 
 		stored := msgrow.Payload{Bytes: []byte("x"), KeyID: keyID, Encoded: true}
 		if len(tags) != 1 {
-			tags = "" // no header has one
+			tags = "" // no header has a tag
 		}
 		got, names, values, gotTags := msgrow.Unmark(stored.Mark([]string{name}, [][]byte{value}, tags))
 		require.Equal(t, msgrow.Payload{KeyID: keyID, Encoded: true}, got)

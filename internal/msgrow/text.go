@@ -11,8 +11,8 @@ func storable(s string) bool {
 	return utf8.ValidString(s) && strings.IndexByte(s, 0) < 0
 }
 
-// escape writes what text cannot hold as \xNN, and a backslash as two, so that
-// [unescape] gives back s.
+// escape writes NUL and invalid UTF-8 bytes as \xNN, and doubles backslashes,
+// so that [unescape] can restore s.
 func escape(s string) string {
 	var b strings.Builder
 	for len(s) > 0 {
@@ -33,7 +33,7 @@ func escape(s string) string {
 	return b.String()
 }
 
-// unescape undoes [escape]. What escape cannot have written stays as it is.
+// unescape reverses [escape]. It leaves invalid escape sequences unchanged.
 func unescape(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever bytes a broker brings, they can be stored as text and come back.
+// Any bytes can be stored as text and restored.
 func FuzzEscape(f *testing.F) {
 	for _, s := range []string{"", "plain", "\x00", `\x00`, `\`, `\\x`, "é\xe9", "\xff\\\x00", "\ufffd"} {
 		f.Add(s)
@@ -19,7 +19,7 @@ func FuzzEscape(f *testing.F) {
 	})
 }
 
-// A row may have been written by hand.
+// A handwritten row may contain invalid escape sequences.
 func FuzzUnescape(f *testing.F) {
 	f.Add(`\x`)
 	f.Add(`\xzz`)

@@ -22,8 +22,9 @@ func IsTrace(h handler.Header) bool {
 	return strings.EqualFold(h.Name, handler.HeaderTraceparent) || strings.EqualFold(h.Name, handler.HeaderTracestate)
 }
 
-// Trace returns the trace context in headers that is safe to send on: nothing, a
-// traceparent, or a traceparent and a tracestate. altered reports that a part was removed.
+// Trace returns the trace context in headers that is safe to forward: nothing,
+// a traceparent, or a traceparent and a tracestate. altered reports that a part
+// was removed.
 func Trace(headers handler.Headers) (trace handler.Headers, altered bool) {
 	var parents, states []string
 	for _, h := range headers {

@@ -18,8 +18,8 @@ func Bytes(b *[]byte) any { return (*bytea)(b) }
 // BytesArray returns the target for a bytea[] column. NULL is nil, also as an element.
 func BytesArray(a *[][]byte) any { return byteaArray{(*pgtype.FlatArray[[]byte])(a)} }
 
-// bytea is no [pgtype.BytesScanner]: in an array, pgx would decode its text as hex.
-// pgx scans the binary format into the underlying type.
+// bytea is not a [pgtype.BytesScanner]: in an array, pgx would decode its text
+// as hex. pgx scans the binary format into the underlying type.
 type bytea []byte
 
 func (b *bytea) ScanText(text pgtype.Text) (err error) {

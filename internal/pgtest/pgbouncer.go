@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -53,8 +54,8 @@ func (db *DB) pgBouncer(tb testing.TB, mode string, maxPrepared int) string {
 	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
 
-	// PgBouncer takes no search_path from its clients: it sets it itself, once on
-	// each connection to the server.
+	// PgBouncer rejects a search_path from clients, so it sets one on each
+	// server connection.
 	ini := fmt.Sprintf(`[databases]
 semel = host=%s port=%d dbname=%s connect_query='SET search_path TO %s'
 [pgbouncer]
@@ -73,16 +74,18 @@ max_client_conn = 200
 	} else if maxPrepared > 0 {
 		tb.Skipf("%s is older than 1.21 and cannot keep prepared statements: put a newer one first in PATH", bin)
 	}
-	users := fmt.Sprintf("\"%s\" \"%s\"\n", doubled(server.User), doubled(server.Password))
+	users := fmt.Sprintf("\"%s\" \"%s\"\n", escapeQuotes(server.User), escapeQuotes(server.Password))
 	args := []string{filepath.Join(dir, "ini")}
 	require.NoError(tb, os.WriteFile(filepath.Join(dir, "ini"), []byte(ini), 0o600))
 	require.NoError(tb, os.WriteFile(filepath.Join(dir, "users"), []byte(users), 0o600))
-	if os.Geteuid() == 0 { // it does not run as root
-		const nobody = 65534
+	if os.Geteuid() == 0 { // PgBouncer refuses to run as root
+		const unprivilegedID = 65534
 		for _, path := range []string{dir, filepath.Join(dir, "ini"), filepath.Join(dir, "users")} {
-			require.NoError(tb, os.Chown(path, nobody, nobody))
+			require.NoError(tb, os.Chown(path, unprivilegedID, unprivilegedID))
 		}
-		args = append([]string{"-u", "nobody"}, args...)
+		account, err := user.LookupId(strconv.Itoa(unprivilegedID))
+		require.NoError(tb, err)
+		args = append([]string{"-u", account.Username}, args...)
 	}
 
 	var out bytes.Buffer
@@ -99,10 +102,10 @@ max_client_conn = 200
 		<-exited
 	})
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	for began := time.Now(); !answers(addr); {
+	for began := time.Now(); !isListening(addr); {
 		select {
 		case <-exited:
-			tb.Fatalf("start PgBouncer: it ended:\n%s", out.String())
+			tb.Fatalf("start PgBouncer: process exited:\n%s", out.String())
 		case <-time.After(10 * time.Millisecond):
 		}
 		require.Less(tb, time.Since(began), timeout, "PgBouncer does not listen")
@@ -112,7 +115,7 @@ max_client_conn = 200
 	}).String()
 }
 
-// findPgBouncer looks beyond the PATH: packages put it where only root looks.
+// findPgBouncer also searches /usr/sbin, which is often only in root's PATH.
 func findPgBouncer(tb testing.TB) string {
 	tb.Helper()
 	for _, name := range []string{"pgbouncer", "/usr/sbin/pgbouncer"} {
@@ -144,7 +147,7 @@ func freePort(tb testing.TB) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-func answers(addr string) bool {
+func isListening(addr string) bool {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return false
@@ -153,5 +156,5 @@ func answers(addr string) bool {
 	return true
 }
 
-// doubled is text as it stands between the quotes of PgBouncer's list of users.
-func doubled(text string) string { return strings.ReplaceAll(text, `"`, `""`) }
+// escapeQuotes escapes a quoted field of PgBouncer's auth file.
+func escapeQuotes(text string) string { return strings.ReplaceAll(text, `"`, `""`) }

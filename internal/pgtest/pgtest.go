@@ -13,37 +13,37 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// DB is a schema in the database of DATABASE_URL, with all our tables and
-// nothing in them. When its test ends, it is dropped or emptied for the next test.
+// DB is a schema in the database of DATABASE_URL, with Semel's tables, all
+// empty. When its test ends, it is dropped or emptied for the next test.
 type DB struct {
-	// Schema is its name, as it is given to a Config.
+	// Schema is the schema name, for use in a Config.
 	Schema string
 
-	// Pool connects to it. The schema is the search path too, so the tables
-	// that a test makes for its own effects land there. 10 connections; for
-	// more see [DB.NewPool].
+	// Pool has the schema as its search path, so a test's own tables are
+	// created there. It has 10 connections. For more, see [DB.NewPool].
 	Pool *pgxpool.Pool
 
 	// URL is the connection string of Pool, for child processes.
 	URL string
 }
 
-// maxConns is enough for a test; all packages at once must not use up the server.
+// maxConns is low so that parallel packages do not exhaust the server's
+// connections.
 const maxConns = 10
 
-// timeout bounds what is done before and after a test.
+// timeout bounds the setup and the cleanup of a test.
 const timeout = 2 * time.Minute
 
 // New makes a schema for tb and migrates it. Without a database the test is
 // skipped, or fails (see [services.Postgres]).
 //
-// When the test ends, every pool made here must have all its connections back,
-// free of locks: a leaked connection fails the test.
+// When the test ends, every connection must be back in its pool and hold no
+// advisory locks. Otherwise the test fails.
 func New(tb testing.TB) *DB {
 	tb.Helper()
 	base := services.Postgres(tb)
 	s := spares.take()
-	tb.Cleanup(func() { require.NoError(tb, spares.giveBack(s)) }) // runs last, after the pools
+	tb.Cleanup(func() { require.NoError(tb, spares.release(s)) }) // runs last, after the pools
 	ctx, cancel := context.WithTimeout(tb.Context(), timeout)
 	defer cancel()
 	require.NoError(tb, s.prepare(ctx, base), "prepare a schema in the database that %s names", services.PostgresVariable)
@@ -53,8 +53,8 @@ func New(tb testing.TB) *DB {
 	return db
 }
 
-// NewPool returns a further pool of its own on the schema; it is closed when
-// the test ends.
+// NewPool returns an additional pool for the schema. It is closed when the test
+// ends.
 func (db *DB) NewPool(tb testing.TB, maxConns int32) *pgxpool.Pool {
 	tb.Helper()
 	config, err := pgxpool.ParseConfig(db.URL)
@@ -66,9 +66,9 @@ func (db *DB) NewPool(tb testing.TB, maxConns int32) *pgxpool.Pool {
 	return pool
 }
 
-// withSettings adds to a connection string, URL or key=value, that the schema
-// is the search path, and its name the application's: that is how the cleanup finds
-// the connections it belongs to.
+// withSettings sets search_path and application_name to the schema name, in a
+// URL or key=value connection string. The cleanup finds the test's connections
+// by application_name.
 func withSettings(base, name string) string {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "postgres" && u.Scheme != "postgresql") {

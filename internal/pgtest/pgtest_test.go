@@ -46,7 +46,7 @@ func TestNew_DropsItsSchema(t *testing.T) { //nolint:paralleltest // the last ru
 	tb := run(t, func(tb testing.TB) {
 		db := pgtest.New(tb)
 		name = db.Schema
-		open, err := pgx.Connect(tb.Context(), db.URL) // of a child that was killed
+		open, err := pgx.Connect(tb.Context(), db.URL) // simulates a killed child process
 		require.NoError(tb, err)
 		_, err = open.Exec(tb.Context(), `BEGIN; LOCK TABLE processed_messages`)
 		require.NoError(tb, err)
@@ -126,7 +126,7 @@ func count(t *testing.T, pool *pgxpool.Pool, table string) (n int) {
 	return n
 }
 
-// fakeTB is a test inside a test: it may fail.
+// fakeTB records failures without failing the enclosing test.
 type fakeTB struct {
 	testing.TB
 	errors   string
@@ -136,7 +136,7 @@ type fakeTB struct {
 // run runs f and then its cleanups, as the testing package does.
 func run(t *testing.T, f func(tb testing.TB)) *fakeTB {
 	t.Helper()
-	services.Postgres(t) // skips here, not in there, without a database
+	services.Postgres(t) // without a database, skip the enclosing test
 	tb := &fakeTB{TB: t}
 	inGoroutine(func() { f(tb) })
 	for i := len(tb.cleanups) - 1; i >= 0; i-- {

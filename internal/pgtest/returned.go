@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// returnTimeout is how long a goroutine that outlives its test by a moment has
-// to give its connection back.
+// returnTimeout lets a goroutine that briefly outlives its test release its
+// connection.
 const returnTimeout = 5 * time.Second
 
-// requireReturned fails the test unless all connections are back and fit for
-// the next user, and closes the pool. A pool that misses some stays open:
-// Close would wait for them for ever.
+// requireReturned fails the test unless all connections are released and
+// usable, and closes the pool. After a leak the pool stays open, because Close
+// would block forever.
 func requireReturned(tb testing.TB, pool *pgxpool.Pool) {
 	tb.Helper()
 	require.Eventually(tb, func() bool { return pool.Stat().AcquiredConns() == 0 },
@@ -32,7 +32,7 @@ func requireReturned(tb testing.TB, pool *pgxpool.Pool) {
 			       (SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory')`,
 		).Scan(&sum, &locks)
 		require.NoError(tb, err, "use a connection after the test")
-		require.Equal(tb, 55, sum, "a connection gives answers to something else")
+		require.Equal(tb, 55, sum, "a connection returns the result of another query")
 		require.Zero(tb, locks, "a connection still holds advisory locks")
 	}
 }

@@ -18,39 +18,39 @@ var shapeSQL string
 
 // spares holds the emptied schemas of this process. A migration costs more than
 // most tests, so a schema whose definitions are unchanged serves the next test.
-var spares shelf
+var spares schemaPool
 
-type shelf struct {
+type schemaPool struct {
 	mu    sync.Mutex // guards the fields below
 	free  []*testSchema
 	inUse int
 }
 
-func (sh *shelf) take() (s *testSchema) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	sh.inUse++
-	if len(sh.free) == 0 {
+func (sp *schemaPool) take() (s *testSchema) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	sp.inUse++
+	if len(sp.free) == 0 {
 		return &testSchema{name: "semel_test_" + strings.ToLower(rand.Text()[:16])}
 	}
-	s, sh.free = sh.free[0], sh.free[1:]
+	s, sp.free = sp.free[0], sp.free[1:]
 	return s
 }
 
-// giveBack keeps or drops a schema. The last running test drops all of them.
-func (sh *shelf) giveBack(s *testSchema) (err error) {
+// release keeps or drops a schema. The last running test drops all of them.
+func (sp *schemaPool) release(s *testSchema) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	unused := []*testSchema{s}
 	reusable := s.shape != "" && s.empty(ctx) == nil
-	sh.mu.Lock()
+	sp.mu.Lock()
 	if reusable {
-		sh.free, unused = append(sh.free, s), nil
+		sp.free, unused = append(sp.free, s), nil
 	}
-	if sh.inUse--; sh.inUse == 0 {
-		sh.free, unused = nil, append(unused, sh.free...)
+	if sp.inUse--; sp.inUse == 0 {
+		sp.free, unused = nil, append(unused, sp.free...)
 	}
-	sh.mu.Unlock()
+	sp.mu.Unlock()
 	for _, s := range unused {
 		err = errors.Join(err, s.drop(ctx))
 	}
@@ -64,7 +64,7 @@ type testSchema struct {
 	shape string // the result of shape.sql when the test began
 }
 
-// prepare migrates a new schema, and records the shape of any.
+// prepare migrates the schema if it is new, and records its shape.
 func (s *testSchema) prepare(ctx context.Context, url string) (err error) {
 	if s.conn == nil {
 		if s.conn, err = pgx.Connect(ctx, url); err != nil {

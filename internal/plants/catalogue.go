@@ -6,10 +6,9 @@ type plant struct {
 	proofs []proof
 }
 
-// catalogue is all plants.
 func catalogue() []plant {
 	return []plant{
-		{"no-claim", []proof{ // every copy believes that it is the first
+		{"no-claim", []proof{ // every copy wins the claim
 			unit("./inbox", "TestConcurrency_FiftyCopiesInTwoProcesses"),
 			unit("./inbox", "TestCut/Handled"),
 			unit("./internal/systemtest", "TestCut_RabbitMQ"),
@@ -17,7 +16,7 @@ func catalogue() []plant {
 		}},
 		{"ack-before-commit", []proof{
 			unit("./inbox", "TestCut_Run"),
-			chaos("memory", "before-commit", 6, "lost"), // a kill that finds the message acknowledged, and not yet committed
+			chaos("memory", "before-commit", 6, "lost"), // the kill must fall between acknowledgement and commit
 			chaos("rabbitmq", "after-handler", 2, "lost"),
 		}},
 		{"record-before-work", []proof{
@@ -25,7 +24,7 @@ func catalogue() []plant {
 			unit("./inbox", "TestCut_Run"),
 			chaos("memory", "after-handler", 2, "lost"),
 		}},
-		{"outage-spends-attempts", []proof{ // a breaker that is open is a failure of the message
+		{"outage-spends-attempts", []proof{ // an open breaker counts as a failed attempt
 			unit("./inbox", "TestDependency_QuickAttemptsGivenBack"),
 			unit("./inbox", "TestGate"),
 		}},
@@ -34,18 +33,18 @@ func catalogue() []plant {
 			unit("./inbox", "TestFault_CommitAnswerLost"),
 			unit("./inbox", "TestCut/Handled"),
 		}},
-		{"no-lanes", []proof{ // messages of a key run at once
+		{"no-lanes", []proof{ // messages of a key run concurrently
 			unit("./inbox", "TestRun_OrderPerKey"),
 			chaos("memory", "after-claim", 10, "reordered"),
 		}},
-		{"settle-unhandled", []proof{ // what a drain gives back is acknowledged
+		{"settle-unhandled", []proof{ // messages returned by a drain are acknowledged
 			unit("./inbox", "TestRun_DrainLetsRunningFinish"),
 			unit("./inbox", "TestCut_Run"),
 			chaos("memory", "mid-drain", 2, "lost"),
 		}},
 		{"ack-high-water", []proof{ // commits past a record in flight
 			unit("./transports/kafka", "TestSource_CommitsTheLowestInFlight"),
-			chaos("kafka", "after-claim", 16, "lost"), // lost only if a commit came between the later one and the kill
+			chaos("kafka", "after-claim", 16, "lost"), // needs an offset commit between a later record and the kill
 		}},
 		{"multiple-ack", []proof{ // acknowledges earlier deliveries too
 			unit("./transports/rabbitmq", "TestSource_LaterSettledKeepsEarlier"),
@@ -54,15 +53,15 @@ func catalogue() []plant {
 		{"requeue-on-pause", []proof{ // every pause counts against the broker's delivery limit
 			unit("./transports/rabbitmq", "TestSource_ShortPausesHold"),
 		}},
-		{"not-lowest-seq", []proof{ // a worker takes what waits behind its key
+		{"not-lowest-seq", []proof{ // a worker takes a message that has a predecessor
 			unit("./inbox", "TestStrict_PoisonAtTheHead"),
 			unit("./inbox", "TestStrict_ManyBehind"),
 		}},
-		{"overtake-inbox", []proof{ // what a source delivers does not look into the inbox
+		{"overtake-inbox", []proof{ // a delivered message ignores stored predecessors
 			unit("./inbox", "TestStrict_PoisonAtTheHead"),
 			chaos("memory", "stored", 2, "reordered"),
 		}},
-		{"replay-without-claim", []proof{ // whoever replays believes to be the only one
+		{"replay-without-claim", []proof{ // concurrent replays all run the handler
 			unit("./inbox", "TestReplay_Twice"),
 		}},
 		{"guard-lets-older-run", []proof{ // an older state is written over a newer one
@@ -74,17 +73,17 @@ func catalogue() []plant {
 			unit("./outbox", "TestRelay_MarksAfterTheConfirm"),
 			relays("after-send", "(lost|reordered)"),
 		}},
-		{"two-owners", []proof{ // a relay takes every lease for its own
+		{"two-owners", []proof{ // a relay takes the leases of other relays
 			unit("./outbox", "TestRelay_TwoRelaysKeepOrder"),
 		}},
 		{"order-by-created-at", []proof{
 			unit("./outbox", "TestRelay_ClockSetBack"),
 		}},
-		{"no-intent", []proof{ // a call is made before the ledger knows of it
+		{"no-intent", []proof{ // a call is made before it is recorded
 			unit("./dedup/calls", "TestDo_IntentFirst"),
 			clients("after-send", 2),
 		}},
-		{"new-key-per-attempt", []proof{ // a repetition that the provider takes for another call
+		{"new-key-per-attempt", []proof{ // the provider treats a retry as a new call
 			unit("./dedup/calls", "TestDo_AnswerLost"),
 			clients("after-answer", 2),
 		}},
@@ -92,15 +91,15 @@ func catalogue() []plant {
 			unit("./dedup/calls", "TestAnswer_RepeatRefused"),
 			clients("before-intent", 1),
 		}},
-		{"asked-while-running", []proof{ // was it done, asked while it is being done
+		{"asked-while-running", []proof{ // the outcome is queried while the call is in progress
 			unit("./dedup/calls", "TestUnknown_NotAskedWhileInProgress"),
 			clients("after-send", 3),
 		}},
-		{"delete-before-verify", []proof{ // what is about to be archived is deleted
+		{"delete-before-verify", []proof{ // events are deleted before they are archived
 			unit("./outbox", "TestPurge_ArchiveFails"),
 			archives("object-written"),
 		}},
-		{"no-lock", []proof{ // writers that only insert, and do not hold the aggregate
+		{"no-lock", []proof{ // writers insert without locking the aggregate
 			{pkg: "./internal/chaos", test: "TestChaos_Relays", env: []string{"CHAOS_POINT=after-read"}, shows: `(?m)CHAOS broker=.* reordered=[1-9]`},
 		}},
 	}

@@ -1,11 +1,11 @@
-// Command plants proves the proofs: it plants known bugs one by one and sees
-// that the tests that are there to catch them do.
+// Command plants injects known bugs (plants) one at a time, and checks that the
+// designated tests (proofs) catch them.
 //
 //	go run ./internal/plants [NAME,...]
 //
-// It prints a line for each plant and a last one that sums up, and ends with
-// status 1 unless all are caught. Every proof also runs once without a bug: a
-// test that fails anyway catches nothing.
+// It prints one line per plant and a summary, and exits with status 1 unless
+// all are caught. Every proof also runs without a bug, because a test that
+// always fails proves nothing.
 package main
 
 import (
@@ -60,7 +60,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return ctx.Err()
 }
 
-// choose returns the plants of these names; none is all.
+// choose returns the named plants, or all plants if names is empty.
 func choose(all []plant, names []string) ([]plant, error) {
 	if len(names) == 0 {
 		return all, nil

@@ -12,7 +12,6 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// A plant that nobody runs proves nothing.
 func TestCatalogue_KnowsEveryPlant(t *testing.T) {
 	t.Parallel()
 
@@ -24,7 +23,8 @@ func TestCatalogue_KnowsEveryPlant(t *testing.T) {
 	require.ElementsMatch(t, overlay.Names(), known)
 }
 
-// module writes a module with a plant, "broken", and tests that see it or not.
+// module writes a module with a plant, "broken", and tests that catch or miss
+// it.
 func module(t *testing.T) *builder {
 	t.Helper()
 	dir := t.TempDir()
@@ -68,17 +68,17 @@ func TestProve(t *testing.T) {
 	tests := []struct {
 		name  string
 		proof proof
-		want  string // why it is not caught; empty: it is
+		want  string // the expected error; empty if the plant is caught
 	}{
 		{name: "Caught", proof: proof{pkg: ".", test: "TestSees"}},
 		{name: "CaughtForTheRightReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 41`}},
 		{name: "CaughtInAChild", proof: proof{pkg: ".", test: "TestSees", plantEnv: "PLANTED", shows: `answers 42`}},
 		{name: "WrongReason", proof: proof{pkg: ".", test: "TestSees", shows: `answers 40`}, want: "TestSees failed, but not with answers 40"},
-		{name: "NotCaught", proof: proof{pkg: ".", test: "TestBlind"}, want: "TestBlind passes with it"},
+		{name: "NotCaught", proof: proof{pkg: ".", test: "TestBlind"}, want: "TestBlind passes with the plant"},
 		{name: "FailsAnyway", proof: proof{pkg: ".", test: "TestFails"}, want: "TestFails fails without a plant too"},
 		{name: "Skipped", proof: proof{pkg: ".", test: "TestSkipped"}, want: "it was skipped"},
 		{name: "NoSuchTest", proof: proof{pkg: ".", test: "TestNowhere"}, want: "no such test"},
-		{name: "DoesNotCompile", proof: proof{pkg: "./other", test: "TestOther"}, want: "did not fail, it did not run"},
+		{name: "DoesNotCompile", proof: proof{pkg: "./other", test: "TestOther"}, want: "TestOther did not run"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

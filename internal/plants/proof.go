@@ -19,17 +19,17 @@ type proof struct {
 	test string // TestName or TestName/Subtest
 	env  []string
 
-	// plantEnv, if set, is the variable that brings the plant into child
-	// processes; else the test itself is built with it.
+	// plantEnv, if set, is the variable that selects the plant for child
+	// processes. Otherwise the test itself is built with the plant.
 	plantEnv string
 
-	// shows, if set, is what the failing test must print: that it failed for
-	// the right reason.
+	// shows, if set, must match the output, which confirms that the test failed
+	// for the right reason.
 	shows string
 }
 
-// tries is how often a proof may miss a plant before that counts: where a kill
-// lands, and which of two comes first, is chance.
+// tries is the maximum number of runs to catch a plant. Kill timing and races
+// are random, so one run may miss it.
 const tries = 8
 
 // unit is a test that is built with the plant.
@@ -55,8 +55,8 @@ func relays(point, counter string) proof {
 	}
 }
 
-// clients kills clients of a provider that are built with the plant; afterwards
-// something must have been done twice there.
+// clients kills provider clients that are built with the plant. The provider
+// must then have a duplicate effect.
 func clients(point string, kills int) proof {
 	return proof{
 		pkg: "./internal/chaos", test: "TestChaos_Calls", plantEnv: "CHAOS_PLANT",
@@ -65,8 +65,8 @@ func clients(point string, kills int) proof {
 	}
 }
 
-// archives kills purges that archive, and are built with the plant; afterwards
-// something must be lost.
+// archives kills archiving purges that are built with the plant. An event must
+// then be lost.
 func archives(point string) proof {
 	return proof{
 		pkg: "./internal/chaos", test: "TestChaos_Archive", plantEnv: "CHAOS_PLANT",
@@ -75,10 +75,11 @@ func archives(point string) proof {
 	}
 }
 
-// String names the proof; those of the same name do the same without a plant.
+// String identifies the proof. Proofs with equal names share one run without a
+// plant.
 func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.env...), " ") }
 
-// passes runs the proof without a plant. An error says why it is none.
+// passes returns an error unless the proof passes without a plant.
 func (p proof) passes(ctx context.Context, b *builder) error {
 	if out, err := p.run(ctx, b, "", nil); err != nil {
 		return fmt.Errorf("%s fails without a plant too: %w\n%s", p.test, err, out)
@@ -86,9 +87,8 @@ func (p proof) passes(ctx context.Context, b *builder) error {
 	return nil
 }
 
-// catches runs the proof with a plant. An error says why it was not caught; a
-// test that does not compile, is skipped, or fails for another reason has
-// caught nothing.
+// catches returns an error unless the proof catches the plant. A build error, a
+// skip, or a failure for another reason does not count.
 func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 	builtWith, env := pl.name, []string(nil)
 	if p.plantEnv != "" {
@@ -100,9 +100,9 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 		out, err := p.run(ctx, b, builtWith, env)
 		switch {
 		case err == nil:
-			missed = fmt.Errorf("%s passes with it", p.test)
+			missed = fmt.Errorf("%s passes with the plant", p.test)
 		case !failed.MatchString(out):
-			return fmt.Errorf("%s did not fail, it did not run: %w\n%s", p.test, err, out)
+			return fmt.Errorf("%s did not run: %w\n%s", p.test, err, out)
 		case p.shows != "" && !regexp.MustCompile(p.shows).MatchString(out):
 			missed = fmt.Errorf("%s failed, but not with %s\n%s", p.test, p.shows, out)
 		default:
@@ -112,7 +112,8 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 	return missed
 }
 
-// run runs the test where nothing may be skipped, and sees that it ran.
+// run runs the test with all services required, and checks that it was not
+// skipped.
 func (p proof) run(ctx context.Context, tests *builder, plant string, env []string) (out string, err error) {
 	binary, err := tests.binary(ctx, p.pkg, plant)
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// result is what came of one plant.
+// result is the outcome for one plant.
 type result struct {
 	plant plant
-	err   error // why it was not caught, by all its proofs
+	err   error // the joined errors of the plant's proofs
 }
 
 func (r result) caught() bool { return r.err == nil }
 
-// String is the line that is printed.
+// String returns the plant's line of the report.
 func (r result) String() string {
 	var by []string
 	for _, p := range r.plant.proofs {
@@ -37,8 +37,7 @@ type job struct {
 	err  error
 }
 
-// prove runs all proofs of all plants, a few at once: each with its plant, and
-// each once without.
+// prove runs every proof with its plant, and once without.
 func prove(ctx context.Context, b *builder, plants []plant, progress io.Writer) []result {
 	var jobs []*job
 	add := func(name string, do func() error) *job {
@@ -46,15 +45,15 @@ func prove(ctx context.Context, b *builder, plants []plant, progress io.Writer) 
 		jobs = append(jobs, j)
 		return j
 	}
-	needed := make([][]*job, len(plants)) // what must go well for a plant to be caught
-	healthy := map[string]*job{}
+	needed := make([][]*job, len(plants)) // the jobs that must succeed for each plant
+	baseline := map[string]*job{}
 	for i, pl := range plants {
 		for _, p := range pl.proofs {
-			if healthy[p.String()] == nil {
-				healthy[p.String()] = add("without a plant    "+p.String(), func() error { return p.passes(ctx, b) })
+			if baseline[p.String()] == nil {
+				baseline[p.String()] = add("without a plant    "+p.String(), func() error { return p.passes(ctx, b) })
 			}
 			catching := add(fmt.Sprintf("%-18s %s", pl.name, p), func() error { return p.catches(ctx, b, pl) })
-			needed[i] = append(needed[i], catching, healthy[p.String()])
+			needed[i] = append(needed[i], catching, baseline[p.String()])
 		}
 	}
 	runAll(jobs, progress)
@@ -69,7 +68,7 @@ func prove(ctx context.Context, b *builder, plants []plant, progress io.Writer) 
 	return results
 }
 
-// runAll runs the jobs in their order, a few at once.
+// runAll starts the jobs in order, with limited concurrency.
 func runAll(jobs []*job, progress io.Writer) {
 	var mu sync.Mutex // guards progress
 	var group sync.WaitGroup
@@ -80,7 +79,7 @@ func runAll(jobs []*job, progress io.Writer) {
 			defer func() { <-slots }()
 			began := time.Now()
 			j.err = j.do()
-			verdict := "well"
+			verdict := "ok"
 			if j.err != nil {
 				verdict = j.err.Error()
 			}

@@ -18,8 +18,8 @@ var ErrLoses = errors.New("a pooler in transaction mode loses prepared statement
 // Remedy tells an operator what to set.
 const Remedy = "set max_prepared_statements = 200 in PgBouncer 1.21 or newer, or default_query_exec_mode=cache_describe in the pool's connection string"
 
-// IsBetween reports whether conn leads through a pooler. A pooler announces another
-// process id than that of the session.
+// IsBetween reports whether conn leads through a pooler. A pooler announces a
+// process id that differs from the session's.
 func IsBetween(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	var pid uint32
 	err := conn.QueryRow(ctx, `SELECT pg_backend_pid()`, pgx.QueryExecModeExec).Scan(&pid)
@@ -51,7 +51,8 @@ func Try(ctx context.Context, first, second *pgx.Conn) error {
 // Lost reports whether err says that a prepared statement is missing or exists already.
 func Lost(err error) bool { return sqlstate.Is(err, sqlstate.NoPrepared, sqlstate.DuplicatePrepared) }
 
-// Explain adds [ErrLoses] and the remedy to err if a pooler is between and caused it.
+// Explain adds [ErrLoses] and the remedy to err if a pooler is in use and
+// caused it.
 func Explain(err error, between bool) error {
 	if !between || !Lost(err) || errors.Is(err, ErrLoses) {
 		return err

@@ -11,10 +11,10 @@ import (
 func answer(w http.ResponseWriter, status int, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(value) // to whoever is still there
+	_ = json.NewEncoder(w).Encode(value) // the client may have disconnected
 }
 
-// refuse answers with a reason that is a word.
+// refuse writes an error response.
 func refuse(w http.ResponseWriter, status int, reason string) {
 	answer(w, status, map[string]string{"error": reason})
 }
@@ -31,9 +31,9 @@ func reset(w http.ResponseWriter) {
 	_ = conn.Close()
 }
 
-// answerAnd answers, and writes more behind it on a connection that the client
-// believes to be usable again.
-func answerAnd(w http.ResponseWriter, receipt Receipt, more func(first string) string) {
+// answerWithTrailer writes a response followed by extra bytes, on a connection
+// that the client considers reusable.
+func answerWithTrailer(w http.ResponseWriter, receipt Receipt, more func(first string) string) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		panic(http.ErrAbortHandler)

@@ -15,34 +15,38 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// ErrNotOurs is of an answer to somebody else's question: what a provider sent twice
-// can be taken for the answer to the next request on its connection.
-var ErrNotOurs = errors.New("the provider's answer is about something else")
+// ErrNotOurs is returned for a response that belongs to another request. A
+// duplicated response can be read as the response to the next request on its
+// connection.
+var ErrNotOurs = errors.New("provider response does not match the request")
 
 // replayedError is an error status that the provider marked as a stored answer.
 type replayedError struct{ status int }
 
-func (e *replayedError) Error() string { return fmt.Sprintf("the provider answers %d again", e.status) }
+func (e *replayedError) Error() string { return fmt.Sprintf("provider replayed status %d", e.status) }
 func (*replayedError) Replayed() bool  { return true }
 
-// Client calls a provider. Only a no that nothing can change is an end, and marked by
-// [handler.Permanent]; any other error leaves it open whether the work was done.
+// Client calls a provider. Only a definite rejection is marked
+// [handler.Permanent]. After any other error, the outcome of the call is
+// unknown.
 type Client struct {
-	// URL is where the provider is.
+	// URL is the provider's base URL.
 	URL string
 
-	// Keyed says that it knows idempotency keys. To one that does not none is sent:
-	// net/http by itself repeats a request that has one, when a connection breaks.
+	// Keyed means that the provider supports idempotency keys. Otherwise no key
+	// is sent, because net/http automatically retries a request with a key when
+	// the connection breaks.
 	Keyed bool
 
 	// HTTP sends the requests.
 	HTTP *http.Client
 
-	// Heard, if set, is called when the provider has a request and did not answer yet.
+	// Heard, if set, is called after the provider has received a request and
+	// before it responds.
 	Heard func()
 }
 
-// Create makes an invoice, and returns its receipt as it came.
+// Create creates an invoice and returns the raw receipt.
 func (c *Client) Create(ctx context.Context, key string, invoice Invoice) ([]byte, error) {
 	body, err := json.Marshal(invoice)
 	if err != nil {
@@ -70,16 +74,16 @@ func (c *Client) Create(ctx context.Context, key string, invoice Invoice) ([]byt
 	case err != nil:
 		return nil, err
 	case status == http.StatusUnprocessableEntity, status == http.StatusBadRequest:
-		return nil, handler.Permanent(fmt.Errorf("the provider refuses invoice %s with %d", invoice.Number, status))
+		return nil, handler.Permanent(fmt.Errorf("provider rejected invoice %s with status %d", invoice.Number, status))
 	case status != http.StatusCreated:
-		return nil, fmt.Errorf("the provider answers %d", status)
+		return nil, fmt.Errorf("provider returned status %d", status)
 	case receipt.Number != invoice.Number:
 		return nil, ErrNotOurs
 	}
 	return answer, nil
 }
 
-// Find asks for the invoice of a number.
+// Find looks up an invoice by its number.
 func (c *Client) Find(ctx context.Context, number string) (receipt []byte, found bool, err error) {
 	query := url.Values{"number": {number}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.invoices()+"?"+query.Encode(), nil)
@@ -92,7 +96,7 @@ func (c *Client) Find(ctx context.Context, number string) (receipt []byte, found
 	case err != nil:
 		return nil, false, err
 	case status != http.StatusOK:
-		return nil, false, fmt.Errorf("the provider answers %d", status)
+		return nil, false, fmt.Errorf("provider returned status %d", status)
 	case len(receipts) == 0:
 		return nil, false, nil
 	}
@@ -110,7 +114,6 @@ func (c *Client) invoices() string {
 	return c.URL + "/invoices"
 }
 
-// do sends a request and reads its answer.
 func (c *Client) do(req *http.Request, into any) (answer []byte, status int, err error) {
 	resp, err := c.HTTP.Do(req)
 	if err != nil {

@@ -27,12 +27,12 @@ func (k *Keeper) SetFaults(ctx context.Context, f Faults) error {
 		case status == http.StatusNoContent:
 			return nil
 		case err == nil:
-			return fmt.Errorf("set faults: the provider answers %d", status)
+			return fmt.Errorf("set faults: provider returned status %d", status)
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("set faults: %w: %w", ctx.Err(), err)
-		case <-time.After(reviveAfter):
+		case <-time.After(restartDelay):
 		}
 	}
 }

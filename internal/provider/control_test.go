@@ -10,7 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// A maintenance begins while the provider restarts, and lasts through the next restart.
+// Maintenance begins while the provider restarts, and lasts through the next
+// restart.
 func TestKeeper_SetFaultsAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	b := &testBundle{}
@@ -22,5 +23,5 @@ func TestKeeper_SetFaultsAcrossRestarts(t *testing.T) {
 	k.Kill()
 	await(t, "a third provider", func() bool { return k.Deaths() == 2 && b.post(t, "k1", invoice).err == nil })
 	require.Equal(t, http.StatusServiceUnavailable, b.post(t, "k1", invoice).status)
-	require.ErrorContains(t, k.SetFaults(t.Context(), provider.Faults{LateBy: -1}), "answers 400")
+	require.ErrorContains(t, k.SetFaults(t.Context(), provider.Faults{LateBy: -1}), "returned status 400")
 }

@@ -1,23 +1,23 @@
-// Package provider simulates a provider of e-invoices, or of payments, as
-// services meet them: it works behind a time-out, resets connections, answers
-// twice, is down for maintenance, and dies. It is an ordinary HTTP server, and
-// meant to be a process of its own.
+// Package provider simulates an unreliable provider of invoices or payments. It
+// completes work after client timeouts, resets connections, responds twice,
+// goes down for maintenance, and crashes. It is an HTTP server, meant to run as
+// a separate process.
 //
-//	POST /invoices         makes another invoice with every call
-//	POST /keyed/invoices   the same for an Idempotency-Key makes one
+//	POST /invoices         creates an invoice on every call
+//	POST /keyed/invoices   creates one invoice per Idempotency-Key
 //	GET  /invoices?number= the invoices of this number, also /keyed
 //	GET  /counts           calls and effects, see [Counts]
-//	GET  /faults           what goes wrong, see [Faults]; PUT sets it
+//	GET  /faults           the configuration, see [Faults]; PUT sets it
 //
-// What reached it and what it did stands in a file of its own, one JSON value a
-// line (see [Entry]), written and synced before it answers. So the file, and not
-// an answer, is what a proof counts; and the provider that starts again with it
-// knows what the one before it has done.
+// The provider records requests and effects in its ledger, a file with one JSON
+// [Entry] per line. It syncs the ledger before it responds. Tests count ledger
+// entries instead of responses, and a restarted provider restores its state
+// from them.
 //
-// A client has to look whether an answer is one to its question: what a provider
-// sends behind an answer, net/http can take for the answer to the next request on
-// that connection.
+// A client must check that a response matches its request. net/http can read
+// extra bytes after a response as the response to the next request on that
+// connection.
 //
-// A client that sends "Prefer: processing" gets a 102 once its request is in the
-// ledger, and so knows what no client knows otherwise: that it was heard.
+// A client that sends "Prefer: processing" receives status 102 once its request
+// is in the ledger.
 package provider

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// Kind is what an entry of the ledger tells.
+// Kind is the type of a ledger entry.
 type Kind string
 
-// The entries.
+// The kinds of entries.
 const (
 	Called Kind = "call"   // a request to make an invoice has arrived
-	Asked  Kind = "query"  // somebody asks whether a number has an invoice
+	Asked  Kind = "query"  // a client looked up an invoice number
 	Made   Kind = "effect" // an invoice was made
 
 	Refused   Kind = "refusal"     // a repeat was answered as [Invoice.OnRepeat] demands
@@ -27,21 +27,21 @@ const (
 type Entry struct {
 	Kind   Kind      `json:"kind"`
 	Number string    `json:"number"`          // the business number of the invoice
-	Key    string    `json:"key,omitempty"`   // the idempotency key, at the keyed ones
-	Fault  Fault     `json:"fault,omitempty"` // what goes wrong with a call
+	Key    string    `json:"key,omitempty"`   // the idempotency key, if any
+	Fault  Fault     `json:"fault,omitempty"` // the injected fault
 	ID     string    `json:"id,omitempty"`    // of the invoice that was made
-	Body   string    `json:"body,omitempty"`  // hash of what was asked for under the key
+	Body   string    `json:"body,omitempty"`  // hash of the request body
 	At     time.Time `json:"at"`
 
-	// Waited is how long before At the request had come.
+	// Waited is the time between the arrival of the request and At.
 	Waited time.Duration `json:"waited,omitempty"`
 
-	// Until is the end of a maintenance.
+	// Until is the end of a maintenance window.
 	Until time.Time `json:"until,omitzero"`
 }
 
-// Read returns the entries of a ledger. The last line may be torn: its provider
-// has died while it wrote, and had answered nobody.
+// Read returns the entries of a ledger. It ignores an incomplete last line,
+// which means that the provider crashed before it responded.
 func Read(path string) ([]Entry, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -61,7 +61,7 @@ func scan(r io.Reader) (entries []Entry, size int64, err error) {
 	for {
 		line, err := lines.ReadBytes('\n')
 		switch {
-		case errors.Is(err, io.EOF): // what is left has no end
+		case errors.Is(err, io.EOF): // ignore an incomplete last line
 			return entries, size, nil
 		case err != nil:
 			return nil, 0, err

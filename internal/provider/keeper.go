@@ -14,26 +14,24 @@ import (
 	"time"
 )
 
-// reviveAfter is how long a provider that died is away: long enough that its
-// clients notice.
-const reviveAfter = 50 * time.Millisecond
+// restartDelay is long enough for clients to notice a crash.
+const restartDelay = 50 * time.Millisecond
 
-// Keeper keeps a provider running as a process: when it dies, another one takes
-// its place at the same address. It is safe for concurrent use.
+// Keeper runs a provider process, and restarts it at the same address after a
+// crash. It is safe for concurrent use.
 type Keeper struct {
 	command func(addr string) *exec.Cmd
 	addr    string
 	deaths  atomic.Int64
-	ended   chan struct{} // closed when nobody is kept any more
+	ended   chan struct{} // closed after the last process has exited
 
 	mu      sync.Mutex // guards the fields below
 	process *os.Process
 	closed  bool
 }
 
-// Keep starts a provider with what command returns: a program that calls [Main]
-// with -attended and this -addr. Its standard streams, but the error stream, are
-// the keeper's.
+// Keep starts a provider. command must return a program that calls [Main] with
+// -attended and the given -addr. The keeper owns its standard input and output.
 func Keep(command func(addr string) *exec.Cmd) (*Keeper, error) {
 	k := &Keeper{command: command, ended: make(chan struct{})}
 	cmd, stdin, addr, err := k.start("127.0.0.1:0")
@@ -45,16 +43,16 @@ func Keep(command func(addr string) *exec.Cmd) (*Keeper, error) {
 	return k, nil
 }
 
-// URL is where the provider is.
+// URL returns the provider's base URL.
 func (k *Keeper) URL() string { return "http://" + k.addr }
 
-// Deaths is how often the provider died.
+// Deaths returns the number of crashes.
 func (k *Keeper) Deaths() int { return int(k.deaths.Load()) }
 
-// Kill ends the provider as a power cut would. Another one comes.
+// Kill sends SIGKILL to the provider, which is then restarted.
 func (k *Keeper) Kill() { k.signal(syscall.SIGKILL) }
 
-// Close ends the provider for good, once its late work is done.
+// Close stops the provider permanently, after its late work is done.
 func (k *Keeper) Close() {
 	k.mu.Lock()
 	k.closed = true
@@ -71,7 +69,7 @@ func (k *Keeper) signal(signal os.Signal) {
 	}
 }
 
-// start starts a provider and reads where it is.
+// start starts a provider and reads its address.
 func (k *Keeper) start(at string) (cmd *exec.Cmd, stdin io.Closer, addr string, err error) {
 	cmd = k.command(at)
 	in, err := cmd.StdinPipe()
@@ -84,7 +82,7 @@ func (k *Keeper) start(at string) (cmd *exec.Cmd, stdin io.Closer, addr string, 
 	}
 	k.mu.Lock()
 	if k.closed {
-		err = errors.New("nobody wants it any more")
+		err = errors.New("keeper is closed")
 	} else if err = cmd.Start(); err == nil {
 		k.process = cmd.Process
 	}
@@ -100,14 +98,14 @@ func (k *Keeper) start(at string) (cmd *exec.Cmd, stdin io.Closer, addr string, 
 	return cmd, in, strings.TrimSpace(line), nil
 }
 
-// keep waits for the end of a provider and starts the next one, until Close.
+// keep restarts the provider whenever it exits, until Close.
 func (k *Keeper) keep(cmd *exec.Cmd, stdin io.Closer) {
 	defer close(k.ended)
 	for {
 		_ = cmd.Wait()
 		_ = stdin.Close()
 		var err error
-		for first := true; first || err != nil; first = false { // again, if somebody has its port for a moment
+		for first := true; first || err != nil; first = false { // retry: the port may be briefly in use
 			k.mu.Lock()
 			closed := k.closed
 			k.mu.Unlock()
@@ -117,7 +115,7 @@ func (k *Keeper) keep(cmd *exec.Cmd, stdin io.Closer) {
 			if first {
 				k.deaths.Add(1)
 			}
-			time.Sleep(reviveAfter)
+			time.Sleep(restartDelay)
 			cmd, stdin, _, err = k.start(k.addr)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// It knows what it did, also for keys, when it comes back from its own death.
-func TestKeeper_Revives(t *testing.T) {
+// A restarted provider remembers its invoices and keys.
+func TestKeeper_Restarts(t *testing.T) {
 	t.Parallel()
 	b := &testBundle{}
 	k := b.keeper(t, "-script", "die,,die")
@@ -27,8 +27,8 @@ func TestKeeper_Revives(t *testing.T) {
 	require.Equal(t, 1, k.Deaths())
 
 	require.Error(t, b.post(t, "k1", invoice).err)
-	k.Kill() // while it is dead, or as it comes
-	await(t, "a third one", func() bool { return b.post(t, "k1", invoice).err == nil })
+	k.Kill() // before or during the restart
+	await(t, "a third provider", func() bool { return b.post(t, "k1", invoice).err == nil })
 	require.GreaterOrEqual(t, k.Deaths(), 2)
 
 	counts := b.counts(t)
@@ -37,7 +37,7 @@ func TestKeeper_Revives(t *testing.T) {
 	k.Close()
 	require.Equal(t, counts.Calls, b.inLedger(t, provider.Called))
 	require.Equal(t, 1, b.inLedger(t, provider.Made))
-	require.Error(t, b.post(t, "k1", invoice).err, "it is kept no more")
+	require.Error(t, b.post(t, "k1", invoice).err, "the provider is not restarted after Close")
 }
 
 func TestMain_Refuses(t *testing.T) {

@@ -7,11 +7,10 @@ import (
 	"os"
 )
 
-// ledger is the file of a provider. It belongs to one goroutine at a time.
+// ledger is the file of a provider. It is not safe for concurrent use.
 type ledger struct{ file *os.File }
 
-// openLedger opens the file, makes it if there is none, and returns what an
-// earlier provider wrote.
+// openLedger opens or creates the file, and returns its existing entries.
 func openLedger(path string) (ledger, []Entry, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -19,7 +18,7 @@ func openLedger(path string) (ledger, []Entry, error) {
 	}
 	entries, size, err := scan(file)
 	if err == nil {
-		err = file.Truncate(size) // a torn line: nobody was told of it
+		err = file.Truncate(size) // an incomplete line was never confirmed to a client
 	}
 	if err == nil {
 		_, err = file.Seek(size, 0)
@@ -30,7 +29,7 @@ func openLedger(path string) (ledger, []Entry, error) {
 	return ledger{file}, entries, nil
 }
 
-// write makes an entry survive whatever comes next.
+// write appends an entry durably.
 func (l ledger) write(e Entry) error {
 	line, err := json.Marshal(e)
 	if err != nil {

@@ -34,12 +34,12 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// testBundle is a provider and a client that gives up soon.
+// testBundle is a provider and a client with a short timeout.
 type testBundle struct {
 	path   string // of the ledger
 	url    string
 	client *http.Client
-	own    *provider.Provider // where it is none of another process
+	own    *provider.Provider // nil if the provider is a separate process
 }
 
 func setup(t *testing.T, c provider.Config) *testBundle {
@@ -65,7 +65,7 @@ func (b *testBundle) withClient(t *testing.T) {
 	t.Cleanup(transport.CloseIdleConnections)
 }
 
-// keeper keeps a provider in a process of its own.
+// keeper runs a provider in a separate process.
 func (b *testBundle) keeper(t *testing.T, flags ...string) *provider.Keeper {
 	t.Helper()
 	b.path = filepath.Join(t.TempDir(), "ledger.jsonl")
@@ -82,7 +82,6 @@ func (b *testBundle) keeper(t *testing.T, flags ...string) *provider.Keeper {
 	return k
 }
 
-// reply is what a client gets.
 type reply struct {
 	status int
 	body   string
@@ -106,7 +105,7 @@ func (b *testBundle) do(t *testing.T, method, path, body string, headers ...stri
 	return reply{resp.StatusCode, string(text), err, resp.Header}
 }
 
-// post asks for an invoice, under a key or without.
+// post requests an invoice. An empty key uses the unkeyed route.
 func (b *testBundle) post(t *testing.T, key, body string) reply {
 	t.Helper()
 	if key == "" {
@@ -115,8 +114,7 @@ func (b *testBundle) post(t *testing.T, key, body string) reply {
 	return b.do(t, http.MethodPost, "/keyed/invoices", body, "Idempotency-Key", key)
 }
 
-// exist asks how many invoices of a number there are.
-func (b *testBundle) exist(t *testing.T, number string) int {
+func (b *testBundle) countInvoices(t *testing.T, number string) int {
 	t.Helper()
 	r := b.do(t, http.MethodGet, "/invoices?number="+number, "")
 	require.NoError(t, r.err)

@@ -15,29 +15,29 @@ import (
 	"time"
 )
 
-// Config is everything about a provider but its ledger.
+// Config configures a [Provider].
 type Config struct {
-	// Faults go wrong from the start.
+	// Faults are the initial faults.
 	Faults Faults
 
 	// KeyTTL is how long an idempotency key is remembered. Defaults to 24 h.
 	KeyTTL time.Duration
 
-	// Patience is how long after a call has come its work may still be done; then it
-	// is not, and the answer is 503. A provider that is asked whether something was
-	// done has to know how late that can be, also on a machine that stands still now
-	// and then. Defaults to a minute.
+	// Patience is the maximum time between the arrival of a call and its work.
+	// After that, the call is rejected with status 503. This bound makes a
+	// negative lookup reliable, even on a machine that stalls. Defaults to a
+	// minute.
 	Patience time.Duration
 
-	// Seed is what chance begins with. The entries that a ledger has already count
-	// too: a provider that starts again does not meet the same fate.
+	// Seed seeds the random faults. It is combined with the ledger's length, so
+	// a restarted provider draws different faults.
 	Seed uint64
 
 	// Die ends the process. Defaults to SIGKILL.
 	Die func()
 }
 
-// Invoice is what a client asks for.
+// Invoice is the body of a request.
 type Invoice struct {
 	Number    string `json:"number"`               // the client's own number
 	TaxNumber string `json:"tax_number,omitempty"` // of the customer
@@ -47,13 +47,13 @@ type Invoice struct {
 	OnRepeat Fault `json:"on_repeat,omitempty"`
 }
 
-// Receipt is what was made of it.
+// Receipt identifies a created invoice.
 type Receipt struct {
 	ID     string `json:"id"`
 	Number string `json:"number"`
 }
 
-// Counts is what a provider has seen and done.
+// Counts holds the totals of a provider's requests and effects.
 type Counts struct {
 	Calls   int           `json:"calls"`   // to make an invoice
 	Effects int           `json:"effects"` // invoices made
@@ -61,33 +61,33 @@ type Counts struct {
 	Faults  map[Fault]int `json:"faults"`
 }
 
-// Provider is the provider. It is safe for concurrent use.
+// Provider is the simulator's HTTP handler. It is safe for concurrent use.
 type Provider struct {
-	mux      *http.ServeMux
-	keyTTL   time.Duration
-	patience time.Duration
-	kill     func()
-	late     sync.WaitGroup // work that goes on though nobody waits for it
+	mux     *http.ServeMux
+	keyTTL  time.Duration
+	maxWait time.Duration
+	kill    func()
+	late    sync.WaitGroup // work that may outlive its client
 
 	mu       sync.Mutex // guards the fields below, and writes to the ledger
 	ledger   ledger
 	faults   Faults
 	random   *rand.Rand
 	counts   Counts
-	drawn    int                  // faults, or none, for calls
+	drawn    int                  // number of fault draws for calls
 	invoices map[string][]Receipt // by number
 	keys     map[string]keyed
 }
 
-// keyed is what is known under an idempotency key.
+// keyed is the state of an idempotency key.
 type keyed struct {
 	body    string // hash
 	receipt Receipt
 	at      time.Time
-	running bool // nothing is known yet
+	running bool // no result yet
 }
 
-// New returns a provider that goes on where its ledger ends.
+// New returns a provider with the state of the ledger at path.
 func New(path string, c Config) (*Provider, error) {
 	if err := c.Faults.validate(); err != nil {
 		return nil, err
@@ -106,20 +106,19 @@ func New(path string, c Config) (*Provider, error) {
 		return nil, err
 	}
 	p := &Provider{
-		keyTTL: c.KeyTTL, patience: c.Patience, kill: c.Die, ledger: ledger, faults: c.Faults,
+		keyTTL: c.KeyTTL, maxWait: c.Patience, kill: c.Die, ledger: ledger, faults: c.Faults,
 		random:   rand.New(rand.NewPCG(c.Seed, uint64(len(entries)))), //nolint:gosec // faults, no secrets
 		counts:   Counts{Faults: map[Fault]int{}},
 		invoices: map[string][]Receipt{}, keys: map[string]keyed{},
 	}
 	for _, e := range entries {
-		p.note(e)
+		p.apply(e)
 	}
 	p.faults.Script = p.faults.Script[min(p.drawn, len(p.faults.Script)):]
 	p.mux = p.routes()
 	return p, nil
 }
 
-// killSelf ends the process as a power cut would.
 func killSelf() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	select {}
@@ -134,7 +133,7 @@ func (p *Provider) Close() error {
 	return p.ledger.file.Close()
 }
 
-// Counts returns what the provider has seen and done.
+// Counts returns the current totals.
 func (p *Provider) Counts() Counts {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,15 +142,15 @@ func (p *Provider) Counts() Counts {
 	return c
 }
 
-// Faults returns what goes wrong.
+// Faults returns the current fault configuration.
 func (p *Provider) Faults() Faults {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.faults
 }
 
-// SetFaults has other things go wrong from now on, until this process ends.
-// A maintenance is recorded, and outlives the process.
+// SetFaults replaces the faults until this process exits. The maintenance
+// window is recorded, and survives a restart.
 func (p *Provider) SetFaults(f Faults) error {
 	if err := f.validate(); err != nil {
 		return err
@@ -162,11 +161,11 @@ func (p *Provider) SetFaults(f Faults) error {
 	return p.record(Entry{Kind: Scheduled, At: time.Now(), Until: f.Until})
 }
 
-// arrive notes that a request has arrived, and draws what happens to it.
-func (p *Provider) arrive(kind Kind, number, key, secret string, came time.Time) (Fault, error) {
+// arrive records a request and chooses its fault.
+func (p *Provider) arrive(kind Kind, number, key, secret string, arrived time.Time) (Fault, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	e := Entry{Kind: kind, Number: number, Key: key, At: time.Now(), Waited: time.Since(came)}
+	e := Entry{Kind: kind, Number: number, Key: key, At: time.Now(), Waited: time.Since(arrived)}
 	switch {
 	case p.faults.Secret != "" && secret != "Bearer "+p.faults.Secret:
 		e.Fault = Unauthorized
@@ -180,16 +179,15 @@ func (p *Provider) arrive(kind Kind, number, key, secret string, came time.Time)
 	return e.Fault, p.record(e)
 }
 
-// Why a key does not lead to an invoice.
+// Errors of begin.
 var (
 	errInProgress = errors.New("a call under this key is still running")
-	errOtherBody  = errors.New("this key was used for something else")
+	errOtherBody  = errors.New("this key was used with a different body")
 )
 
-// errTooLate is of a call that has waited for too long.
-var errTooLate = errors.New("the call has waited for too long: it is not done any more")
+var errTooLate = errors.New("the call expired before its work began")
 
-// begin takes a key for a call, unless something is known under it.
+// begin reserves a key for a call, or returns the key's stored receipt.
 func (p *Provider) begin(key, body string, onRepeat Fault) (known Receipt, found bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -211,13 +209,13 @@ func (p *Provider) begin(key, body string, onRepeat Fault) (known Receipt, found
 	}
 }
 
-// work makes an invoice. Its key, if it has one, is known from now on.
-func (p *Provider) work(number, key, body string, came time.Time) (receipt Receipt, err error) {
+// work creates an invoice and records its key, if any.
+func (p *Provider) work(number, key, body string, arrived time.Time) (receipt Receipt, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	waited := now.Sub(came)
-	if waited <= p.patience {
+	waited := now.Sub(arrived)
+	if waited <= p.maxWait {
 		receipt = Receipt{ID: fmt.Sprintf("inv_%06d", p.counts.Effects+1), Number: number}
 		err = p.record(Entry{Kind: Made, Number: number, Key: key, ID: receipt.ID, Body: body, At: now, Waited: waited})
 	} else {
@@ -229,24 +227,23 @@ func (p *Provider) work(number, key, body string, came time.Time) (receipt Recei
 	return receipt, err
 }
 
-// of returns the invoices of a number.
-func (p *Provider) of(number string) []Receipt {
+func (p *Provider) receiptsFor(number string) []Receipt {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.invoices[number])
 }
 
-// record writes an entry and learns it.
+// record writes an entry and applies it.
 func (p *Provider) record(e Entry) error {
 	err := p.ledger.write(e)
 	if err == nil {
-		p.note(e)
+		p.apply(e)
 	}
 	return err
 }
 
-// note learns an entry.
-func (p *Provider) note(e Entry) {
+// apply updates the in-memory state with an entry.
+func (p *Provider) apply(e Entry) {
 	if e.Fault != "" {
 		p.counts.Faults[e.Fault]++
 	}

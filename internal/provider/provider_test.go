@@ -19,17 +19,17 @@ import (
 
 const invoice = `{"number":"I-1","tax_number":"DE123456789","amount":100}`
 
-func TestProvider_WithoutKeysEveryCallIsAnother(t *testing.T) {
+func TestProvider_UnkeyedCallsCreateSeparateInvoices(t *testing.T) {
 	t.Parallel()
 	b := setup(t, provider.Config{})
 
-	require.Zero(t, b.exist(t, "I-1"))
+	require.Zero(t, b.countInvoices(t, "I-1"))
 	first, second := b.post(t, "", invoice), b.post(t, "", invoice)
 
 	require.Equal(t, http.StatusCreated, first.status)
 	require.JSONEq(t, `{"id":"inv_000001","number":"I-1"}`, first.body)
 	require.JSONEq(t, `{"id":"inv_000002","number":"I-1"}`, second.body)
-	require.Equal(t, 2, b.exist(t, "I-1"))
+	require.Equal(t, 2, b.countInvoices(t, "I-1"))
 	require.Equal(t, provider.Counts{Calls: 2, Effects: 2, Queries: 2, Faults: map[provider.Fault]int{}}, b.counts(t))
 	require.Equal(t, 2, b.inLedger(t, provider.Called))
 	require.Equal(t, 2, b.inLedger(t, provider.Made))
@@ -62,7 +62,7 @@ func TestProvider_ForgetsKeys(t *testing.T) {
 	require.NotEqual(t, b.post(t, "k1", invoice).body, b.post(t, "k1", invoice).body)
 }
 
-// What has waited for too long is not done, and can be done later.
+// An expired call has no effect and can be retried.
 func TestProvider_TooLate(t *testing.T) {
 	t.Parallel()
 	b := setup(t, provider.Config{
@@ -75,8 +75,8 @@ func TestProvider_TooLate(t *testing.T) {
 		require.Equal(t, http.StatusServiceUnavailable, r.status)
 		require.JSONEq(t, `{"error":"too_late"}`, r.body)
 	}
-	require.Zero(t, b.exist(t, "I-1"))
-	await(t, "a moment at which it does not wait", func() bool { return b.post(t, "k1", invoice).status == http.StatusCreated })
+	require.Zero(t, b.countInvoices(t, "I-1"))
+	await(t, "a call that does not expire", func() bool { return b.post(t, "k1", invoice).status == http.StatusCreated })
 }
 
 func TestProvider_Refuses(t *testing.T) {
@@ -139,7 +139,7 @@ func TestProvider_RefusesFaults(t *testing.T) {
 	}
 }
 
-// Each fault does what it says: to the client, and at the provider.
+// Each fault has its documented effect on the client and on the provider.
 func TestProvider_Faults(t *testing.T) {
 	t.Parallel()
 
@@ -176,34 +176,34 @@ func TestProvider_Faults(t *testing.T) {
 				if tt.fault == provider.ResetBefore || tt.fault == provider.ResetAfter {
 					require.ErrorIs(t, r.err, syscall.ECONNRESET)
 				}
-				b.withClient(t) // net/http may take what comes behind an answer for the next one
+				b.withClient(t) // net/http may read trailing bytes as the next response
 				if tt.fault == provider.Late {
 					if key != "" {
 						r := b.post(t, key, invoice)
 						require.Equal(t, http.StatusConflict, r.status)
 						require.JSONEq(t, `{"error":"in_progress"}`, r.body)
 					}
-					require.Zero(t, b.exist(t, "I-1"), "asked too early")
-					await(t, "the late work", func() bool { return b.exist(t, "I-1") == 1 })
+					require.Zero(t, b.countInvoices(t, "I-1"), "the late work is still pending")
+					await(t, "the late work", func() bool { return b.countInvoices(t, "I-1") == 1 })
 				} else {
-					require.Equal(t, tt.effects, b.exist(t, "I-1"))
+					require.Equal(t, tt.effects, b.countInvoices(t, "I-1"))
 				}
-				if key != "" { // whatever happened, the key leads to one
+				if key != "" { // after any fault, one key yields one invoice
 					require.Equal(t, http.StatusCreated, b.post(t, key, invoice).status)
-					require.Equal(t, 1, b.exist(t, "I-1"))
+					require.Equal(t, 1, b.countInvoices(t, "I-1"))
 				}
 			})
 		}
 	}
 }
 
-func TestProvider_TellsThatItHeard(t *testing.T) {
+func TestProvider_SendsProcessingStatus(t *testing.T) {
 	t.Parallel()
 	b := setup(t, provider.Config{Faults: provider.Faults{Script: []provider.Fault{provider.Silent}}})
 	heard := make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got1xxResponse: func(code int, _ textproto.MIMEHeader) error {
 		heard <- code
-		return http.ErrAbortHandler // enough
+		return http.ErrAbortHandler // ends the request
 	}}
 	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), http.MethodPost, b.url+"/invoices", strings.NewReader(invoice))
 	require.NoError(t, err)
@@ -216,12 +216,11 @@ func TestProvider_TellsThatItHeard(t *testing.T) {
 	require.Equal(t, 1, b.counts(t).Calls)
 }
 
-// What chance decides is the same with the same seed, and another after a
-// restart.
+// The same seed yields the same faults. A restart changes them.
 func TestProvider_Seed(t *testing.T) {
 	t.Parallel()
 	chance := map[provider.Fault]float64{provider.Unavailable: 0.5}
-	fates := func(b *testBundle) (s string) {
+	statuses := func(b *testBundle) (s string) {
 		for range 20 {
 			s += strconv.Itoa(b.post(t, "", invoice).status)
 		}
@@ -231,9 +230,9 @@ func TestProvider_Seed(t *testing.T) {
 	same := setup(t, provider.Config{Seed: 7, Faults: provider.Faults{Chance: chance}})
 	other := setup(t, provider.Config{Seed: 8, Faults: provider.Faults{Chance: chance}})
 
-	first := fates(one)
-	require.Equal(t, first, fates(same))
-	require.NotEqual(t, first, fates(other))
+	first := statuses(one)
+	require.Equal(t, first, statuses(same))
+	require.NotEqual(t, first, statuses(other))
 
 	again, err := provider.New(one.path, provider.Config{Seed: 7, Faults: provider.Faults{Chance: chance}})
 	require.NoError(t, err)
@@ -242,7 +241,7 @@ func TestProvider_Seed(t *testing.T) {
 	server := httptest.NewServer(again)
 	t.Cleanup(server.Close)
 	one.url = server.URL
-	require.NotEqual(t, first, fates(one))
+	require.NotEqual(t, first, statuses(one))
 }
 
 func TestNew_TornLine(t *testing.T) {

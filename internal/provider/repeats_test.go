@@ -22,7 +22,7 @@ func TestProvider_RefusesRepeat(t *testing.T) {
 
 		require.Equal(t, status, repeat.status)
 		require.Equal(t, fault == provider.Stored500, repeat.header.Get("Idempotent-Replayed") == "true")
-		require.Equal(t, 1, b.exist(t, "I-1"))
+		require.Equal(t, 1, b.countInvoices(t, "I-1"))
 		require.Equal(t, 1, b.inLedger(t, provider.Refused))
 	}
 }
@@ -33,6 +33,6 @@ func TestProvider_ForgetsKey(t *testing.T) {
 
 	await(t, "a second invoice under one key", func() bool {
 		require.NotEqual(t, http.StatusCreated, b.post(t, "k1", `{"number":"I-1","on_repeat":"forget-key"}`).status)
-		return b.exist(t, "I-1") > 1
+		return b.countInvoices(t, "I-1") > 1
 	})
 }

@@ -11,10 +11,9 @@ import (
 	"time"
 )
 
-// maxBody is far more than an invoice.
+// maxBody is far above the size of an invoice.
 const maxBody = 1 << 20
 
-// taxNumber is what the number of a customer looks like.
 var taxNumber = regexp.MustCompile(`^[A-Z]{2}[0-9A-Z]{2,13}$`)
 
 func (p *Provider) routes() *http.ServeMux {
@@ -38,14 +37,14 @@ func (p *Provider) routes() *http.ServeMux {
 
 // post makes an invoice. Without a key it makes one more with every call.
 func (p *Provider) post(w http.ResponseWriter, r *http.Request, key string) {
-	came := time.Now()
+	arrived := time.Now()
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var invoice Invoice
 	if err != nil || json.Unmarshal(body, &invoice) != nil || invoice.Number == "" {
 		refuse(w, http.StatusBadRequest, "no_invoice")
 		return
 	}
-	fault, err := p.arrive(Called, invoice.Number, key, r.Header.Get("Authorization"), came)
+	fault, err := p.arrive(Called, invoice.Number, key, r.Header.Get("Authorization"), arrived)
 	if err != nil {
 		refuse(w, http.StatusInternalServerError, "ledger")
 		return
@@ -77,7 +76,7 @@ func (p *Provider) post(w http.ResponseWriter, r *http.Request, key string) {
 			return
 		}
 	}
-	receipt, err := p.workSoon(fault, invoice.Number, key, hashOf(body), came)
+	receipt, err := p.workWithDelay(fault, invoice.Number, key, hashOf(body), arrived)
 	switch {
 	case errors.Is(err, errTooLate):
 		refuse(w, http.StatusServiceUnavailable, "too_late")
@@ -89,18 +88,18 @@ func (p *Provider) post(w http.ResponseWriter, r *http.Request, key string) {
 	p.failAfter(w, r, invoice.firstFault(fault), receipt)
 }
 
-// workSoon works at once, or late. Late work is done though the client may be gone.
-func (p *Provider) workSoon(fault Fault, number, key, body string, came time.Time) (Receipt, error) {
+// workWithDelay applies the fault [Late]. The work is done even if the client
+// has disconnected.
+func (p *Provider) workWithDelay(fault Fault, number, key, body string, arrived time.Time) (Receipt, error) {
 	p.late.Add(1)
 	defer p.late.Done()
 	if fault == Late {
 		time.Sleep(p.Faults().LateBy)
 	}
-	return p.work(number, key, body, came)
+	return p.work(number, key, body, arrived)
 }
 
-// query tells which invoices of a number there are: one whose work is not done
-// yet is not among them.
+// query lists the invoices with a number. Work in progress is not included.
 func (p *Provider) query(w http.ResponseWriter, r *http.Request) {
 	number := r.FormValue("number")
 	fault, err := p.arrive(Asked, number, "", r.Header.Get("Authorization"), time.Now())
@@ -111,7 +110,7 @@ func (p *Provider) query(w http.ResponseWriter, r *http.Request) {
 	if p.failBefore(w, fault) {
 		return
 	}
-	receipts := p.of(number)
+	receipts := p.receiptsFor(number)
 	if receipts == nil {
 		receipts = []Receipt{}
 	}
@@ -133,7 +132,8 @@ func (p *Provider) putFaults(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// failBefore lets go wrong what does before any work. It reports whether it did.
+// failBefore injects a fault that precedes the work, and reports whether it
+// did.
 func (p *Provider) failBefore(w http.ResponseWriter, fault Fault) bool {
 	switch fault {
 	case ResetBefore:
@@ -152,7 +152,7 @@ func (p *Provider) failBefore(w http.ResponseWriter, fault Fault) bool {
 	return true
 }
 
-// failAfter answers, or lets go wrong what does behind the work.
+// failAfter writes the response, or injects a fault that follows the work.
 func (p *Provider) failAfter(w http.ResponseWriter, r *http.Request, fault Fault, receipt Receipt) {
 	switch fault {
 	case ResetAfter:
@@ -163,9 +163,9 @@ func (p *Provider) failAfter(w http.ResponseWriter, r *http.Request, fault Fault
 	case ErrorAfter:
 		refuse(w, http.StatusInternalServerError, "internal")
 	case AnswerTwice:
-		answerAnd(w, receipt, func(first string) string { return first })
+		answerWithTrailer(w, receipt, func(first string) string { return first })
 	case GarbageAfter:
-		answerAnd(w, receipt, func(string) string { return "HTTP/1.1 9" + strings.Repeat("\x00", 32) })
+		answerWithTrailer(w, receipt, func(string) string { return "HTTP/1.1 9" + strings.Repeat("\x00", 32) })
 	case Die:
 		p.kill()
 	default:

@@ -13,23 +13,23 @@ import (
 	"time"
 )
 
-// Main is the program: it reads its flags, prints its address as its first line,
-// and answers until ctx ends. A program that plays the provider beside other parts
-// calls it.
+// Main runs the simulator. It parses the flags, prints its address as the first
+// line, and serves until ctx ends. Other programs call it to act as the
+// provider.
 func Main(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	flags := flag.NewFlagSet("provider", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	var c Config
-	addr := flags.String("addr", "127.0.0.1:0", "where to listen, loopback only; port 0 is a free one")
-	path := flags.String("ledger", "", "the file of calls and effects; it is made if there is none")
-	script := flags.String("script", "", fmt.Sprintf("what goes wrong with the first calls, comma-separated, empty is nothing: %v", AllFaults()))
-	chance := flags.String("chance", "", "what goes wrong with the others: silent=0.1,reset-after=0.05")
+	addr := flags.String("addr", "127.0.0.1:0", "listen address, loopback only; port 0 picks a free port")
+	path := flags.String("ledger", "", "file of calls and effects; created if missing")
+	script := flags.String("script", "", fmt.Sprintf("faults of the first calls, comma-separated; an empty item is no fault: %v", AllFaults()))
+	chance := flags.String("chance", "", "fault probabilities for later calls: silent=0.1,reset-after=0.05")
 	flags.DurationVar(&c.Faults.LateBy, "late-by", time.Second, "how long late work takes")
-	flags.StringVar(&c.Faults.Secret, "secret", "", "the bearer token that is asked for; empty is none")
+	flags.StringVar(&c.Faults.Secret, "secret", "", "required bearer token; empty disables the check")
 	flags.DurationVar(&c.KeyTTL, "key-ttl", 24*time.Hour, "how long idempotency keys are remembered")
-	flags.DurationVar(&c.Patience, "patience", time.Minute, "how long after a call has come its work may still be done")
-	attended := flags.Bool("attended", false, "end when the standard input does: nobody is left behind")
-	flags.Uint64Var(&c.Seed, "seed", 1, "what chance begins with")
+	flags.DurationVar(&c.Patience, "patience", time.Minute, "maximum time between the arrival of a call and its work")
+	attended := flags.Bool("attended", false, "exit when standard input closes")
+	flags.Uint64Var(&c.Seed, "seed", 1, "seed for random faults")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ func parseChance(list string) (map[Fault]float64, error) {
 	return chance, nil
 }
 
-// Serve answers at an address of the loopback interface until ctx ends. The first
-// line on stdout is the address.
+// Serve serves p on a loopback address until ctx ends. It prints the address as
+// the first line of stdout.
 func Serve(ctx context.Context, addr string, p *Provider, stdout io.Writer) error {
 	host, _, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err == nil && (ip == nil || !ip.IsLoopback()) {
@@ -97,7 +97,7 @@ func Serve(ctx context.Context, addr string, p *Provider, stdout io.Writer) erro
 	go func() {
 		defer close(closed)
 		<-ctx.Done()
-		_ = server.Close() // clients of a provider are used to this
+		_ = server.Close() // no graceful shutdown: clients must handle resets
 	}()
 	err = server.Serve(listener)
 	if ctx.Err() == nil {

@@ -1,6 +1,7 @@
-// Package purging is the loop in which programs that run for long delete old
-// rows now and then. Any number of them, started again as often as anybody
-// likes, purge as often as one would: whose turn it is stands in the database.
+// Package purging periodically deletes old rows in long-running programs. A
+// process must take the turn, a lease in the database, before it purges. The
+// purge frequency therefore does not depend on the number of processes or
+// restarts.
 package purging
 
 import (
@@ -12,35 +13,36 @@ import (
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
-// Rhythm is when to purge.
+// Rhythm is a purge schedule.
 type Rhythm struct {
-	Every time.Duration // how long after a purge the next one begins
-	Look  time.Duration // how long a program waits at most until it looks, and looks again, whether it is time
+	Every time.Duration // interval between purges
+	Look  time.Duration // maximum delay before each check whether a purge is due
 }
 
-// Usual is the rhythm of all but tests. A purge reads a whole table, and what
-// is purged a few hours late costs little room.
+// Usual returns the production schedule. A purge reads a whole table, while a
+// delay of a few hours costs little space.
 func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Look: 20 * time.Minute} }
 
-// A turn lasts so long without a word; a purge that goes on says so more often.
-const wordsInATurn = 4
+// A turn expires after Rhythm.Every, so a running purge renews it more often.
+const renewalsPerTurn = 4
 
-// Loop is what the purge of one table needs. All fields are required.
+// Loop purges one table periodically. All fields are required.
 type Loop struct {
 	Rhythm
 
-	// Turn reports whether the caller may purge: true once in a while of every,
-	// whoever asks. With 0 it prolongs the turn of the caller.
+	// Turn reports whether the caller may purge. It returns true at most once
+	// per interval every, across all processes. An interval of 0 renews the
+	// caller's turn.
 	Turn func(ctx context.Context, every time.Duration) (bool, error)
 
-	// Purge deletes what is old. It calls goesOn now and then.
-	Purge func(ctx context.Context, goesOn func(int64, float64)) (deleted int64, err error)
+	// Purge deletes old rows. It must call progress regularly.
+	Purge func(ctx context.Context, progress func(int64, float64)) (deleted int64, err error)
 
 	Logger *slog.Logger
 }
 
-// Run purges now and then until ctx ends. It fails at nothing: what goes wrong
-// is logged, once until it is right again, and done later.
+// Run purges periodically until ctx ends. It retries after errors, and logs
+// only the first of consecutive failures.
 func (l Loop) Run(ctx context.Context) {
 	pauses := jitter.New(l.Look, l.Look)
 	timer := time.NewTimer(pauses.NextBackOff())
@@ -53,48 +55,48 @@ func (l Loop) Run(ctx context.Context) {
 		case <-timer.C:
 		}
 		began := time.Now()
-		mine, deleted, err := l.once(ctx)
+		acquired, deleted, err := l.once(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
 			if !failing {
-				l.tellFailed(ctx, err)
+				l.logFailure(ctx, err)
 			}
 			failing = true
-		case mine:
+		case acquired:
 			failing = false
 			if deleted > 0 {
-				l.Logger.InfoContext(ctx, "old rows are purged", slog.Int64("deleted", deleted), slog.Duration("took", time.Since(began)))
+				l.Logger.InfoContext(ctx, "purged old rows", slog.Int64("deleted", deleted), slog.Duration("took", time.Since(began)))
 			}
 		}
 		timer.Reset(pauses.NextBackOff())
 	}
 }
 
-func (l Loop) once(ctx context.Context) (mine bool, deleted int64, err error) {
-	mine, err = l.Turn(ctx, l.Every)
+func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error) {
+	acquired, err = l.Turn(ctx, l.Every)
 	switch {
 	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the turn
 		return false, 0, nil
-	case err != nil || !mine:
+	case err != nil || !acquired:
 		return false, 0, err
 	}
-	said := time.Now()
+	renewed := time.Now()
 	deleted, err = l.Purge(ctx, func(int64, float64) {
-		if time.Since(said) > l.Every/wordsInATurn {
-			said = time.Now()
-			_, _ = l.Turn(ctx, 0) // in vain, another one purges beside us: that costs time and nothing else
+		if time.Since(renewed) > l.Every/renewalsPerTurn {
+			renewed = time.Now()
+			_, _ = l.Turn(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
 		}
 	})
 	return true, deleted, err
 }
 
-func (l Loop) tellFailed(ctx context.Context, err error) {
+func (l Loop) logFailure(ctx context.Context, err error) {
 	if sqlstate.Is(err, sqlstate.Forbidden) {
-		l.Logger.WarnContext(ctx, "old rows are not purged, this role may not: run what `semel migrate grants` prints, or have somebody else purge and set Retention to KeepForever",
+		l.Logger.WarnContext(ctx, "purge not permitted: apply the output of `semel migrate grants`, or purge with another role and set Retention to KeepForever",
 			slog.Any("error", err))
 		return
 	}
-	l.Logger.WarnContext(ctx, "old rows could not be purged: it is tried again later", slog.Any("error", err))
+	l.Logger.WarnContext(ctx, "purge failed: retrying later", slog.Any("error", err))
 }

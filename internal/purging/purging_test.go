@@ -17,18 +17,18 @@ import (
 	"github.com/semel-go/semel/internal/purging"
 )
 
-// table is what a loop works on: a turn that somebody else may have, and rows.
+// table is a fake table with a shared purge turn.
 type table struct {
-	log    bytes.Buffer
-	looks  int
-	turns  []time.Duration // how long after the start a purge began
-	said   []time.Duration // how long after the start one said that it goes on
-	last   time.Time
-	answer func() error                              // of Turn; nil: yes
-	purge  func(func(int64, float64)) (int64, error) // nil: deletes one row
+	log     bytes.Buffer
+	polls   int
+	turns   []time.Duration // start of each purge, relative to the start of the loop
+	renewed []time.Duration // time of each renewal, likewise
+	last    time.Time
+	answer  func() error                              // error of Turn; may be nil
+	purge   func(func(int64, float64)) (int64, error) // nil: deletes one row
 }
 
-// run runs the loop for a while, in a bubble of synctest.
+// run runs the loop for the given time. It needs a synctest bubble.
 func (b *table) run(t *testing.T, while time.Duration) {
 	t.Helper()
 	start := time.Now()
@@ -38,11 +38,11 @@ func (b *table) run(t *testing.T, while time.Duration) {
 		Rhythm: purging.Usual(),
 		Turn: func(_ context.Context, every time.Duration) (bool, error) {
 			if every == 0 {
-				b.said = append(b.said, time.Since(start))
+				b.renewed = append(b.renewed, time.Since(start))
 				b.last = time.Now()
 				return true, nil
 			}
-			b.looks++
+			b.polls++
 			if b.answer != nil {
 				if err := b.answer(); err != nil {
 					return false, err
@@ -55,22 +55,21 @@ func (b *table) run(t *testing.T, while time.Duration) {
 			b.turns = append(b.turns, time.Since(start))
 			return true, nil
 		},
-		Purge: func(_ context.Context, goesOn func(int64, float64)) (int64, error) {
+		Purge: func(_ context.Context, progress func(int64, float64)) (int64, error) {
 			if b.purge == nil {
 				return 1, nil
 			}
-			return b.purge(goesOn)
+			return b.purge(progress)
 		},
 		Logger: slog.New(slog.NewTextHandler(&b.log, nil)),
 	}.Run(ctx)
-	require.Error(t, ctx.Err(), "it runs until its context ends")
-	require.Equal(t, while, time.Since(start), "and ends with it")
+	require.Error(t, ctx.Err(), "the loop runs until its context ends")
+	require.Equal(t, while, time.Since(start), "the loop stops promptly")
 }
 
 func (b *table) logged(text string) int { return strings.Count(b.log.String(), text) }
 
-// It looks often and purges when it is time, the first time some while after it
-// began.
+// The loop polls often and purges when due. The first purge follows a delay.
 func TestLoop(t *testing.T) {
 	t.Parallel()
 
@@ -78,7 +77,7 @@ func TestLoop(t *testing.T) {
 		b := &table{}
 		b.run(t, 20*time.Hour)
 
-		require.GreaterOrEqual(t, b.looks, 20*3-1, "at least once in 20 minutes")
+		require.GreaterOrEqual(t, b.polls, 20*3-1, "at least once in 20 minutes")
 		require.Positive(t, b.turns[0])
 		require.LessOrEqual(t, b.turns[0], 20*time.Minute)
 		require.Len(t, b.turns, 4)
@@ -86,13 +85,13 @@ func TestLoop(t *testing.T) {
 			require.GreaterOrEqual(t, at-b.turns[i], 6*time.Hour)
 			require.LessOrEqual(t, at-b.turns[i], 6*time.Hour+20*time.Minute)
 		}
-		require.Equal(t, 4, b.logged("old rows are purged"))
+		require.Equal(t, 4, b.logged("purged old rows"))
 		require.Zero(t, b.logged("WARN"))
 	})
 }
 
-// Programs that start at one moment do not look at one moment.
-func TestLoop_FirstLookIsRandom(t *testing.T) {
+// Processes that start together do not poll together.
+func TestLoop_FirstPollIsRandom(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -106,7 +105,7 @@ func TestLoop_FirstLookIsRandom(t *testing.T) {
 	})
 }
 
-// One that is started again every quarter of an hour purges as often as one that runs.
+// Restarts every 15 minutes do not change the purge frequency.
 func TestLoop_Restarts(t *testing.T) {
 	t.Parallel()
 
@@ -120,7 +119,7 @@ func TestLoop_Restarts(t *testing.T) {
 	})
 }
 
-// What goes wrong is said once until it is right again, and tried again.
+// Consecutive failures are logged once, and the purge is retried.
 func TestLoop_Fails(t *testing.T) {
 	t.Parallel()
 
@@ -130,8 +129,8 @@ func TestLoop_Fails(t *testing.T) {
 		err  error
 		want string
 	}{
-		{name: "Away", err: errors.New("connection refused"), want: "it is tried again later"},
-		{name: "Forbidden", err: forbidden, want: "this role may not"},
+		{name: "Unavailable", err: errors.New("connection refused"), want: "purge failed: retrying later"},
+		{name: "Forbidden", err: forbidden, want: "purge not permitted"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name+"Turn", func(t *testing.T) {
@@ -165,37 +164,37 @@ func TestLoop_Fails(t *testing.T) {
 					return 1, nil
 				}
 				b.run(t, 48*time.Hour)
-				require.Equal(t, 2, b.logged(tt.want), "once, and again after it was right")
+				require.Equal(t, 2, b.logged(tt.want), "logged once, and again after a success")
 				require.Equal(t, 2, b.logged("WARN"))
 				require.GreaterOrEqual(t, len(b.turns), 7)
 			})
 		})
 	}
 
-	synctest.Test(t, func(t *testing.T) { // another one has just taken the turn
+	synctest.Test(t, func(t *testing.T) { // another process has just taken the turn
 		b := &table{answer: func() error { return raced }}
 		b.run(t, 5*time.Hour)
 		require.Empty(t, b.log.String())
 	})
 }
 
-// A purge that takes longer than a turn says so, and no other begins beside it.
-func TestLoop_GoesOn(t *testing.T) {
+// A long purge renews its turn, so that no other purge starts.
+func TestLoop_RenewsTurn(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		b := &table{}
-		b.purge = func(goesOn func(int64, float64)) (int64, error) {
+		b.purge = func(progress func(int64, float64)) (int64, error) {
 			for range 8 * 60 {
 				time.Sleep(time.Minute) // the bubble's clock
-				goesOn(1, 0.5)
+				progress(1, 0.5)
 				require.Less(t, time.Since(b.last), 2*time.Hour)
 			}
 			return 1, nil
 		}
 		b.run(t, 10*time.Hour)
 		require.Len(t, b.turns, 1)
-		require.GreaterOrEqual(t, len(b.said), 5)
-		require.LessOrEqual(t, len(b.said), 6)
+		require.GreaterOrEqual(t, len(b.renewed), 5)
+		require.LessOrEqual(t, len(b.renewed), 6)
 	})
 }

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// SkipExamples leaves out the examples of a test program where the database is
-// not named: an example cannot skip itself. Where all services must be there it
-// does nothing, and the examples fail. Call it first in TestMain.
+// SkipExamples skips all examples if no database is configured, because an
+// example cannot skip itself. If services are required, it does nothing and the
+// examples fail. Call it first in TestMain.
 func SkipExamples() {
 	if strings.TrimSpace(os.Getenv(PostgresVariable)) != "" || required() {
 		return
 	}
-	flag.Parse() // or -skip of the command line would replace ours
+	flag.Parse() // a later Parse would overwrite test.skip
 	skip := "^Example"
 	if given := flag.Lookup("test.skip").Value.String(); given != "" {
 		skip = given + "|" + skip
@@ -23,5 +23,5 @@ func SkipExamples() {
 		fmt.Fprintln(os.Stderr, "skip the examples:", err)
 		os.Exit(1)
 	}
-	fmt.Fprintf(os.Stderr, "SKIPPED, PROVES NOTHING: all examples, for %s is not set\n", PostgresVariable)
+	fmt.Fprintf(os.Stderr, "SKIPPED, PROVES NOTHING: all examples, because %s is not set\n", PostgresVariable)
 }

@@ -14,19 +14,19 @@ import (
 	"time"
 )
 
-// nodeStart is how long a node may take to start, on a busy machine.
-const nodeStart = 3 * time.Minute
+// nodeStartTimeout includes a margin for busy machines.
+const nodeStartTimeout = 3 * time.Minute
 
-// RabbitMQNode is a RabbitMQ of a test's own, to be killed and started again
-// with what it has on its disk. It is for one goroutine.
+// RabbitMQNode is a private RabbitMQ node that a test can kill and restart with
+// its data. It is not safe for concurrent use.
 type RabbitMQNode struct {
 	URL        string
-	Management string // the URL of its management API, of a managed one
+	Management string // URL of the management API, if enabled
 
 	managed bool
 	dir     string
 	process *exec.Cmd
-	exited  chan struct{} // closed when process has
+	exited  chan struct{} // closed when process has exited
 }
 
 // NewRabbitMQNode starts a node. It ends with its test. Where RabbitMQ is not
@@ -36,8 +36,8 @@ func NewRabbitMQNode(tb testing.TB) *RabbitMQNode {
 	return newRabbitMQNode(tb, &RabbitMQNode{})
 }
 
-// NewManagedRabbitMQNode starts a node with the management API, which the shared
-// one has not.
+// NewManagedRabbitMQNode starts a node with the management API, which the
+// shared node lacks.
 func NewManagedRabbitMQNode(tb testing.TB) *RabbitMQNode {
 	tb.Helper()
 	return newRabbitMQNode(tb, &RabbitMQNode{managed: true})
@@ -80,27 +80,27 @@ func (n *RabbitMQNode) Start(tb testing.TB) {
 		close(exited)
 	}()
 	n.process, n.exited = cmd, exited
-	deadline := time.After(nodeStart)
-	for !n.answers() {
+	deadline := time.After(nodeStartTimeout)
+	for !n.isReady() {
 		select {
 		case <-exited:
-			tb.Fatalf("start a RabbitMQ: it ended:\n%s", n.said())
+			tb.Fatalf("start a RabbitMQ: process exited:\n%s", n.output())
 		case <-deadline:
-			tb.Fatalf("start a RabbitMQ: no answer within %s:\n%s", nodeStart, n.said())
+			tb.Fatalf("start a RabbitMQ: no answer within %s:\n%s", nodeStartTimeout, n.output())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }
 
-// Remember has the node write down what was declared on it. It does so by itself
-// only after a moment, and a node killed before that comes back without the
-// queue, confirmed messages and all.
+// Remember flushes the node's declarations to disk. RabbitMQ normally delays
+// that. A node killed earlier restarts without the queue and its confirmed
+// messages.
 func (n *RabbitMQNode) Remember(tb testing.TB) {
 	tb.Helper()
 	// Khepri, which replaces Mnesia in RabbitMQ 4.2, writes before it answers.
 	const sync = "case mnesia:system_info(is_running) of yes -> mnesia:sync_log(); _ -> ok end."
 	if out, err := nodeScript(tb, "ctl", n.dir, "eval", sync); err != nil || strings.TrimSpace(out) != "ok" {
-		tb.Fatalf("have RabbitMQ write its log: %v\n%s", err, out)
+		tb.Fatalf("sync the RabbitMQ metadata log: %v\n%s", err, out)
 	}
 }
 
@@ -112,18 +112,18 @@ func (n *RabbitMQNode) Control(tb testing.TB, args ...string) {
 	}
 }
 
-// Kill ends the node without a word of warning, and waits until it has gone.
+// Kill sends SIGKILL to the node and waits for it to exit.
 func (n *RabbitMQNode) Kill(tb testing.TB) {
 	tb.Helper()
 	if n.process == nil {
 		return
 	}
-	_ = n.process.Process.Kill() // it may have gone already
+	_ = n.process.Process.Kill() // it may have exited already
 	<-n.exited
 }
 
-// answers reports whether the node takes connections.
-func (n *RabbitMQNode) answers() bool {
+// isReady reports whether the node accepts connections.
+func (n *RabbitMQNode) isReady() bool {
 	if n.managed {
 		if n.Management = n.listensAt("management"); n.Management == "" {
 			return false
@@ -133,8 +133,8 @@ func (n *RabbitMQNode) answers() bool {
 	return n.URL != ""
 }
 
-// listensAt returns the URL in a file of the node, empty while nobody listens
-// there.
+// listensAt returns the URL in a file of the node, or "" if that address
+// accepts no connections yet.
 func (n *RabbitMQNode) listensAt(file string) string {
 	text, err := os.ReadFile(filepath.Join(n.dir, "rabbitmq", file))
 	if err != nil {
@@ -152,17 +152,17 @@ func (n *RabbitMQNode) listensAt(file string) string {
 	return address.String()
 }
 
-func (n *RabbitMQNode) said() string {
+func (n *RabbitMQNode) output() string {
 	text, _ := os.ReadFile(filepath.Join(n.dir, "out"))
 	return string(text)
 }
 
-// RabbitMQUser makes a user of the shared test broker, with the rights to
-// configure, write and read what the patterns match, and returns a URL that
-// has its name and the given password. The user goes with its test.
+// RabbitMQUser creates a user on the shared test broker, with the given
+// password and permission patterns. It returns a URL with these credentials.
+// The user is deleted when the test ends.
 //
-// It needs the broker that "make services-up" starts: one that is only named
-// cannot be told (see [Missing]).
+// It needs the broker that "make services-up" starts, because it cannot
+// administer an external one (see [Missing]).
 func RabbitMQUser(tb testing.TB, password, configure, write, read string) string {
 	tb.Helper()
 	broker := RabbitMQ(tb)

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// A broker that is only named cannot be given users: the test says so, and
-// fails where nothing may be skipped.
+// Users cannot be created on an external broker. The test is skipped, or fails
+// if services are required.
 func TestRabbitMQUser_ForeignBroker(t *testing.T) { // changes the environment: not parallel
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -39,8 +39,7 @@ func TestRabbitMQUser_ForeignBroker(t *testing.T) { // changes the environment: 
 	}
 }
 
-// What was declared is there when a killed node comes back, at the same
-// address.
+// A killed node restarts at the same address with its queues.
 func TestRabbitMQNode_KilledAndStarted(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -61,7 +60,7 @@ func TestRabbitMQNode_KilledAndStarted(t *testing.T) {
 	node.Start(t)
 
 	require.Equal(t, url, node.URL)
-	_ = conn.Close() // of the node before
+	_ = conn.Close() // connected to the killed node
 	conn, err = amqp.Dial(url)
 	require.NoError(t, err)
 	ch, err = conn.Channel()

@@ -1,9 +1,9 @@
-// Package services tells tests where the real PostgreSQL, Kafka and RabbitMQ
-// are: at what DATABASE_URL, KAFKA_BROKERS and AMQP_URL name. "make
-// services-up" starts them and writes the three into .services/env.
+// Package services locates PostgreSQL, Kafka and RabbitMQ for tests, through
+// DATABASE_URL, KAFKA_BROKERS and AMQP_URL. "make services-up" starts the
+// services and writes these variables to .services/env.
 //
-// A test whose service is not named is skipped on a laptop and fails where all
-// services must be there: when CI or SEMEL_SERVICES=required is set.
+// If its variable is unset, a test is skipped. It fails instead when CI or
+// SEMEL_SERVICES=required is set.
 package services
 
 import (
@@ -25,21 +25,21 @@ const (
 // Postgres returns the connection string of the test database.
 func Postgres(tb testing.TB) string {
 	tb.Helper()
-	return named(tb, PostgresVariable)
+	return requireVariable(tb, PostgresVariable)
 }
 
 // Kafka returns the addresses of the test brokers, after one of them answered.
 func Kafka(tb testing.TB) []string {
 	tb.Helper()
-	brokers := SplitBrokers(named(tb, KafkaVariable))
-	requireAnswer(tb, KafkaVariable, brokers)
+	brokers := SplitBrokers(requireVariable(tb, KafkaVariable))
+	requireReachable(tb, KafkaVariable, brokers)
 	return brokers
 }
 
 // RabbitMQ returns the URL of the test broker, after it answered.
 func RabbitMQ(tb testing.TB) string {
 	tb.Helper()
-	value := named(tb, RabbitMQVariable)
+	value := requireVariable(tb, RabbitMQVariable)
 	broker, err := url.Parse(value)
 	if err != nil { // err holds the URL, and with it the password
 		tb.Fatalf("read %s: not a URL; it looks like amqp://user:password@host:5672/", RabbitMQVariable)
@@ -50,7 +50,7 @@ func RabbitMQ(tb testing.TB) string {
 	} else if port == "" {
 		port = "5672"
 	}
-	requireAnswer(tb, RabbitMQVariable, []string{net.JoinHostPort(broker.Hostname(), port)})
+	requireReachable(tb, RabbitMQVariable, []string{net.JoinHostPort(broker.Hostname(), port)})
 	return value
 }
 
@@ -65,7 +65,7 @@ func SplitBrokers(list string) []string {
 	return brokers
 }
 
-func named(tb testing.TB, variable string) string {
+func requireVariable(tb testing.TB, variable string) string {
 	tb.Helper()
 	value := os.Getenv(variable)
 	if strings.TrimSpace(value) != "" {
@@ -75,25 +75,26 @@ func named(tb testing.TB, variable string) string {
 	return ""
 }
 
-// Missing ends a test that lacks something: it is skipped, or fails in a run
-// that must skip nothing.
+// Missing skips a test that lacks a prerequisite, or fails it if services are
+// required.
 func Missing(tb testing.TB, what string) {
 	tb.Helper()
 	if required() {
-		tb.Fatalf("this run must skip nothing, but %s", what)
+		tb.Fatalf("services are required, but %s", what)
 	}
 	tb.Skipf("SKIPPED, PROVES NOTHING: %s", what)
 }
 
-// required tells whether a missing service is a failure. CI systems set CI to
-// anything; a person can switch it off with CI=false.
+// required reports whether a missing service is a failure. Any non-empty value
+// of CI counts, except "false".
 func required() bool {
 	ci := os.Getenv("CI")
 	return os.Getenv("SEMEL_SERVICES") == "required" || (ci != "" && ci != "false")
 }
 
-// requireAnswer fails the test unless one of the addresses takes a connection.
-func requireAnswer(tb testing.TB, variable string, addrs []string) {
+// requireReachable fails the test unless one of the addresses accepts a
+// connection.
+func requireReachable(tb testing.TB, variable string, addrs []string) {
 	tb.Helper()
 	var last error
 	for _, addr := range addrs {
@@ -104,5 +105,5 @@ func requireAnswer(tb testing.TB, variable string, addrs []string) {
 		}
 		last = err
 	}
-	tb.Fatalf("reach the service that %s names: nobody answers at %s (%v)", variable, strings.Join(addrs, ", "), last)
+	tb.Fatalf("reach the service that %s names: cannot connect to %s (%v)", variable, strings.Join(addrs, ", "), last)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// fakeTB notes what a helper does with its test.
+// fakeTB records whether a helper fails or skips its test.
 type fakeTB struct {
 	testing.TB
 	failed, skipped string
@@ -29,7 +29,7 @@ func (f *fakeTB) Skipf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// run calls f as a test of its own.
+// run calls f with a new fakeTB.
 func run(f func(tb testing.TB)) *fakeTB {
 	tb := new(fakeTB)
 	done := make(chan struct{})
@@ -41,7 +41,7 @@ func run(f func(tb testing.TB)) *fakeTB {
 	return tb
 }
 
-func TestPostgres_Unnamed(t *testing.T) { // changes the environment: not parallel
+func TestPostgres_Unset(t *testing.T) { // changes the environment: not parallel
 	tests := []struct {
 		name, ci, required string
 		wantFailed         bool

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// CreateTopic makes a topic and waits until the broker knows it: a busy one
-// answers first and learns of it afterwards, and a client that produces in
-// between is told that the topic does not exist.
+// CreateTopic creates a topic and waits until it is usable. A busy broker
+// confirms the creation before it updates its metadata, and rejects producers
+// in between.
 func CreateTopic(ctx context.Context, admin *kadm.Client, topic string, partitions int32, configs map[string]*string) error {
 	const brokersDefault = -1
 	if _, err := admin.CreateTopic(ctx, partitions, brokersDefault, configs, topic); err != nil {
@@ -20,7 +20,7 @@ func CreateTopic(ctx context.Context, admin *kadm.Client, topic string, partitio
 	defer cancel()
 	for {
 		topics, err := admin.ListTopics(ctx, topic)
-		if err == nil && topics[topic].Err == nil && len(topics[topic].Partitions) == int(partitions) && led(topics[topic]) {
+		if err == nil && topics[topic].Err == nil && len(topics[topic].Partitions) == int(partitions) && hasLeaders(topics[topic]) {
 			return nil
 		}
 		select {
@@ -31,8 +31,8 @@ func CreateTopic(ctx context.Context, admin *kadm.Client, topic string, partitio
 	}
 }
 
-// led reports whether each partition has a leader.
-func led(topic kadm.TopicDetail) bool {
+// hasLeaders reports whether each partition has a leader.
+func hasLeaders(topic kadm.TopicDetail) bool {
 	for _, p := range topic.Partitions {
 		if p.Err != nil || p.Leader < 0 {
 			return false

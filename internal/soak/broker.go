@@ -21,15 +21,15 @@ import (
 type broker interface {
 	handler.Publisher
 
-	// lag is how many messages wait there. RabbitMQ does not count those that
-	// are out to a consumer.
+	// lag returns the number of waiting messages. RabbitMQ excludes
+	// unacknowledged deliveries.
 	lag(ctx context.Context) (int64, error)
 
 	// remove deletes the topic or queue.
 	remove(ctx context.Context) error
 }
 
-func open(ctx context.Context, p place) (broker, error) {
+func open(ctx context.Context, p target) (broker, error) {
 	var b broker
 	var err error
 	if p.Broker == onKafka {
@@ -96,7 +96,7 @@ func (k kafkaTopic) remove(ctx context.Context) error {
 	defer k.client.Close()
 	_, err := k.admin.DeleteTopic(ctx, k.name)
 	_, groupErr := k.admin.DeleteGroup(ctx, k.name)
-	if errors.Is(groupErr, kerr.GroupIDNotFound) { // nobody has joined it
+	if errors.Is(groupErr, kerr.GroupIDNotFound) { // no consumer joined the group
 		groupErr = nil
 	}
 	return errors.Join(err, groupErr)

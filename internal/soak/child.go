@@ -15,25 +15,25 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// consume is the child. It returns the status of the process.
+// consume runs the child and returns its exit status.
 func consume(stdin io.Reader, stdout, stderr io.Writer) int {
-	signal.Ignore(syscall.SIGINT) // meant for the parent, who then ends our input
-	if err := obey(json.NewDecoder(stdin), json.NewEncoder(stdout), stderr); err != nil {
+	signal.Ignore(syscall.SIGINT) // the parent handles it and closes our input
+	if err := serveOrders(json.NewDecoder(stdin), json.NewEncoder(stdout), stderr); err != nil {
 		fmt.Fprintln(stderr, "consumer:", err)
 		return 1
 	}
 	return 0
 }
 
-// obey does what it is told until the orders end. Then it drains.
-func obey(orders *json.Decoder, reports *json.Encoder, stderr io.Writer) (err error) {
+// serveOrders executes orders until the input ends, then drains the consumers.
+func serveOrders(orders *json.Decoder, reports *json.Encoder, stderr io.Writer) (err error) {
 	var s setup
 	if err := orders.Decode(&s); err != nil {
 		return fmt.Errorf("read the setup: %w", err)
 	}
-	log := newLogbook(stderr)
+	log := newCountingHandler(stderr)
 	slog.SetDefault(slog.New(log))
-	c := &crew{failed: make(chan error, len(s.Streams)), log: log}
+	c := &consumerSet{failed: make(chan error, len(s.Streams)), log: log}
 	for _, p := range s.Streams {
 		consumer, err := newConsumer(p, s)
 		if err != nil {
@@ -49,22 +49,22 @@ func obey(orders *json.Decoder, reports *json.Encoder, stderr io.Writer) (err er
 		return err
 	}
 
-	told := make(chan order)
+	received := make(chan order)
 	go func() {
-		defer close(told)
+		defer close(received)
 		for {
 			var o order
 			if orders.Decode(&o) != nil {
 				return
 			}
-			told <- o
+			received <- o
 		}
 	}()
 	for {
 		select {
 		case err := <-c.failed:
 			return errors.Join(err, c.drain())
-		case o, ok := <-told:
+		case o, ok := <-received:
 			if !ok {
 				return errors.Join(c.drain(), reports.Encode(c.report(true)))
 			}
@@ -75,21 +75,21 @@ func obey(orders *json.Decoder, reports *json.Encoder, stderr io.Writer) (err er
 	}
 }
 
-// crew is all consumers of the process.
-type crew struct {
+// consumerSet is all consumers of the process.
+type consumerSet struct {
 	consumers []*consumer
-	log       logbook
+	log       countingHandler
 	stop      context.CancelFunc
 	running   sync.WaitGroup
-	failed    chan error // has room for all: a Run that failed must not wait
+	failed    chan error // one slot per consumer, so a failed Run never blocks
 }
 
-func (c *crew) do(o order) error {
+func (c *consumerSet) do(o order) error {
 	switch o {
-	case look:
+	case measure:
 	case cut:
 		for _, consumer := range c.consumers {
-			consumer.wires.cut()
+			consumer.dialer.cut()
 		}
 	case restart:
 		return errors.Join(c.drain(), c.start())
@@ -100,7 +100,7 @@ func (c *crew) do(o order) error {
 }
 
 // start begins a Run for each consumer, with a new inbox and a new source.
-func (c *crew) start() error {
+func (c *consumerSet) start() error {
 	ctx, stop := context.WithCancel(context.Background())
 	c.stop = stop
 	for _, consumer := range c.consumers {
@@ -114,18 +114,18 @@ func (c *crew) start() error {
 	return nil
 }
 
-func (c *crew) run(ctx context.Context, run func(context.Context, handler.Source) error, src handler.Source) {
+func (c *consumerSet) run(ctx context.Context, run func(context.Context, handler.Source) error, src handler.Source) {
 	err := run(ctx, src)
 	if err == nil && ctx.Err() == nil {
-		err = errors.New("a Run ended though nobody told it to")
+		err = errors.New("consumer stopped unexpectedly")
 	}
 	if err != nil {
 		c.failed <- err
 	}
 }
 
-// drain ends all Runs as a deploy does, and says what went wrong with them.
-func (c *crew) drain() error {
+// drain shuts down all consumers gracefully, and returns the first error.
+func (c *consumerSet) drain() error {
 	c.stop()
 	c.running.Wait()
 	select {
@@ -136,7 +136,7 @@ func (c *crew) drain() error {
 	}
 }
 
-func (c *crew) report(last bool) report {
+func (c *consumerSet) report(last bool) report {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -147,7 +147,7 @@ func (c *crew) report(last bool) report {
 		r.PoolInUse += int(pool.AcquiredConns())
 		now := consumer.inbox.Stats()
 		r.Pending += now.Running + now.Waiting
-		r.Settled[consumer.place.Broker], r.Duplicates[consumer.place.Broker] = consumer.counts()
+		r.Settled[consumer.target.Broker], r.Duplicates[consumer.target.Broker] = consumer.counts()
 	}
 	if last {
 		r.Log = c.log.counts()

@@ -20,11 +20,12 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// connections of a pool. All are kept open, so that their number says something.
+// connections is the pool size. All stay open, so that a higher count reveals a
+// leak.
 const connections = 6
 
-// A process that is frozen for 15 seconds outlives all of these: its
-// transactions are ended by the server, and the brokers give it up.
+// A freeze of 15 seconds exceeds all these timeouts. The server then ends the
+// process's transactions, and the brokers disconnect it.
 const (
 	handlerTimeout = 10 * time.Second
 	watchdogGrace  = 3 * time.Second
@@ -34,19 +35,19 @@ const (
 
 // consumer is one subscriber on one broker.
 type consumer struct {
-	place place
-	pool  *pgxpool.Pool
-	wires *wires
-	plant string
+	target target
+	pool   *pgxpool.Pool
+	dialer *dialer
+	plant  string
 
 	inbox               *inbox.Inbox
 	settled, duplicates int64 // of the inboxes before this one
 
-	mu      sync.Mutex // guards tripped
-	tripped map[int]bool
+	mu         sync.Mutex // guards tripped
+	failedOnce map[int]bool
 }
 
-func newConsumer(p place, s setup) (*consumer, error) {
+func newConsumer(p target, s setup) (*consumer, error) {
 	config, err := pgxpool.ParseConfig(os.Getenv(services.PostgresVariable))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: not a connection string", services.PostgresVariable) // err may quote a password
@@ -59,31 +60,31 @@ func newConsumer(p place, s setup) (*consumer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a pool for %s: %w", p.Broker, err)
 	}
-	return &consumer{place: p, pool: pool, wires: newWires(), plant: s.Plant}, nil
+	return &consumer{target: p, pool: pool, dialer: newDialer(), plant: s.Plant}, nil
 }
 
 // renew makes a new inbox, as a restarted process would.
 func (c *consumer) renew() (*inbox.Inbox, error) {
 	c.settled, c.duplicates = c.counts()
 	c.mu.Lock()
-	c.tripped = map[int]bool{}
+	c.failedOnce = map[int]bool{}
 	c.mu.Unlock()
-	in, err := inbox.New(c.pool, c.place.Name, handler.JSON(c.handle), inbox.Config{
-		Schema: c.place.Name, HandlerTimeout: handlerTimeout, WatchdogGrace: watchdogGrace,
+	in, err := inbox.New(c.pool, c.target.Name, handler.JSON(c.handle), inbox.Config{
+		Schema: c.target.Name, HandlerTimeout: handlerTimeout, WatchdogGrace: watchdogGrace,
 	})
 	c.inbox = in
 	return in, err
 }
 
 func (c *consumer) source() handler.Source {
-	if c.place.Broker == onKafka {
-		return kafka.NewSource(kafka.SourceConfig{Group: c.place.Name, Topics: []string{c.place.Name}},
+	if c.target.Broker == onKafka {
+		return kafka.NewSource(kafka.SourceConfig{Group: c.target.Name, Topics: []string{c.target.Name}},
 			kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-			kgo.Dialer(c.wires.dial), kgo.SessionTimeout(sessionTimeout))
+			kgo.Dialer(c.dialer.dial), kgo.SessionTimeout(sessionTimeout))
 	}
 	return rabbitmq.NewSource(rabbitmq.SourceConfig{
-		URL: os.Getenv(services.RabbitMQVariable), Queue: c.place.Name,
-		Dial: c.wires.dial, AMQP: amqp.Config{Heartbeat: heartbeat},
+		URL: os.Getenv(services.RabbitMQVariable), Queue: c.target.Name,
+		Dial: c.dialer.dial, AMQP: amqp.Config{Heartbeat: heartbeat},
 	})
 }
 
@@ -99,12 +100,12 @@ func (c *consumer) counts() (settled, duplicates int64) {
 func (c *consumer) close() { c.pool.Close() }
 
 var (
-	errTripped = errors.New("this message fails once")
-	errPoison  = errors.New("this message fails every time")
+	errFailsOnce = errors.New("this message fails once")
+	errPoison    = errors.New("this message fails every time")
 )
 
-// handle writes an effect that can be counted, and is as slow and as clumsy as
-// the message wants it to be.
+// handle writes a countable effect, then sleeps or fails as the payload
+// specifies.
 func (c *consumer) handle(ctx context.Context, tx pgx.Tx, w work, msg *handler.Message) error {
 	c.leak(w.N)
 	if _, err := tx.Exec(ctx, `INSERT INTO effects (message, n) VALUES ($1, $2)`, msg.ID, w.N); err != nil {
@@ -115,24 +116,24 @@ func (c *consumer) handle(ctx context.Context, tx pgx.Tx, w work, msg *handler.M
 			return err
 		}
 	}
-	if w.Poison { // after its write: it must not stay
+	if w.Poison { // fail after writing, to test the rollback
 		return handler.Permanent(errPoison)
 	}
-	if w.Trip && c.trip(w.N) {
-		return errTripped
+	if w.Trip && c.failOnce(w.N) {
+		return errFailsOnce
 	}
 	return nil
 }
 
-// trip reports true the first time. The second time it forgets the message, so
-// that an hour leaves nothing behind.
-func (c *consumer) trip(n int) bool {
+// failOnce returns true the first time for a message. The second call deletes
+// the entry, so that the map does not grow.
+func (c *consumer) failOnce(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.tripped[n] {
-		delete(c.tripped, n)
+	if c.failedOnce[n] {
+		delete(c.failedOnce, n)
 		return false
 	}
-	c.tripped[n] = true
+	c.failedOnce[n] = true
 	return true
 }

@@ -19,12 +19,12 @@ var (
 	deadLettersSQL string
 )
 
-// tally is what became of the messages of a stream, or of all.
+// tally counts the outcomes of messages in one stream, or in all.
 type tally struct {
 	sent, distinct, effects, dead int
 	duplicates                    int // that the engine has recognised
 	lost, doubled, reordered      int
-	waiting                       int // at the broker still, when all is over
+	waiting                       int // left at the broker after the run
 	notes                         []string
 }
 
@@ -50,49 +50,49 @@ func (t *tally) add(o tally) {
 	t.notes = append(t.notes, o.notes...)
 }
 
-// count compares what was sent with what happened. It holds a bit for each
+// count compares the sent messages with the tables. It holds a bit for each
 // message and a number for each key.
 func (s *stream) count(ctx context.Context) (tally, error) {
 	t := tally{sent: int(s.sent.Load()), distinct: int(s.distinct.Load())}
-	j := &judge{load: s.load, tally: &t, done: newBits(t.distinct), ordered: s.resent.Load() == 0}
+	j := &checker{load: s.load, tally: &t, done: newBits(t.distinct), ordered: s.resent.Load() == 0}
 	for key := range j.highest {
 		j.highest[key] = -1
 	}
 	if n := s.resent.Load(); n > 0 {
-		t.note("%s: %d messages were sent again because the broker did not confirm them: order is not judged", s.place.Broker, n)
+		t.note("%s: %d messages were sent again because the broker did not confirm them: order is not checked", s.target.Broker, n)
 	}
 
-	rows, err := s.pool.Query(ctx, schema.Qualify(effectsSQL, s.place.Name))
+	rows, err := s.pool.Query(ctx, schema.Qualify(effectsSQL, s.target.Name))
 	if err == nil {
 		var message string
 		var n int
 		_, err = pgx.ForEachRow(rows, []any{&message, &n}, func() error { j.effect(message, n); return nil })
 	}
 	if err != nil {
-		return t, fmt.Errorf("read the effects of %s: %w", s.place.Broker, err)
+		return t, fmt.Errorf("read the effects of %s: %w", s.target.Broker, err)
 	}
-	rows, err = s.pool.Query(ctx, schema.Qualify(deadLettersSQL, s.place.Name))
+	rows, err = s.pool.Query(ctx, schema.Qualify(deadLettersSQL, s.target.Name))
 	if err == nil {
 		var message string
 		_, err = pgx.ForEachRow(rows, []any{&message}, func() error { j.deadLetter(message); return nil })
 	}
 	if err != nil {
-		return t, fmt.Errorf("read the dead letters of %s: %w", s.place.Broker, err)
+		return t, fmt.Errorf("read the dead letters of %s: %w", s.target.Broker, err)
 	}
 	j.close()
 	return t, nil
 }
 
-// judge goes over the effects, then over the dead letters.
-type judge struct {
+// checker examines the effects, then the dead letters.
+type checker struct {
 	load    load
 	tally   *tally
 	done    bits                      // had an effect, or is poison that is dead
-	highest [hotKeys + coldKeys]int64 // by key, of those that had an effect
+	highest [hotKeys + coldKeys]int64 // highest message number with an effect, by key
 	ordered bool
 }
 
-func (j *judge) effect(message string, n int) {
+func (j *checker) effect(message string, n int) {
 	j.tally.effects++
 	switch {
 	case n < 0 || n >= j.tally.distinct || message != j.load.id(n):
@@ -110,20 +110,20 @@ func (j *judge) effect(message string, n int) {
 	}
 }
 
-func (j *judge) order(message string, n int) {
+func (j *checker) order(message string, n int) {
 	key := j.load.key(n)
 	if key == keyless || !j.ordered {
 		return
 	}
 	if highest := j.highest[key]; int64(n) < highest {
 		j.tally.reordered++
-		j.tally.note("reordered: %s took effect behind %s", message, j.load.id(int(highest)))
+		j.tally.note("reordered: %s took effect after %s", message, j.load.id(int(highest)))
 		return
 	}
 	j.highest[key] = int64(n)
 }
 
-func (j *judge) deadLetter(message string) {
+func (j *checker) deadLetter(message string) {
 	j.tally.dead++
 	event, err := strconv.Atoi(strings.TrimPrefix(message, "evt_"+j.load.name+"_"))
 	n := j.load.event(event) // its own inverse
@@ -133,7 +133,7 @@ func (j *judge) deadLetter(message string) {
 		j.tally.note("a dead letter of a message that was never sent: %q", message)
 	case !j.load.poison(n) && j.done.has(n):
 		j.tally.lost++
-		j.tally.note("lost: a copy of %s is dead, though its effect is there", message)
+		j.tally.note("lost: a copy of %s is dead, though it took effect", message)
 	case !j.load.poison(n):
 		j.tally.note("lost: %s is dead, though nothing was wrong with it", message) // counted by close
 	case j.done.has(n):
@@ -144,7 +144,7 @@ func (j *judge) deadLetter(message string) {
 	}
 }
 
-func (j *judge) close() {
+func (j *checker) close() {
 	for n := range j.tally.distinct {
 		if !j.done.has(n) {
 			j.tally.lost++

@@ -12,25 +12,26 @@ import (
 //go:embed queries/terminate.sql
 var terminateSQL string
 
-// disturbance is something that happens to a consumer in an hour.
+// disturbance is a fault injected into the running consumer.
 type disturbance struct {
 	name string
 	what string
-	do   func(*soaking, context.Context) error
+	do   func(*runner, context.Context) error
 }
 
-// disturbances are all of them, in the order in which they come round.
+// disturbances returns all disturbances in rotation order.
 func disturbances() []disturbance {
 	return []disturbance{
-		{"terminate", "its database sessions are terminated", (*soaking).terminate},
-		{"visit", "another member joins its Kafka group and leaves", (*soaking).visit},
-		{"cut", "its connections to the brokers are cut", (*soaking).cutWires},
-		{"freeze", "it is frozen (SIGSTOP)", (*soaking).freeze},
-		{"restart", "it drains and runs anew", (*soaking).restart},
+		{"terminate", "the consumer's database sessions are terminated", (*runner).terminate},
+		{"visit", "another member joins the Kafka group and leaves", (*runner).visit},
+		{"cut", "the consumer's connections to the brokers are cut", (*runner).cutConnections},
+		{"freeze", "the consumer is frozen (SIGSTOP)", (*runner).freeze},
+		{"restart", "the consumer drains and restarts", (*runner).restart},
 	}
 }
 
-// choose returns those that a comma-separated list names; empty is all.
+// choose returns the disturbances in a comma-separated list, or all if it is
+// empty.
 func choose(list string) ([]disturbance, error) {
 	if list == "" {
 		return disturbances(), nil
@@ -39,7 +40,7 @@ func choose(list string) ([]disturbance, error) {
 	for name := range strings.SplitSeq(list, ",") {
 		i := slices.IndexFunc(disturbances(), func(d disturbance) bool { return d.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("-disturb: unknown name %q: use some of %s", name, names())
+			return nil, fmt.Errorf("-disturb: unknown name %q: use any of %s", name, names())
 		}
 		chosen = append(chosen, disturbances()[i])
 	}
@@ -54,36 +55,36 @@ func names() string {
 	return strings.Join(names, ",")
 }
 
-// disturb lets one thing after another happen, with calm between, until ctx
-// ends. What has begun is finished. The first two tenths are left in peace:
-// the second is what the last is compared with.
-func (r *soaking) disturb(ctx context.Context) error {
+// disturb runs the disturbances in rotation, with pauses, until ctx ends. A
+// started disturbance always completes. The first two tenths of the run are
+// undisturbed, because the second tenth is the baseline.
+func (r *runner) disturb(ctx context.Context) error {
 	if !pause(ctx, r.cfg.length/5) {
 		return nil
 	}
 	for all := r.cfg.disturbances; ; {
 		d := all[r.disturbed%len(all)]
-		r.say("%8s -- %s", time.Since(r.began).Round(time.Second), d.what)
+		r.logf("%8s -- %s", time.Since(r.began).Round(time.Second), d.what)
 		if err := d.do(r, context.WithoutCancel(ctx)); err != nil {
 			return fmt.Errorf("disturb the consumer (%s): %w", d.what, err)
 		}
 		r.disturbed++
-		if !pause(ctx, r.cfg.calm()) {
+		if !pause(ctx, r.cfg.disturbEvery()) {
 			return nil
 		}
 	}
 }
 
-func (r *soaking) terminate(ctx context.Context) error {
+func (r *runner) terminate(ctx context.Context) error {
 	var n int
 	return r.pool.QueryRow(ctx, terminateSQL, r.applications()).Scan(&n)
 }
 
 // visit has a second process take half of the partitions for a while.
-func (r *soaking) visit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (r *runner) visit(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	visitor, _, err := launch(ctx, setup{Streams: r.places(onKafka), Application: "_visitor"}, r.stderr)
+	visitor, _, err := launch(ctx, setup{Streams: r.targets(onKafka), Application: "_visitor"}, r.stderr)
 	if err != nil {
 		return err
 	}
@@ -94,23 +95,23 @@ func (r *soaking) visit(ctx context.Context) error {
 	return err
 }
 
-func (r *soaking) cutWires(ctx context.Context) error {
+func (r *runner) cutConnections(ctx context.Context) error {
 	_, err := r.child.do(ctx, cut)
 	return err
 }
 
-func (r *soaking) freeze(ctx context.Context) error {
-	thaw, err := r.child.frozen()
+func (r *runner) freeze(ctx context.Context) error {
+	resume, err := r.child.suspend()
 	if err != nil {
 		return err
 	}
-	defer thaw()
+	defer resume()
 	pause(ctx, r.cfg.freeze())
 	return nil
 }
 
-func (r *soaking) restart(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (r *runner) restart(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	_, err := r.child.do(ctx, restart)
 	return err

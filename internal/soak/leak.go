@@ -7,14 +7,14 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// How many messages it takes for the planted bugs to leak once more.
+// The number of messages per planted leak.
 const (
 	messagesPerLeak           = 5
 	messagesPerLeakConnection = 50
 )
 
-// leak is the planted bug, if one was asked for: a goroutine with some memory,
-// or a connection, that nobody ends any more.
+// leak runs the planted bug, if any. It leaks a goroutine with some memory, or
+// a connection.
 func (c *consumer) leak(n int) {
 	switch {
 	case c.plant == plantLeak && n%messagesPerLeak == 0:

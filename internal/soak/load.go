@@ -8,32 +8,34 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Keys, and what happens to one message in how many.
+// The shape of the load. A constant xIn means that one in this many messages
+// has property x.
 const (
-	hotKeys     = 4
-	coldKeys    = 5000
-	keylessIn   = 20
-	hotIn       = 3
-	copiedIn    = 10
-	tripIn      = 100
-	slowIn      = 200
-	verySlowIn  = 5000
-	swappedIn   = 20 // pairs of neighbours
-	farthest    = 20_000
-	keyless     = -1
-	maxFiller   = 600
-	slowTime    = 250  // at most, in milliseconds
-	verySlowFor = 2000 // milliseconds
+	hotKeys         = 4
+	coldKeys        = 5000
+	keylessIn       = 20
+	hotIn           = 3
+	copiedIn        = 10
+	tripIn          = 100
+	slowIn          = 200
+	verySlowIn      = 5000
+	swappedIn       = 20 // pairs of neighbours
+	maxCopyDistance = 20_000
+	keyless         = -1
+	maxFiller       = 600
+	slowTime        = 250  // at most, in milliseconds
+	verySlowFor     = 2000 // milliseconds
 )
 
-// load is an endless sequence of messages. The n-th is a function of n, so that
-// a copy can be sent, and an effect judged, an hour later without a memory of it.
+// load is an endless sequence of messages. The n-th is a function of n, so it
+// can be resent or checked later without being stored.
 type load struct {
 	name     string
 	poisonIn int
 }
 
-// trait names what is drawn for a message, so that the draws are independent.
+// trait identifies a random property of a message, so that the draws are
+// independent.
 type trait uint64
 
 const (
@@ -50,7 +52,8 @@ const (
 	traitFiller
 )
 
-// draw returns an even draw below limit (SplitMix64's finalizer over both).
+// draw returns a uniform value below limit, from SplitMix64's finalizer over n
+// and t.
 func (l load) draw(n int, t trait, limit int) int {
 	z := uint64(n)*0x9e3779b97f4a7c15 + uint64(t)*0xd1342543de82ef95
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
@@ -64,8 +67,8 @@ func (l load) one(n int, t trait, in int) bool { return l.draw(n, t, in) == 0 }
 // poison reports whether the n-th message can never succeed.
 func (l load) poison(n int) bool { return l.one(n, traitPoison, l.poisonIn) }
 
-// key is the number of its key, or keyless. Two neighbours share it: what
-// stands close together is what can be swapped.
+// key returns the key number of message n, or keyless. Pairs of neighbours
+// share a key, because they are the easiest to reorder.
 func (l load) key(n int) int {
 	pair := n / 2
 	switch {
@@ -78,8 +81,8 @@ func (l load) key(n int) int {
 	}
 }
 
-// event is what the producer calls the n-th message. Now and then two events
-// are sent in the wrong order: the engine keeps the order of sending.
+// event returns the producer's number for the n-th message. Some pairs are
+// swapped, and the engine must still keep the send order.
 func (l load) event(n int) int {
 	if l.one(n/2, traitSwapped, swappedIn) {
 		return n ^ 1
@@ -94,7 +97,7 @@ func (l load) copied(n int) (of int, ok bool) {
 	if !l.one(n, traitCopied, copiedIn) {
 		return 0, false
 	}
-	reach := []int{1, 20, farthest}[n%3]
+	reach := []int{1, 20, maxCopyDistance}[n%3]
 	return max(n-l.draw(n, traitDistance, reach), 0), true
 }
 
@@ -106,7 +109,7 @@ func (l load) message(n int) *handler.Message {
 	if l.one(n, traitVerySlow, verySlowIn) {
 		w.Sleep = verySlowFor
 	}
-	payload, _ := json.Marshal(w) // numbers, truths and x: never fails
+	payload, _ := json.Marshal(w) // plain fields: never fails
 	m := &handler.Message{ID: l.id(n), Type: "soaked", Version: int64(l.event(n) + 1), Payload: payload}
 	if key := l.key(n); key != keyless {
 		m.Key = fmt.Appendf(nil, "key-%04d", key)

@@ -48,10 +48,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return result.err()
 }
 
-// config says how long and how hard.
 type config struct {
 	length time.Duration
-	rate   int // messages a second of each broker, copies not counted
+	rate   int // messages per second and broker, excluding copies
 	plant  string
 
 	disturbances []disturbance // in turn
@@ -68,15 +67,15 @@ func configure(args []string, stderr io.Writer) (cfg config, err error) {
 	flags := flag.NewFlagSet("soak", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.DurationVar(&cfg.length, "for", time.Hour, "how long to send")
-	flags.IntVar(&cfg.rate, "rate", 300, "messages a second of each broker")
-	list := flags.String("disturb", "", fmt.Sprintf("some of %s; empty is all, in this order", names()))
+	flags.IntVar(&cfg.rate, "rate", 300, "messages per second for each broker")
+	list := flags.String("disturb", "", fmt.Sprintf("any of %s; empty is all, in this order", names()))
 	flags.StringVar(&cfg.plant, "plant", "", fmt.Sprintf("plant a bug in the consumer: one of %q", plants))
 	if err := flags.Parse(args); err != nil {
 		return cfg, err
 	}
 	var errs []error
 	if flags.NArg() > 0 {
-		errs = append(errs, fmt.Errorf("%q is no flag", flags.Arg(0)))
+		errs = append(errs, fmt.Errorf("%q is not a flag", flags.Arg(0)))
 	}
 	if cfg.length < 5*time.Second {
 		errs = append(errs, fmt.Errorf("-for is %s: it must be at least 5s, or there is no trend to see", cfg.length))
@@ -98,19 +97,20 @@ func configure(args []string, stderr io.Writer) (cfg config, err error) {
 	return cfg, errors.Join(errs...)
 }
 
-// Long runs have a sample each ten seconds at most and a disturbance every few
-// minutes; short ones are scaled down so that each kind comes up.
+// Long runs are sampled at most every ten seconds and disturbed every few
+// minutes. Short runs scale these intervals down, so that each disturbance
+// occurs.
 
-func (c config) sampleEvery() time.Duration { return max(c.length/360, 250*time.Millisecond) }
-func (c config) calm() time.Duration        { return min(c.length/10, 2*time.Minute) }
-func (c config) freeze() time.Duration      { return min(c.length/12, 15*time.Second) }
-func (c config) visit() time.Duration       { return min(c.length/9, 20*time.Second) }
+func (c config) sampleEvery() time.Duration  { return max(c.length/360, 250*time.Millisecond) }
+func (c config) disturbEvery() time.Duration { return min(c.length/10, 2*time.Minute) }
+func (c config) freeze() time.Duration       { return min(c.length/12, 15*time.Second) }
+func (c config) visit() time.Duration        { return min(c.length/9, 20*time.Second) }
 
-// silence is how long nothing at all may happen at the end while something must.
-func (c config) silence() time.Duration { return min(max(c.length, 20*time.Second), patience) }
+// stallTimeout is the maximum time without progress after the load ends.
+func (c config) stallTimeout() time.Duration { return min(max(c.length, 20*time.Second), stepTimeout) }
 
-// poisonIn is one message in how many can never succeed: about twenty in a
-// short run.
+// poisonIn returns the number of messages per poison message. A short run gets
+// about twenty poison messages.
 func (c config) poisonIn() int {
 	return min(max(c.rate*int(c.length/time.Second)/20, 20), 5000)
 }

@@ -9,24 +9,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What the program refuses, it refuses before it starts anything.
+// The program rejects invalid usage before it starts any work.
 func TestProgram_Refuses(t *testing.T) {
 	t.Parallel()
 
 	binary := build(t, "")
-	named := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
+	serviceEnv := []string{"DATABASE_URL=postgres://127.0.0.1:1/", "KAFKA_BROKERS=127.0.0.1:1", "AMQP_URL=amqp://127.0.0.1:1/"}
 	tests := []struct {
 		name string
 		args []string
 		env  []string
 		want []string
 	}{
-		{name: "Flag", args: []string{"-nope"}, env: named, want: []string{"-nope", "-rate"}},
-		{name: "Argument", args: []string{"1h"}, env: named, want: []string{`"1h" is no flag`}},
-		{name: "TooShort", args: []string{"-for", "1s"}, env: named, want: []string{"-for is 1s: it must be at least 5s"}},
-		{name: "Rate", args: []string{"-rate", "0"}, env: named, want: []string{"-rate is 0: it must be from 20 to 10000"}},
-		{name: "Plant", args: []string{"-plant", "weed"}, env: named, want: []string{`-plant is "weed"`, `"leak-connection"`}},
-		{name: "Disturb", args: []string{"-disturb", "cut,nap"}, env: named, want: []string{`-disturb: unknown name "nap"`, "freeze,restart"}},
+		{name: "Flag", args: []string{"-nope"}, env: serviceEnv, want: []string{"-nope", "-rate"}},
+		{name: "Argument", args: []string{"1h"}, env: serviceEnv, want: []string{`"1h" is not a flag`}},
+		{name: "TooShort", args: []string{"-for", "1s"}, env: serviceEnv, want: []string{"-for is 1s: it must be at least 5s"}},
+		{name: "Rate", args: []string{"-rate", "0"}, env: serviceEnv, want: []string{"-rate is 0: it must be from 20 to 10000"}},
+		{name: "Plant", args: []string{"-plant", "weed"}, env: serviceEnv, want: []string{`-plant is "weed"`, `"leak-connection"`}},
+		{name: "Disturb", args: []string{"-disturb", "cut,nap"}, env: serviceEnv, want: []string{`-disturb: unknown name "nap"`, "freeze,restart"}},
 		{name: "NoServices", want: []string{"DATABASE_URL is not set", "KAFKA_BROKERS is not set", "AMQP_URL is not set"}},
 	}
 	for _, tt := range tests {

@@ -13,21 +13,21 @@ import (
 	"syscall"
 )
 
-// process is a consumer as its parent knows it. Its methods may be called from
-// several goroutines; they take turns.
+// process is the parent's handle on a consumer process. It is safe for
+// concurrent use; requests are serialised.
 type process struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	orders *json.Encoder
 
-	reports chan report // closed when the child has said its last
+	reports chan report // closed when the child's output ends
 	ended   chan struct{}
-	err     error // of its end; read after ended is closed
+	err     error // exit error; read after ended is closed
 
 	mu sync.Mutex // guards orders and reports: held from an order to its answer
 }
 
-// launch starts a child and waits until it has begun.
+// launch starts a child and waits for its first report.
 func launch(ctx context.Context, s setup, stderr io.Writer) (*process, report, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -48,7 +48,7 @@ func launch(ctx context.Context, s setup, stderr io.Writer) (*process, report, e
 	}
 	p.stdin, p.orders = stdin, json.NewEncoder(stdin)
 	go p.listen(stdout)
-	first, err := p.tell(ctx, s)
+	first, err := p.request(ctx, s)
 	if err != nil {
 		p.kill()
 		return nil, report{}, err
@@ -70,14 +70,14 @@ func (p *process) listen(stdout io.Reader) {
 	close(p.ended)
 }
 
-// do has the child carry out an order and returns how it is then.
-func (p *process) do(ctx context.Context, o order) (report, error) { return p.tell(ctx, o) }
+// do sends an order and returns the child's report.
+func (p *process) do(ctx context.Context, o order) (report, error) { return p.request(ctx, o) }
 
-func (p *process) tell(ctx context.Context, value any) (report, error) {
+func (p *process) request(ctx context.Context, value any) (report, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.orders.Encode(value); err != nil {
-		return report{}, errors.Join(fmt.Errorf("tell the consumer: %w", err), p.death())
+		return report{}, errors.Join(fmt.Errorf("write to the consumer: %w", err), p.exitError())
 	}
 	return p.answer(ctx)
 }
@@ -86,7 +86,7 @@ func (p *process) answer(ctx context.Context) (report, error) {
 	select {
 	case r, ok := <-p.reports:
 		if !ok {
-			return r, p.death()
+			return r, p.exitError()
 		}
 		return r, nil
 	case <-ctx.Done():
@@ -94,15 +94,15 @@ func (p *process) answer(ctx context.Context) (report, error) {
 	}
 }
 
-// death says how a child ended that nobody had told to.
-func (p *process) death() error {
+// exitError describes an unexpected exit of the child.
+func (p *process) exitError() error {
 	<-p.ended
-	return fmt.Errorf("the consumer ended by itself: %s", p.cmd.ProcessState)
+	return fmt.Errorf("the consumer exited unexpectedly: %s", p.cmd.ProcessState)
 }
 
-// frozen stops the child, as a pause of its machine does, until thaw is called.
-// Whoever tells it something meanwhile waits.
-func (p *process) frozen() (thaw func(), err error) {
+// suspend stops the child until resume is called, like a paused machine.
+// Requests block meanwhile.
+func (p *process) suspend() (resume func(), err error) {
 	p.mu.Lock()
 	if err := p.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		p.mu.Unlock()
@@ -114,12 +114,12 @@ func (p *process) frozen() (thaw func(), err error) {
 	}, nil
 }
 
-// finish has the child drain and end, and returns its last report.
+// finish shuts down the child, and returns its last report.
 func (p *process) finish(ctx context.Context) (report, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.stdin.Close(); err != nil {
-		return report{}, fmt.Errorf("end the consumer: %w", err)
+		return report{}, fmt.Errorf("shut down the consumer: %w", err)
 	}
 	last, err := p.answer(ctx)
 	if err != nil {
@@ -128,7 +128,7 @@ func (p *process) finish(ctx context.Context) (report, error) {
 	select {
 	case <-p.ended:
 		if p.err != nil {
-			return last, fmt.Errorf("the consumer did not end well: %w", p.err)
+			return last, fmt.Errorf("the consumer exited with an error: %w", p.err)
 		}
 		return last, nil
 	case <-ctx.Done():
@@ -136,10 +136,11 @@ func (p *process) finish(ctx context.Context) (report, error) {
 	}
 }
 
-// kill makes sure that the child is gone. It is safe after its end.
+// kill kills the child and waits for it. It is safe to call after the child has
+// exited.
 func (p *process) kill() {
 	_ = p.cmd.Process.Kill()
-	for range p.reports { // an answer that nobody waits for must not hold listen up
+	for range p.reports { // an unread report would block listen
 	}
 	<-p.ended
 }

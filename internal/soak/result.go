@@ -8,7 +8,6 @@ import (
 	"time"
 )
 
-// result is what a soak has shown.
 type result struct {
 	length       time.Duration
 	tallies      []tally // by stream
@@ -24,7 +23,7 @@ func (r result) total() (t tally) {
 	return t
 }
 
-// write writes the lines for machines.
+// write writes the machine-readable lines.
 func (r result) write(w io.Writer) {
 	for i, t := range r.tallies {
 		fmt.Fprintf(w, "SOAK broker=%s %s\n", r.brokers[i], t)
@@ -35,13 +34,13 @@ func (r result) write(w io.Writer) {
 	fmt.Fprintf(w, "SOAK for=%s %s disturbances=%d\n", r.length, r.total(), r.disturbances)
 }
 
-// String is the part of a line that counts.
+// String formats the counts as key=value pairs.
 func (t tally) String() string {
 	return fmt.Sprintf("sent=%d distinct=%d effects=%d dead=%d duplicates=%d lost=%d doubled=%d reordered_in_key=%d",
 		t.sent, t.distinct, t.effects, t.dead, t.duplicates, t.lost, t.doubled, t.reordered)
 }
 
-// err says in a sentence each what was not well.
+// err returns one joined error for all failed checks.
 func (r result) err() error {
 	var errs []error
 	t := r.total()
@@ -50,7 +49,7 @@ func (r result) err() error {
 			t.lost, t.doubled, t.reordered, strings.Join(t.notes, "\n  ")))
 	}
 	if t.waiting > 0 {
-		errs = append(errs, fmt.Errorf("%d messages still wait at the brokers, though nobody works on them any more", t.waiting))
+		errs = append(errs, fmt.Errorf("%d messages remain at the brokers after the consumers stopped", t.waiting))
 	}
 	for _, trend := range r.trends {
 		if !trend.flat() {

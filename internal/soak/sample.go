@@ -14,7 +14,7 @@ import (
 //go:embed queries/connections.sql
 var connectionsSQL string
 
-// sample is how the child was at one moment.
+// sample is one measurement of the child.
 type sample struct {
 	at     time.Duration // since the beginning
 	values [resourceCount]float64
@@ -24,11 +24,11 @@ type sample struct {
 	settled                       int64
 }
 
-// look takes a sample. While the child is frozen or restarts, it waits.
-func (r *soaking) look(ctx context.Context) (s sample, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// measure takes a sample. While the child is frozen or restarts, it waits.
+func (r *runner) measure(ctx context.Context) (s sample, err error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	said, err := r.child.do(ctx, look)
+	reported, err := r.child.do(ctx, measure)
 	if err != nil {
 		return s, err
 	}
@@ -50,13 +50,13 @@ func (r *soaking) look(ctx context.Context) (s sample, err error) {
 	s.at = time.Since(r.began)
 	s.values = [resourceCount]float64{
 		rss:         status.rss,
-		heap:        float64(said.Heap) / (1 << 20),
-		goroutines:  float64(said.Goroutines),
+		heap:        float64(reported.Heap) / (1 << 20),
+		goroutines:  float64(reported.Goroutines),
 		descriptors: float64(status.descriptors),
-		sessionsOf:  float64(sessions),
+		dbSessions:  float64(sessions),
 	}
-	s.threads, s.poolTotal, s.poolInUse = status.threads, said.PoolTotal, said.PoolInUse
-	for _, n := range said.Settled {
+	s.threads, s.poolTotal, s.poolInUse = status.threads, reported.PoolTotal, reported.PoolInUse
+	for _, n := range reported.Settled {
 		s.settled += n
 	}
 	return s, nil
@@ -67,10 +67,10 @@ const sampleHeader = "    time   rss MB  heap MB  goroutines  threads  fds  pool
 func (s sample) String() string {
 	return fmt.Sprintf("%8s %8.1f %8.2f %11.0f %8d %4.0f %11d/%-4d %9.0f %9d %11d %13d",
 		s.at.Round(time.Second), s.values[rss], s.values[heap], s.values[goroutines], s.threads, s.values[descriptors],
-		s.poolTotal, s.poolInUse, s.values[sessionsOf], s.settled, s.lag[0], s.lag[1])
+		s.poolTotal, s.poolInUse, s.values[dbSessions], s.settled, s.lag[0], s.lag[1])
 }
 
-// status is what the kernel says of a process. Linux only.
+// status holds process statistics from /proc. Linux only.
 type status struct {
 	rss         float64 // MB
 	threads     int

@@ -18,11 +18,11 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// patience is how long one thing may take.
-const patience = 2 * time.Minute
+// stepTimeout bounds a single operation.
+const stepTimeout = 2 * time.Minute
 
-// soaking is a soak that goes on.
-type soaking struct {
+// runner holds the state of one soak run.
+type runner struct {
 	cfg     config
 	stderr  io.Writer
 	pool    *pgxpool.Pool
@@ -31,23 +31,23 @@ type soaking struct {
 	began   time.Time
 	samples []sample
 
-	// Of the disturbing goroutine.
+	// Owned by the goroutine that runs disturb.
 	disturbed int
-	visitors  []int64 // duplicates that each has recognised
+	visitors  []int64 // duplicates counted by each temporary group member
 
 	mu sync.Mutex // guards lines of progress on stderr
 }
 
-// soak runs a soak from its empty schemas to the count.
+// soak sets up, runs and checks one soak.
 func soak(ctx context.Context, cfg config, stderr io.Writer) (res result, err error) {
 	pool, err := pgxpool.New(ctx, os.Getenv(services.PostgresVariable))
 	if err != nil {
-		return res, fmt.Errorf("connect to what %s names: it is not a connection string", services.PostgresVariable)
+		return res, fmt.Errorf("connect to the database that %s names: it is not a connection string", services.PostgresVariable)
 	}
 	defer pool.Close()
-	r := &soaking{cfg: cfg, stderr: stderr, pool: pool}
+	r := &runner{cfg: cfg, stderr: stderr, pool: pool}
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 		defer cancel()
 		for _, s := range r.streams {
 			err = errors.Join(err, s.remove(ctx))
@@ -55,13 +55,13 @@ func soak(ctx context.Context, cfg config, stderr io.Writer) (res result, err er
 	}()
 	id := strings.ToLower(rand.Text()[:8])
 	for _, broker := range []string{onKafka, onRabbitMQ} {
-		s, err := newStream(ctx, pool, place{broker, "soak_" + id + "_" + broker}, cfg.poisonIn())
+		s, err := newStream(ctx, pool, target{broker, "soak_" + id + "_" + broker}, cfg.poisonIn())
 		r.streams = append(r.streams, s)
 		if err != nil {
 			return res, err
 		}
 	}
-	r.child, _, err = launch(ctx, setup{Streams: r.places(onKafka, onRabbitMQ), Plant: cfg.plant}, stderr)
+	r.child, _, err = launch(ctx, setup{Streams: r.targets(onKafka, onRabbitMQ), Plant: cfg.plant}, stderr)
 	if err != nil {
 		return res, err
 	}
@@ -70,20 +70,20 @@ func soak(ctx context.Context, cfg config, stderr io.Writer) (res result, err er
 	if err := r.load(ctx); err != nil {
 		return res, err
 	}
-	if err := r.quiet(ctx); err != nil {
+	if err := r.awaitIdle(ctx); err != nil {
 		return res, err
 	}
 	last, err := r.child.finish(ctx)
 	if err != nil {
 		return res, err
 	}
-	r.sayLog(last.Log)
+	r.printLogCounts(last.Log)
 	return r.conclude(ctx, last)
 }
 
-// load sends, disturbs and samples for as long as it was asked to, and until
-// there are samples enough to see a trend: a short soak on a busy machine.
-func (r *soaking) load(ctx context.Context) error {
+// load sends, disturbs and samples for the configured time. On a busy machine
+// it continues until there are enough samples for a trend.
+func (r *runner) load(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	timed, stop := context.WithCancel(ctx)
@@ -91,7 +91,7 @@ func (r *soaking) load(ctx context.Context) error {
 	enough := make(chan struct{})
 
 	r.began = time.Now()
-	r.say("%s", sampleHeader)
+	r.logf("%s", sampleHeader)
 	var all sync.WaitGroup
 	run := func(do func(context.Context) error) {
 		all.Go(func() {
@@ -104,7 +104,7 @@ func (r *soaking) load(ctx context.Context) error {
 		run(func(ctx context.Context) error { return s.produce(ctx, r.cfg.rate) })
 	}
 	run(r.disturb)
-	run(func(ctx context.Context) error { return r.watch(ctx, enough) })
+	run(func(ctx context.Context) error { return r.collectSamples(ctx, enough) })
 	all.Go(func() {
 		defer stop()
 		pause(ctx, r.cfg.length)
@@ -117,8 +117,8 @@ func (r *soaking) load(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// watch takes samples until ctx ends. It closes enough when there are enough.
-func (r *soaking) watch(ctx context.Context, enough chan<- struct{}) error {
+// collectSamples takes samples until ctx ends. It closes enough after minSamples.
+func (r *runner) collectSamples(ctx context.Context, enough chan<- struct{}) error {
 	tick := time.NewTicker(r.cfg.sampleEvery())
 	defer tick.Stop()
 	for {
@@ -127,29 +127,29 @@ func (r *soaking) watch(ctx context.Context, enough chan<- struct{}) error {
 		case <-ctx.Done():
 			return nil
 		}
-		s, err := r.look(context.WithoutCancel(ctx))
+		s, err := r.measure(context.WithoutCancel(ctx))
 		if err != nil {
 			return err
 		}
 		if r.samples = append(r.samples, s); len(r.samples) == minSamples {
 			close(enough)
 		}
-		r.say("%s", s)
+		r.logf("%s", s)
 	}
 }
 
-// quiet waits until all that was sent is settled and nothing waits anywhere any
-// more, or nothing happens any more.
-func (r *soaking) quiet(ctx context.Context) error {
+// awaitIdle waits until all messages are settled and the brokers are empty, or
+// until progress stalls.
+func (r *runner) awaitIdle(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	changed, before := time.Now(), int64(-1)
-	for calm := 0; calm < 2; { // twice: a message can be on its way from the broker to the child
-		said, err := r.child.do(ctx, look)
+	for idle := 0; idle < 2; { // twice: a message can be in flight from the broker to the child
+		reported, err := r.child.do(ctx, measure)
 		if err != nil {
 			return err
 		}
-		open, now := said.Pending > 0, -int64(said.Pending)
+		open, now := reported.Pending > 0, -int64(reported.Pending)
 		for _, s := range r.streams {
 			settled, lag, err := s.progress(ctx)
 			if err != nil {
@@ -158,15 +158,15 @@ func (r *soaking) quiet(ctx context.Context) error {
 			open = open || lag > 0 || settled < s.distinct.Load()
 			now += settled - lag
 		}
-		calm++
+		idle++
 		if open {
-			calm = 0
+			idle = 0
 		}
 		if now != before {
 			changed, before = time.Now(), now
 		}
-		if silent := r.cfg.silence(); time.Since(changed) > silent {
-			r.say("nothing has happened for %s: counting what is there", silent)
+		if silent := r.cfg.stallTimeout(); time.Since(changed) > silent {
+			r.logf("no progress for %s: counting the current results", silent)
 			return nil
 		}
 		select {
@@ -178,8 +178,8 @@ func (r *soaking) quiet(ctx context.Context) error {
 	return nil
 }
 
-// conclude counts, after the last consumer has ended.
-func (r *soaking) conclude(ctx context.Context, last report) (result, error) {
+// conclude computes the result after the last consumer has exited.
+func (r *runner) conclude(ctx context.Context, last report) (result, error) {
 	res := result{length: r.cfg.length, disturbances: r.disturbed}
 	for _, s := range r.streams {
 		waiting, err := s.broker.lag(ctx)
@@ -191,13 +191,13 @@ func (r *soaking) conclude(ctx context.Context, last report) (result, error) {
 			return res, err
 		}
 		t.waiting = int(waiting)
-		t.duplicates = int(last.Duplicates[s.place.Broker])
-		if s.place.Broker == onKafka {
+		t.duplicates = int(last.Duplicates[s.target.Broker])
+		if s.target.Broker == onKafka {
 			for _, n := range r.visitors {
 				t.duplicates += int(n)
 			}
 		}
-		res.tallies, res.brokers = append(res.tallies, t), append(res.brokers, s.place.Broker)
+		res.tallies, res.brokers = append(res.tallies, t), append(res.brokers, s.target.Broker)
 	}
 	for i := range resourceCount {
 		res.trends = append(res.trends, newTrend(i, r.samples))
@@ -205,33 +205,32 @@ func (r *soaking) conclude(ctx context.Context, last report) (result, error) {
 	return res, nil
 }
 
-// places are those of the streams on these brokers.
-func (r *soaking) places(brokers ...string) (places []place) {
+// targets returns the targets of the streams on these brokers.
+func (r *runner) targets(brokers ...string) (targets []target) {
 	for _, s := range r.streams {
-		if slices.Contains(brokers, s.place.Broker) {
-			places = append(places, s.place)
+		if slices.Contains(brokers, s.target.Broker) {
+			targets = append(targets, s.target)
 		}
 	}
-	return places
+	return targets
 }
 
 // applications are the names of the child's sessions.
-func (r *soaking) applications() (names []string) {
+func (r *runner) applications() (names []string) {
 	for _, s := range r.streams {
-		names = append(names, s.place.Name)
+		names = append(names, s.target.Name)
 	}
 	return names
 }
 
-func (r *soaking) say(format string, args ...any) {
+func (r *runner) logf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintf(r.stderr, format+"\n", args...)
 }
 
-// sayLog tells how often the consumer has logged what.
-func (r *soaking) sayLog(counts map[string]int) {
+func (r *runner) printLogCounts(counts map[string]int) {
 	for _, text := range slices.Sorted(maps.Keys(counts)) {
-		r.say("%8d times in its log: %s", counts[text], text)
+		r.logf("%8d times in its log: %s", counts[text], text)
 	}
 }

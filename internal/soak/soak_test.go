@@ -14,9 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// A soak of some seconds, with every disturbance. Whether it is flat cannot be
-// judged so soon on a busy machine, so the planted leak must be told from none
-// by its size.
+// A short soak with every disturbance. It is too short for a reliable trend, so
+// growth only has to stay below that of the planted leaks.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -52,7 +51,7 @@ func TestSoak_Leak(t *testing.T) {
 		least           int
 	}{
 		{plant: "leak", resource: "goroutines", least: leaked},
-		{plant: "leak-connection", resource: "fds", least: leakedConnections}, // the server may have ended them meanwhile,
+		{plant: "leak-connection", resource: "fds", least: leakedConnections}, // not sessions, which the server may have ended
 	} {
 		t.Run(tt.plant, func(t *testing.T) {
 			t.Parallel()
@@ -68,8 +67,8 @@ func TestSoak_Leak(t *testing.T) {
 	}
 }
 
-// Bugs of the library that its plants stand for. The second shows only when a
-// drain finds messages that wait.
+// The soak detects planted library bugs. The second appears only when messages
+// are waiting during a drain.
 func TestSoak_Plant(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -92,7 +91,7 @@ func TestSoak_Plant(t *testing.T) {
 	}
 }
 
-// build builds the program, with a planted bug of the library or without.
+// build builds the program, with an optional library plant.
 func build(t *testing.T, plant string) (binary string) {
 	t.Helper()
 	binary = filepath.Join(t.TempDir(), "soak")
@@ -103,7 +102,7 @@ func build(t *testing.T, plant string) (binary string) {
 	return binary
 }
 
-// soak runs it against the test services.
+// soak runs the binary against the test services.
 func soak(t *testing.T, binary string, args ...string) (status int, out string) {
 	t.Helper()
 	services.Postgres(t)

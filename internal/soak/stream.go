@@ -23,20 +23,20 @@ var (
 
 // stream is one broker's half of a soak.
 type stream struct {
-	place  place
+	target target
 	load   load
 	broker broker
 	pool   *pgxpool.Pool
 
 	distinct atomic.Int64 // messages sent; the next one's number
 	sent     atomic.Int64 // copies too
-	resent   atomic.Int64 // because the broker had not confirmed them: their order is open
+	resent   atomic.Int64 // not confirmed by the broker, so their order is undefined
 }
 
-// newStream makes everything that a stream needs. remove takes it away again,
-// also after an error.
-func newStream(ctx context.Context, pool *pgxpool.Pool, p place, poisonIn int) (*stream, error) {
-	s := &stream{place: p, load: load{p.Name, poisonIn}, pool: pool}
+// newStream creates a stream's schema and its topic or queue. Call remove
+// afterwards, even after an error.
+func newStream(ctx context.Context, pool *pgxpool.Pool, p target, poisonIn int) (*stream, error) {
+	s := &stream{target: p, load: load{p.Name, poisonIn}, pool: pool}
 	if _, err := schema.Up(ctx, pool, p.Name, 0); err != nil {
 		return s, err
 	}
@@ -51,17 +51,17 @@ func newStream(ctx context.Context, pool *pgxpool.Pool, p place, poisonIn int) (
 func (s *stream) remove(ctx context.Context) error {
 	if s.broker != nil {
 		if err := s.broker.remove(ctx); err != nil {
-			return fmt.Errorf("delete %q at %s: %w", s.place.Name, s.place.Broker, err)
+			return fmt.Errorf("delete %q at %s: %w", s.target.Name, s.target.Broker, err)
 		}
 	}
-	if _, err := s.pool.Exec(ctx, `DROP SCHEMA IF EXISTS `+pgx.Identifier{s.place.Name}.Sanitize()+` CASCADE`); err != nil {
-		return fmt.Errorf("drop schema %q: %w", s.place.Name, err)
+	if _, err := s.pool.Exec(ctx, `DROP SCHEMA IF EXISTS `+pgx.Identifier{s.target.Name}.Sanitize()+` CASCADE`); err != nil {
+		return fmt.Errorf("drop schema %q: %w", s.target.Name, err)
 	}
 	return nil
 }
 
-// batches a second that a producer sends. When the broker is slow it falls
-// behind and does not catch up: the rate is the most it sends.
+// batches is the number of batches per second. The producer does not catch up
+// after a slow publish, so the rate is a maximum.
 const batches = 20
 
 // produce sends rate messages a second until ctx ends.
@@ -74,7 +74,7 @@ func (s *stream) produce(ctx context.Context, rate int) error {
 		case <-ctx.Done():
 			return nil
 		}
-		// Begun is finished: what was sent is to be known to the message.
+		// Always finish a batch, so that the count of sent messages is exact.
 		err := s.send(context.WithoutCancel(ctx), rate*(i%batches+1)/batches-rate*(i%batches)/batches)
 		if err != nil {
 			return err
@@ -82,12 +82,11 @@ func (s *stream) produce(ctx context.Context, rate int) error {
 	}
 }
 
-// publishPatience is how long a broker that nobody disturbs may take.
-const publishPatience = time.Minute
+const publishTimeout = time.Minute
 
 // send sends the next n messages, and the copies that are due with them.
 func (s *stream) send(ctx context.Context, n int) error {
-	ctx, cancel := context.WithTimeout(ctx, publishPatience)
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 	first := int(s.distinct.Load())
 	var messages []*handler.Message
@@ -106,7 +105,7 @@ func (s *stream) send(ctx context.Context, n int) error {
 			}
 		}
 		if last != nil && (handler.IsPermanent(last) || ctx.Err() != nil) {
-			return fmt.Errorf("send to %s: %w", s.place.Broker, last)
+			return fmt.Errorf("send to %s: %w", s.target.Broker, last)
 		}
 		s.resent.Add(int64(len(again)))
 		left = again
@@ -119,8 +118,8 @@ func (s *stream) send(ctx context.Context, n int) error {
 // progress is how many messages have had their effect or are dead, and how many
 // wait at the broker.
 func (s *stream) progress(ctx context.Context) (settled, lag int64, err error) {
-	if err := s.pool.QueryRow(ctx, schema.Qualify(settledSQL, s.place.Name)).Scan(&settled); err != nil {
-		return 0, 0, fmt.Errorf("count what is settled of %s: %w", s.place.Broker, err)
+	if err := s.pool.QueryRow(ctx, schema.Qualify(settledSQL, s.target.Name)).Scan(&settled); err != nil {
+		return 0, 0, fmt.Errorf("count settled messages of %s: %w", s.target.Broker, err)
 	}
 	lag, err = s.broker.lag(ctx)
 	return settled, lag, err

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// resource is something that a process can hold more and more of.
+// resource is a quantity that grows when a process leaks.
 type resource int
 
 const (
@@ -15,14 +15,13 @@ const (
 	heap
 	goroutines
 	descriptors
-	sessionsOf
+	dbSessions
 	resourceCount
 )
 
-// resources are their names, and by how much each may grow whatever it was: so
-// much is the difference between a quiet moment and a busy one. Memory that
-// the runtime has not given back is no leak of ours, so rss has a wide floor;
-// heap is what is in use after a collection.
+// resources holds each resource's name and floor. Growth up to the floor is
+// normal variation between idle and busy moments. rss has a high floor, because
+// the runtime returns memory late. heap is measured after a garbage collection.
 var resources = [resourceCount]struct {
 	name  string
 	floor float64
@@ -31,14 +30,14 @@ var resources = [resourceCount]struct {
 	heap:        {"heap_mb", 4},
 	goroutines:  {"goroutines", 25},
 	descriptors: {"fds", 8},
-	sessionsOf:  {"pg_connections", 3},
+	dbSessions:  {"pg_connections", 3},
 }
 
-// maxGrowth is what may be added to a resource between the second tenth of the
-// samples and the last.
+// maxGrowth is the allowed relative growth of a resource between the second
+// tenth of the samples and the last.
 const maxGrowth = 0.10
 
-// trend is how a resource went.
+// trend summarises the samples of a resource.
 type trend struct {
 	resource    resource
 	first, last float64 // medians of the second tenth and of the last
@@ -49,7 +48,7 @@ type trend struct {
 // minSamples is how many samples make a trend: two for each tenth.
 const minSamples = 20
 
-// newTrend judges at least minSamples samples.
+// newTrend requires at least minSamples samples.
 func newTrend(r resource, samples []sample) trend {
 	t := trend{resource: r}
 	tenth := len(samples) / 10
@@ -62,13 +61,13 @@ func newTrend(r resource, samples []sample) trend {
 	return t
 }
 
-// flat reports whether it has not grown, or too little to say so.
+// flat reports whether the growth is within the limits.
 func (t trend) flat() bool {
 	growth := t.last - t.first
 	return growth <= t.first*maxGrowth || growth <= resources[t.resource].floor
 }
 
-// String is the line for machines.
+// String returns the machine-readable line.
 func (t trend) String() string {
 	return fmt.Sprintf("SOAK resource=%s first=%.1f last=%.1f max=%.1f slope_per_hour=%.1f flat=%t",
 		resources[t.resource].name, t.first, t.last, t.max, t.slope, t.flat())
@@ -94,9 +93,9 @@ func slope(r resource, samples []sample) float64 {
 		x, y := float64(s.at)/float64(time.Hour), s.values[r]
 		sumX, sumY, sumXY, sumXX = sumX+x, sumY+y, sumXY+x*y, sumXX+x*x
 	}
-	below := n*sumXX - sumX*sumX
-	if below == 0 || math.IsNaN(below) {
+	denominator := n*sumXX - sumX*sumX
+	if denominator == 0 || math.IsNaN(denominator) {
 		return 0
 	}
-	return (n*sumXY - sumX*sumY) / below
+	return (n*sumXY - sumX*sumY) / denominator
 }

@@ -3,19 +3,19 @@ package main
 // childArgument makes the program the consumer instead of the parent.
 const childArgument = "consume"
 
-// The parent and the child speak JSON, one value a line: orders on the child's
-// standard input, and one report as the answer to each on its standard output.
-// The end of the input is the order to drain and end.
+// The parent and the child exchange one JSON value per line. The child reads
+// orders from standard input, and answers each with a report on standard
+// output. When the input ends, the child drains and exits.
 
 // setup is the first thing that a child reads.
 type setup struct {
-	Streams     []place
-	Application string // joined to each place's name as the sessions' name
+	Streams     []target
+	Application string // suffix of the sessions' application_name
 	Plant       string
 }
 
-// place is where a stream's messages are, and where their effects go.
-type place struct {
+// target identifies a stream's broker and schema.
+type target struct {
 	Broker string
 	Name   string // of the topic and its group, or the queue; of the consumer and its schema
 }
@@ -26,16 +26,16 @@ const (
 	onRabbitMQ = "rabbitmq"
 )
 
-// order is what a child is to do. It answers when it is done.
+// order is a command to a child, which reports after executing it.
 type order string
 
 const (
-	look    order = "look"    // nothing
+	measure order = "look"    // only report
 	cut     order = "cut"     // break all connections to the brokers
-	restart order = "restart" // drain all Runs, and begin anew
+	restart order = "restart" // drain and restart all consumers
 )
 
-// report is how a child is.
+// report holds a child's statistics.
 type report struct {
 	Heap       uint64 // bytes in use after a collection
 	Goroutines int
@@ -44,14 +44,14 @@ type report struct {
 	Pending    int              // messages taken and not settled yet
 	Settled    map[string]int64 // by broker, whatever the outcome, since its start
 	Duplicates map[string]int64 // of these
-	Log        map[string]int   // how often it has logged what; only in the last report
+	Log        map[string]int   // count of each log message; only in the last report
 }
 
-// work is the payload of a message: what its handler is to do.
+// work is the payload of a message, which controls its handler.
 type work struct {
 	N      int
 	Sleep  int  `json:",omitempty"` // milliseconds in the database
 	Trip   bool `json:",omitempty"` // fail once
-	Poison bool `json:",omitempty"` // fail for good
+	Poison bool `json:",omitempty"` // fail permanently
 	Filler string
 }

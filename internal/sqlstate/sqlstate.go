@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Codes with a meaning of their own.
+// Codes that callers test individually.
 const (
 	ReadOnly          = "25006"
 	NoPrepared        = "26000"
@@ -41,7 +41,7 @@ func Is(err error, codes ...string) bool {
 // IsCollision reports a serialization failure or a deadlock.
 func IsCollision(err error) bool { return Is(err, Serialization, Deadlock) }
 
-// IsMisinstalled reports a missing table, schema or right.
+// IsMisinstalled reports a missing table, schema or privilege.
 func IsMisinstalled(err error) bool { return Is(err, Forbidden, NoTable, NoSchema) }
 
 // IsRefusedContent reports a data exception or an exceeded program limit.

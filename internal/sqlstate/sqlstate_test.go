@@ -68,7 +68,7 @@ func TestIsUnanswered(t *testing.T) {
 		{name: "TooLate", err: context.DeadlineExceeded, want: true},
 		{name: "Canceled", err: context.Canceled, want: false},
 		{name: "Answered", err: pgError("42P01"), want: false},
-		{name: "OurVerdict", err: errors.New("wrong encoding"), want: false},
+		{name: "OwnError", err: errors.New("wrong encoding"), want: false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -19,8 +19,9 @@ func withIDs(property, header, body string) amqp.Publishing {
 	return amqp.Publishing{MessageId: property, Headers: amqp.Table{handler.HeaderID: header}, Body: []byte(body)}
 }
 
-// Case A14: a service copied our headers onto a new message, which was dropped as a
-// duplicate. The property is the id, and equal content under both ids goes to a person.
+// Case A14: a service copied our headers onto a new message, which was dropped
+// as a duplicate. The property is the id, and equal content under both ids goes
+// to an operator.
 func TestAlias_CopiedHeaders(t *testing.T) {
 	t.Parallel()
 
@@ -37,7 +38,7 @@ func TestAlias_CopiedHeaders(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t, onRabbitMQ, place{})
+			b := setup(t, onRabbitMQ, destination{})
 			var prepared atomic.Int64
 			if tt.name == "Prepare" {
 				tt.config.Prepare = func(context.Context, *handler.Message) error { prepared.Add(1); return nil }
@@ -79,7 +80,7 @@ func TestAlias_CopiedHeaders(t *testing.T) {
 func TestAlias_BesidePreviousRelease(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{})
+	b := setup(t, onRabbitMQ, destination{})
 	r := b.start(t, effect, inbox.Config{})
 	previous := func(header string, beforeCommit func()) (claimed bool) {
 		require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) (err error) {
@@ -110,8 +111,9 @@ func TestAlias_BesidePreviousRelease(t *testing.T) {
 	requireReason(t, b.letters(t)["b1"], dlq.AmbiguousID, `(a fingerprint is unknown) with the record of "b0"`)
 }
 
-// Case A14: the previous release made a mismatch of a message with copied headers, and
-// a person replays it. A copy under the property's id adds no second effect, in either order.
+// Case A14: the previous release made a mismatch of a message with copied
+// headers, and an operator replays it. A copy under the property's id adds no
+// second effect, in either order.
 func TestAlias_ReplayedMismatch(t *testing.T) {
 	t.Parallel()
 

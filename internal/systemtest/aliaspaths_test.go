@@ -22,7 +22,7 @@ func aliased(id, alias, body string) *handler.Message {
 
 func requireOutcome(t *testing.T, want handler.Outcome, accept func(context.Context, *handler.Message) (handler.Outcome, error), msg *handler.Message) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	outcome, err := accept(ctx, msg)
 	require.NoError(t, err)

@@ -14,26 +14,25 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// A broker that accepts connections and never answers is not the same as one
-// that is away: nothing fails by itself. Run says that it cannot reach it, with
-// the timeouts as they come, ends when it is told to, and goes on when the
-// broker answers again.
+// A broker that accepts connections but never responds causes no immediate
+// error. With the default timeouts, Run logs that the broker is unreachable. It
+// still shuts down on request, and recovers when the broker responds.
 func TestBlackHole_AtStart(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onKafka, place{})
+	b := setup(t, onKafka, destination{})
 	tp := b.broker.(*topic)
 	opt, proxy := tp.through(t)
 	proxy.BlackHole(true)
 	sent := messages(0, 10)
 	send(t, tp, sent...)
 	start := func() *running {
-		said := &logbook{}
-		source := kafka.NewSource(kafka.SourceConfig{Group: tp.group, Topics: []string{tp.name}, Logger: said.logger()},
+		logs := &logBuffer{}
+		source := kafka.NewSource(kafka.SourceConfig{Group: tp.group, Topics: []string{tp.name}, Logger: logs.logger()},
 			kgo.SeedBrokers(tp.brokers...), opt)
 		r := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), source)
 		await(t, "a log line that names the broker", func() bool {
-			return said.has("level=ERROR", "Kafka cannot be reached; trying again", tp.brokers[0], "see whether the brokers run")
+			return logs.has("level=ERROR", "Kafka cannot be reached; trying again", tp.brokers[0], "see whether the brokers run")
 		})
 		return r
 	}
@@ -43,15 +42,15 @@ func TestBlackHole_AtStart(t *testing.T) {
 	require.Zero(t, gone.passed())
 
 	later := start()
-	proxy.BlackHole(false) // what was connected stays in the hole
+	proxy.BlackHole(false) // existing connections stay unresponsive
 	later.awaitSettled(t, len(sent))
 	later.finish(t)
 	b.requireOneEffectEach(t, ids(sent))
 	require.Zero(t, tp.left(t))
 }
 
-// blackHole is a member that handled some messages, runs a handler, and hears
-// nothing from its broker any more.
+// blackHole is a group member whose broker stops responding while a handler
+// runs.
 type blackHole struct {
 	*testBundle
 	*held
@@ -61,9 +60,9 @@ type blackHole struct {
 	sent   []*handler.Message
 }
 
-// setupBlackHole opens the hole, waits until Run has said so, and lets the
-// handler end. What it did cannot be acknowledged, and 10 messages wait that
-// the member does not know of.
+// setupBlackHole blocks the broker, waits until Run logs that, and releases the
+// handler. Its message cannot be acknowledged, and 10 more messages remain
+// unfetched.
 func setupBlackHole(t *testing.T, p protocol) *blackHole {
 	t.Helper()
 	b, tp := p.setup(t, 2)
@@ -72,26 +71,26 @@ func setupBlackHole(t *testing.T, p protocol) *blackHole {
 	h.sent[10].Version = heldVersion
 	send(t, tp, h.sent[:10]...)
 	source := p.source(tp, kafka.SourceConfig{Logger: b.log.logger()}, opt, kgo.RequestTimeoutOverhead(time.Second))
-	h.member = b.run(t, b.inbox(t, b.Pool, h.handle, inbox.Config{HandlerTimeout: 5 * patience}), source)
-	t.Cleanup(h.letGo)
-	await(t, "what was settled to be committed", func() bool { return h.member.passed().settled == 10 && tp.left(t) == 0 })
+	h.member = b.run(t, b.inbox(t, b.Pool, h.handle, inbox.Config{HandlerTimeout: 5 * waitTimeout}), source)
+	t.Cleanup(h.unblock)
+	await(t, "the settled messages to be committed", func() bool { return h.member.passed().settled == 10 && tp.left(t) == 0 })
 	send(t, tp, h.sent[10])
-	await(t, "a handler that runs", func() bool { return h.running.Load() == 1 })
+	await(t, "a running handler", func() bool { return h.running.Load() == 1 })
 
 	proxy.BlackHole(true) // for new connections
-	proxy.Pause()         // for those that are there
+	proxy.Pause()         // for existing connections
 	send(t, tp, h.sent[11:]...)
 	await(t, "a log line", func() bool { return b.log.has("level=ERROR", "see whether the brokers") })
 	require.Error(t, source.Stats().LastError)
-	h.letGo()
+	h.unblock()
 	h.member.awaitSettled(t, 11)
 	require.Equal(t, 11, tp.left(t))
 	return h
 }
 
-// The hole closes, and the member goes on where it was. What was sent into the
-// dead connections may arrive late.
-func TestBlackHole_GoesOn(t *testing.T) {
+// The broker responds again, and the member resumes. Requests sent during the
+// outage may arrive late.
+func TestBlackHole_Recovers(t *testing.T) {
 	t.Parallel()
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
@@ -99,19 +98,19 @@ func TestBlackHole_GoesOn(t *testing.T) {
 		h.proxy.BlackHole(false)
 		h.proxy.Resume()
 		h.awaitEffects(t, len(h.sent))
-		await(t, "the committed offsets to be the ends", func() bool { return h.topic.left(t) == 0 })
+		await(t, "the committed offsets to reach the end", func() bool { return h.topic.left(t) == 0 })
 		h.member.finish(t)
 
 		h.requireOneEffectEach(t, ids(h.sent))
 		require.Zero(t, h.member.in.Stats().FailedAttempts)
 		require.Empty(t, h.letters(t))
-		require.Zero(t, h.topic.left(t), "and stays there")
+		require.Zero(t, h.topic.left(t), "the offsets stay at the end after shutdown")
 	})
 }
 
-// The member is told to end while it is in the hole. What it could not
-// acknowledge comes again, and is recognised.
-func TestBlackHole_Ends(t *testing.T) {
+// The member shuts down during the outage. Its unacknowledged message is
+// redelivered and recognised as a duplicate.
+func TestBlackHole_Shutdown(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 

@@ -22,30 +22,30 @@ const (
 
 // broker is one topic, or one queue, that belongs to a test.
 type broker interface {
-	// publish sends messages in their order. It returns when the broker keeps
-	// all of them.
+	// publish sends messages in their order. It returns when the broker has
+	// confirmed all of them.
 	publish(ctx context.Context, msgs ...*handler.Message) error
 
-	// left is how many messages are not acknowledged. On RabbitMQ only those
-	// count that no consumer holds.
+	// left returns the number of unacknowledged messages. On RabbitMQ it
+	// excludes those that a consumer holds.
 	left(t *testing.T) int
 
-	// recipe says how to consume from it.
-	recipe() recipe
+	// sourceSpec says how to consume from it.
+	sourceSpec() sourceSpec
 }
 
-// place is what a test asks of its topic or queue. The zero value is one
+// destination configures a test's topic or queue. The zero value is one
 // partition, and a plain queue.
-type place struct {
+type destination struct {
 	partitions   int32 // of a topic
 	singleActive bool  // the queue has one active consumer at a time
 
-	// The queue is a quorum queue that gives up a message after so many deliveries.
-	// What it gives up goes to its dead letter exchange.
+	// deliveryLimit, if set, creates a quorum queue with this limit and a dead
+	// letter exchange.
 	deliveryLimit int
 }
 
-func newBroker(t *testing.T, kind string, p place) broker {
+func newBroker(t *testing.T, kind string, p destination) broker {
 	t.Helper()
 	if kind == onKafka {
 		return newTopic(t, p)
@@ -64,10 +64,10 @@ func eachBroker(t *testing.T, test func(t *testing.T, kind string)) {
 	}
 }
 
-// recipe says how to make a source, in this process or in a child.
-type recipe struct {
-	Kind  string
-	Place string // topic or queue
+// sourceSpec says how to make a source, in this process or in a child.
+type sourceSpec struct {
+	Kind        string
+	Destination string // topic or queue
 
 	// Kafka.
 	Brokers []string
@@ -80,11 +80,11 @@ type recipe struct {
 	Exclusive bool
 }
 
-func (r recipe) source(logger *slog.Logger) handler.Source {
+func (r sourceSpec) source(logger *slog.Logger) handler.Source {
 	if r.Kind == onRabbitMQ {
 		return rabbitmq.NewSource(r.rabbitmq(logger))
 	}
-	return kafka.NewSource(kafka.SourceConfig{Group: r.Group, Topics: []string{r.Place}, Logger: logger},
+	return kafka.NewSource(kafka.SourceConfig{Group: r.Group, Topics: []string{r.Destination}, Logger: logger},
 		kgo.SeedBrokers(r.Brokers...),
 		kgo.SessionTimeout(r.Session),
 		kgo.HeartbeatInterval(r.Session/6),
@@ -92,14 +92,13 @@ func (r recipe) source(logger *slog.Logger) handler.Source {
 	)
 }
 
-func (r recipe) rabbitmq(logger *slog.Logger) rabbitmq.SourceConfig {
-	return rabbitmq.SourceConfig{URL: r.URL, Queue: r.Place, Prefetch: r.Prefetch, Exclusive: r.Exclusive, Logger: logger}
+func (r sourceSpec) rabbitmq(logger *slog.Logger) rabbitmq.SourceConfig {
+	return rabbitmq.SourceConfig{URL: r.URL, Queue: r.Destination, Prefetch: r.Prefetch, Exclusive: r.Exclusive, Logger: logger}
 }
 
-// send publishes for a test.
 func send(t *testing.T, b broker, msgs ...*handler.Message) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	require.NoError(t, b.publish(ctx, msgs...))
 }

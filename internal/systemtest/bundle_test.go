@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// patience is how long a test waits for a state. It is long because the
+	// waitTimeout is how long a test waits for a state. It is long because the
 	// machine is busy with other tests.
-	patience = time.Minute
-	tick     = 10 * time.Millisecond
+	waitTimeout = time.Minute
+	tick        = 10 * time.Millisecond
 
 	consumer = "shipping"
 )
@@ -34,10 +34,10 @@ const (
 type testBundle struct {
 	*pgtest.DB
 	broker broker
-	log    *logbook
+	log    *logBuffer
 }
 
-func setup(t *testing.T, kind string, p place) *testBundle {
+func setup(t *testing.T, kind string, p destination) *testBundle {
 	t.Helper()
 	b := setupDatabase(t)
 	b.broker = newBroker(t, kind, p)
@@ -47,7 +47,7 @@ func setup(t *testing.T, kind string, p place) *testBundle {
 // setupDatabase makes a bundle that has no broker yet.
 func setupDatabase(t *testing.T) *testBundle {
 	t.Helper()
-	b := &testBundle{DB: pgtest.New(t), log: &logbook{}}
+	b := &testBundle{DB: pgtest.New(t), log: &logBuffer{}}
 	b.exec(t, `CREATE TABLE effects (seq bigserial, name text NOT NULL, key text NOT NULL, version bigint NOT NULL)`)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -69,7 +69,8 @@ func (b *testBundle) exec(t *testing.T, sql string, args ...any) {
 	require.NoError(t, err)
 }
 
-// inbox makes an inbox with short pauses; what cfg sets stands.
+// inbox returns an inbox with short delays. A QuickDelay in cfg takes
+// precedence.
 func (b *testBundle) inbox(t *testing.T, pool *pgxpool.Pool, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	cfg.Schema, cfg.Logger = b.Schema, b.log.logger()
@@ -101,7 +102,7 @@ func (b *testBundle) through(t *testing.T) (*pgxpool.Pool, *faultproxy.Proxy) {
 	return pool, proxy
 }
 
-// running is a consumer while it runs.
+// running is a started consumer.
 type running struct {
 	*tap
 	in   *inbox.Inbox
@@ -109,7 +110,7 @@ type running struct {
 	done chan error
 }
 
-// run runs a source. Whatever becomes of the test, it has ended after it.
+// run starts a consumer, and stops it at the end of the test.
 func (b *testBundle) run(t *testing.T, in *inbox.Inbox, src handler.Source) *running {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context())) // the test decides when it ends
@@ -129,7 +130,7 @@ func (b *testBundle) run(t *testing.T, in *inbox.Inbox, src handler.Source) *run
 // start runs the consumer of the bundle's broker with a handler.
 func (b *testBundle) start(t *testing.T, h handler.Func, cfg inbox.Config) *running {
 	t.Helper()
-	return b.run(t, b.inbox(t, b.Pool, h, cfg), b.broker.recipe().source(b.log.logger()))
+	return b.run(t, b.inbox(t, b.Pool, h, cfg), b.broker.sourceSpec().source(b.log.logger()))
 }
 
 // ended waits until Run has returned.
@@ -138,13 +139,13 @@ func (r *running) ended(t *testing.T) error {
 	select {
 	case err := <-r.done:
 		return err
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		require.FailNow(t, "Run did not return")
 		return nil
 	}
 }
 
-// finish drains the consumer and requires that it ended well.
+// finish drains the consumer and requires a clean shutdown.
 func (r *running) finish(t *testing.T) {
 	t.Helper()
 	r.stop()
@@ -157,9 +158,9 @@ func (r *running) awaitSettled(t *testing.T, n int) {
 	await(t, strconv.Itoa(n)+" deliveries settled", func() bool { return r.passed().settled >= n })
 }
 
-// exhaust consumes until the broker has nothing left, as the next process
-// would, and requires that nothing of it takes effect again.
-func (b *testBundle) exhaust(t *testing.T) {
+// consumeRest consumes the remaining messages with a new consumer, and requires
+// that none takes effect again.
+func (b *testBundle) consumeRest(t *testing.T) {
 	t.Helper()
 	effects := b.count(t)
 	for b.broker.left(t) > 0 {
@@ -173,7 +174,7 @@ func (b *testBundle) exhaust(t *testing.T) {
 // await waits until a state is reached.
 func await(t *testing.T, what string, reached func() bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	for !reached() {
@@ -185,7 +186,7 @@ func await(t *testing.T, what string, reached func() bool) {
 	}
 }
 
-// count returns how many effects there are, copies too.
+// count returns the number of effects, including duplicates.
 func (b *testBundle) count(t *testing.T) int {
 	t.Helper()
 	var n int
@@ -207,13 +208,14 @@ func (b *testBundle) effects(t *testing.T) map[string]int {
 	return effects
 }
 
-// awaitEffects waits until as many messages took effect as there are names.
+// awaitEffects waits until there are at least n effects.
 func (b *testBundle) awaitEffects(t *testing.T, n int) {
 	t.Helper()
 	await(t, strconv.Itoa(n)+" effects", func() bool { return b.count(t) >= n })
 }
 
-// requireOneEffectEach is the promise: none lost, none doubled, none invented.
+// requireOneEffectEach requires exactly one effect for each name, and no
+// others.
 func (b *testBundle) requireOneEffectEach(t *testing.T, names []string) {
 	t.Helper()
 	effects := b.effects(t)

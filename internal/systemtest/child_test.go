@@ -23,23 +23,23 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// childEnv holds the order of a child: the test binary as a second process of
-// the consumer.
+// childEnv holds the order that makes the test binary run as a consumer
+// process.
 const childEnv = "SEMEL_SYSTEMTEST_CHILD"
 
-// order says what a child does.
+// order configures a child.
 type order struct {
-	Recipe   recipe
-	Database string
-	Schema   string
-	AsksID   bool // Config.ID looks at messages
+	Source       sourceSpec
+	Database     string
+	Schema       string
+	UsesConfigID bool // sets Config.ID to crashingID
 }
 
 // childMain consumes until SIGTERM, as an ordinary program would.
 func childMain(text string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	go func() { // its parent has gone: nobody should be left behind
+	go func() { // exit when the parent does
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(2)
 	}()
@@ -66,20 +66,20 @@ func childRun(ctx context.Context, text string) error {
 	}
 	defer pool.Close()
 	cfg := inbox.Config{Schema: o.Schema}
-	if o.AsksID {
-		cfg.ID = askID
+	if o.UsesConfigID {
+		cfg.ID = crashingID
 	}
-	in, err := inbox.New(pool, consumer, deadly(childHandler()), cfg)
+	in, err := inbox.New(pool, consumer, crashing(childHandler()), cfg)
 	if err != nil {
 		return err
 	}
-	return in.Run(ctx, o.Recipe.source(slog.Default()))
+	return in.Run(ctx, o.Source.source(slog.Default()))
 }
 
-// refuseHeader is on messages that the child's handler refuses for good.
+// refuseHeader makes the child's handler fail permanently.
 const refuseHeader = "refuse"
 
-var errRefused = errors.New("this message asks to be refused")
+var errRefused = errors.New("message has the refuse header")
 
 // childHandler takes JSON objects.
 func childHandler() handler.Func {
@@ -87,7 +87,7 @@ func childHandler() handler.Func {
 		if err := effect(ctx, tx, msg); err != nil {
 			return err
 		}
-		if _, ok := msg.Headers.First(refuseHeader); ok { // after its write: that must not stay
+		if _, ok := msg.Headers.First(refuseHeader); ok { // fail after writing, to test the rollback
 			return handler.Permanent(errRefused)
 		}
 		return nil
@@ -99,13 +99,13 @@ type child struct {
 	cmd    *exec.Cmd
 	output *bytes.Buffer // may be read once ended is closed
 	ended  chan struct{}
-	err    error // of its end; may be read once ended is closed
+	err    error // exit error; may be read once ended is closed
 }
 
 // spawn starts a child. It does not survive the test.
-func (b *testBundle) spawn(t *testing.T, r recipe) *child {
+func (b *testBundle) spawn(t *testing.T, r sourceSpec) *child {
 	t.Helper()
-	return b.spawnFor(t, order{Recipe: r})
+	return b.spawnFor(t, order{Source: r})
 }
 
 func (b *testBundle) spawnFor(t *testing.T, o order) *child {
@@ -133,20 +133,20 @@ func (b *testBundle) spawnFor(t *testing.T, o order) *child {
 	return c
 }
 
-// kill ends the child as a power cut would.
+// kill sends SIGKILL and waits for the exit.
 func (c *child) kill() {
 	_ = c.cmd.Process.Kill()
 	<-c.ended
 }
 
-// finish asks the child to end and requires that it ended well.
+// finish sends SIGTERM and requires a clean exit.
 func (c *child) finish(t *testing.T) {
 	t.Helper()
 	require.NoError(t, c.cmd.Process.Signal(syscall.SIGTERM))
 	select {
 	case <-c.ended:
-	case <-time.After(patience):
-		require.FailNow(t, "the child did not end")
+	case <-time.After(waitTimeout):
+		require.FailNow(t, "the child did not exit")
 	}
-	require.NoError(t, c.err, "the end of the child:\n%.5000s", c.output)
+	require.NoError(t, c.err, "child output:\n%.5000s", c.output)
 }

@@ -18,12 +18,12 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// churnVariable is how long members come and go: some minutes in a long run,
-// in which each stays for five seconds.
+// churnVariable sets the duration of the churn, usually minutes. Each temporary
+// member then stays for five seconds.
 const churnVariable = "SEMEL_TEST_CHURN"
 
-// churn says how many guests there are at least, for how long they come, and
-// how long each stays.
+// churn holds the minimum number of temporary members, the total duration, and
+// the stay of each.
 type churn struct {
 	guests    int
 	lasts     time.Duration
@@ -38,7 +38,7 @@ func churnTime(t *testing.T) churn {
 	}
 	d, err := time.ParseDuration(text)
 	require.NoError(t, err, churnVariable)
-	require.GreaterOrEqual(t, d, 20*time.Second, "%s: members that stay for five seconds need some time to come and go", churnVariable)
+	require.GreaterOrEqual(t, d, 20*time.Second, "%s: too short for members that stay for five seconds", churnVariable)
 	return churn{guests: 2, lasts: d, guestTime: 5 * time.Second}
 }
 
@@ -46,7 +46,7 @@ func churnTime(t *testing.T) churn {
 // pending. Records were lost or handled twice, and a partition that was paused
 // when it moved was never fetched again (spring-kafka#2525, #2576;
 // connect#4009).
-func TestChurn_MembersComeAndGo(t *testing.T) {
+func TestChurn_MembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
@@ -55,7 +55,7 @@ func TestChurn_MembersComeAndGo(t *testing.T) {
 		churn := churnTime(t)
 		b, tp := p.setup(t, partitions)
 		b.exec(t, `ALTER TABLE effects ADD member int NOT NULL`)
-		var h stubbornHandler
+		var h flakyHandler
 		members := 0
 		join := func() (*running, *kafka.Source) {
 			members++
@@ -71,30 +71,30 @@ func TestChurn_MembersComeAndGo(t *testing.T) {
 		await(t, "the first member to have all partitions", hostHasAll)
 		p.requireUsed(t, tp)
 		load := startLoad(t, tp, func(from int) []*handler.Message { return keyedMessages(from, 10) })
-		var stubborn []*handler.Message
+		var blocked []*handler.Message
 
 		began := time.Now()
 		for guests := 0; guests < churn.guests || time.Since(began) < churn.lasts; guests++ {
-			round := stubbornMessages(guests + 1)
+			round := blockedMessages(guests + 1)
 			send(t, tp, round...)
-			stubborn = append(stubborn, round...)
+			blocked = append(blocked, round...)
 			await(t, "a retry pending for each of them", func() bool { return h.failing(round) })
 
 			returned := host.passed().returned
 			guest, source := join()
 			await(t, "the newcomer to have its share", func() bool { return source.Stats().Partitions == partitions/2 })
-			require.Greater(t, host.passed().returned, returned, "retries were pending in what moved")
-			h.giveIn.Add(1)
+			require.Greater(t, host.passed().returned, returned, "the revoked partitions had pending retries")
+			h.lastAllowedRound.Add(1)
 			leaves := time.Now().Add(churn.guestTime)
 			await(t, "the newcomer to have worked", func() bool { return time.Now().After(leaves) && guest.passed().settled > 20 })
 			guest.finish(t)
 			await(t, "the first member to have all partitions again", hostHasAll)
 			require.NotZero(t, guest.in.Stats().FailedAttempts)
 		}
-		sent := append(load.stop(t), ids(stubborn)...)
+		sent := append(load.stop(t), ids(blocked)...)
 
-		// While it runs: a commit at its end would hide a partition that stands still.
-		await(t, "the committed offsets to be the ends", func() bool { return tp.left(t) == 0 })
+		// Check before shutdown, whose commit would hide a stalled partition.
+		await(t, "the committed offsets to reach the end", func() bool { return tp.left(t) == 0 })
 		await(t, "no partition to be held", func() bool { return hostSource.Stats().Held == 0 })
 		host.finish(t)
 		b.requireOneEffectEach(t, sent)
@@ -103,33 +103,33 @@ func TestChurn_MembersComeAndGo(t *testing.T) {
 	})
 }
 
-// stubbornHandler fails now and then, and stubborn messages until it gives in
-// to their round.
-type stubbornHandler struct {
-	calls  atomic.Int64
-	giveIn atomic.Int64 // the last round that succeeds
-	failed sync.Map     // ids of stubborn messages that were refused
+// flakyHandler fails every seventh call. It also fails blocked messages until
+// their round is allowed.
+type flakyHandler struct {
+	calls            atomic.Int64
+	lastAllowedRound atomic.Int64 // the last round that succeeds
+	failed           sync.Map     // ids of blocked messages that have failed
 }
 
 // of is the handler of one member.
-func (h *stubbornHandler) of(member int) handler.Func {
+func (h *flakyHandler) of(member int) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		_, err := tx.Exec(ctx, `INSERT INTO effects (name, key, version, member) VALUES ($1, $2, $3, $4)`, msg.ID, string(msg.Key), msg.Version, member)
 		switch {
 		case err != nil:
 			return err
-		case msg.Version < 0 && -msg.Version > h.giveIn.Load():
+		case msg.Version < 0 && -msg.Version > h.lastAllowedRound.Load():
 			h.failed.Store(msg.ID, true)
-			return errNowAndThen
+			return errFlaky
 		case h.calls.Add(1)%7 == 0:
-			return errNowAndThen
+			return errFlaky
 		}
 		return nil
 	}
 }
 
 // failing reports whether all of msgs were refused.
-func (h *stubbornHandler) failing(msgs []*handler.Message) bool {
+func (h *flakyHandler) failing(msgs []*handler.Message) bool {
 	for _, msg := range msgs {
 		if _, failed := h.failed.Load(msg.ID); !failed {
 			return false
@@ -151,19 +151,19 @@ func keyedMessages(from, n int) []*handler.Message {
 	return msgs
 }
 
-// stubbornMessages returns messages of a round for half of the keys. They are
-// sent beside the others, so they have no place in the order.
-func stubbornMessages(round int) []*handler.Message {
+// blockedMessages returns a round's messages for half of the keys. They are
+// sent concurrently with the load, so their order is not checked.
+func blockedMessages(round int) []*handler.Message {
 	msgs := messages(0, churnKeys/2)
 	for i, msg := range msgs {
-		msg.ID = fmt.Sprintf("stubborn %d of round %d", i, round)
+		msg.ID = fmt.Sprintf("blocked %d of round %d", i, round)
 		msg.Key, msg.Version = fmt.Append(nil, "key ", i), -int64(round)
 	}
 	return msgs
 }
 
-// requireOrderInEachMember requires what is promised when partitions move: the
-// messages of a key that one member handled took effect in their order.
+// requireOrderInEachMember checks the guarantee during rebalances: each member
+// handles the messages of a key in order.
 func (b *testBundle) requireOrderInEachMember(t *testing.T) {
 	t.Helper()
 	var disorder int

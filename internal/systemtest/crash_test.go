@@ -17,19 +17,19 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Headers of messages that end the process of a child, and how.
+// Headers that crash a child, and their values.
 const (
-	killHeader   = "kill"    // the handler does
-	killIDHeader = "kill-id" // Config.ID does
+	killHeader   = "kill"    // crash in the handler
+	killIDHeader = "kill-id" // crash in Config.ID
 
 	byExit  = "exit"
-	byStack = "stack" // it overflows
+	byStack = "stack" // stack overflow
 	byMap   = "map"   // concurrent writes, which no recover catches
 )
 
-// deadly is a handler that some messages make end the process, after their effect
+// crashing crashes the process for a message with killHeader, after its effect
 // is written.
-func deadly(next handler.Func) handler.Func {
+func crashing(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if err := next(ctx, tx, msg); err != nil {
 			return err
@@ -41,8 +41,9 @@ func deadly(next handler.Func) handler.Func {
 	}
 }
 
-// askID is a Config.ID that some messages make end the process.
-func askID(msg *handler.Message) (string, error) {
+// crashingID is a Config.ID that crashes the process for a message with
+// killIDHeader.
+func crashingID(msg *handler.Message) (string, error) {
 	if how, ok := msg.Headers.First(killIDHeader); ok {
 		die(string(how))
 	}
@@ -77,15 +78,15 @@ func overflow(depth *int) {
 	}
 }
 
-// outlive starts one child after the other, each when the one before has died,
-// until done. It returns how many died, and the one that lives.
-func (b *testBundle) outlive(t *testing.T, o order, done func() bool) (deaths int, alive *child) {
+// respawnUntil replaces each crashed child until done returns true. It returns
+// the number of crashes and the running child.
+func (b *testBundle) respawnUntil(t *testing.T, o order, done func() bool) (deaths int, alive *child) {
 	t.Helper()
 	c := b.spawnFor(t, o)
 	await(t, "done", func() bool {
 		select {
 		case <-c.ended:
-			require.Error(t, c.err, "it ended as if it had been asked to")
+			require.Error(t, c.err, "the child exited cleanly instead of crashing")
 			deaths++
 			c = b.spawnFor(t, o)
 		default:
@@ -95,29 +96,28 @@ func (b *testBundle) outlive(t *testing.T, o order, done func() bool) (deaths in
 	return deaths, c
 }
 
-// Case P1: a message made its process exit, came again to the next one, and so on
-// for ever, and those beside it never got anywhere (pg-transactional-outbox;
-// DBOS). At the third death it is dead, all others take effect once, and the
-// process lives on.
+// Case P1: a message crashed every process that received it, and blocked the
+// other messages (pg-transactional-outbox; DBOS). After the third crash it
+// becomes a dead letter. All others take effect once, and the process keeps
+// running.
 //
-// Case Q5: with a prefetch of 50 on a quorum queue with a delivery limit, each
-// death counted against all that were prefetched, and the broker gave up
-// neighbours of the killer too (rabbitmq-website#2207). Only the killer ends in
-// the dead letters.
+// Case Q5: on a quorum queue, each crash counted against the delivery limit of
+// all 50 prefetched messages. The broker dropped healthy messages too
+// (rabbitmq-website#2207). Only the crashing message becomes a dead letter.
 func TestCrash_MessageKillsTheProcess(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name   string
-		kind   string
-		place  place
-		header string
-		how    string
+		name        string
+		kind        string
+		destination destination
+		header      string
+		how         string
 	}{
-		{name: "KafkaExit", kind: onKafka, place: place{partitions: 2}, header: killHeader, how: byExit},
-		{name: "QuorumQueueExit", kind: onRabbitMQ, place: place{deliveryLimit: 4}, header: killHeader, how: byExit},
-		{name: "KafkaStackOverflow", kind: onKafka, place: place{partitions: 1}, header: killHeader, how: byStack},
-		{name: "KafkaConfigID", kind: onKafka, place: place{partitions: 1}, header: killIDHeader, how: byExit},
+		{name: "KafkaExit", kind: onKafka, destination: destination{partitions: 2}, header: killHeader, how: byExit},
+		{name: "QuorumQueueExit", kind: onRabbitMQ, destination: destination{deliveryLimit: 4}, header: killHeader, how: byExit},
+		{name: "KafkaStackOverflow", kind: onKafka, destination: destination{partitions: 1}, header: killHeader, how: byStack},
+		{name: "KafkaConfigID", kind: onKafka, destination: destination{partitions: 1}, header: killIDHeader, how: byExit},
 		{name: "RabbitMQConcurrentMapWrites", kind: onRabbitMQ, header: killHeader, how: byMap},
 		{name: "RabbitMQConfigID", kind: onRabbitMQ, header: killIDHeader, how: byStack},
 	}
@@ -126,15 +126,15 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			t.Parallel()
 
 			const n, more, killer = 200, 20, 70
-			b := setup(t, tt.kind, tt.place)
+			b := setup(t, tt.kind, tt.destination)
 			all := messages(0, n+more)
 			all[killer].Headers = handler.Headers{{Name: tt.header, Value: []byte(tt.how)}}
 			send(t, b.broker, all[:n]...)
 			neighbours := append(ids(all[:killer]), ids(all[killer+1:])...)
 
-			o := order{Recipe: b.broker.recipe(), AsksID: tt.header == killIDHeader}
-			o.Recipe.Session, o.Recipe.Prefetch = 1500*time.Millisecond, 50
-			deaths, alive := b.outlive(t, o, func() bool { return b.count(t) >= n-1 && len(b.allLetters(t)) > 0 })
+			o := order{Source: b.broker.sourceSpec(), UsesConfigID: tt.header == killIDHeader}
+			o.Source.Session, o.Source.Prefetch = 1500*time.Millisecond, 50
+			deaths, alive := b.respawnUntil(t, o, func() bool { return b.count(t) >= n-1 && len(b.allLetters(t)) > 0 })
 			require.Equal(t, 3, deaths)
 
 			send(t, b.broker, all[n:]...)
@@ -148,13 +148,13 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			require.Equal(t, all[killer].ID, letters[0].Message.ID)
 			require.Equal(t, all[killer].Payload, letters[0].Message.Payload)
 			surrogate := letters[0].MessageID != dedup.MessageID(all[killer].ID)
-			require.Equal(t, o.AsksID, surrogate, "Config.ID is not asked again")
+			require.Equal(t, o.UsesConfigID, surrogate, "Config.ID is not called again")
 			b.requireEmptyJournal(t)
-			if tt.place.deliveryLimit > 0 {
+			if tt.destination.deliveryLimit > 0 {
 				q := b.broker.(*queue)
 				dropped, err := q.channel.QueueDeclarePassive(q.dropped(), true, false, false, false, nil)
 				require.NoError(t, err)
-				require.Zero(t, dropped.Messages, "given up by the broker")
+				require.Zero(t, dropped.Messages, "dropped by the broker")
 			}
 		})
 	}
@@ -164,5 +164,5 @@ func (b *testBundle) requireEmptyJournal(t *testing.T) {
 	t.Helper()
 	var n int
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM attempt_journal`).Scan(&n))
-	require.Zero(t, n, "attempts in the journal that are over")
+	require.Zero(t, n, "finished attempts remain in the journal")
 }

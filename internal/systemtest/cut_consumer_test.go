@@ -18,10 +18,10 @@ import (
 // cutConsumer is one consumer of the sweep.
 type cutConsumer struct {
 	*cutSweep
-	name  string
-	point cutPoint
-	place cutPlace
-	proxy *faultproxy.Proxy
+	name        string
+	point       cutPoint
+	destination cutDestination
+	proxy       *faultproxy.Proxy
 
 	mu   sync.Mutex     // guards seen
 	seen map[string]int // frames of the point's side, from the ambush to the stop or the end
@@ -31,14 +31,14 @@ type cutConsumer struct {
 func (s *cutSweep) consumer(t *testing.T, name string, p cutPoint) *cutConsumer {
 	t.Helper()
 	return &cutConsumer{
-		cutSweep: s, name: name, point: p, place: s.place(t, name),
+		cutSweep: s, name: name, point: p, destination: s.destination(t, name),
 		proxy: faultproxy.NewFramed(t, s.addr, s.framing), seen: map[string]int{},
 	}
 }
 
-// live consumes until nothing is left. It returns what was not as it must be.
-func (c *cutConsumer) live(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// consumeAll consumes every message and checks the result.
+func (c *cutConsumer) consumeAll(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	release := make(chan struct{})
 	in, err := inbox.New(c.pool, c.name, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -68,7 +68,7 @@ func (c *cutConsumer) live(ctx context.Context) error {
 		}
 		if err == nil && left > 0 {
 			err = c.consume(ctx, in, func(tp *tap) error {
-				return reach(ctx, "the rest settled", func() bool { return tp.passed().settled >= left })
+				return pollUntil(ctx, "the rest settled", func() bool { return tp.passed().settled >= left })
 			})
 		}
 	}
@@ -78,16 +78,16 @@ func (c *cutConsumer) live(ctx context.Context) error {
 	return c.check(ctx, in)
 }
 
-// waiting returns how many messages the broker has yet. It puts back what a
-// broken connection held a moment after it broke, so what was not handled is
-// waited for.
+// waiting returns the number of messages left at the broker. The broker
+// requeues with a delay after a cut, so waiting polls until unhandled messages
+// reappear.
 func (c *cutConsumer) waiting(ctx context.Context) (left int, err error) {
-	if err := c.gone(ctx); err != nil {
+	if err := c.awaitDisconnected(ctx); err != nil {
 		return 0, err
 	}
 	var handled int
-	errReach := reach(ctx, "messages that were lost", func() bool {
-		if left, err = c.place.left(); err == nil && left == 0 {
+	errReach := pollUntil(ctx, "unhandled messages to be requeued", func() bool {
+		if left, err = c.destination.left(); err == nil && left == 0 {
 			err = c.pool.QueryRow(ctx, `SELECT count(DISTINCT key) FROM effects WHERE name = $1`, c.name).Scan(&handled)
 		}
 		return err != nil || left > 0 || handled == cutMessages
@@ -95,44 +95,44 @@ func (c *cutConsumer) waiting(ctx context.Context) (left int, err error) {
 	return left, errors.Join(err, errReach)
 }
 
-// gone waits until nothing is left of the consumer's connections.
-func (c *cutConsumer) gone(ctx context.Context) error {
-	if err := reach(ctx, "no connection left open", func() bool { return c.proxy.Links() == 0 }); err != nil {
+// awaitDisconnected waits until the consumer's connections are closed.
+func (c *cutConsumer) awaitDisconnected(ctx context.Context) error {
+	if err := pollUntil(ctx, "no connection left open", func() bool { return c.proxy.Links() == 0 }); err != nil {
 		return err
 	}
-	return reach(ctx, "no consumer left at the broker", func() bool {
-		gone, err := c.place.abandoned()
+	return pollUntil(ctx, "no consumer left at the broker", func() bool {
+		gone, err := c.destination.hasNoConsumer()
 		return err == nil && gone
 	})
 }
 
-// runToTheEnd lies in wait from the beginning, and stops when all messages are
+// runToTheEnd arms the cut at the start, and stops when all messages are
 // settled.
 func (c *cutConsumer) runToTheEnd(ctx context.Context, in *inbox.Inbox) error {
-	ambush := c.lie()
+	ambush := c.armCut()
 	return c.consume(ctx, in, func(tp *tap) error {
-		err := reach(ctx, "all settled", func() bool { return tp.settledNames() == cutMessages })
+		err := pollUntil(ctx, "all settled", func() bool { return tp.settledNames() == cutMessages })
 		if err == nil && c.mustCut() {
 			return closed(ctx, "the cut", ambush.Sprung())
 		}
 		if err == nil {
-			err = reach(ctx, "all kinds of frames", func() bool { return c.saw(c.running[c.point.side]) })
+			err = pollUntil(ctx, "all kinds of frames", func() bool { return c.saw(c.running[c.point.side]) })
 			c.proxy.Lift()
 		}
 		return err
 	})
 }
 
-// runAndStop lies in wait when it stops a consumer that has all messages and
-// has begun with some.
+// runAndStop arms the cut at shutdown, when all messages are in flight and some
+// are running.
 func (c *cutConsumer) runAndStop(ctx context.Context, in *inbox.Inbox, release chan struct{}) error {
 	var ambush *faultproxy.Ambush
 	err := c.consume(ctx, in, func(tp *tap) error {
-		err := reach(ctx, "all in flight", func() bool { return in.Stats().Running == cutWorkers && tp.inFlight() == cutMessages })
-		ambush = c.lie()
+		err := pollUntil(ctx, "all in flight", func() bool { return in.Stats().Running == cutWorkers && tp.inFlight() == cutMessages })
+		ambush = c.armCut()
 		go func() {
 			defer close(release)
-			_ = reach(ctx, "what was not begun goes back first", func() bool { return tp.passed().returned > 0 })
+			_ = pollUntil(ctx, "unstarted messages to be returned", func() bool { return tp.passed().returned > 0 })
 		}()
 		return err
 	})
@@ -148,7 +148,7 @@ func (c *cutConsumer) consume(ctx context.Context, in *inbox.Inbox, until func(*
 	c.runs++
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	tp := newTap(c.place.source(c.proxy.Addr()))
+	tp := newTap(c.destination.source(c.proxy.Addr()))
 	ended := make(chan error, 1)
 	go func() { ended <- in.Run(ctx, tp) }()
 	err := until(tp)
@@ -163,7 +163,7 @@ func (c *cutConsumer) mustCut() bool {
 	return c.point.kind != "" && !optional
 }
 
-func (c *cutConsumer) lie() *faultproxy.Ambush {
+func (c *cutConsumer) armCut() *faultproxy.Ambush {
 	return c.proxy.Ambush(c.point.side, c.point.n, c.point.moment, func(frame []byte) bool {
 		kind := c.kind(frame)
 		if kind == "" {
@@ -187,7 +187,7 @@ func (c *cutConsumer) saw(kinds []string) bool {
 	return true
 }
 
-// check says what is not as it must be in the end.
+// check reports lost or doubled messages and failed attempts.
 func (c *cutConsumer) check(ctx context.Context, in *inbox.Inbox) error {
 	var effects, messages int
 	err := c.pool.QueryRow(ctx, `SELECT count(*), count(DISTINCT key) FROM effects WHERE name = $1`, c.name).Scan(&effects, &messages)
@@ -204,15 +204,15 @@ func (c *cutConsumer) check(ctx context.Context, in *inbox.Inbox) error {
 	return nil
 }
 
-// settledNames is how many messages were settled, however often.
+// settledNames returns the number of distinct settled messages.
 func (tp *tap) settledNames() int {
 	tp.mu.Lock()
 	defer tp.mu.Unlock()
 	return len(tp.settled)
 }
 
-// reach is await where there is no test to fail.
-func reach(ctx context.Context, what string, reached func() bool) error {
+// pollUntil is like await, but returns an error.
+func pollUntil(ctx context.Context, what string, reached func() bool) error {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	for !reached() {
@@ -226,7 +226,7 @@ func reach(ctx context.Context, what string, reached func() bool) error {
 }
 
 func closed(ctx context.Context, what string, done <-chan struct{}) error {
-	return reach(ctx, what, func() bool {
+	return pollUntil(ctx, what, func() bool {
 		select {
 		case <-done:
 			return true

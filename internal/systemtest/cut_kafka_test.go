@@ -23,10 +23,9 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The connection breaks at any request whatever, on the way into the
-// group, while it fetches and commits, or on the way out. Each kind of request
-// in turn is one that the broker does not get, then one whose answer does not
-// come.
+// The connection breaks while the consumer joins, fetches, commits or leaves.
+// For each kind of request, one run loses the request and another loses the
+// response.
 func TestCut_Kafka(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -51,8 +50,8 @@ func TestCut_Kafka(t *testing.T) {
 			t.Parallel()
 
 			brokers := services.Kafka(t)
-			require.Len(t, brokers, 1, "the proxy stands before one broker")
-			tp := newTopic(t, place{})
+			require.Len(t, brokers, 1, "the proxy supports only one broker")
+			tp := newTopic(t, destination{})
 			send(t, tp, messages(0, cutMessages)...)
 			sweep := &cutSweep{
 				framing:  faultproxy.Kafka(),
@@ -64,7 +63,7 @@ func TestCut_Kafka(t *testing.T) {
 				running:  map[faultproxy.Side][]string{faultproxy.FromClient: append(always[:len(always):len(always)], tt.running...)},
 				stopping: map[faultproxy.Side][]string{faultproxy.FromClient: append([]string{"OffsetCommit"}, tt.stopping...)},
 			}
-			sweep.place = func(t *testing.T, name string) cutPlace { return newCutGroup(t, tp, name, tt.opt) }
+			sweep.destination = func(t *testing.T, name string) cutDestination { return newCutGroup(t, tp, name, tt.opt) }
 			sweep.run(t, "kafka-"+tt.name)
 		})
 	}
@@ -85,20 +84,20 @@ func newCutGroup(t *testing.T, tp *topic, name string, opt kgo.Opt) *cutGroup {
 	t.Helper()
 	own := *tp
 	own.group = fmt.Sprintf("%s-%s-%s", tp.group, name, rand.Text())
-	own.configureGroup(t, map[string]time.Duration{ // or a cut heartbeat would be missed for long
+	own.configureGroup(t, map[string]time.Duration{ // detect a lost heartbeat quickly
 		"consumer.session.timeout.ms":    6 * time.Second,
 		"consumer.heartbeat.interval.ms": 200 * time.Millisecond,
 	})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		_, _ = tp.admin.DeleteGroups(ctx, own.group)
 	})
 	return &cutGroup{&own, opt}
 }
 
-// source implements [cutPlace]. The broker names an address of its own, which
-// the dialler takes for the proxy's.
+// source implements [cutDestination]. The dialler redirects the broker's
+// advertised address to the proxy.
 func (g *cutGroup) source(addr string) handler.Source {
 	return kafka.NewSource(
 		kafka.SourceConfig{Group: g.topic.group, Topics: []string{g.topic.name}, Logger: slog.New(slog.DiscardHandler)},
@@ -114,9 +113,9 @@ func (g *cutGroup) source(addr string) handler.Source {
 	)
 }
 
-// left implements [cutPlace].
+// left implements [cutDestination].
 func (g *cutGroup) left() (int, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	offsets, err := g.topic.admin.FetchOffsets(ctx, g.topic.group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -127,6 +126,7 @@ func (g *cutGroup) left() (int, error) {
 	return cutMessages - committed, nil
 }
 
-// abandoned implements [cutPlace]. The broker may know of a member that could
-// not take its leave until its session is over: the next one waits for that.
-func (g *cutGroup) abandoned() (bool, error) { return true, nil }
+// hasNoConsumer implements [cutDestination]. A member that could not leave
+// stays registered until its session expires. The next member waits for that
+// anyway.
+func (g *cutGroup) hasNoConsumer() (bool, error) { return true, nil }

@@ -18,11 +18,10 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: the connection breaks at any frame whatever, of the handshake, the
-// subscription, the deliveries, the acknowledgements or the way out; the
-// consumer stood still or handled what it had twice (watermill#262). Each frame
-// of ours in turn is one that the broker does not get any more, then the last
-// that it gets, and each of the broker's is one that we do not get.
+// Case Q3: after a broken connection, a consumer stalled or handled messages
+// twice (watermill#262). The test cuts frames of the handshake, subscription,
+// deliveries, acknowledgements and shutdown. It cuts before and after each
+// client frame, and before each broker frame.
 func TestCut_RabbitMQ(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -53,11 +52,11 @@ func TestCut_RabbitMQ(t *testing.T) {
 		last:    true,
 		grouped: "basic.ack",
 	}
-	sweep.place = func(t *testing.T, name string) cutPlace { return newCutQueue(t, conn, *address, name) }
+	sweep.destination = func(t *testing.T, name string) cutDestination { return newCutQueue(t, conn, *address, name) }
 	sweep.run(t, "rabbitmq")
 }
 
-// amqpKinds returns what names a frame.
+// amqpKinds returns a function that names a frame.
 func amqpKinds() func(frame []byte) string {
 	methods := map[[2]uint16]string{
 		{10, 10}: "connection.start", {10, 11}: "connection.start-ok", {10, 30}: "connection.tune", {10, 31}: "connection.tune-ok",
@@ -76,7 +75,7 @@ func amqpKinds() func(frame []byte) string {
 		case body:
 			return "content body"
 		case heartbeat:
-			return "" // comes when it comes, and is answered by nothing
+			return "" // sent by a timer, and never answered
 		}
 		number := [2]uint16{binary.BigEndian.Uint16(frame[7:]), binary.BigEndian.Uint16(frame[9:])}
 		if name, ok := methods[number]; ok {
@@ -117,13 +116,13 @@ func newCutQueue(t *testing.T, conn *amqp.Connection, address url.URL, name stri
 	return q
 }
 
-// source implements [cutPlace].
+// source implements [cutDestination].
 func (q *cutQueue) source(addr string) handler.Source {
 	q.through.Host = addr
 	return rabbitmq.NewSource(rabbitmq.SourceConfig{URL: q.through.String(), Queue: q.name, Logger: slog.New(slog.DiscardHandler)})
 }
 
-// left implements [cutPlace] as [queue.left] does.
+// left implements [cutDestination] as [queue.left] does.
 func (q *cutQueue) left() (int, error) {
 	d, ok, err := q.channel.Get(q.name, false)
 	if err != nil || !ok {
@@ -132,8 +131,8 @@ func (q *cutQueue) left() (int, error) {
 	return int(d.MessageCount) + 1, d.Nack(false, true)
 }
 
-// abandoned implements [cutPlace].
-func (q *cutQueue) abandoned() (bool, error) {
+// hasNoConsumer implements [cutDestination].
+func (q *cutQueue) hasNoConsumer() (bool, error) {
 	state, err := q.channel.QueueDeclarePassive(q.name, true, false, false, false, nil)
 	return state.Consumers == 0, err
 }

@@ -21,45 +21,45 @@ const (
 	cutAtOnce   = 6 // consumers: they mostly wait
 )
 
-// cutSweep consumes a few messages again and again, each time with a new
-// consumer whose connection to the broker is cut at another frame.
+// cutSweep repeatedly consumes a few messages, each time cutting a new
+// consumer's connection at a different frame.
 type cutSweep struct {
 	framing faultproxy.Framing
 	addr    string // of the broker
 
-	// kind names a frame; "" is one that does not count.
+	// kind names a frame, or returns "" to ignore it.
 	kind func(frame []byte) string
-	// running and stopping are kinds that must be among those that are cut,
-	// before and after the stop, of each side whose frames are cut.
+	// running and stopping list, per side, the frame kinds that must be cut
+	// before and during shutdown.
 	running, stopping map[faultproxy.Side][]string
 	// last also cuts the last frame of a kind that came before the stop.
 	last bool
-	// commits is an acknowledgement that can be made on another connection: a
-	// stop leaves what was not begun, and no more.
+	// commits means that a new connection can acknowledge earlier deliveries. A
+	// shutdown must then leave only the unstarted messages.
 	commits bool
 
 	// varying means that the number of frames of any kind can differ between runs.
 	varying bool
 
-	// timed is a kind of frame that comes by the clock, and when we stop.
+	// timed is a frame kind that is sent periodically and at shutdown.
 	timed string
 
-	// grouped is a kind of frame of which one may do for several: how many there
-	// are is chance.
+	// grouped is a frame kind that can cover several messages, so its count
+	// varies.
 	grouped string
 
-	// place makes what a consumer of its own consumes, with the messages in it.
-	place func(t *testing.T, name string) cutPlace
+	// destination creates one consumer's destination, filled with the messages.
+	destination func(t *testing.T, name string) cutDestination
 
 	db   *testBundle
 	pool *pgxpool.Pool
 }
 
-// cutPlace is a queue, or a topic and a group, of one consumer.
-type cutPlace interface {
+// cutDestination is a queue, or a topic and a group, of one consumer.
+type cutDestination interface {
 	source(addr string) handler.Source
-	left() (int, error)       // not acknowledged, once there is no consumer
-	abandoned() (bool, error) // whether the broker knows of no consumer any more
+	left() (int, error) // not acknowledged, once there is no consumer
+	hasNoConsumer() (bool, error)
 }
 
 // cutPoint is a frame: the n-th of its kind, from the beginning or after the stop.
@@ -83,7 +83,7 @@ func (s *cutSweep) run(t *testing.T, name string) {
 	s.pool = s.db.NewPool(t, cutAtOnce*(cutWorkers+1))
 	var points []cutPoint
 	for side := range s.running {
-		early, late := s.look(t, side)
+		early, late := s.countFrames(t, side)
 		require.Subset(t, slices.Collect(maps.Keys(early)), s.running[side], "before the stop")
 		require.Subset(t, slices.Collect(maps.Keys(late)), s.stopping[side], "after the stop")
 		points = append(append(points, s.points(side, early, false)...), s.points(side, late, true)...)
@@ -100,7 +100,7 @@ func (s *cutSweep) run(t *testing.T, name string) {
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
-			if err := c.live(t.Context()); err != nil {
+			if err := c.consumeAll(t.Context()); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", c.point, err)
 			}
 		})
@@ -127,30 +127,30 @@ func (s *cutSweep) run(t *testing.T, name string) {
 		name, before+after, before, after, stopped, runs-len(points))
 }
 
-// look consumes with no cut and returns how many frames of each kind there
-// were before the stop and after it.
-func (s *cutSweep) look(t *testing.T, side faultproxy.Side) (early, late map[string]int) {
+// countFrames consumes with no cut and returns how many frames of each kind
+// there were before the stop and after it.
+func (s *cutSweep) countFrames(t *testing.T, side faultproxy.Side) (early, late map[string]int) {
 	t.Helper()
 	var seen [2]map[string]int
 	for i := range seen {
 		c := s.consumer(t, fmt.Sprintf("look-%d-%d", side, i), cutPoint{side: side, late: i == 1})
-		require.NoError(t, c.live(t.Context()))
+		require.NoError(t, c.consumeAll(t.Context()))
 		seen[i] = c.seen
 	}
 	return seen[0], seen[1]
 }
 
-// points are the frames to cut: of many of a kind the first two, and perhaps
-// the last. The others differ from these by nothing but their number.
+// points selects the first two frames of each kind, and optionally the last.
+// The others behave the same.
 func (s *cutSweep) points(side faultproxy.Side, seen map[string]int, late bool) []cutPoint {
 	var points []cutPoint
 	for _, kind := range slices.Sorted(maps.Keys(seen)) {
 		if late && !slices.Contains(s.stopping[side], kind) {
-			continue // by chance: what goes back while we stop may come again
+			continue // incidental: returned messages may be redelivered during shutdown
 		}
 		picked := []int{1, 2}
 		if late && (s.timed == kind || s.grouped == kind) {
-			picked = picked[:1] // whether its time comes once more before the last is chance
+			picked = picked[:1] // a second frame does not occur in every run
 		}
 		if s.last && !late && s.grouped != kind {
 			picked = append(picked, seen[kind])

@@ -39,9 +39,9 @@ func newDependency(t *testing.T) *dependency {
 	return d
 }
 
-var errUnanswered = errors.New("invoices cannot be made")
+var errUnanswered = errors.New("invoice service failed")
 
-// prepare is a call as a consumer makes it, before its transaction.
+// prepare calls the dependency through its breaker.
 func (d *dependency) prepare(ctx context.Context, _ *handler.Message) error {
 	return d.breaker.Do(ctx, func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, d.server.URL, http.NoBody)
@@ -60,12 +60,12 @@ func (d *dependency) prepare(ctx context.Context, _ *handler.Message) error {
 	})
 }
 
-// Case P4: a dependency was down for minutes under load. Its breaker was open, and each
-// refusal by it counted as a failed attempt: ten thousand healthy messages went to the
-// dead letters, those that the half-open breaker turned away among them (watermill
-// CircuitBreaker; gobreaker#30). The source is paused, single messages try, no attempt
-// is spent, and all of them are handled after.
-func TestOutage_DependencyAway(t *testing.T) {
+// Case P4: during a dependency outage, each rejection by the open or half-open
+// breaker counted as a failed attempt. Ten thousand healthy messages became
+// dead letters (watermill CircuitBreaker; gobreaker#30). Here the source
+// pauses, single messages probe the dependency, and no attempt is spent. All
+// messages are handled after the outage.
+func TestOutage_DependencyUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
@@ -75,7 +75,7 @@ func TestOutage_DependencyAway(t *testing.T) {
 		if lasts >= time.Minute {
 			n = 10_000
 		}
-		b := setup(t, kind, place{partitions: 3})
+		b := setup(t, kind, destination{partitions: 3})
 		d := newDependency(t)
 		sent := messages(0, n)
 		for from := 0; from < n; from += 1000 {
@@ -88,20 +88,20 @@ func TestOutage_DependencyAway(t *testing.T) {
 		began := time.Now()
 		await(t, "the consumer to pause", func() bool {
 			s := r.in.Stats()
-			return s.Paused && s.Running == 0 // what had called before is through, and nothing tries
+			return s.Paused && s.Running == 0 // earlier calls have finished, and no probe is running
 		})
 		settled := r.passed().settled
 		require.Less(t, settled, n)
-		if kind == onRabbitMQ { // all but those that tried came back: the broker could give them to somebody else
+		if kind == onRabbitMQ { // unstarted messages are requeued for other consumers
 			await(t, "the consumer to be cancelled", func() bool { return b.broker.(*queue).consumers(t) == 0 })
-			await(t, "what was not started to be back", func() bool { return b.broker.left(t) == n-settled-r.inFlight() })
-			require.Less(t, r.inFlight(), 3*workers, "what had begun")
+			await(t, "unstarted messages to be returned", func() bool { return b.broker.left(t) == n-settled-r.inFlight() })
+			require.Less(t, r.inFlight(), 3*workers, "only started messages stay in flight")
 		}
 		left := b.broker.left(t)
 		require.Greater(t, left, n-settled-3*workers)
 
 		end := began.Add(lasts)
-		func() { // as await does, without an end of its own
+		func() { // like await, without its timeout
 			ticker := time.NewTicker(100 * time.Millisecond)
 			defer ticker.Stop()
 			for time.Now().Before(end) {
@@ -109,16 +109,16 @@ func TestOutage_DependencyAway(t *testing.T) {
 				s := r.in.Stats()
 				require.True(t, s.Paused)
 				require.Equal(t, []string{"invoices"}, s.GatesClosed)
-				require.Less(t, s.FailedAttempts, int64(3*workers), "those that opened it are given back when they go on")
+				require.Less(t, s.FailedAttempts, int64(3*workers), "only attempts before the breaker opened count, temporarily")
 				require.Zero(t, s.Dead)
 				require.Zero(t, s.Stored)
-				require.LessOrEqual(t, s.Running, 1, "one at a time tries")
-				require.Equal(t, settled, r.passed().settled, "settled while the dependency was away")
+				require.LessOrEqual(t, s.Running, 1, "one probe at a time")
+				require.Equal(t, settled, r.passed().settled, "settled while the dependency was unavailable")
 			}
 		}()
 		if kind == onRabbitMQ {
 			require.Zero(t, b.broker.(*queue).consumers(t))
-			back := b.broker.left(t) // one that was given back as it was counted may have come since
+			back := b.broker.left(t) // the first count may have missed a message being requeued
 			require.GreaterOrEqual(t, back, left)
 			require.LessOrEqual(t, back, n-settled)
 			require.LessOrEqual(t, r.mostReturns(), 2)
@@ -132,11 +132,11 @@ func TestOutage_DependencyAway(t *testing.T) {
 		require.Empty(t, b.letters(t))
 		requests := d.requests.Load()
 		t.Logf("%d requests in %s while it was down, %d messages waiting", requests, lasts, n-settled)
-		require.Greater(t, requests, int64(5), "it is tried")
-		require.Less(t, requests, int64(workers+5)+5*int64(time.Since(began)/time.Second), "what ran as it went down, and trials")
+		require.Greater(t, requests, int64(5), "the dependency is probed")
+		require.Less(t, requests, int64(workers+5)+5*int64(time.Since(began)/time.Second), "only calls in progress at the outage, and probes")
 
 		d.down.Store(false)
-		for settled < n { // a busy machine takes its time for all of them
+		for settled < n { // wait for progress, since a busy machine is slow
 			await(t, "more to be settled", func() bool { return r.passed().settled > settled })
 			settled = r.passed().settled
 		}
@@ -152,29 +152,29 @@ func TestOutage_DependencyAway(t *testing.T) {
 	})
 }
 
-// While a dependency is away the messages of a key stay in their order, and a broker
-// that counts deliveries and gives up what has too many does not lose any: single
-// messages try again and again, the others come back at most twice.
-func TestOutage_DependencyAwayInOrder(t *testing.T) {
+// During a dependency outage, each key keeps its order and no message reaches
+// the broker's delivery limit. Single messages probe repeatedly. The others are
+// returned at most twice.
+func TestOutage_DependencyUnavailableKeepsOrder(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	tests := []struct {
-		name    string
-		kind    string
-		place   place
-		inOrder bool
+		name        string
+		kind        string
+		destination destination
+		inOrder     bool
 	}{
-		{name: "Kafka", kind: onKafka, place: place{partitions: 3}, inOrder: true},
+		{name: "Kafka", kind: onKafka, destination: destination{partitions: 3}, inOrder: true},
 		{name: "ExclusiveConsumer", kind: onRabbitMQ, inOrder: true},
-		{name: "QuorumQueue", kind: onRabbitMQ, place: place{deliveryLimit: 4}},
+		{name: "QuorumQueue", kind: onRabbitMQ, destination: destination{deliveryLimit: 4}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			const n = 1000
-			b := setup(t, tt.kind, tt.place)
+			b := setup(t, tt.kind, tt.destination)
 			d := newDependency(t)
 			sent := keyedMessages(0, n)
 			send(t, b.broker, sent...)
@@ -182,19 +182,19 @@ func TestOutage_DependencyAwayInOrder(t *testing.T) {
 			if tt.inOrder {
 				cfg.Ordering = inbox.Strict
 			}
-			recipe := b.broker.recipe()
-			recipe.Exclusive = tt.inOrder
-			r := b.run(t, b.inbox(t, b.Pool, effect, cfg), recipe.source(b.log.logger()))
+			sourceSpec := b.broker.sourceSpec()
+			sourceSpec.Exclusive = tt.inOrder
+			r := b.run(t, b.inbox(t, b.Pool, effect, cfg), sourceSpec.source(b.log.logger()))
 			b.awaitEffects(t, 100)
 			d.down.Store(true)
 			await(t, "the consumer to pause", func() bool { return r.in.Stats().Paused })
 			paused := d.requests.Load()
-			await(t, "some trials", func() bool { return d.requests.Load() > paused+6 })
+			await(t, "several probes", func() bool { return d.requests.Load() > paused+6 })
 			require.Less(t, b.count(t), n)
 			d.down.Store(false)
 			await(t, "all effects", func() bool { return b.count(t) >= n })
 			r.finish(t)
-			b.exhaust(t)
+			b.consumeRest(t)
 			b.requireOneEffectEach(t, ids(sent))
 			if tt.inOrder {
 				b.requireOrder(t, sent)
@@ -206,7 +206,6 @@ func TestOutage_DependencyAwayInOrder(t *testing.T) {
 	}
 }
 
-// consumers is how many the queue has.
 func (q *queue) consumers(t *testing.T) int {
 	t.Helper()
 	state, err := q.channel.QueueDeclarePassive(q.name, true, false, false, false, q.args)

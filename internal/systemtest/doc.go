@@ -1,8 +1,6 @@
-// Package systemtest proves the promise end to end: the engine on a real
-// Kafka, a real RabbitMQ and a real PostgreSQL, through outages, kills, bad
-// input and real payloads. It holds tests only.
+// Package systemtest tests the guarantees end to end, on real Kafka, RabbitMQ
+// and PostgreSQL. It covers outages, kills, bad input and real payloads. It
+// contains only tests.
 //
-// A sentence that is the same for both brokers is one test that runs on each,
-// see eachBroker. The tests take turns, and only the two brokers of one test
-// run side by side: they keep a small machine busy as it is.
+// Behaviour common to both brokers is tested through eachBroker.
 package systemtest

@@ -14,37 +14,37 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case K6: SIGTERM with 1000 messages in flight. A shutdown that let go at once
-// had the next process handle finished work again (watermill#446;
+// Case K6: SIGTERM with 1000 messages in flight. After a shutdown without a
+// drain, the next process handled finished work again (watermill#446;
 // parallel-consumer#826).
-func TestDrain_FinishedWorkDoesNotComeAgain(t *testing.T) {
+func TestDrain_FinishedWorkIsNotRedelivered(t *testing.T) {
 	services.Long(t)
 	eachBroker(t, func(t *testing.T, kind string) {
 		const total, passing, inFlight = 1500, 200, 1000
-		b := setup(t, kind, place{partitions: 3})
+		b := setup(t, kind, destination{partitions: 3})
 		sent := messages(0, total)
 		send(t, b.broker, sent...)
 		var started atomic.Int32
 		release := make(chan struct{})
-		recipe := b.broker.recipe()
-		recipe.Prefetch = inFlight + passing
+		sourceSpec := b.broker.sourceSpec()
+		sourceSpec.Prefetch = inFlight + passing
 		in := b.inbox(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			if started.Add(1) > passing {
 				<-release
 			}
 			return effect(ctx, tx, msg)
 		}, inbox.Config{})
-		first := b.run(t, in, recipe.source(b.log.logger()))
-		await(t, "handlers that run and 1000 in flight", func() bool {
+		first := b.run(t, in, sourceSpec.source(b.log.logger()))
+		await(t, "running handlers and 1000 in flight", func() bool {
 			return first.inFlight() >= inFlight && in.Stats().Running == workers && started.Load() == passing+workers
 		})
 
 		first.stop()
-		await(t, "what was not started to be given back", func() bool { return in.Stats().Waiting == 0 })
+		await(t, "unstarted messages to be returned", func() bool { return in.Stats().Waiting == 0 })
 		close(release)
 		require.NoError(t, first.ended(t))
 		finished := b.effects(t)
-		require.Len(t, finished, passing+workers, "what ran could finish, and nothing else was started")
+		require.Len(t, finished, passing+workers, "running handlers finished, and no others started")
 		require.Equal(t, total-len(finished), b.broker.left(t))
 
 		second := b.start(t, effect, inbox.Config{})
@@ -52,7 +52,7 @@ func TestDrain_FinishedWorkDoesNotComeAgain(t *testing.T) {
 		second.finish(t)
 
 		for name := range finished {
-			require.Zero(t, second.deliveries(name), "%s was finished and came again", name)
+			require.Zero(t, second.deliveries(name), "%s was redelivered after it finished", name)
 		}
 		require.Zero(t, second.in.Stats().Duplicates)
 		require.Zero(t, first.in.Stats().FailedAttempts, "shutdown is not a failure")
@@ -61,15 +61,15 @@ func TestDrain_FinishedWorkDoesNotComeAgain(t *testing.T) {
 	})
 }
 
-// Case K6, with keys: messages that wait behind their key are holes before
-// finished ones, and Kafka's one offset cannot leave out a hole. They are handled
-// in the drain, or what finished behind them would come again.
-func TestDrain_FinishedWorkDoesNotComeAgainWithKeys(t *testing.T) {
+// Case K6, with keys: messages that wait for their key leave gaps before
+// finished ones, and a Kafka offset cannot skip a gap. The drain handles them,
+// so that finished messages are not redelivered.
+func TestDrain_FinishedWorkIsNotRedeliveredWithKeys(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		const total, passing = 600, 100
-		b := setup(t, kind, place{partitions: 3})
+		b := setup(t, kind, destination{partitions: 3})
 		sent := messages(0, total)
 		for i, msg := range sent {
 			msg.Key = []byte{'a' + byte(i%20)}
@@ -83,20 +83,20 @@ func TestDrain_FinishedWorkDoesNotComeAgainWithKeys(t *testing.T) {
 			}
 			return effect(ctx, tx, msg)
 		}, inbox.Config{})
-		first := b.run(t, in, b.broker.recipe().source(b.log.logger()))
-		await(t, "handlers that run", func() bool { return started.Load() == passing+workers })
+		first := b.run(t, in, b.broker.sourceSpec().source(b.log.logger()))
+		await(t, "running handlers", func() bool { return started.Load() == passing+workers })
 
 		first.stop()
 		close(release)
 		require.NoError(t, first.ended(t))
 		finished := b.effects(t)
-		require.Less(t, len(finished), total, "the drain did not handle all there was")
+		require.Less(t, len(finished), total, "the drain must leave some messages")
 		second := b.start(t, effect, inbox.Config{})
 		second.awaitSettled(t, total-len(finished))
 		second.finish(t)
 
 		for name := range finished {
-			require.Zero(t, second.deliveries(name), "%s was finished and came again", name)
+			require.Zero(t, second.deliveries(name), "%s was redelivered after it finished", name)
 		}
 		b.requireOneEffectEach(t, ids(sent))
 		require.Zero(t, b.broker.left(t))

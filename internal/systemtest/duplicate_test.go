@@ -11,17 +11,17 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// copies is how many duplicates each way brings: enough that a line for each,
-// or for each hundredth, is seen.
+// copies is the number of times each message is sent. It is high enough to
+// expose even sampled logging of duplicates.
 const copies = 11
 
-// Case D17: each duplicate wrote an error to the log, and people switched the
-// alarm off (NServiceBus.Persistence.Sql#1496). Through a source.
+// Case D17: each duplicate logged an error, so operators disabled the alert
+// (NServiceBus.Persistence.Sql#1496). Duplicates from a source log no warning.
 func TestDuplicates_AreQuiet(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, func(t *testing.T, kind string) {
-		b := setup(t, kind, place{partitions: 3})
+		b := setup(t, kind, destination{partitions: 3})
 		distinct := services.Size(30, 300)
 		sent := messages(0, distinct)
 		for range copies {
@@ -40,7 +40,7 @@ func TestDuplicates_AreQuiet(t *testing.T) {
 	})
 }
 
-// Case D17, in anybody's own loop, with copies that meet each other.
+// Case D17: concurrent duplicates passed to Process log no warning.
 func TestDuplicates_AreQuietInProcess(t *testing.T) {
 	t.Parallel()
 

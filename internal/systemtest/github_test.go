@@ -20,9 +20,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Real GitHub webhooks, each sent three times in shuffled order with one poison
-// in twenty, to two processes: one effect each, and every poison in the dead
-// letters with its bytes intact.
+// Two processes receive real GitHub webhooks, each three times, shuffled. One
+// in twenty is poison. Each valid message takes effect once, and each poison
+// message becomes a dead letter with its bytes intact.
 func TestGitHub_RealPayloads(t *testing.T) {
 	t.Parallel()
 
@@ -33,7 +33,7 @@ func TestGitHub_RealPayloads(t *testing.T) {
 		switch {
 		case i%20 != 19:
 			good = append(good, msg.ID)
-		case i%40 == 19: // torn: not JSON any more
+		case i%40 == 19: // truncated JSON
 			msg.Payload = msg.Payload[:len(msg.Payload)/2]
 			poison[msg.ID] = dlq.Undecodable
 		default:
@@ -44,22 +44,22 @@ func TestGitHub_RealPayloads(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("the order of the copies comes from seed %d", seed)
 	sent := slices.Concat(payloads, payloads, payloads)
-	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(sent), func(i, j int) { sent[i], sent[j] = sent[j], sent[i] }) //nolint:gosec // an order
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(sent), func(i, j int) { sent[i], sent[j] = sent[j], sent[i] }) //nolint:gosec // only shuffles
 
 	eachBroker(t, func(t *testing.T, kind string) {
-		b := setup(t, kind, place{partitions: 6})
+		b := setup(t, kind, destination{partitions: 6})
 		half := len(sent) / 2
 		send(t, b.broker, sent[:half]...)
-		one := b.spawn(t, b.broker.recipe())
-		two := b.spawn(t, b.broker.recipe())
+		one := b.spawn(t, b.broker.sourceSpec())
+		two := b.spawn(t, b.broker.sourceSpec())
 		b.awaitEffects(t, len(good)/4)
-		send(t, b.broker, sent[half:]...) // while both are at work
+		send(t, b.broker, sent[half:]...) // while both are consuming
 
 		b.awaitEffects(t, len(good))
 		await(t, "all dead letters", func() bool { return len(b.allLetters(t)) >= len(poison) })
 		one.finish(t)
 		two.finish(t)
-		b.exhaust(t)
+		b.consumeRest(t)
 
 		b.requireOneEffectEach(t, good)
 		letters := b.letters(t)
@@ -80,9 +80,8 @@ func TestGitHub_RealPayloads(t *testing.T) {
 	})
 }
 
-// githubMessages reads the payloads, which belong to a folder beside the
-// project. Where that is absent the test proves nothing, in CI too: a fork does
-// not have it.
+// githubMessages reads the payloads from a folder outside the repository. If it
+// is absent, the test is skipped even in CI, because forks lack it.
 func githubMessages(t *testing.T) []*handler.Message {
 	t.Helper()
 	_, here, _, _ := runtime.Caller(0)

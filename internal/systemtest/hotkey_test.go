@@ -16,17 +16,16 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// Case K14: one key got most of the messages and another one failed; keys that
-// had nothing to do with either waited for them (watermill#547;
-// parallel-consumer#266). All are in one partition, the busy keys first. The
-// hot key's first message runs until the cold keys are done, and the failing
-// key's first message fails until then: the cold ones wait for neither.
+// Case K14: one key received most messages and another kept failing, which
+// delayed unrelated keys (watermill#547; parallel-consumer#266). Here all keys
+// share one partition, with the busy keys first. The cold keys finish while the
+// hot key is blocked and the failing key still fails.
 func TestHotKey_ColdKeysDoNotWait(t *testing.T) {
 	t.Parallel()
 
 	const hot, failing = 200, 50
 	cold := services.Size(40, 300)
-	b := setup(t, onKafka, place{partitions: 1})
+	b := setup(t, onKafka, destination{partitions: 1})
 	var sent []*handler.Message
 	queue := func(n int, key func(i int) string) {
 		for i := range n {
@@ -42,7 +41,7 @@ func TestHotKey_ColdKeysDoNotWait(t *testing.T) {
 
 	var failures atomic.Int64
 	coldDone := make(chan struct{})
-	letGo := sync.OnceFunc(func() { close(coldDone) })
+	unblock := sync.OnceFunc(func() { close(coldDone) })
 	// Two workers: the hot key has one of them all the time.
 	r := b.start(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if err := effect(ctx, tx, msg); err != nil {
@@ -60,28 +59,28 @@ func TestHotKey_ColdKeysDoNotWait(t *testing.T) {
 			case <-coldDone:
 			default:
 				failures.Add(1)
-				return errNowAndThen
+				return errFlaky
 			}
 		}
 		return nil
-	}, inbox.Config{Workers: 2, QuickAttempts: 1_000_000, QuickDelay: 20 * time.Millisecond, QuickMaxDelay: 20 * time.Millisecond, HandlerTimeout: 5 * patience})
-	t.Cleanup(letGo)
+	}, inbox.Config{Workers: 2, QuickAttempts: 1_000_000, QuickDelay: 20 * time.Millisecond, QuickMaxDelay: 20 * time.Millisecond, HandlerTimeout: 5 * waitTimeout})
+	t.Cleanup(unblock)
 	b.awaitEffects(t, cold)
 	effects := b.effects(t)
 	require.Len(t, effects, cold)
 	for _, msg := range sent[hot+failing:] {
-		require.Contains(t, effects, msg.ID, "a cold one waits")
+		require.Contains(t, effects, msg.ID, "a cold key is blocked")
 	}
 	await(t, "the failing key to be retried", func() bool { return failures.Load() > 1 })
-	require.Equal(t, len(sent), b.broker.left(t), "the busy keys are before them")
+	require.Equal(t, len(sent), b.broker.left(t), "the busy keys hold back the committed offset")
 
-	letGo()
+	unblock()
 	r.awaitSettled(t, len(sent))
 	r.finish(t)
 	b.requireOneEffectEach(t, ids(sent))
 	b.requireOrder(t, sent)
 	require.EqualValues(t, failures.Load(), r.in.Stats().FailedAttempts)
-	require.Equal(t, passed{delivered: len(sent), settled: len(sent)}, r.passed(), "each came once")
+	require.Equal(t, passed{delivered: len(sent), settled: len(sent)}, r.passed(), "each message was delivered once")
 	require.Empty(t, b.letters(t))
 	require.Zero(t, b.broker.left(t))
 }

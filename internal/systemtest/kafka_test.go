@@ -29,7 +29,7 @@ type topic struct {
 	publisher   *kafka.Publisher
 }
 
-func newTopic(t *testing.T, p place) *topic {
+func newTopic(t *testing.T, p destination) *topic {
 	t.Helper()
 	tp := &topic{brokers: services.Kafka(t), name: "semel-systemtest-" + rand.Text(), group: "semel-systemtest-" + rand.Text()}
 	client, err := kgo.NewClient(kgo.SeedBrokers(tp.brokers...), kgo.DefaultProduceTopic(tp.name), kgo.ProducerBatchMaxBytes(largestRecord))
@@ -40,11 +40,11 @@ func newTopic(t *testing.T, p place) *topic {
 	configs := map[string]*string{"max.message.bytes": kadm.StringPtr("20971520")}
 	require.NoError(t, services.CreateTopic(t.Context(), tp.admin, tp.name, max(p.partitions, 1), configs))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		_, err := tp.admin.DeleteTopic(ctx, tp.name)
 		require.NoError(t, err)
-		_, _ = tp.admin.DeleteGroups(ctx, tp.group) // a group that never was is no failure
+		_, _ = tp.admin.DeleteGroups(ctx, tp.group) // the group may not exist
 	})
 	return tp
 }
@@ -53,11 +53,11 @@ func (tp *topic) publish(ctx context.Context, msgs ...*handler.Message) error {
 	return errors.Join(tp.publisher.Publish(ctx, msgs)...)
 }
 
-func (tp *topic) recipe() recipe {
-	return recipe{Kind: onKafka, Place: tp.name, Brokers: tp.brokers, Group: tp.group, Session: 6 * time.Second}
+func (tp *topic) sourceSpec() sourceSpec {
+	return sourceSpec{Kind: onKafka, Destination: tp.name, Brokers: tp.brokers, Group: tp.group, Session: 6 * time.Second}
 }
 
-// left is how many records lie behind the committed offsets.
+// left returns the number of records after the committed offsets.
 func (tp *topic) left(t *testing.T) int {
 	t.Helper()
 	ends, err := tp.admin.ListEndOffsets(t.Context(), tp.name)
@@ -82,7 +82,7 @@ func (tp *topic) committed(t *testing.T) map[int32]int64 {
 	return committed
 }
 
-// produce writes records as a client that is not ours would.
+// produce writes raw records, like a third-party producer.
 func (tp *topic) produce(t *testing.T, records ...*kgo.Record) {
 	t.Helper()
 	require.NoError(t, tp.client.ProduceSync(t.Context(), records...).FirstErr())

@@ -19,19 +19,19 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// held is a handler that keeps messages with a certain version until it is
-// told to let them go, after their write: their transactions stay open.
+// held is a handler that blocks messages with heldVersion after their write,
+// until unblock is called. Their transactions stay open.
 type held struct {
 	running atomic.Int32
 	release chan struct{}
-	letGo   func() // closes release
+	unblock func() // closes release
 }
 
 const heldVersion = 77
 
 func newHeld() *held {
 	release := make(chan struct{})
-	return &held{release: release, letGo: sync.OnceFunc(func() { close(release) })}
+	return &held{release: release, unblock: sync.OnceFunc(func() { close(release) })}
 }
 
 func (h *held) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -49,8 +49,7 @@ func (h *held) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 	return nil
 }
 
-// longHandler is a member of a group with handlers that run for longer than
-// any time of that group.
+// longHandler is a group member whose handlers outlast all group timeouts.
 type longHandler struct {
 	*testBundle
 	*held
@@ -75,16 +74,16 @@ func setupLong(t *testing.T, p protocol, opts func(tp *topic) []kgo.Opt) *longHa
 	}
 	l.send(t, hold...)
 	l.source = p.source(tp, kafka.SourceConfig{Logger: b.log.logger()}, opts(tp)...)
-	l.member = b.run(t, b.inbox(t, b.Pool, l.handle, inbox.Config{HandlerTimeout: 5 * patience}), l.source)
-	t.Cleanup(l.letGo)
-	await(t, "handlers that run", func() bool { return l.running.Load() == longPartitions })
+	l.member = b.run(t, b.inbox(t, b.Pool, l.handle, inbox.Config{HandlerTimeout: 5 * waitTimeout}), l.source)
+	t.Cleanup(l.unblock)
+	await(t, "running handlers", func() bool { return l.running.Load() == longPartitions })
 	p.requireUsed(t, tp)
 	return l
 }
 
 func directly(*topic) []kgo.Opt { return nil }
 
-// keyIn returns a key whose messages go to this of n partitions.
+// keyIn returns a key whose messages go to the given one of n partitions.
 func keyIn(partition, n int, prefix string) []byte {
 	where := kgo.StickyKeyPartitioner(nil).ForTopic("")
 	for i := 0; ; i++ {
@@ -108,10 +107,9 @@ func (l *longHandler) second(t *testing.T) (*running, *kafka.Source) {
 	return l.run(t, l.inbox(t, l.Pool, effect, inbox.Config{}), source), source
 }
 
-// requireOthersGoOn sends messages to all partitions and requires that they
-// take effect although the handlers still run and nothing of these is
-// acknowledged.
-func (l *longHandler) requireOthersGoOn(t *testing.T) {
+// requireOthersProceed sends messages to all partitions. They must take effect
+// while the held handlers run, without being acknowledged.
+func (l *longHandler) requireOthersProceed(t *testing.T) {
 	t.Helper()
 	others := messages(len(l.sent), 20)
 	for i, msg := range others {
@@ -122,31 +120,31 @@ func (l *longHandler) requireOthersGoOn(t *testing.T) {
 	l.requireHeld(t)
 }
 
-// requireHeld requires that the handlers still run, and that nothing from them
-// on is acknowledged.
+// requireHeld requires that the handlers still run, and that no offset is
+// committed past them.
 func (l *longHandler) requireHeld(t *testing.T) {
 	t.Helper()
 	require.Equal(t, len(l.sent)-longPartitions, l.count(t), "the handlers still run")
-	require.Equal(t, len(l.sent), l.topic.left(t), "acknowledged past a handler that runs")
+	require.Equal(t, len(l.sent), l.topic.left(t), "acknowledged past a running handler")
 }
 
-// requireHarmless requires, once the handlers were let go, that each message took
-// effect once, without a failure.
-func (l *longHandler) requireHarmless(t *testing.T, members ...*running) {
+// requireCleanFinish requires, once the handlers were released, that each
+// message took effect once, without a failure.
+func (l *longHandler) requireCleanFinish(t *testing.T, members ...*running) {
 	t.Helper()
-	await(t, "the committed offsets to be the ends", func() bool { return l.topic.left(t) == 0 })
+	await(t, "the committed offsets to reach the end", func() bool { return l.topic.left(t) == 0 })
 	for _, m := range members {
 		m.finish(t)
 		require.Zero(t, m.in.Stats().FailedAttempts)
 	}
 	l.requireOneEffectEach(t, ids(l.sent))
 	require.Empty(t, l.letters(t))
-	require.Zero(t, l.topic.left(t), "and stays there")
+	require.Zero(t, l.topic.left(t), "the offsets stay at the end after shutdown")
 }
 
-// Case K5: a handler took longer than the session and the poll interval; its
-// member was evicted, and the message came again, to be interrupted again, for
-// ever (watermill#210). Heartbeats and polls do not wait for handlers: the
+// Case K5: a handler outlasted the session timeout and the poll interval. Its
+// member was evicted, and the message was redelivered endlessly
+// (watermill#210). Here heartbeats and polls do not wait for handlers, so the
 // member stays.
 func TestLongHandler_MemberStays(t *testing.T) {
 	t.Parallel()
@@ -154,22 +152,22 @@ func TestLongHandler_MemberStays(t *testing.T) {
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		l := setupLong(t, p, directly)
-		l.requireOthersGoOn(t)
+		l.requireOthersProceed(t)
 		end := time.Now().Add(shortSession + 2*shortRebalance)
 		await(t, "session and rebalance timeout to pass", func() bool { return time.Now().After(end) })
 		l.requireHeld(t)
-		l.requireOthersGoOn(t)
+		l.requireOthersProceed(t)
 
-		l.letGo()
-		l.requireHarmless(t, l.member)
-		require.Equal(t, passed{delivered: len(l.sent), settled: len(l.sent)}, l.member.passed(), "each came once")
+		l.unblock()
+		l.requireCleanFinish(t, l.member)
+		require.Equal(t, passed{delivered: len(l.sent), settled: len(l.sent)}, l.member.passed(), "each message was delivered once")
 	})
 }
 
-// Case K5: another member joins meanwhile. It waited for ever for the partition
-// of the handler that ran (spring-kafka#2128). Here it gets the partition, and
-// the message, which waits for the transaction of the first one.
-func TestLongHandler_RebalanceGoesOn(t *testing.T) {
+// Case K5: a joining member waited forever for a partition with a running
+// handler (spring-kafka#2128). Here it gets the partition. Its copy of the
+// message waits for the first member's transaction.
+func TestLongHandler_RebalanceCompletes(t *testing.T) {
 	t.Parallel()
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
@@ -180,17 +178,17 @@ func TestLongHandler_RebalanceGoesOn(t *testing.T) {
 			return l.source.Stats().Partitions == longPartitions/2 && source.Stats().Partitions == longPartitions/2 && time.Now().After(end)
 		})
 		require.True(t, l.log.has("let go with deliveries still running"))
-		l.requireOthersGoOn(t)
+		l.requireOthersProceed(t)
 
-		l.letGo()
-		l.requireHarmless(t, l.member, second)
-		require.NotZero(t, second.in.Stats().Duplicates, "what was held came again")
+		l.unblock()
+		l.requireCleanFinish(t, l.member, second)
+		require.NotZero(t, second.in.Stats().Duplicates, "the held messages were redelivered")
 	})
 }
 
-// Case K5: the member is evicted all the same, here because its heartbeats stand
-// still in the network while its handlers run. They end after somebody else
-// got their messages.
+// Case K5: a member is evicted because the network blocks its heartbeats. Its
+// handlers finish after another member has received their messages. Each takes
+// effect once.
 func TestLongHandler_EvictionIsHarmless(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -205,16 +203,16 @@ func TestLongHandler_EvictionIsHarmless(t *testing.T) {
 		proxy.Pause()
 		second, source := l.second(t)
 		await(t, "the other member to have all partitions", func() bool { return source.Stats().Partitions == longPartitions })
-		l.requireOthersGoOn(t)
-		require.Equal(t, longPartitions, l.source.Stats().Partitions, "the first one knows nothing of it")
+		l.requireOthersProceed(t)
+		require.Equal(t, longPartitions, l.source.Stats().Partitions, "the first member has not noticed its eviction")
 
-		l.letGo()
-		await(t, "what was held to be settled by the first one", func() bool { return l.member.passed().settled == longPartitions })
+		l.unblock()
+		await(t, "the first member to settle the held messages", func() bool { return l.member.passed().settled == longPartitions })
 		proxy.Resume()
 		await(t, "both members to have their share", func() bool {
 			return l.source.Stats().Partitions == longPartitions/2 && source.Stats().Partitions == longPartitions/2
 		})
-		l.requireHarmless(t, l.member, second)
-		require.EqualValues(t, longPartitions, second.in.Stats().Duplicates, "what was held came again")
+		l.requireCleanFinish(t, l.member, second)
+		require.EqualValues(t, longPartitions, second.in.Stats().Duplicates, "the held messages were redelivered")
 	})
 }

@@ -41,10 +41,10 @@ func TestNearLimit_Restarts(t *testing.T) {
 	t.Parallel()
 
 	const n = 12
-	b := setup(t, onRabbitMQ, place{deliveryLimit: 20, singleActive: true})
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20, singleActive: true})
 	sent := messagesOfOneKey(n)
 	send(t, b.broker, sent...)
-	config := b.broker.recipe().rabbitmq(b.log.logger())
+	config := b.broker.sourceSpec().rabbitmq(b.log.logger())
 	config.SingleActiveConsumer = true
 	start := func(d *dependency) *running {
 		cfg := inbox.Config{Prepare: d.prepare, Gates: []*breaker.Breaker{d.breaker}, Ordering: inbox.Strict, QuickAttempts: 10}
@@ -77,12 +77,13 @@ func messagesOfOneKey(n int) []*handler.Message {
 	return msgs
 }
 
-// Case A1: only the first message of a key came back ten times and is stored. The
-// later messages of the key do not overtake it, also with the default ordering.
+// Case A1: only the first message of a key was redelivered ten times and is
+// stored. The later messages of the key do not overtake it, also with the
+// default ordering.
 func TestNearLimit_KeyFollows(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{deliveryLimit: 20})
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	sent := messagesOfOneKey(30)
 	send(t, b.broker, sent...)
 	b.broker.(*queue).redeliver(t, 1, 10)
@@ -99,11 +100,11 @@ func TestNearLimit_KeyFollows(t *testing.T) {
 func TestNearLimit_CrashIsFound(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{deliveryLimit: 20})
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	send(t, b.broker, &handler.Message{ID: "killer", Headers: handler.Headers{{Name: killIDHeader, Value: []byte(byExit)}}})
 	b.broker.(*queue).redeliver(t, 1, 10)
 
-	deaths, alive := b.outlive(t, order{Recipe: b.broker.recipe(), AsksID: true}, func() bool { return len(b.allLetters(t)) > 0 })
+	deaths, alive := b.respawnUntil(t, order{Source: b.broker.sourceSpec(), UsesConfigID: true}, func() bool { return len(b.allLetters(t)) > 0 })
 
 	alive.finish(t)
 	require.LessOrEqual(t, deaths, 3)
@@ -115,10 +116,10 @@ func TestNearLimit_CrashIsFound(t *testing.T) {
 func TestNearLimit_HoldsExpire(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{deliveryLimit: 20, singleActive: true})
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20, singleActive: true})
 	sent := messagesOfOneKey(12)
 	send(t, b.broker, sent...)
-	config := b.broker.recipe().rabbitmq(b.log.logger())
+	config := b.broker.sourceSpec().rabbitmq(b.log.logger())
 	config.SingleActiveConsumer, config.HoldTime, config.StoreAfter = true, 100*time.Millisecond, 2
 	d := newDependency(t)
 	d.down.Store(true)
@@ -142,7 +143,7 @@ func TestNearLimit_HoldsExpire(t *testing.T) {
 func TestNearLimit_FollowerIsNotStoredAtOnce(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{deliveryLimit: 20})
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	b.exec(t, `CREATE SEQUENCE inserts;
 		CREATE FUNCTION delay_or_fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			IF nextval('inserts') <@ int8range(2, 5) THEN RAISE disk_full; END IF;

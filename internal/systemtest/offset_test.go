@@ -12,21 +12,21 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case K2: records up to 99 were done while 50 still failed, the offset of the
-// highest was committed, and a restart lost 50 (franz-go#128, #1055).
+// Case K2: records up to 99 were done while record 50 still failed. The highest
+// offset was committed, so a restart lost record 50 (franz-go#128, #1055).
 func TestOffset_StaysAtTheLowestInFlight(t *testing.T) {
 	t.Parallel()
 
 	const total, failing = 100, 50
-	b := setup(t, onKafka, place{partitions: 1})
+	b := setup(t, onKafka, destination{partitions: 1})
 	topic := b.broker.(*topic)
 	sent := messages(0, total)
 	send(t, topic, sent...)
-	mended := make(chan struct{})
+	fixed := make(chan struct{})
 	r := b.start(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if msg.ID == sent[failing].ID {
 			select {
-			case <-mended:
+			case <-fixed:
 			default:
 				return errors.New("not yet")
 			}
@@ -39,7 +39,7 @@ func TestOffset_StaysAtTheLowestInFlight(t *testing.T) {
 	await(t, "many more attempts", func() bool { return r.in.Stats().FailedAttempts > failed+50 }) // longer than a commit interval
 	require.EqualValues(t, failing, topic.committed(t)[0])
 
-	close(mended)
+	close(fixed)
 	r.awaitSettled(t, total)
 	r.finish(t)
 

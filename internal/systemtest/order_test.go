@@ -16,32 +16,31 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-var errNowAndThen = errors.New("now and then")
+var errFlaky = errors.New("intermittent failure")
 
-// Messages of one key take effect in the order in which they were sent, through
-// failed attempts, messages that end in the dead letters, duplicates, and the
-// change from one process to the next. On Kafka the next one comes while the
-// first one works, and partitions move. A queue has one consumer at a time, and
-// here the next one begins when the first has ended.
+// Messages of one key take effect in send order, despite failed attempts, dead
+// letters, duplicates, and a change of consumer. On Kafka the two consumers
+// overlap, and partitions move. On RabbitMQ the second starts after the first
+// has stopped.
 func TestOrder_PerKey(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name      string
-		kind      string
-		place     place
-		exclusive bool
-		overlap   bool
+		name        string
+		kind        string
+		destination destination
+		exclusive   bool
+		overlap     bool
 	}{
-		{name: "OnePartition", kind: onKafka, place: place{partitions: 1}, overlap: true},
+		{name: "OnePartition", kind: onKafka, destination: destination{partitions: 1}, overlap: true},
 		{name: "ExclusiveConsumer", kind: onRabbitMQ, exclusive: true},
-		{name: "ThreePartitions", kind: onKafka, place: place{partitions: 3}, overlap: true},
-		{name: "SingleActiveConsumer", kind: onRabbitMQ, place: place{singleActive: true}},
+		{name: "ThreePartitions", kind: onKafka, destination: destination{partitions: 3}, overlap: true},
+		{name: "SingleActiveConsumer", kind: onRabbitMQ, destination: destination{singleActive: true}},
 	}
 	for _, tt := range services.Sample(tests, 2) {
 		t.Run(tt.name, func(t *testing.T) {
 			keys, each := 12, services.Size(50, 150)
-			b := setup(t, tt.kind, tt.place)
+			b := setup(t, tt.kind, tt.destination)
 			var sent, good []*handler.Message
 			for n := range each {
 				for k := range keys {
@@ -50,7 +49,7 @@ func TestOrder_PerKey(t *testing.T) {
 						Key: fmt.Append(nil, "key ", k), Version: int64(n + 1), Payload: []byte(`{}`),
 					}
 					sent = append(sent, msg)
-					if (n+k)%25 == 24 { // dead, and the next of its key goes on
+					if (n+k)%25 == 24 { // a dead letter does not block its key
 						msg.Headers = handler.Headers{{Name: refuseHeader, Value: []byte("1")}}
 					} else {
 						good = append(good, msg)
@@ -68,15 +67,15 @@ func TestOrder_PerKey(t *testing.T) {
 					return err
 				}
 				if calls.Add(1)%7 == 0 { // after its write
-					return errNowAndThen
+					return errFlaky
 				}
 				return nil
 			}
 			start := func() *running {
-				recipe := b.broker.recipe()
-				recipe.Exclusive, recipe.Session = tt.exclusive, 1500*time.Millisecond
+				sourceSpec := b.broker.sourceSpec()
+				sourceSpec.Exclusive, sourceSpec.Session = tt.exclusive, 1500*time.Millisecond
 				in := b.inbox(t, b.Pool, failing, inbox.Config{QuickAttempts: 100})
-				return b.run(t, in, recipe.source(b.log.logger()))
+				return b.run(t, in, sourceSpec.source(b.log.logger()))
 			}
 
 			first := start()
@@ -85,7 +84,7 @@ func TestOrder_PerKey(t *testing.T) {
 			if tt.overlap {
 				second = start()
 			}
-			if tt.place.partitions > 1 {
+			if tt.destination.partitions > 1 {
 				await(t, "a partition to move while both have work", func() bool {
 					few := min(len(rest), 5)
 					send(t, b.broker, rest[:few]...)
@@ -100,7 +99,7 @@ func TestOrder_PerKey(t *testing.T) {
 			}
 			b.awaitEffects(t, len(good))
 			second.finish(t)
-			b.exhaust(t)
+			b.consumeRest(t)
 			require.NotZero(t, first.in.Stats().FailedAttempts)
 			require.NotZero(t, second.in.Stats().FailedAttempts)
 

@@ -19,7 +19,7 @@ import (
 // connections, and two stay free.
 const workers = 8
 
-// outageVariable is how long the database is away: a minute in a long run.
+// outageVariable sets the duration of the outage: a minute in a long run.
 const outageVariable = "SEMEL_TEST_OUTAGE"
 
 func outageTime(t *testing.T) time.Duration {
@@ -30,25 +30,25 @@ func outageTime(t *testing.T) time.Duration {
 	}
 	d, err := time.ParseDuration(text)
 	require.NoError(t, err, outageVariable)
-	require.GreaterOrEqual(t, d, 2*time.Second, "%s: shorter than a few commit intervals it proves nothing", outageVariable)
+	require.GreaterOrEqual(t, d, 2*time.Second, "%s: must last several commit intervals", outageVariable)
 	return d
 }
 
-// Case K1: PostgreSQL was away for a minute under load. Consumers acknowledged
-// what they could not store, or spent their attempts on it and filled the dead
-// letters with healthy messages (wolverine#1708; dbos-transact-py#733).
-func TestOutage_DatabaseAwayUnderLoad(t *testing.T) {
+// Case K1: PostgreSQL was unavailable for a minute under load. Consumers
+// acknowledged unstored messages, or exhausted the attempts of healthy ones
+// (wolverine#1708; dbos-transact-py#733).
+func TestOutage_DatabaseUnavailableUnderLoad(t *testing.T) {
 	services.Long(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
-		b := setup(t, kind, place{partitions: 3})
+		b := setup(t, kind, destination{partitions: 3})
 		pool, proxy := b.through(t)
-		source := b.broker.recipe().source(b.log.logger())
+		source := b.broker.sourceSpec().source(b.log.logger())
 		r := b.run(t, b.inbox(t, pool, effect, inbox.Config{}), source)
 		load := startLoad(t, b.broker, func(from int) []*handler.Message { return messages(from, 20) })
 		b.awaitEffects(t, 100)
 
-		proxy.Pause() // or the first to be cut could still meet one that is not
+		proxy.Pause() // otherwise a retry could use a connection that is not cut yet
 		proxy.Refuse(true)
 		proxy.Cut()
 		proxy.Resume()
@@ -58,7 +58,7 @@ func TestOutage_DatabaseAwayUnderLoad(t *testing.T) {
 
 		half := began.Add(outageTime(t) / 2)
 		await(t, "half of the outage", func() bool {
-			requireNothingHappens(t, b, r, settled)
+			requirePaused(t, b, r, settled)
 			return time.Now().After(half)
 		})
 		sent := load.stop(t)
@@ -66,11 +66,11 @@ func TestOutage_DatabaseAwayUnderLoad(t *testing.T) {
 		require.LessOrEqual(t, acked, settled, "acknowledged before it took effect")
 		end := began.Add(outageTime(t))
 		await(t, "the end of the outage", func() bool {
-			requireNothingHappens(t, b, r, settled)
+			requirePaused(t, b, r, settled)
 			return time.Now().After(end)
 		})
-		require.Equal(t, acked, len(sent)-b.broker.left(t), "acknowledged while the database was away")
-		if kind == onRabbitMQ { // all came back: the broker could give them to somebody else
+		require.Equal(t, acked, len(sent)-b.broker.left(t), "acknowledged while the database was unavailable")
+		if kind == onRabbitMQ { // all messages are requeued for other consumers
 			require.Equal(t, len(sent)-settled, b.broker.left(t))
 			require.Zero(t, r.inFlight())
 		}
@@ -90,21 +90,20 @@ func TestOutage_DatabaseAwayUnderLoad(t *testing.T) {
 	})
 }
 
-// requireNothingHappens is what an outage of the database looks like.
-func requireNothingHappens(t *testing.T, b *testBundle, r *running, settled int) {
+// requirePaused requires that no message settles or fails during the outage.
+func requirePaused(t *testing.T, b *testBundle, r *running, settled int) {
 	t.Helper()
 	s := r.in.Stats()
 	require.True(t, s.Paused)
 	require.Zero(t, s.FailedAttempts)
 	require.Zero(t, s.Dead)
-	require.Equal(t, settled, r.passed().settled, "settled while the database was away")
+	require.Equal(t, settled, r.passed().settled, "settled while the database was unavailable")
 	effects := b.count(t)
 	require.LessOrEqual(t, settled, effects, "settled and took no effect")
-	require.LessOrEqual(t, effects, settled+workers, "more took effect than can have lost the answer to their COMMIT")
+	require.LessOrEqual(t, effects, settled+workers, "more unsettled effects than lost COMMIT replies can explain")
 }
 
-// load sends messages, a few at a time, until it is stopped. Next makes those
-// that follow the first so many.
+// load sends small batches of messages until it is stopped.
 type load struct {
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
@@ -134,7 +133,7 @@ func startLoad(t *testing.T, b broker, next func(from int) []*handler.Message) *
 	return l
 }
 
-// stop ends the load and returns the ids of all that the broker keeps.
+// stop ends the load and returns the ids of the confirmed messages.
 func (l *load) stop(t *testing.T) []string {
 	t.Helper()
 	l.cancel()

@@ -50,7 +50,7 @@ func (b *testBundle) scanInt(t *testing.T, sql string) (n int) {
 func TestPlainJSON_Kafka(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onKafka, place{partitions: 3})
+	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
 	records := make([]*kgo.Record, plainMessages)
 	for i := range records {
@@ -75,7 +75,7 @@ func TestPlainJSON_Kafka(t *testing.T) {
 func TestPlainJSON_RabbitMQ(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{})
+	b := setup(t, onRabbitMQ, destination{})
 	queue := b.broker.(*queue)
 	for i := range plainMessages {
 		queue.send(t, amqp.Publishing{Body: plainJSON(i)})

@@ -21,13 +21,12 @@ func routes() handler.Func {
 	return handler.Mux(map[string]handler.Func{"order.paid": childHandler()}, nil)
 }
 
-// notJSON holds bytes that no text column and no decoder takes.
+// notJSON holds bytes that no text column and no decoder accepts.
 var notJSON = []byte("{\"amount\": \x00\xff\xfe 12")
 
-// Case K8: a record that could not be decoded stopped its partition for good,
-// or was dropped, or reached the dead letters in another shape
-// (otel-contrib#39909; watermill#184).
-func TestPoison_RecordsReachTheDeadLettersAsTheyCame(t *testing.T) {
+// Case K8: an undecodable record blocked its partition, was dropped, or was
+// altered in the dead letters (otel-contrib#39909; watermill#184).
+func TestPoison_KafkaDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -67,11 +66,11 @@ func TestPoison_RecordsReachTheDeadLettersAsTheyCame(t *testing.T) {
 			}},
 		},
 	}
-	b := setup(t, onKafka, place{})
+	b := setup(t, onKafka, destination{})
 	topic := b.broker.(*topic)
 	good := messages(0, len(tests)+1)
 	send(t, topic, good[0])
-	for i := range tests { // each followed by a good one: the partition goes on
+	for i := range tests { // the valid record after each shows that the partition continues
 		topic.produce(t, &tests[i].record)
 		send(t, topic, good[i+1])
 	}
@@ -81,7 +80,7 @@ func TestPoison_RecordsReachTheDeadLettersAsTheyCame(t *testing.T) {
 	r.finish(t)
 
 	b.requireOneEffectEach(t, ids(good))
-	require.Equal(t, passed{delivered: len(good) + len(tests), settled: len(good) + len(tests)}, r.passed(), "each came once")
+	require.Equal(t, passed{delivered: len(good) + len(tests), settled: len(good) + len(tests)}, r.passed(), "each message was delivered once")
 	require.Zero(t, topic.left(t), "the committed offset is the end")
 	letters := b.lettersByOffset(t)
 	require.Len(t, letters, len(tests))
@@ -100,10 +99,9 @@ func TestPoison_RecordsReachTheDeadLettersAsTheyCame(t *testing.T) {
 	}
 }
 
-// Case Q4: a body that could not be decoded, or a message without id or type,
-// was given back to the queue and came again at once, for ever
-// (wolverine#2383).
-func TestPoison_QueuedMessagesReachTheDeadLettersAsTheyCame(t *testing.T) {
+// Case Q4: a message with an undecodable body, or without an id or type, was
+// requeued and redelivered endlessly (wolverine#2383).
+func TestPoison_RabbitMQDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()
 
 	at := time.Unix(1_700_000_000, 0)
@@ -142,7 +140,7 @@ func TestPoison_QueuedMessagesReachTheDeadLettersAsTheyCame(t *testing.T) {
 		{name: "Bare", reason: dlq.BadID, errors: "it is empty", message: amqp.Publishing{Body: []byte("just bytes")}},
 		{name: "Nothing", reason: dlq.BadID, errors: "it is empty", message: amqp.Publishing{Body: []byte{}}},
 	}
-	b := setup(t, onRabbitMQ, place{})
+	b := setup(t, onRabbitMQ, destination{})
 	queue := b.broker.(*queue)
 	good := messages(0, len(tests)+1)
 	send(t, queue, good[0])
@@ -156,14 +154,14 @@ func TestPoison_QueuedMessagesReachTheDeadLettersAsTheyCame(t *testing.T) {
 	r.finish(t)
 
 	b.requireOneEffectEach(t, ids(good))
-	require.Equal(t, passed{delivered: len(good) + len(tests), settled: len(good) + len(tests)}, r.passed(), "each came once")
+	require.Equal(t, passed{delivered: len(good) + len(tests), settled: len(good) + len(tests)}, r.passed(), "each message was delivered once")
 	require.Zero(t, queue.left(t), "all were acknowledged")
 	letters := b.allLetters(t)
 	require.Len(t, letters, len(tests))
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			i := slices.IndexFunc(letters, func(l *dlq.Letter) bool { return bytes.Equal(l.Message.Payload, tt.message.Body) })
-			require.GreaterOrEqual(t, i, 0, "its bytes are in no dead letter")
+			require.GreaterOrEqual(t, i, 0, "no dead letter has this payload")
 			requireReason(t, letters[i], tt.reason, tt.errors)
 			require.Equal(t, tt.message.MessageId, letters[i].Message.ID)
 			require.Equal(t, tt.headers, letters[i].Message.Headers)

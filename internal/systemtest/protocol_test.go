@@ -16,15 +16,15 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// protocol is a way in which a consumer group shares out its partitions.
+// protocol is a rebalance protocol of a consumer group.
 type protocol struct {
 	name string
 	opt  kgo.Opt
 	kind string // of the group, as the broker calls it
 }
 
-// eachProtocol runs a test with all three: everything is revoked at each
-// rebalance, only what moves is, and the broker decides (KIP-848).
+// eachProtocol runs a test with eager, cooperative and server-side (KIP-848)
+// rebalancing.
 func eachProtocol(t *testing.T, test func(t *testing.T, p protocol)) {
 	t.Helper()
 	for _, p := range []protocol{
@@ -42,9 +42,9 @@ func eachProtocol(t *testing.T, test func(t *testing.T, p protocol)) {
 // setup makes a bundle with a topic whose group is of this protocol.
 func (p protocol) setup(t *testing.T, partitions int32) (*testBundle, *topic) {
 	t.Helper()
-	b := setup(t, onKafka, place{partitions: partitions})
+	b := setup(t, onKafka, destination{partitions: partitions})
 	tp := b.broker.(*topic)
-	if p.kind == "consumer" { // the times are the broker's to say
+	if p.kind == "consumer" { // the broker sets the timeouts in this protocol
 		tp.configureGroup(t, map[string]time.Duration{
 			"consumer.session.timeout.ms":    shortSession,
 			"consumer.heartbeat.interval.ms": shortHeartbeat,
@@ -53,15 +53,14 @@ func (p protocol) setup(t *testing.T, partitions int32) (*testBundle, *topic) {
 	return b, tp
 }
 
-// Times of a group that a test can outlast. A handler may take longer than
-// either.
+// Group timeouts short enough for a test handler to outlast.
 const (
 	shortSession   = 1500 * time.Millisecond
 	shortHeartbeat = 150 * time.Millisecond
 	shortRebalance = 3 * time.Second
 )
 
-// source makes a source of tp with short times; what opts say stands.
+// source returns a source for tp with short timeouts. opts take precedence.
 func (p protocol) source(tp *topic, config kafka.SourceConfig, opts ...kgo.Opt) *kafka.Source {
 	config.Group, config.Topics = tp.group, []string{tp.name}
 	all := []kgo.Opt{
@@ -71,8 +70,8 @@ func (p protocol) source(tp *topic, config kafka.SourceConfig, opts ...kgo.Opt) 
 	return kafka.NewSource(config, append(all, opts...)...)
 }
 
-// requireUsed requires that the group is of this protocol: a client that
-// cannot have the one it was asked for takes another.
+// requireUsed requires that the group uses this protocol, because a client can
+// fall back to another.
 func (p protocol) requireUsed(t *testing.T, tp *topic) {
 	t.Helper()
 	groups, err := tp.admin.ListGroups(t.Context())
@@ -80,8 +79,8 @@ func (p protocol) requireUsed(t *testing.T, tp *topic) {
 	require.Equal(t, p.kind, groups[tp.group].GroupType)
 }
 
-// configureGroup sets what the broker decides for the topic's group. It returns
-// when a member that joins will have it.
+// configureGroup sets the group's broker-side timeouts, and waits until they
+// apply.
 func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	t.Helper()
 	group := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -101,7 +100,7 @@ func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	asked.ResourceType, asked.ResourceName = group.ResourceType, group.ResourceName
 	ask := kmsg.NewPtrDescribeConfigsRequest()
 	ask.Resources = append(ask.Resources, asked)
-	await(t, "the broker to know the times of the group", func() bool {
+	await(t, "the broker to apply the group timeouts", func() bool {
 		resp, err := ask.RequestWith(t.Context(), tp.client)
 		require.NoError(t, err)
 		known := 0
@@ -114,8 +113,8 @@ func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	})
 }
 
-// through leads all connections of one client to the only broker through a
-// proxy, whatever address that broker gives itself.
+// through routes a client's connections through a proxy, regardless of the
+// broker's advertised address.
 func (tp *topic) through(t *testing.T) (kgo.Opt, *faultproxy.Proxy) {
 	t.Helper()
 	require.Len(t, tp.brokers, 1)

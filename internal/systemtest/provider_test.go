@@ -32,7 +32,7 @@ func providerMain() int {
 	return 0
 }
 
-// callTimes are those of the calls of a test. Late work ends between them.
+// Late work finishes after the timeout, within the grace period.
 const (
 	callTimeout = 300 * time.Millisecond
 	callLate    = 600 * time.Millisecond
@@ -65,7 +65,7 @@ func setupInvoicing(t *testing.T, flags ...string) *invoicing {
 	return b
 }
 
-// work makes and works the inbox, until it is empty.
+// work stores msgs and runs the inbox until it is empty.
 func (b *invoicing) work(t *testing.T, client *provider.Client, o func(invoice provider.Invoice) calls.Options, msgs []*handler.Message) {
 	t.Helper()
 	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema, Grace: callGrace, Logger: b.log.logger()})
@@ -80,7 +80,7 @@ func (b *invoicing) work(t *testing.T, client *provider.Client, o func(invoice p
 		}, o(invoice))
 		return err
 	}
-	note := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	record := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		result, err := ledger.Result(ctx, tx, msg, createInvoice)
 		var receipt provider.Receipt
 		if err == nil {
@@ -91,7 +91,7 @@ func (b *invoicing) work(t *testing.T, client *provider.Client, o func(invoice p
 		}
 		return err
 	}
-	in := b.inbox(t, b.Pool, note, inbox.Config{
+	in := b.inbox(t, b.Pool, record, inbox.Config{
 		Prepare: prepare,
 		Retry:   inbox.Retry{Attempts: 50, Delay: 5 * time.Millisecond, MaxDelay: 100 * time.Millisecond},
 	})
@@ -111,28 +111,27 @@ func (b *invoicing) work(t *testing.T, client *provider.Client, o func(invoice p
 	})
 }
 
-// receipts returns which invoices each message made, as its handler noted.
+// receipts returns the recorded invoice ids of each message.
 func (b *invoicing) receipts(t *testing.T) map[string][]string {
 	t.Helper()
 	rows, err := b.Pool.Query(t.Context(), `SELECT message, invoice FROM receipts`)
 	require.NoError(t, err)
-	noted := map[string][]string{}
+	recorded := map[string][]string{}
 	var message, invoice string
 	_, err = pgx.ForEachRow(rows, []any{&message, &invoice}, func() error {
-		noted[message] = append(noted[message], invoice)
+		recorded[message] = append(recorded[message], invoice)
 		return nil
 	})
 	require.NoError(t, err)
-	return noted
+	return recorded
 }
 
-// A provider times out when it has done the work, resets connections, answers twice,
-// and dies. Whoever calls again without knowing makes a second invoice; whoever does
-// not, maybe none. Here all of it happens once to a provider that is a process with a
-// ledger of its own: one that remembers idempotency keys, one that does not and can be
-// asked, and one that is asked before anything is sent. Every message has one invoice
-// there, and its row here says which, though more calls were made than there are
-// invoices. TestChaos_Calls kills the clients, too.
+// A provider process injects each fault once: it times out after its work,
+// resets connections, responds twice, and crashes. A blind retry could create a
+// second invoice, and giving up could leave none. The client uses idempotency
+// keys, a lookup after an unknown outcome, or a lookup before the call. Despite
+// the repeated calls, every message has one invoice and a matching row.
+// TestChaos_Calls also kills the clients.
 func TestProvider_EveryFaultOnce(t *testing.T) {
 	t.Parallel()
 
@@ -182,7 +181,7 @@ func TestProvider_EveryFaultOnce(t *testing.T) {
 				}
 				return o
 			}, msgs)
-			b.Close() // what is late is done now
+			b.Close() // waits for late work
 
 			entries, err := provider.Read(b.path)
 			require.NoError(t, err)

@@ -23,7 +23,7 @@ type queue struct {
 	publisher *rabbitmq.Publisher
 }
 
-func newQueue(t *testing.T, p place) *queue {
+func newQueue(t *testing.T, p destination) *queue {
 	t.Helper()
 	q := &queue{url: services.RabbitMQ(t), name: "semel-systemtest-" + rand.Text()}
 	if p.singleActive {
@@ -55,7 +55,7 @@ func newQueue(t *testing.T, p place) *queue {
 		URL: q.url, RoutingKey: func(*handler.Message) string { return q.name }, MaxPayload: largestRecord,
 	})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		require.NoError(t, q.publisher.Close(ctx))
 	})
@@ -68,22 +68,22 @@ func (q *queue) declare(ch *amqp.Channel) error {
 	return err
 }
 
-// dropped is the queue of what the broker gave up.
+// dropped names the queue for messages that reach the delivery limit.
 func (q *queue) dropped() string { return q.name + "-dropped" }
 
 func (q *queue) publish(ctx context.Context, msgs ...*handler.Message) error {
 	return errors.Join(q.publisher.Publish(ctx, msgs)...)
 }
 
-func (q *queue) recipe() recipe {
-	return recipe{Kind: onRabbitMQ, Place: q.name, URL: q.url, Prefetch: 200}
+func (q *queue) sourceSpec() sourceSpec {
+	return sourceSpec{Kind: onRabbitMQ, Destination: q.name, URL: q.url, Prefetch: 200}
 }
 
-// left is how many messages wait for a consumer. Once no consumer is left these
-// are all: the broker puts back what was not acknowledged.
+// left returns the number of ready messages. Without consumers, that includes
+// all unacknowledged ones.
 //
-// It takes a message and gives it back. A question for the length alone jumps
-// the queue's own line, and would miss what is just being put back.
+// It gets and requeues a message. A plain length query overtakes pending
+// requeues, and would miss them.
 func (q *queue) left(t *testing.T) int {
 	t.Helper()
 	d, ok, err := q.channel.Get(q.name, false)
@@ -95,7 +95,7 @@ func (q *queue) left(t *testing.T) int {
 	return int(d.MessageCount) + 1
 }
 
-// send sends as a client that is not ours would.
+// send publishes raw messages, like a third-party producer.
 func (q *queue) send(t *testing.T, all ...amqp.Publishing) {
 	t.Helper()
 	for _, p := range all {

@@ -17,16 +17,16 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: the connection was cut, the broker closed the channel, the queue was
-// deleted; the consumer stood still or handled what it had twice (watermill#262;
-// knative eventing-rabbitmq#1369). Here with messages at every stage: running,
-// waiting in the engine, waiting in the queue.
+// Case Q3: after a cut connection, a closed channel or a deleted queue, a
+// consumer stalled or handled messages twice (watermill#262; knative
+// eventing-rabbitmq#1369). Here each fault hits running, prefetched and queued
+// messages.
 func TestReconnect_OneEffectEach(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
-		lost  bool // the queue was deleted with what waited in it: the producer sends again
+		lost  bool // the queued messages are lost, so the producer resends them
 		fault func(t *testing.T, q *queue, proxy *faultproxy.Proxy, ours *amqp.Channel)
 	}{
 		{name: "ConnectionCut", fault: func(_ *testing.T, _ *queue, proxy *faultproxy.Proxy, _ *amqp.Channel) {
@@ -43,17 +43,17 @@ func TestReconnect_OneEffectEach(t *testing.T) {
 	for _, tt := range services.Sample(tests, 1) {
 		t.Run(tt.name, func(t *testing.T) {
 			const total = 400
-			b := setup(t, onRabbitMQ, place{})
+			b := setup(t, onRabbitMQ, destination{})
 			queue := b.broker.(*queue)
 			address, err := url.Parse(queue.url)
 			require.NoError(t, err)
 			proxy := faultproxy.New(t, net.JoinHostPort(address.Hostname(), address.Port()))
 			address.Host = proxy.Addr()
 			var ours *amqp.Channel
-			config := queue.recipe().rabbitmq(b.log.logger())
+			config := queue.sourceSpec().rabbitmq(b.log.logger())
 			config.URL = address.String()
 			config.Declare = func(ch *amqp.Channel) error {
-				ours = ch // against the rules: the test needs it to provoke the broker
+				ours = ch // normally forbidden: kept to provoke a channel error
 				return queue.declare(ch)
 			}
 			source := rabbitmq.NewSource(config)
@@ -71,19 +71,19 @@ func TestReconnect_OneEffectEach(t *testing.T) {
 			await(t, "a full prefetch in the engine", func() bool { return r.inFlight() == config.Prefetch })
 
 			tt.fault(t, queue, proxy, ours)
-			await(t, "the source to say so", func() bool { return source.Stats().Failures > 0 })
+			await(t, "the source to report the failure", func() bool { return source.Stats().Failures > 0 })
 			require.Error(t, source.Stats().LastError)
-			await(t, "the source to go on", func() bool { return source.Stats().State == rabbitmq.Consuming })
+			await(t, "the source to resume", func() bool { return source.Stats().State == rabbitmq.Consuming })
 			if tt.lost {
 				send(t, queue, sent...)
 			}
-			close(release) // what ran all the while commits, and cannot acknowledge any more
+			close(release) // the running handlers commit, but cannot acknowledge
 			b.awaitEffects(t, total)
 			r.finish(t)
-			b.exhaust(t)
+			b.consumeRest(t)
 
 			b.requireOneEffectEach(t, ids(sent))
-			require.NotZero(t, r.in.Stats().Duplicates, "what ran at the fault came again")
+			require.NotZero(t, r.in.Stats().Duplicates, "messages running during the fault were redelivered")
 			require.Zero(t, r.in.Stats().FailedAttempts)
 			require.Empty(t, b.letters(t))
 		})

@@ -15,11 +15,10 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: the broker was restarted under a working consumer, which stood still
-// and called itself healthy (watermill#262). Here a real RabbitMQ is killed,
-// with messages at every stage: confirmed and waiting on its disk, in the
-// engine, running in a handler, committed but not acknowledged, not yet
-// published.
+// Case Q3: after a broker restart, a consumer stalled but reported itself
+// healthy (watermill#262). Here a real RabbitMQ is killed. Messages are at
+// every stage: unpublished, queued, prefetched, running, and committed but
+// unacknowledged.
 func TestRestart_OfRabbitMQ(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -33,13 +32,13 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 	sent := messages(0, before+after)
 	send(t, queue, sent[:before]...)
 	running, release := make(chan struct{}, 2*len(sent)), make(chan struct{})
-	source := rabbitmq.NewSource(queue.recipe().rabbitmq(b.log.logger()))
+	source := rabbitmq.NewSource(queue.sourceSpec().rabbitmq(b.log.logger()))
 	r := b.run(t, b.inbox(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		running <- struct{}{}
 		<-release
 		return effect(ctx, tx, msg)
 	}, inbox.Config{}), source)
-	await(t, "some to run and more to wait", func() bool { return len(running) == workers && r.inFlight() > workers })
+	await(t, "running and waiting messages", func() bool { return len(running) == workers && r.inFlight() > workers })
 
 	node.Kill(t)
 	await(t, "the consumer to notice", func() bool { return source.Stats().State == rabbitmq.Connecting })
@@ -48,7 +47,7 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 	published := make(chan struct{})
 	go func() {
 		defer close(published)
-		queue.persist(t.Context(), sent[before:])
+		queue.publishUntilConfirmed(t.Context(), sent[before:])
 	}()
 	tried := source.Stats().Failures
 	await(t, "the consumer to try again", func() bool { return source.Stats().Failures > tried })
@@ -56,23 +55,23 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 	node.Start(t)
 	select {
 	case <-published:
-	case <-time.After(patience):
-		require.FailNow(t, "what waited for the broker was not published", "%v", queue.publisher.Stats().LastError)
+	case <-time.After(waitTimeout):
+		require.FailNow(t, "the pending messages were not published", "%v", queue.publisher.Stats().LastError)
 	}
 
 	b.awaitEffects(t, len(sent))
 	require.Equal(t, rabbitmq.Consuming, source.Stats().State)
-	await(t, "what was committed and not acknowledged to come again", func() bool { return r.in.Stats().Duplicates >= workers })
+	await(t, "the unacknowledged messages to be redelivered", func() bool { return r.in.Stats().Duplicates >= workers })
 	r.finish(t)
 	queue.reopen(t)
-	b.exhaust(t)
+	b.consumeRest(t)
 	b.requireOneEffectEach(t, ids(sent))
 	require.Zero(t, r.in.Stats().FailedAttempts)
 	require.Empty(t, b.letters(t))
 }
 
 // newQueueOn makes a queue on a node that will be killed.
-func newQueueOn(t *testing.T, url string, log *logbook) *queue {
+func newQueueOn(t *testing.T, url string, log *logBuffer) *queue {
 	t.Helper()
 	q := &queue{url: url, name: "semel-restart"}
 	q.reopen(t)
@@ -81,14 +80,14 @@ func newQueueOn(t *testing.T, url string, log *logbook) *queue {
 		URL: url, RoutingKey: func(*handler.Message) string { return q.name }, Logger: log.logger(),
 	})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		require.NoError(t, q.publisher.Close(ctx))
 	})
 	return q
 }
 
-// reopen gives the queue a connection to look at it with.
+// reopen opens a new channel for inspecting the queue.
 func (q *queue) reopen(t *testing.T) {
 	t.Helper()
 	conn, err := amqp.Dial(q.url)
@@ -98,8 +97,9 @@ func (q *queue) reopen(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// persist publishes until the broker has confirmed all, as an outbox does.
-func (q *queue) persist(ctx context.Context, msgs []*handler.Message) {
+// publishUntilConfirmed publishes until the broker has confirmed all, as an
+// outbox does.
+func (q *queue) publishUntilConfirmed(ctx context.Context, msgs []*handler.Message) {
 	for len(msgs) > 0 && ctx.Err() == nil {
 		var left []*handler.Message
 		for i, err := range q.publisher.Publish(ctx, msgs) {

@@ -22,10 +22,10 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// poisonType is the type of messages that nothing can help.
+// poisonType is the type of messages that always fail.
 const poisonType = "order.poisoned"
 
-// unlessPoisoned is a handler that leaves an effect, or refuses for good.
+// unlessPoisoned is a handler that leaves an effect, or fails permanently.
 func unlessPoisoned(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	if msg.Type == poisonType {
 		return handler.Permanent(errors.New("no such warehouse"))
@@ -56,7 +56,7 @@ func (tp *topic) createDeadTopic(t *testing.T, partitions int32) {
 	t.Helper()
 	require.NoError(t, services.CreateTopic(t.Context(), tp.admin, tp.deadTopic(), partitions, nil))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		_, err := tp.admin.DeleteTopic(ctx, tp.deadTopic())
 		require.NoError(t, err)
@@ -119,9 +119,9 @@ func (b *testBundle) awaitHeld(t *testing.T, state outbox.State, reason string) 
 	})
 }
 
-// requireTold requires that the dead letter topic holds these messages, each
-// under one id, as they came and with where they came from, and each key in order.
-func requireTold(t *testing.T, client *kgo.Client, admin *kadm.Client, topic string, sent []*handler.Message, dead []string) {
+// requirePublishedLetters checks the dead letter topic. It must hold each dead
+// message under one id, unchanged, with its origin, and in order per key.
+func requirePublishedLetters(t *testing.T, client *kgo.Client, admin *kadm.Client, topic string, sent []*handler.Message, dead []string) {
 	t.Helper()
 	ends, err := admin.ListEndOffsets(t.Context(), topic)
 	require.NoError(t, err)
@@ -129,7 +129,7 @@ func requireTold(t *testing.T, client *kgo.Client, admin *kadm.Client, topic str
 	ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
 
 	client.AddConsumeTopics(topic)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	var records []*kgo.Record
 	for len(records) < total {
@@ -141,38 +141,38 @@ func requireTold(t *testing.T, client *kgo.Client, admin *kadm.Client, topic str
 	for _, msg := range sent {
 		byID[msg.ID] = msg
 	}
-	var told []string
+	var published []string
 	seen := map[string]bool{}
 	partitions, last := map[string]int32{}, map[string]int64{}
 	for _, r := range records {
-		says := map[string]string{}
+		headers := map[string]string{}
 		for _, h := range r.Headers {
-			require.NotContains(t, says, h.Key)
-			says[h.Key] = string(h.Value)
+			require.NotContains(t, headers, h.Key)
+			headers[h.Key] = string(h.Value)
 		}
-		if seen[says["message-id"]] { // an attempt whose answer came too late on a busy machine
+		if seen[headers["message-id"]] { // republished after a late confirmation on a busy machine
 			continue
 		}
-		seen[says["message-id"]] = true
-		id, key := says[dlq.HeaderOriginalID], string(r.Key)
-		told = append(told, id)
+		seen[headers["message-id"]] = true
+		id, key := headers[dlq.HeaderOriginalID], string(r.Key)
+		published = append(published, id)
 		msg := byID[id]
 		require.NotNil(t, msg, id)
 		require.Equal(t, string(msg.Key), key)
 		require.Equal(t, string(msg.Payload), string(r.Value))
-		require.Equal(t, msg.Type, says["message-type"])
-		require.NotEqual(t, id, says["message-id"], "an id of its own")
+		require.Equal(t, msg.Type, headers["message-type"])
+		require.NotEqual(t, id, headers["message-id"], "the event has its own id")
 		require.Equal(t, []string{consumer, "permanent", "1", "no such warehouse"},
-			[]string{says[dlq.HeaderConsumer], says[dlq.HeaderReason], says[dlq.HeaderAttempts], says[dlq.HeaderError]})
-		offset, err := strconv.ParseInt(says[dlq.HeaderOriginalOffset], 10, 64)
+			[]string{headers[dlq.HeaderConsumer], headers[dlq.HeaderReason], headers[dlq.HeaderAttempts], headers[dlq.HeaderError]})
+		offset, err := strconv.ParseInt(headers[dlq.HeaderOriginalOffset], 10, 64)
 		require.NoError(t, err)
 		if p, ok := partitions[key]; ok {
 			require.Equal(t, p, r.Partition, "a key has one partition")
-			require.Greater(t, offset, last[key], "in the order in which they came")
+			require.Greater(t, offset, last[key], "in source order")
 		}
 		partitions[key], last[key] = r.Partition, offset
 	}
-	require.ElementsMatch(t, dead, told)
+	require.ElementsMatch(t, dead, published)
 }
 
 // reader is a client that reads topics from their beginning.

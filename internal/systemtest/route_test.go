@@ -23,18 +23,18 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case K9: the dead letter topic is missing, and a consumer that writes to it
-// directly must choose between losing the message and standing still (franz-go's
-// example of a dead letter queue; Brighter ADR 0055). Here the source goes on
-// with nothing lost: each letter is in the database, its event waits in the
-// outbox with the reason, and is published once the topic is there.
+// Case K9: if the dead letter topic is missing, a consumer that writes to it
+// must stall or lose the message. See franz-go's dead letter example and
+// Brighter ADR 0055. Here the source continues and each letter is in the
+// database. Its event waits in the outbox with the reason, until the topic
+// exists.
 //
 // Case B5: a relay quarantined the events of a topic that did not exist yet. They
 // wait, and are published without an operator when the topic is created.
 func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onKafka, place{partitions: 3})
+	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
 	sent, good, dead := mixed(60)
 	b.relay(t, toKafka(t, topic.brokers))
@@ -44,7 +44,7 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	r.awaitSettled(t, len(sent))
 	b.awaitHeld(t, outbox.StateWaiting, "UNKNOWN_TOPIC_OR_PARTITION")
 	r.finish(t)
-	require.Zero(t, topic.left(t), "the source went on")
+	require.Zero(t, topic.left(t), "the source continued")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(dead))
 	events := b.events(t)
@@ -53,16 +53,16 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 
 	topic.createDeadTopic(t, 3)
 	await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(dead) })
-	requireTold(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
+	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
 }
 
-// Case K9: the dead letter topic has fewer partitions than its source, and who
-// writes to the partition that a message came from cannot (Spring's default).
-// A message's partition is its key's, whatever their number.
+// Case K9: the dead letter topic has fewer partitions than its source, so
+// reusing the source partition fails (Spring's default). Here the key selects
+// the partition.
 func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onKafka, place{partitions: 6})
+	b := setup(t, onKafka, destination{partitions: 6})
 	topic := b.broker.(*topic)
 	topic.createDeadTopic(t, 2)
 	sent, good, dead := mixed(60)
@@ -83,12 +83,12 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 		}
 	}
 	require.NotZero(t, beyond, "some came from partitions that the dead letter topic does not have")
-	requireTold(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
+	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
 }
 
-// Case K9: the relay may not write to the dead letter topic. The letters
-// are there, their events wait with that reason, and are published
-// once the right is given.
+// Case K9: the relay lacks permission to write to the dead letter topic. The
+// letters are stored, and their events wait with that reason until permission
+// is granted.
 func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	t.Parallel()
 
@@ -126,15 +126,15 @@ func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	grant(kadm.NewACLs().Topics(dead).Operations(kadm.OpWrite))
 	await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
 	r.finish(t)
-	requireTold(t, client, admin, dead, sent, poisoned)
+	requirePublishedLetters(t, client, admin, dead, sent, poisoned)
 }
 
-// Case K9: a message whose letter and event are not committed is not
-// acknowledged, whatever is settled behind it; the next process gets it.
+// Case K9: a message is not acknowledged until its letter and event are
+// committed, even if later messages are settled. The next process receives it.
 func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onKafka, place{})
+	b := setup(t, onKafka, destination{})
 	topic := b.broker.(*topic)
 	topic.createDeadTopic(t, 1)
 	sent := messages(0, 11)
@@ -159,7 +159,7 @@ func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	await(t, "many more tries", func() bool { return tries() > before+30 }) // longer than a commit interval
 	require.EqualValues(t, poisoned, topic.committed(t)[0])
 	require.Empty(t, b.letters(t))
-	require.EqualValues(t, 1, r.in.Stats().FailedAttempts, "that the letter cannot be written is no attempt")
+	require.EqualValues(t, 1, r.in.Stats().FailedAttempts, "a failed dead letter write does not count as an attempt")
 	r.finish(t)
 	require.EqualValues(t, poisoned, topic.committed(t)[0])
 
@@ -171,20 +171,20 @@ func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	await(t, "the event published", func() bool { return b.events(t)[outbox.StatePublished] == 1 })
 	require.Len(t, b.letters(t), 1)
 	b.requireOneEffectEach(t, slices.Delete(ids(sent), poisoned, poisoned+1))
-	requireTold(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, []string{sent[poisoned].ID})
+	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, []string{sent[poisoned].ID})
 }
 
-// The same with an exchange that is missing. That the broker says so is a failed
-// attempt: the letters are told by themselves once it is there.
+// A missing dead letter exchange fails the publish attempt. The events are
+// published automatically once the exchange exists.
 func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, onRabbitMQ, place{})
+	b := setup(t, onRabbitMQ, destination{})
 	q := b.broker.(*queue)
 	dead := q.name + ".dead"
 	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: q.url, ExchangeOf: outbox.AggregateType, Logger: b.log.logger()})
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		require.NoError(t, publisher.Close(ctx))
 	})
@@ -196,30 +196,30 @@ func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 	r.awaitSettled(t, len(sent))
 	b.awaitHeld(t, outbox.StateWaiting, dead)
 	r.finish(t)
-	require.Zero(t, q.left(t), "the source went on")
+	require.Zero(t, q.left(t), "the source continued")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(poisoned))
 	require.Zero(t, b.events(t)[outbox.StatePublished])
 
-	require.NoError(t, q.channel.ExchangeDeclare(dead, amqp.ExchangeFanout, false, true, false, false, nil)) // gone with its queue
+	require.NoError(t, q.channel.ExchangeDeclare(dead, amqp.ExchangeFanout, false, true, false, false, nil)) // deleted with its queue
 	_, err := q.channel.QueueDeclare(dead, false, false, true, false, nil)
 	require.NoError(t, err)
 	require.NoError(t, q.channel.QueueBind(dead, "", dead, false, nil))
 	await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
-	told := map[string]bool{}
+	published := map[string]bool{}
 	for {
 		d, ok, err := q.channel.Get(dead, true)
 		require.NoError(t, err)
 		if !ok {
 			break
 		}
-		told[d.Headers[dlq.HeaderOriginalID].(string)] = true
+		published[d.Headers[dlq.HeaderOriginalID].(string)] = true
 		require.NotEmpty(t, d.MessageId)
-		require.NotContains(t, poisoned, d.MessageId, "an id of its own")
+		require.NotContains(t, poisoned, d.MessageId, "the event has its own id")
 		require.Equal(t, []any{q.name, "", q.name, "permanent", "no such warehouse", consumer}, []any{
 			d.Headers[dlq.HeaderOriginalQueue], d.Headers[dlq.HeaderOriginalExchange], d.Headers[dlq.HeaderOriginalRoutingKey],
 			d.Headers[dlq.HeaderReason], d.Headers[dlq.HeaderError], d.Headers[dlq.HeaderConsumer],
 		})
 	}
-	require.ElementsMatch(t, poisoned, slices.Collect(maps.Keys(told)))
+	require.ElementsMatch(t, poisoned, slices.Collect(maps.Keys(published)))
 }

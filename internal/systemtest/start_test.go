@@ -14,42 +14,41 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// A broker that is away when a consumer starts is waited for: Run says in the
-// log what it cannot reach, goes on by itself when the broker comes, and ends
-// without an error when it is told to before that.
-func TestStart_BrokerAway(t *testing.T) {
+// If the broker is unavailable at the start, Run logs its address and waits for
+// it. A shutdown meanwhile returns no error.
+func TestStart_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, func(t *testing.T, kind string) {
-		b := setup(t, kind, place{})
-		recipe := b.broker.recipe()
+		b := setup(t, kind, destination{})
+		sourceSpec := b.broker.sourceSpec()
 		upstream := ""
 		if kind == onKafka {
-			upstream = recipe.Brokers[0]
+			upstream = sourceSpec.Brokers[0]
 		} else {
-			address, err := url.Parse(recipe.URL)
+			address, err := url.Parse(sourceSpec.URL)
 			require.NoError(t, err)
 			upstream = net.JoinHostPort(address.Hostname(), address.Port())
 		}
 		proxy := faultproxy.New(t, upstream)
 		proxy.Refuse(true)
 		if kind == onKafka {
-			recipe.Brokers = []string{proxy.Addr()} // it leads to the others
+			sourceSpec.Brokers = []string{proxy.Addr()} // only the seed broker is proxied
 		} else {
-			address, err := url.Parse(recipe.URL)
+			address, err := url.Parse(sourceSpec.URL)
 			require.NoError(t, err)
 			address.Host = proxy.Addr()
 			address.User = url.UserPassword(address.User.Username(), "guest")
-			recipe.URL = address.String()
+			sourceSpec.URL = address.String()
 		}
 		sent := messages(0, 10)
 		send(t, b.broker, sent...)
 
-		gone := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), recipe.source(b.log.logger()))
+		gone := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), sourceSpec.source(b.log.logger()))
 		await(t, "a log line that names the broker", func() bool { return b.log.has("again", proxy.Addr()) })
 		gone.finish(t)
 
-		later := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), recipe.source(b.log.logger()))
+		later := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), sourceSpec.source(b.log.logger()))
 		proxy.Refuse(false)
 		later.awaitSettled(t, len(sent))
 		later.finish(t)
@@ -60,38 +59,37 @@ func TestStart_BrokerAway(t *testing.T) {
 	})
 }
 
-// A database that cannot be used at start is an error of Run before anything
-// is taken from the broker: it says what was attempted, with what, and what to
-// do, and no password.
+// If the database is unusable at the start, Run fails before it consumes. The
+// error names the operation, the object and the remedy, but no password.
 func TestStart_DatabaseRefused(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, func(t *testing.T, kind string) {
-		b := setup(t, kind, place{})
+		b := setup(t, kind, destination{})
 		sent := messages(0, 10)
 		send(t, b.broker, sent...)
 		tests := []struct {
-			name   string
-			change func(*pgxpool.Config)
-			schema string
-			want   error
-			says   []string
+			name     string
+			change   func(*pgxpool.Config)
+			schema   string
+			want     error
+			wantText []string
 		}{
 			{
-				name: "Unreachable", want: inbox.ErrOutage, says: []string{"127.0.0.1:1", "connection string"},
+				name: "Unreachable", want: inbox.ErrOutage, wantText: []string{"127.0.0.1:1", "connection string"},
 				change: func(c *pgxpool.Config) {
 					c.ConnConfig.Host, c.ConnConfig.Port, c.ConnConfig.Fallbacks = "127.0.0.1", 1, nil
 				},
 			},
 			{
-				name: "NoSuchDatabase", want: inbox.ErrOutage, says: []string{"nobody_made_this", "connection string"},
-				change: func(c *pgxpool.Config) { c.ConnConfig.Database = "nobody_made_this" },
+				name: "NoSuchDatabase", want: inbox.ErrOutage, wantText: []string{"never_created", "connection string"},
+				change: func(c *pgxpool.Config) { c.ConnConfig.Database = "never_created" },
 			},
 			{
-				name: "NoSuchUser", want: inbox.ErrOutage, says: []string{"nobody", "connection string"},
-				change: func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = "nobody", "hunter2" },
+				name: "NoSuchUser", want: inbox.ErrOutage, wantText: []string{"unknown_user", "connection string"},
+				change: func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = "unknown_user", "hunter2" },
 			},
-			{name: "NoTables", want: schema.ErrOutdated, schema: "nobody_made_this", says: []string{"semel migrate up"}},
+			{name: "NoTables", want: schema.ErrOutdated, schema: "never_created", wantText: []string{"semel migrate up"}},
 		}
 		for _, tt := range tests {
 			t.Run(tt.name, func(t *testing.T) {
@@ -110,12 +108,12 @@ func TestStart_DatabaseRefused(t *testing.T) {
 				in, err := inbox.New(pool, consumer, effect, inbox.Config{Schema: name, Logger: b.log.logger()})
 				require.NoError(t, err)
 
-				r := b.run(t, in, b.broker.recipe().source(b.log.logger()))
+				r := b.run(t, in, b.broker.sourceSpec().source(b.log.logger()))
 				err = r.ended(t)
 
 				t.Log(err)
 				require.ErrorIs(t, err, tt.want)
-				for _, text := range append(tt.says, `"`+consumer+`"`) {
+				for _, text := range append(tt.wantText, `"`+consumer+`"`) {
 					require.ErrorContains(t, err, text)
 				}
 				require.NotContains(t, err.Error(), "hunter2")
@@ -126,17 +124,16 @@ func TestStart_DatabaseRefused(t *testing.T) {
 	})
 }
 
-// A table that is missing at start is an error that names it. One that goes
-// missing while the consumer works is an outage: nothing is acknowledged
-// without it, no attempt is spent, somebody is told, and it goes on when the
-// table is back.
+// A table that is missing at the start causes an error that names it. If it
+// disappears later, the consumer logs an outage and spends no attempt. Messages
+// that need the table stay unacknowledged until it is back.
 func TestStart_TableMissing(t *testing.T) {
 	t.Parallel()
 
 	for _, table := range []string{"processed_messages", "dead_letters"} {
 		t.Run(table, func(t *testing.T) {
 			eachBroker(t, func(t *testing.T, kind string) {
-				b := setup(t, kind, place{})
+				b := setup(t, kind, destination{})
 				shown, hidden := pgx.Identifier{b.Schema, table}.Sanitize(), pgx.Identifier{b.Schema, "hidden"}.Sanitize()
 				hide := func() { b.exec(t, `ALTER TABLE `+shown+` RENAME TO hidden`) }
 				show := func() { b.exec(t, `ALTER TABLE `+hidden+` RENAME TO `+table) }
@@ -152,9 +149,9 @@ func TestStart_TableMissing(t *testing.T) {
 				poison := messages(100, 1)
 				poison[0].Type = "order.refunded"
 				send(t, b.broker, append(poison, sent[10:]...)...)
-				await(t, "somebody to be told", func() bool { return b.log.has(table, "does not exist") })
+				await(t, "a log line that names the table", func() bool { return b.log.has(table, "does not exist") })
 				if table == "dead_letters" {
-					r.awaitSettled(t, 20) // the others go on
+					r.awaitSettled(t, 20) // valid messages do not need this table
 				}
 				require.Empty(t, b.effects(t)[poison[0].ID])
 				show()
@@ -163,7 +160,7 @@ func TestStart_TableMissing(t *testing.T) {
 
 				b.requireOneEffectEach(t, ids(sent))
 				require.Contains(t, b.letters(t), poison[0].ID)
-				require.EqualValues(t, 1, r.in.Stats().FailedAttempts, "the poison's own")
+				require.EqualValues(t, 1, r.in.Stats().FailedAttempts, "only the poison message failed")
 				require.Zero(t, b.broker.left(t))
 			})
 		})

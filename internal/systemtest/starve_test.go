@@ -19,19 +19,17 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Case P8: one topic failed among many, and its messages took all workers, or came
-// first in every sweep, so that the others starved (Brighter ADR 0028;
-// modulith#1022). Many messages of a topic, or of a few keys, fail again and
-// again, quickly: those of the others are handled all the same, from their source
-// and from the inbox, while the failing ones go on failing. Nothing is given up;
-// once they can be, all are handled.
+// Case P8: one failing topic occupied all workers, or came first in every poll,
+// and starved the others (Brighter ADR 0028; modulith#1022). Here many messages
+// of one topic or a few keys fail repeatedly. Healthy messages from the source
+// and the inbox are still handled. After the fix, all failing messages succeed.
 func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 	t.Parallel()
 
 	failing, healthy, stored := services.Size(150, 1000), services.Size(50, 1000), services.Size(20, 200)
 	tests := []struct {
 		name      string
-		twoTopics bool // the failing ones are in one of their own
+		twoTopics bool // the failing messages have their own topic
 		ordering  inbox.Ordering
 	}{
 		{name: "Topic", twoTopics: true},
@@ -43,10 +41,10 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			t.Parallel()
 
 			b := setupDatabase(t)
-			good := newTopic(t, place{partitions: 2})
+			good := newTopic(t, destination{partitions: 2})
 			bad, topics := good, []string{good.name}
 			if tt.twoTopics {
-				bad = newTopic(t, place{partitions: 2})
+				bad = newTopic(t, destination{partitions: 2})
 				topics = append(topics, bad.name)
 			}
 			all := messages(0, failing+healthy+stored)
@@ -56,17 +54,17 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 					msg.Key = fmt.Appendf(nil, "failing %d", i%5)
 				}
 			}
-			send(t, bad, all[:failing]...) // they are first
+			send(t, bad, all[:failing]...) // ahead of the healthy messages
 
-			var mended atomic.Bool
+			var fixed atomic.Bool
 			var failures atomic.Int64
 			in := b.inbox(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if err := effect(ctx, tx, msg); err != nil {
 					return err
 				}
-				if msg.ID < all[failing].ID && !mended.Load() {
+				if msg.ID < all[failing].ID && !fixed.Load() {
 					failures.Add(1)
-					return errors.New("nobody takes this")
+					return errors.New("message rejected")
 				}
 				return nil
 			}, inbox.Config{
@@ -75,7 +73,7 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			})
 			r := b.run(t, in, kafka.NewSource(kafka.SourceConfig{Group: good.group, Topics: topics, Logger: slog.New(slog.DiscardHandler)},
 				kgo.SeedBrokers(good.brokers...)))
-			awaitCount(t, "all that fail are in the inbox", failing, func() int { return b.waiting(t) })
+			awaitCount(t, "the failing messages to be stored", failing, func() int { return b.waiting(t) })
 
 			for _, msg := range all[failing+healthy:] {
 				outcome, err := in.Store(t.Context(), msg)
@@ -84,12 +82,12 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			}
 			before := failures.Load()
 			send(t, good, all[failing:failing+healthy]...)
-			awaitCount(t, "the others are handled", healthy+stored, func() int { return b.count(t) })
-			await(t, "the others fail meanwhile", func() bool { return failures.Load() > before })
+			awaitCount(t, "the healthy messages to be handled", healthy+stored, func() int { return b.count(t) })
+			await(t, "the failing messages to be retried", func() bool { return failures.Load() > before })
 			b.requireOneEffectEach(t, ids(all[failing:]))
-			require.Equal(t, failing, b.waiting(t), "none is given up")
+			require.Equal(t, failing, b.waiting(t), "all failing messages remain stored")
 
-			mended.Store(true)
+			fixed.Store(true)
 			awaitCount(t, "all are handled", failing, func() int { return failing - b.waiting(t) })
 			r.finish(t)
 			b.requireOneEffectEach(t, ids(all))
@@ -125,7 +123,7 @@ func (b *testBundle) waiting(t *testing.T) int {
 	return n
 }
 
-// inOrder is in which order the messages of a key took effect.
+// inOrder returns the messages of a key in the order of their effects.
 func (b *testBundle) inOrder(t *testing.T, key string) []string {
 	t.Helper()
 	rows, err := b.Pool.Query(t.Context(), `SELECT name FROM effects WHERE key = $1 ORDER BY seq`, key)

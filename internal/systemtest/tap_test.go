@@ -7,10 +7,10 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// rowHeader names a message of a test whose id is nothing to go by.
+// rowHeader names a test message whose id is unusable.
 const rowHeader = "row"
 
-// nameOf is how a test knows a message: by its row, else by its id.
+// nameOf returns a message's rowHeader, or else its id.
 func nameOf(msg *handler.Message) string {
 	if row, ok := msg.Headers.First(rowHeader); ok {
 		return string(row)
@@ -18,7 +18,7 @@ func nameOf(msg *handler.Message) string {
 	return msg.ID
 }
 
-// tap counts what passes between a source and the engine. It is safe for
+// tap counts the deliveries between a source and the engine. It is safe for
 // concurrent use.
 type tap struct {
 	handler.Source
@@ -31,7 +31,7 @@ type tap struct {
 	sums      passed
 }
 
-// passed is how many deliveries went either way.
+// passed holds the totals of a tap.
 type passed struct{ delivered, settled, returned int }
 
 func newTap(src handler.Source) *tap {
@@ -82,7 +82,7 @@ func (tp *tap) deliveries(name string) int {
 	return tp.delivered[name]
 }
 
-// mostReturns is how often the message was returned that was returned most.
+// mostReturns returns the highest return count of any message.
 func (tp *tap) mostReturns() int {
 	tp.mu.Lock()
 	defer tp.mu.Unlock()
@@ -103,7 +103,7 @@ func (s tappedSink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	tp, name := s.tap, nameOf(d.Message)
 	tapped := *d
 	tapped.Settled = func() {
-		tp.count(tp.settled, &tp.sums.settled, name, 1) // before: what the source acknowledges was counted
+		tp.count(tp.settled, &tp.sums.settled, name, 1) // count first, so that every acknowledged message is counted
 		d.Settled()
 	}
 	tapped.Returned = func(err error) {

@@ -16,13 +16,12 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// forgotten makes a topic of which a group has handled all records, old ones and
-// young ones; a purge has then deleted what it knew of the old ones, and somebody
-// has set the group back to the beginning.
-func forgotten(t *testing.T, old, young int) (*testBundle, *topic) {
+// setupPurgedTopic handles a topic of old and young records. It then purges the
+// claims of the old ones, and resets the group to the beginning.
+func setupPurgedTopic(t *testing.T, old, young int) (*testBundle, *topic) {
 	t.Helper()
 	const day = 24 * time.Hour
-	b := setup(t, onKafka, place{partitions: 1})
+	b := setup(t, onKafka, destination{partitions: 1})
 	tp := b.broker.(*topic)
 	var records []*kgo.Record
 	for n := range old + young {
@@ -64,13 +63,13 @@ func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 	t.Parallel()
 
 	const old, young = 5, 3
-	b, tp := forgotten(t, old, young)
+	b, tp := setupPurgedTopic(t, old, young)
 
 	r := b.start(t, effect, inbox.Config{})
 	r.awaitSettled(t, old+young)
 	r.finish(t)
 
-	require.Equal(t, old+young, b.count(t), "none twice")
+	require.Equal(t, old+young, b.count(t), "no message took effect twice")
 	stats := r.in.Stats()
 	require.EqualValues(t, []int64{old, young, 0}, []int64{stats.TooOld, stats.Duplicates, stats.Processed})
 	letters := b.letters(t)
@@ -80,26 +79,25 @@ func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 		require.Equal(t, tp.name, letter.Message.Origin.Topic)
 		require.False(t, letter.Message.Origin.Time.IsZero())
 	}
-	require.EqualValues(t, old+young, tp.committed(t)[0], "the partition goes on")
+	require.EqualValues(t, old+young, tp.committed(t)[0], "the partition continues")
 }
 
-// Case D14: a whole topic comes again after a purge, and a person who has set
-// the group back by mistake finds a thousand dead letters (wolverine#1725).
-// After a hundred intake is paused; the group is set right, and nothing else is
-// to be done.
+// Case D14: an operator reset a group by mistake after a purge, which produced
+// a thousand dead letters (wolverine#1725). Here intake pauses after a hundred,
+// so the operator only has to correct the offsets.
 func TestTooOld_WholeTopicAgain(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
 	const old, young = 300, 3
-	b, tp := forgotten(t, old, young)
+	b, tp := setupPurgedTopic(t, old, young)
 
 	r := b.start(t, effect, inbox.Config{})
 	await(t, "the pause", func() bool { return r.in.Stats().Paused })
 	r.finish(t)
 	require.Len(t, b.letters(t), 100)
-	require.Equal(t, old+young, b.count(t), "none twice")
-	require.EqualValues(t, 100, tp.committed(t)[0], "the rest stays where it is")
+	require.Equal(t, old+young, b.count(t), "no message took effect twice")
+	require.EqualValues(t, 100, tp.committed(t)[0], "the remaining records stay in the topic")
 	require.True(t, b.log.has("level=ERROR", "intake paused until restart"))
 }
 
@@ -108,7 +106,7 @@ func TestTooOld_Run(t *testing.T) {
 	t.Parallel()
 
 	const old, young = 150, 3
-	b, _ := forgotten(t, old, young)
+	b, _ := setupPurgedTopic(t, old, young)
 
 	r := b.start(t, effect, inbox.Config{TooOld: inbox.TooOldRun})
 	r.awaitSettled(t, old+young)

@@ -47,7 +47,7 @@ func (b *testBundle) endpoint(t *testing.T, in webhook.Storer, preset webhook.Pr
 	require.NoError(t, err)
 	server := httptest.NewServer(hook)
 	t.Cleanup(server.Close)
-	client := &http.Client{Timeout: patience, Transport: &http.Transport{}}
+	client := &http.Client{Timeout: waitTimeout, Transport: &http.Transport{}}
 	t.Cleanup(client.CloseIdleConnections)
 	return &endpoint{hook: hook, preset: preset, url: server.URL, client: client}
 }
@@ -69,7 +69,7 @@ func (e *endpoint) send(t *testing.T, body []byte, headers map[string]string) (*
 	return response, err
 }
 
-// status delivers a callback once, to one who answers.
+// status delivers a callback and returns the response status.
 func (e *endpoint) status(t *testing.T, body []byte, headers map[string]string) int {
 	t.Helper()
 	response, err := e.send(t, body, headers)
@@ -77,8 +77,8 @@ func (e *endpoint) status(t *testing.T, body []byte, headers map[string]string) 
 	return response.StatusCode
 }
 
-// works lets the inbox be worked until the test ends.
-func works(t *testing.T, in *inbox.Inbox) {
+// startWorker runs in.Work until the test ends.
+func startWorker(t *testing.T, in *inbox.Inbox) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	done := make(chan error, 1)
@@ -93,9 +93,10 @@ func stripeEvent(id string, pending int) []byte {
 	return fmt.Appendf(nil, `{"id":%q,"object":"event","type":"charge.succeeded","created":1700000000,"pending_webhooks":%d,"data":{"object":{"id":"ch_%s"}}}`, id, pending, id)
 }
 
-// Case H5: the handler took longer than the provider waits (Shopify 5 s, GitHub 10 s).
-// Every try was taken for a failure and sent again, and each was handled. Stored, it is
-// acknowledged at once, its copies too while the handler still runs, and takes effect once.
+// Case H5: the handler outlasted the provider's timeout (Shopify 5 s, GitHub 10
+// s). The provider retried, and every retry was handled. Here the callback is
+// stored and acknowledged immediately, as are copies while the handler runs. It
+// takes effect once.
 func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
@@ -107,7 +108,7 @@ func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 		return effect(ctx, tx, msg)
 	}
 	in := b.inbox(t, b.Pool, slow, inbox.Config{})
-	works(t, in)
+	startWorker(t, in)
 	e := b.endpoint(t, in, webhook.Stripe(stripeSecret), webhook.Config{})
 	body := stripeEvent("evt_1", 1)
 
@@ -126,8 +127,8 @@ func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 	require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 4}, e.hook.Stats())
 }
 
-// Case H5: the same where it is handled while the provider waits. It hangs up and comes
-// again; what it left goes on, and the next try waits for that and is told so.
+// Case H5: with synchronous handling, the provider disconnects and retries. The
+// first attempt continues. The retry waits for it and is acknowledged.
 func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
@@ -139,7 +140,7 @@ func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 		return effect(ctx, tx, msg)
 	}
 	in := b.inbox(t, b.Pool, slow, inbox.Config{})
-	e := b.endpoint(t, nil, webhook.Stripe(stripeSecret), webhook.Config{Accept: in.Process, Timeout: 2 * patience})
+	e := b.endpoint(t, nil, webhook.Stripe(stripeSecret), webhook.Config{Accept: in.Process, Timeout: 2 * waitTimeout})
 	e.client.Timeout = 200 * time.Millisecond
 	body := stripeEvent("evt_1", 1)
 
@@ -147,7 +148,7 @@ func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 		_, err := e.send(t, body, nil)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	}
-	e.client.Timeout = patience
+	e.client.Timeout = waitTimeout
 	answered := make(chan int, 1)
 	go func() { // it waits for the first
 		response, err := e.send(t, body, nil)
@@ -162,7 +163,7 @@ func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 	require.Equal(t, http.StatusOK, <-answered)
 	b.requireOneEffectEach(t, []string{"stripe:evt_1"})
 	require.EqualValues(t, 1, runs.Load())
-	await(t, "those that hung up to end", func() bool { s := e.hook.Stats(); return s.Processed == 1 && s.Duplicate >= 2 })
+	await(t, "the abandoned requests to finish", func() bool { s := e.hook.Stats(); return s.Processed == 1 && s.Duplicate >= 2 })
 }
 
 // A handler that fails while the provider waits: after its quick attempts the message is
@@ -170,27 +171,27 @@ func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 func TestWebhook_FailsWhileTheProviderWaits(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	in := b.inbox(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return errors.New("not yet")
 		}
 		return effect(ctx, tx, msg)
 	}, inbox.Config{Retry: inbox.Retry{Delay: time.Millisecond}})
-	e := b.endpoint(t, nil, webhook.Stripe(stripeSecret), webhook.Config{Accept: in.Process, Timeout: patience})
+	e := b.endpoint(t, nil, webhook.Stripe(stripeSecret), webhook.Config{Accept: in.Process, Timeout: waitTimeout})
 
 	require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_1", 1), nil))
 	require.Equal(t, webhook.Stats{Stored: 1}, e.hook.Stats())
-	mended.Store(true)
-	works(t, in)
+	fixed.Store(true)
+	startWorker(t, in)
 	b.awaitEffects(t, 1)
 	b.requireOneEffectEach(t, []string{"stripe:evt_1"})
 }
 
-// Case H7: the database was down, refused connections or answered nothing. What is not
-// stored is not acknowledged: 503, and when to come again; the provider keeps it, comes
-// again, and each takes effect once.
-func TestWebhook_DatabaseAway(t *testing.T) {
+// Case H7: the database refused connections or did not respond. A callback that
+// is not stored gets status 503 with Retry-After. The provider retries, and
+// each callback takes effect once.
+func TestWebhook_DatabaseUnavailable(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
 	pool, proxy := b.through(t)
@@ -208,7 +209,7 @@ func TestWebhook_DatabaseAway(t *testing.T) {
 			require.Equal(t, "30", response.Header.Get("Retry-After"))
 		}
 	}
-	proxy.Pause() // no answer, no end
+	proxy.Pause() // connections hang
 	refused(1, 3)
 	require.Equal(t, before.Late+2, e.hook.Stats().Late)
 	proxy.Refuse(true)
@@ -221,18 +222,19 @@ func TestWebhook_DatabaseAway(t *testing.T) {
 	proxy.Refuse(false)
 
 	var names []string
-	for i := range 8 { // the provider comes again
+	for i := range 8 { // the provider retries
 		await(t, "an answer", func() bool { return e.status(t, stripeEvent(fmt.Sprint("evt_", i), 1), nil) == http.StatusOK })
 		names = append(names, fmt.Sprint("stripe:evt_", i))
 	}
-	works(t, b.inbox(t, b.Pool, effect, inbox.Config{}))
+	startWorker(t, b.inbox(t, b.Pool, effect, inbox.Config{}))
 	b.awaitEffects(t, len(names))
 	b.requireOneEffectEach(t, names)
 	require.Empty(t, b.allLetters(t))
 }
 
-// Case H7: the connection broke in the middle, so that nobody knows whether it is stored.
-// Whatever was answered: acknowledged means stored, and the copy is recognised.
+// Case H7: the connection broke during the store, so the outcome was unknown.
+// Every acknowledged callback is stored, and retries are recognised as
+// duplicates.
 func TestWebhook_DatabaseCutWhileStoring(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -269,14 +271,14 @@ func TestWebhook_DatabaseCutWhileStoring(t *testing.T) {
 	for _, id := range acked {
 		require.Contains(t, stored, id, "acknowledged and not stored")
 	}
-	t.Logf("%d of %d were acknowledged under fire, %d stored", len(acked), len(all), len(stored)-1)
+	t.Logf("%d of %d were acknowledged during the cuts, %d stored", len(acked), len(all), len(stored)-1)
 
 	for _, id := range all {
 		await(t, "an answer", func() bool {
 			return e.status(t, stripeEvent(strings.TrimPrefix(id, "stripe:"), 1), nil) == http.StatusOK
 		})
 	}
-	works(t, b.inbox(t, b.Pool, effect, inbox.Config{}))
+	startWorker(t, b.inbox(t, b.Pool, effect, inbox.Config{}))
 	b.awaitEffects(t, len(all)+1)
 	b.requireOneEffectEach(t, append(all, "stripe:evt_first"))
 }
@@ -291,13 +293,13 @@ func (b *testBundle) storedIDs(t *testing.T) []string {
 	return ids
 }
 
-// Case H12: both secrets are valid while one is rotated, and what comes twice, once under
-// each, takes effect once.
+// Case H12: both secrets are valid during a rotation. A callback sent once with
+// each takes effect once.
 func TestWebhook_Rotation(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})
-	works(t, in)
+	startWorker(t, in)
 	const newer = "whsec_the_secret_that_comes_next"
 	e := b.endpoint(t, in, webhook.Stripe(newer, stripeSecret), webhook.Config{})
 
@@ -305,16 +307,16 @@ func TestWebhook_Rotation(t *testing.T) {
 		e.preset = webhook.Stripe(secret)
 		require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_1", 1), nil))
 	}
-	e.preset = webhook.Stripe("whsec_somebody_elses_secret")
+	e.preset = webhook.Stripe("whsec_unrelated_secret")
 	require.Equal(t, http.StatusUnauthorized, e.status(t, stripeEvent("evt_2", 1), nil))
 	b.awaitEffects(t, 1)
 	b.requireOneEffectEach(t, []string{"stripe:evt_1"})
 	require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 1, WrongSignature: 1}, e.hook.Stats())
 }
 
-// A dependency of the handler is away, and its gate closed. Callbacks are stored and
-// acknowledged all the same, and handled once it is back, at no cost to their attempts.
-// Whoever handles them while the provider waits asks it to come again.
+// While a gate is closed, callbacks are still stored and acknowledged. They are
+// handled after the outage without spending attempts. A synchronous endpoint
+// asks the provider to retry.
 func TestWebhook_StoresWhileAGateIsClosed(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
@@ -331,7 +333,7 @@ func TestWebhook_StoresWhileAGateIsClosed(t *testing.T) {
 			})
 		},
 	})
-	works(t, in)
+	startWorker(t, in)
 	e := b.endpoint(t, in, webhook.Stripe(stripeSecret), webhook.Config{})
 	waits := b.endpoint(t, nil, webhook.Stripe(stripeSecret), webhook.Config{Accept: in.Process})
 	require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_0", 1), nil))
@@ -347,24 +349,23 @@ func TestWebhook_StoresWhileAGateIsClosed(t *testing.T) {
 	require.Zero(t, b.count(t))
 	up.Store(true)
 	b.awaitEffects(t, len(names))
-	await(t, "the provider's next try to be taken", func() bool { return waits.status(t, stripeEvent("evt_b", 1), nil) == http.StatusOK })
+	await(t, "the provider's retry to be accepted", func() bool { return waits.status(t, stripeEvent("evt_b", 1), nil) == http.StatusOK })
 	b.requireOneEffectEach(t, append(names, "stripe:evt_b"))
 	require.Empty(t, b.allLetters(t))
 }
 
-// What the engine does with an id that it knows or cannot take is settled, and answered
-// 200: a provider that gets errors for it would send it for days and then give up the
-// endpoint.
-func TestWebhook_SettledInOtherWays(t *testing.T) {
+// Duplicates, mismatches and unusable ids get status 200. After an error, a
+// provider would retry for days and then disable the endpoint.
+func TestWebhook_AcknowledgesDuplicatesAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	b := setupDatabase(t)
 	preset := webhook.Stripe(stripeSecret)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})
-	works(t, in)
+	startWorker(t, in)
 	e := b.endpoint(t, in, preset, webhook.Config{})
 
 	require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_1", 2), nil))
-	require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_1", 1), nil), "another count of endpoints: a copy")
+	require.Equal(t, http.StatusOK, e.status(t, stripeEvent("evt_1", 1), nil), "a different pending_webhooks is still a duplicate")
 	require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 1}, e.hook.Stats())
 
 	other := bytes.Replace(stripeEvent("evt_1", 1), []byte("ch_evt_1"), []byte("ch_evt_9"), 1)
@@ -377,7 +378,7 @@ func TestWebhook_SettledInOtherWays(t *testing.T) {
 		}
 	}
 	stats := e.hook.Stats()
-	require.Equal(t, int64(5), stats.Dead, "each is buried once")
+	require.Equal(t, int64(5), stats.Dead, "each becomes one dead letter")
 	require.Equal(t, int64(6), stats.Duplicate)
 	b.awaitEffects(t, 1)
 	b.requireOneEffectEach(t, []string{"stripe:evt_1"})
@@ -412,14 +413,14 @@ func TestWebhook_RealPayloads(t *testing.T) {
 	})
 }
 
-// callback is what a provider sends, and what is to become of it.
+// callback is a provider's request, with the expected id and type.
 type callback struct {
 	id, kind string
 	body     []byte
 	headers  map[string]string
 }
 
-// kindsOf names every type, so that ping is no exception.
+// kindsOf names every type, so that ping events are stored too.
 func kindsOf(sent []callback) []string {
 	var kinds []string
 	for _, c := range sent {
@@ -438,7 +439,7 @@ func requireByteForByte(t *testing.T, preset webhook.Preset, sent []callback, cf
 		_, err := tx.Exec(ctx, `INSERT INTO bodies VALUES ($1, $2, $3)`, msg.ID, msg.Type, msg.Payload)
 		return err
 	}, inbox.Config{})
-	works(t, in)
+	startWorker(t, in)
 	e := b.endpoint(t, in, preset, cfg)
 
 	for i, c := range sent {
@@ -471,8 +472,8 @@ func requireByteForByte(t *testing.T, preset webhook.Preset, sent []callback, cf
 	require.Empty(t, b.allLetters(t))
 }
 
-// stripeFixtures are events about each of Stripe's resources, as the provider sends
-// them: the event's own fixture with the resource as its object, indented by two.
+// stripeFixtures returns one event per Stripe resource, formatted as Stripe
+// sends it. Each is the event fixture with the resource as its object.
 func stripeFixtures(t *testing.T) []callback {
 	t.Helper()
 	_, here, _, _ := runtime.Caller(0)

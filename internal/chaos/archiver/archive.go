@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// archive sees what is written: the points at the archive.
+// archive adds the crash points around writes to the archive.
 type archive struct {
 	outbox.DirectoryArchive
 	trap *trap
@@ -18,12 +18,12 @@ type archive struct {
 // Create implements [outbox.ArchiveStore].
 func (a *archive) Create(ctx context.Context, name string, data []byte, until time.Time) error {
 	isObject := strings.HasSuffix(name, ".gz")
-	if isObject && a.trap.springs(wire.MidWrite) {
-		undo, err := dieBehind(len(data) / 2)
+	if isObject && a.trap.triggers(wire.MidWrite) {
+		undo, err := dieAfterBytes(len(data) / 2)
 		if err != nil {
 			return err
 		}
-		defer undo() // somebody else has written it already
+		defer undo() // reached if another process already wrote the object
 	}
 	if err := a.DirectoryArchive.Create(ctx, name, data, until); err != nil {
 		return err

@@ -4,7 +4,7 @@ package main
 
 import "errors"
 
-// dieBehind is for Linux alone.
-func dieBehind(int) (undo func(), err error) {
-	return nil, errors.New("a process can be ended in the middle of a write on Linux only: choose other points")
+// dieAfterBytes is only supported on Linux.
+func dieAfterBytes(int) (undo func(), err error) {
+	return nil, errors.New("the point mid-write requires Linux: choose other points")
 }

@@ -1,6 +1,6 @@
-// Command archiver is the purge that chaos kills. It is an ordinary program around
-// outbox.Store.Purge, which it calls again and again; what makes it a victim is a
-// wrapped archive and a tracer of its statements.
+// Command archiver is the purge process that a chaos campaign kills. It calls
+// outbox.Store.Purge in a loop. A wrapped archive and a query tracer provide
+// the crash points.
 package main
 
 import (
@@ -20,8 +20,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// rest is the pause after a purge that found nothing.
-const rest = 20 * time.Millisecond
+// idleDelay is the pause after a purge that found nothing.
+const idleDelay = 20 * time.Millisecond
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -39,7 +39,7 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return fmt.Errorf("read the setup: %w", err)
 	}
 	trap := &trap{reports: json.NewEncoder(stdout)}
-	go obey(orders, trap)
+	go readOrders(orders, trap)
 
 	config, err := pgxpool.ParseConfig(os.Getenv(services.PostgresVariable))
 	if err != nil {
@@ -65,15 +65,15 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(rest):
+		case <-time.After(idleDelay):
 		}
 	}
 	return nil
 }
 
-// obey arms the trap as ordered. The end of the orders is the end of the
-// parent, and nobody should be left behind.
-func obey(orders *json.Decoder, trap *trap) {
+// readOrders arms the trap with each order. It exits the process when the input
+// ends, so that no child outlives its parent.
+func readOrders(orders *json.Decoder, trap *trap) {
 	for {
 		var o wire.Order
 		if orders.Decode(&o) != nil {

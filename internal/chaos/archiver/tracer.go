@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// tracer sees the statements of a purge: the points at the database.
+// tracer provides the crash points around SQL statements.
 type tracer struct{ trap *trap }
 
 type tracedKey struct{}

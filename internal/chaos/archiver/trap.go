@@ -23,9 +23,8 @@ func (t *trap) arm(o wire.Order) {
 	t.order = o
 }
 
-// springs reports whether the trap is armed for a point that a batch reaches, and
-// calls it off then.
-func (t *trap) springs(point wire.Point) bool {
+// triggers reports whether the trap fires at this point, and disarms it if so.
+func (t *trap) triggers(point wire.Point) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.order.Point != point {
@@ -39,10 +38,10 @@ func (t *trap) springs(point wire.Point) bool {
 	return true
 }
 
-// pass is called when a batch reaches a point. It does not return from a trap that
-// springs: the whole process stops, until it is killed.
+// pass is called when a batch reaches a point. If the trap triggers, the whole
+// process stops until it is killed.
 func (t *trap) pass(point wire.Point) {
-	if !t.springs(point) {
+	if !t.triggers(point) {
 		return
 	}
 	_ = t.reports.Encode(wire.Report{Kind: wire.Reached})

@@ -17,7 +17,7 @@ type client struct {
 	trap           *trap
 }
 
-// newClient has a breaker that opens now and then, shortly.
+// newClient returns a client whose breaker opens only briefly.
 func newClient(url string, trap *trap) *client {
 	sender := httpbreaker.New(httpbreaker.Config{
 		Breaker: breaker.Config{OpenFor: 50 * time.Millisecond, OpenMax: 200 * time.Millisecond},
@@ -46,7 +46,7 @@ func (c *client) create(kind string, invoice provider.Invoice) calls.Func {
 	}
 }
 
-// options are those of the call of a type of message.
+// options returns the call options for a message type.
 func (c *client) options(kind string, invoice provider.Invoice) calls.Options {
 	o := calls.Options{Timeout: wire.CallTimeout}
 	if invoice.OnRepeat == provider.ForgetKey {

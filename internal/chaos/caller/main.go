@@ -1,6 +1,6 @@
-// Command caller is the client of a provider that chaos kills. It is an ordinary
-// program around inbox.Work and the ledger of calls; what makes it a victim is what
-// the ledger traces, and an answer of the provider that it was heard.
+// Command caller is the provider client that a chaos campaign kills. It runs
+// inbox.Work with the ledger of calls. The ledger's trace hook and the
+// provider's 102 response provide the crash points.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// connections of a caller: few, because there are many.
+// connections is low because many child processes share the server.
 const connections = 8
 
 func main() {
@@ -43,7 +43,7 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return fmt.Errorf("read the setup: %w", err)
 	}
 	trap := &trap{reports: json.NewEncoder(stdout)}
-	go obey(orders, trap)
+	go readOrders(orders, trap)
 
 	pool, err := connect(setup)
 	if err != nil {
@@ -59,8 +59,8 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		Schema:         setup.Schema,
 		Prepare:        consumer.prepare,
 		Workers:        setup.Workers,
-		HandlerTimeout: 3 * time.Second, // a process that is stopped holds its claims for so long,
-		WatchdogGrace:  time.Second,     // and so long
+		HandlerTimeout: 3 * time.Second, // a stopped process holds its claims for this time
+		WatchdogGrace:  time.Second,     // plus this time
 		DrainTimeout:   10 * time.Second,
 		QuickAttempts:  2,
 		QuickDelay:     5 * time.Millisecond,
@@ -76,7 +76,7 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	return in.Work(ctx)
 }
 
-// consumer makes an invoice for each message, and notes which.
+// consumer creates an invoice for each message, and records the receipt.
 type consumer struct {
 	ledger *calls.Ledger
 	client *client
@@ -99,8 +99,8 @@ func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
 	return nil
 }
 
-// handle leaves one row. No unique key knows the message, so that a second one is
-// not hidden.
+// handle inserts one row. The table has no unique key on the message, so
+// duplicates stay visible.
 func (c *consumer) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	result, err := c.ledger.Result(ctx, tx, msg, wire.CallStep)
 	if err != nil {
@@ -114,9 +114,9 @@ func (c *consumer) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 	return err
 }
 
-// obey arms the trap as ordered. The end of the orders is the end of the
-// parent, and nobody should be left behind.
-func obey(orders *json.Decoder, trap *trap) {
+// readOrders arms the trap with each order. It exits the process when the input
+// ends, so that no child outlives its parent.
+func readOrders(orders *json.Decoder, trap *trap) {
 	for {
 		var o wire.Order
 		if orders.Decode(&o) != nil {

@@ -13,13 +13,14 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// trap holds a call at the point it is armed for, and reports it; those behind it are
-// held there too, until the process is killed. Or it stops the whole process there.
+// trap blocks a call at the armed point and reports it. Later calls block there
+// too, until the process is killed. For [wire.Stopped] it stops the whole
+// process instead.
 type trap struct {
-	mu      sync.Mutex // guards the fields below; reports are written under it, in the order of what happened
+	mu      sync.Mutex // guards the fields below, and keeps reports in order
 	reports *json.Encoder
 	order   wire.Order
-	closed  wire.Point // nothing gets past this one any more
+	closed  wire.Point // all later calls block at this point
 }
 
 func (t *trap) arm(o wire.Order) {
@@ -28,18 +29,18 @@ func (t *trap) arm(o wire.Order) {
 	t.order = o
 }
 
-// report tells the parent what happens to a message. A parent that does not listen
-// any more is gone, and so will we be.
+// report notifies the parent. A write error means that the parent has exited,
+// and readOrders then ends this process.
 func (t *trap) report(kind wire.Kind, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_ = t.reports.Encode(wire.Report{Kind: kind, Copy: n})
 }
 
-// pass is called when a call reaches a point. It returns from a trap that springs only
-// if that stops the process: when it goes on.
+// pass is called at each crash point. A triggered trap blocks forever, except
+// for [wire.Stopped], where pass returns when the process resumes.
 func (t *trap) pass(point wire.Point) {
-	switch held, stopped := t.springs(point); {
+	switch held, stopped := t.triggers(point); {
 	case stopped:
 		stopHere()
 	case held:
@@ -47,15 +48,15 @@ func (t *trap) pass(point wire.Point) {
 	}
 }
 
-// stopHere stops the process, this thread first: else it could be on its way again
-// before the others stand still.
+// stopHere stops the process, beginning with this thread. Otherwise this thread
+// could continue before the signal takes effect.
 func stopHere() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	_, _, _ = syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(os.Getpid()), uintptr(syscall.Gettid()), uintptr(syscall.SIGSTOP))
 }
 
-func (t *trap) springs(point wire.Point) (held, stopped bool) {
+func (t *trap) triggers(point wire.Point) (held, stopped bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	stopped = t.order.Point == wire.Stopped
@@ -80,7 +81,7 @@ func (t *trap) springs(point wire.Point) (held, stopped bool) {
 	return true, stopped
 }
 
-// trace is what the ledger tells.
+// trace maps the ledger's trace points to crash points.
 func (t *trap) trace(_ context.Context, p calls.Point, _ calls.Call) {
 	switch p {
 	case calls.BeforeIntent:

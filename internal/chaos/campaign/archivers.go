@@ -18,20 +18,20 @@ import (
 var (
 	//go:embed queries/archive_wave.sql
 	archiveWaveSQL string
-	//go:embed queries/archive_stock.sql
-	archiveStockSQL string
+	//go:embed queries/archive_backlog.sql
+	archiveBacklogSQL string
 )
 
 const (
-	archiveWave = 3000 // events of a wave
-	inPayload   = 4    // hashes
+	archiveWave   = 3000 // events of a wave
+	payloadHashes = 4
 
-	// tornObjects is how many objects get a byte flipped at the end.
-	tornObjects = 5
+	// corruptedObjects is how many objects get a byte flipped at the end.
+	corruptedObjects = 5
 )
 
-// archivers is the processes of one point that archive and purge. All of it but the
-// sending end of events belongs to the goroutine that runs it.
+// archivers runs the purge processes for one point. One goroutine owns it;
+// others only send to events.
 type archivers struct {
 	spec
 	config Config
@@ -41,19 +41,19 @@ type archivers struct {
 	store  store
 	log    func(format string, args ...any)
 
-	sent        int // events, numbered from 1 on
-	books       archiveBooks
-	crew        []*process // that live
-	events      chan event
-	hands       map[*process]string // the objects of those that are about to die
-	killed      int                 // that count
-	missed      int                 // were too late
-	redelivered int                 // batches that others went on with
-	stock       string              // at the last look
-	moved       time.Time           // when something happened last
+	sent         int // events, numbered from 1
+	audit        archiveAudit
+	children     []*process // running processes
+	events       chan event
+	heldObjects  map[*process]string // object in progress, for each process about to be killed
+	killed       int                 // kills at the point
+	missed       int                 // kills after the batch had finished
+	redelivered  int                 // batches that another process finished
+	backlog      string              // at the last poll
+	lastProgress time.Time
 }
 
-// archivers runs the group of one point of a purge from its empty schema to the count.
+// archivers sets up, runs and checks the group for one archive point.
 func (c *campaign) archivers(ctx context.Context, s spec) (result Result) {
 	result.spec = s
 	name := fmt.Sprintf("chaos_%s_%s_%s", c.id, s.broker, strings.ReplaceAll(string(s.point), "-", "_"))
@@ -69,12 +69,12 @@ func (c *campaign) archivers(ctx context.Context, s spec) (result Result) {
 		spec: s, config: c.config, name: name, binary: c.binaries[archiverProgram],
 		dir: filepath.Join(c.dir, name), store: store{c.pool, name},
 		log:    func(format string, args ...any) { c.log(s, format, args...) },
-		events: make(chan event, 1024), hands: map[*process]string{},
+		events: make(chan event, 1024), heldObjects: map[*process]string{},
 	}
-	g.books = archiveBooks{store: g.store, dir: g.dir}
+	g.audit = archiveAudit{store: g.store, dir: g.dir}
 	err := createStore(ctx, c.pool, name)
 	if err == nil {
-		err = g.books.open()
+		err = g.audit.open()
 	}
 	if err != nil {
 		fail(err)
@@ -82,8 +82,8 @@ func (c *campaign) archivers(ctx context.Context, s spec) (result Result) {
 	}
 	fail(g.run(ctx))
 	cleanup(func(ctx context.Context) (err error) {
-		result.Tally, err = g.books.count(ctx, g.sent)
-		return errors.Join(err, g.books.tear(tornObjects))
+		result.Tally, err = g.audit.count(ctx, g.sent)
+		return errors.Join(err, g.audit.corrupt(corruptedObjects))
 	})
 	result.Kills, result.Redelivered = g.killed, g.redelivered
 	for _, note := range result.Notes {
@@ -95,11 +95,11 @@ func (c *campaign) archivers(ctx context.Context, s spec) (result Result) {
 	return result
 }
 
-// run goes through all rounds and lets the last archivers end as they should.
+// run executes all rounds, then shuts down the remaining processes.
 func (g *archivers) run(ctx context.Context) error {
-	defer g.abandon()
-	for range 2 { // they are at each other's batches
-		if err := g.recruit(); err != nil {
+	defer g.killAll()
+	for range 2 { // two processes compete for the same batches
+		if err := g.spawn(); err != nil {
 			return err
 		}
 	}
@@ -108,29 +108,29 @@ func (g *archivers) run(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, p := range g.crew {
+	for _, p := range g.children {
 		p.retired = true
 		p.terminate()
 	}
-	return g.await(ctx, "end the last archivers", func() (bool, error) { return len(g.crew) == 0, nil })
+	return g.await(ctx, "shut down the remaining archivers", func() (bool, error) { return len(g.children) == 0, nil })
 }
 
-// round kills one archiver at the point, and ends when all is archived.
+// round kills one archiver at the point, and ends when all events are archived.
 func (g *archivers) round(ctx context.Context) error {
 	before, began := g.killed, time.Now()
 	for wave := 0; g.killed == before; wave++ {
 		if wave == maxWaves {
-			return fmt.Errorf("reach the point: no batch did in %d waves, and %d were killed too late", maxWaves, g.missed)
+			return fmt.Errorf("crash point not reached in %d waves; %d kills came too late", maxWaves, g.missed)
 		}
 		g.arm(wire.Order{Point: g.point, Skip: g.skip()})
 		if err := g.publish(ctx); err != nil {
 			return err
 		}
-		if err := g.await(ctx, "archive what is old", func() (bool, error) { return g.settled(ctx) }); err != nil {
+		if err := g.await(ctx, "archive old events", func() (bool, error) { return g.settled(ctx) }); err != nil {
 			return err
 		}
 	}
-	g.redelivered += g.killed - before // none is open, so others have finished them
+	g.redelivered += g.killed - before // no batch is open, so other processes finished them
 	g.log("kill %3d/%-3d redelivered %3d  too late %d  all archived after %4.1fs", g.killed, g.kills, g.redelivered, g.missed, time.Since(began).Seconds())
 	return nil
 }
@@ -138,13 +138,13 @@ func (g *archivers) round(ctx context.Context) error {
 // skip is how many batches, or deletions, pass before one is held.
 func (g *archivers) skip() int {
 	if g.point == wire.MidDelete {
-		return rand.IntN(archiveWave * 8 / 10 / 1000) // the first ones of a batch
+		return rand.IntN(archiveWave * 8 / 10 / 1000) // one of the first deletions of a batch
 	}
 	return 0
 }
 
 func (g *archivers) arm(o wire.Order) {
-	for _, p := range g.crew {
+	for _, p := range g.children {
 		p.order(o)
 	}
 }
@@ -153,7 +153,7 @@ func (g *archivers) arm(o wire.Order) {
 func (g *archivers) publish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, publishTime)
 	defer cancel()
-	_, err := g.store.pool.Exec(ctx, schema.Qualify(archiveWaveSQL, g.name), g.sent+1, g.sent+archiveWave, inPayload)
+	_, err := g.store.pool.Exec(ctx, schema.Qualify(archiveWaveSQL, g.name), g.sent+1, g.sent+archiveWave, payloadHashes)
 	if err != nil {
 		return fmt.Errorf("write old events into schema %q: %w", g.name, err)
 	}
@@ -161,20 +161,20 @@ func (g *archivers) publish(ctx context.Context) error {
 	return nil
 }
 
-// settled reports that nothing is to be archived any more, and nobody is about to die.
+// settled reports whether all events are archived and no kill is pending.
 func (g *archivers) settled(ctx context.Context) (bool, error) {
-	left, object, err := g.look(ctx)
-	if stock := fmt.Sprintf("%d events are not archived, object %q is under way", left, object); stock != g.stock {
-		g.stock, g.moved = stock, time.Now()
+	left, object, err := g.poll(ctx)
+	if backlog := fmt.Sprintf("%d events are not archived, object %q is in progress", left, object); backlog != g.backlog {
+		g.backlog, g.lastProgress = backlog, time.Now()
 	}
-	dying := slices.ContainsFunc(g.crew, func(p *process) bool { return p.doomed })
+	dying := slices.ContainsFunc(g.children, func(p *process) bool { return p.killPending })
 	return left == 0 && object == "" && !dying, err
 }
 
-func (g *archivers) look(ctx context.Context) (left int, object string, err error) {
-	err = g.store.pool.QueryRow(ctx, schema.Qualify(archiveStockSQL, g.name)).Scan(&left, &object)
+func (g *archivers) poll(ctx context.Context) (left int, object string, err error) {
+	err = g.store.pool.QueryRow(ctx, schema.Qualify(archiveBacklogSQL, g.name)).Scan(&left, &object)
 	if err != nil {
-		return 0, "", fmt.Errorf("look what is archived of schema %q: %w", g.name, err)
+		return 0, "", fmt.Errorf("read the archive backlog of schema %q: %w", g.name, err)
 	}
 	return left, object, nil
 }

@@ -20,19 +20,19 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// archiveBooks knows where each event is: it reads the archive as anybody would, and the
-// table.
-type archiveBooks struct {
+// archiveAudit locates each event by reading the table and, through the public
+// API, the archive.
+type archiveAudit struct {
 	store store
 	dir   string
 
 	read map[string]bool     // objects
 	at   map[string][]string // objects by event
-	lost map[int]bool        // events that were nowhere at some moment, or are not as they were written
+	lost map[int]bool        // events that were missing at some time, or were altered
 	bad  Tally
 }
 
-func (b *archiveBooks) open() error {
+func (b *archiveAudit) open() error {
 	b.read, b.at, b.lost = map[string]bool{}, map[string][]string{}, map[int]bool{}
 	if err := os.Mkdir(b.dir, 0o700); err != nil {
 		return fmt.Errorf("make the archive: %w", err)
@@ -40,16 +40,17 @@ func (b *archiveBooks) open() error {
 	return nil
 }
 
-// eventID is the id of the n-th event, and staysInTable whether it is still to be
-// published: see queries/archive_wave.sql.
+// eventID returns the id of the n-th event. It and staysInTable must agree with
+// queries/archive_wave.sql.
 func eventID(n int) string {
 	return uuid.UUID(md5.Sum(fmt.Appendf(nil, "event %d", n))).String() //nolint:gosec // as above
 }
 
 func staysInTable(n int) bool { return n%10 == 0 || n%10 == 5 }
 
-// wellFilled reports whether an event has the payload that it was written with.
-func wellFilled(n int, payload []byte) bool {
+// hasOriginalPayload reports whether an event has the payload that it was
+// written with.
+func hasOriginalPayload(n int, payload []byte) bool {
 	for i := 1; len(payload) > 0; i++ {
 		hash := md5.Sum([]byte(strconv.Itoa(n) + "." + strconv.Itoa(i))) //nolint:gosec // as above
 		if !bytes.HasPrefix(payload, hash[:]) {
@@ -60,14 +61,14 @@ func wellFilled(n int, payload []byte) bool {
 	return true
 }
 
-// everythingIsSomewhere requires, while others archive, that no event is missing: the
-// table is read first, and what leaves it is in the archive before.
-func (b *archiveBooks) everythingIsSomewhere(ctx context.Context, sent int) error {
+// checkNoneMissing records missing events while archivers run. It reads the
+// table first, because an event is archived before it is deleted.
+func (b *archiveAudit) checkNoneMissing(ctx context.Context, sent int) error {
 	inTable, err := b.table(ctx)
 	if err != nil {
 		return err
 	}
-	if err := b.harvest(sent); err != nil {
+	if err := b.readBack(sent); err != nil {
 		return err
 	}
 	for n := 1; n <= sent; n++ {
@@ -78,12 +79,12 @@ func (b *archiveBooks) everythingIsSomewhere(ctx context.Context, sent int) erro
 	return nil
 }
 
-// count wants each event that is done with in one object, as it was written, and
-// all others in the table.
-func (b *archiveBooks) count(ctx context.Context, sent int) (Tally, error) {
+// count checks that each finished event is unchanged in exactly one object, and
+// that all others are in the table.
+func (b *archiveAudit) count(ctx context.Context, sent int) (Tally, error) {
 	inTable, err := b.table(ctx)
 	if err == nil {
-		err = b.harvest(sent)
+		err = b.readBack(sent)
 	}
 	if err != nil {
 		return b.bad, err
@@ -104,15 +105,15 @@ func (b *archiveBooks) count(ctx context.Context, sent int) (Tally, error) {
 	return *t, nil
 }
 
-func (b *archiveBooks) lose(n int, why string) {
+func (b *archiveAudit) lose(n int, why string) {
 	if !b.lost[n] {
 		b.lost[n] = true
 		b.bad.note("lost: event %d: %s", n, why)
 	}
 }
 
-// table is the ids of all events that are in the table.
-func (b *archiveBooks) table(ctx context.Context) (map[string]bool, error) {
+// table returns the ids of all events that are in the table.
+func (b *archiveAudit) table(ctx context.Context) (map[string]bool, error) {
 	rows, err := b.store.pool.Query(ctx, schema.Qualify(`SELECT o.id::text FROM semel.outbox AS o`, b.store.name))
 	ids, id := map[string]bool{}, ""
 	if err == nil {
@@ -127,8 +128,8 @@ func (b *archiveBooks) table(ctx context.Context) (map[string]bool, error) {
 	return ids, nil
 }
 
-// harvest reads the objects that are new. One without a manifest is not finished.
-func (b *archiveBooks) harvest(sent int) error {
+// readBack reads new objects. An object without a manifest is unfinished.
+func (b *archiveAudit) readBack(sent int) error {
 	numbers := map[string]int{}
 	for n := 1; n <= sent; n++ {
 		numbers[eventID(n)] = n
@@ -148,12 +149,12 @@ func (b *archiveBooks) harvest(sent int) error {
 		last := int64(0)
 		for _, r := range a.Records() {
 			b.at[r.ID] = append(b.at[r.ID], name)
-			if n := numbers[r.ID]; !wellFilled(n, r.Payload) || len(r.Payload) == 0 {
-				b.lose(n, fmt.Sprintf("it is not in object %s as it was written", name))
+			if n := numbers[r.ID]; !hasOriginalPayload(n, r.Payload) || len(r.Payload) == 0 {
+				b.lose(n, fmt.Sprintf("its payload differs in object %s", name))
 			}
 			if r.Seq <= last {
 				b.bad.Reordered++
-				b.bad.note("reordered: seq %d is behind %d in object %s", r.Seq, last, name)
+				b.bad.note("reordered: seq %d follows %d in object %s", r.Seq, last, name)
 			}
 			last = r.Seq
 		}
@@ -161,11 +162,12 @@ func (b *archiveBooks) harvest(sent int) error {
 	})
 }
 
-// tear flips one byte of some objects, which must not be read then.
-func (b *archiveBooks) tear(objects int) error {
-	torn := 0
+// corrupt flips one bit in each of several objects, and checks that reading
+// them fails.
+func (b *archiveAudit) corrupt(objects int) error {
+	corrupted := 0
 	err := b.each(".gz", func(name string) error {
-		if torn++; torn > objects {
+		if corrupted++; corrupted > objects {
 			return nil
 		}
 		path := filepath.Join(b.dir, name)
@@ -179,21 +181,21 @@ func (b *archiveBooks) tear(objects int) error {
 		}
 		var damage *outbox.ArchiveError
 		if _, err := outbox.ReadArchived(context.Background(), outbox.DirectoryArchive(b.dir), name); !errors.As(err, &damage) || damage.Line == 0 {
-			return fmt.Errorf("object %s has a byte flipped, and reading it says: %w", name, err)
+			return fmt.Errorf("read corrupted object %s: want an ArchiveError with a line, got: %w", name, err)
 		}
 		return nil
 	})
-	if err == nil && torn == 0 {
-		err = errors.New("there is no object in which to flip a byte")
+	if err == nil && corrupted == 0 {
+		err = errors.New("no object to corrupt")
 	}
 	return err
 }
 
-// each calls do with the names of all files in the archive that end so.
-func (b *archiveBooks) each(suffix string, do func(name string) error) error {
+// each calls do for every archive file with the suffix.
+func (b *archiveAudit) each(suffix string, do func(name string) error) error {
 	return filepath.WalkDir(b.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, suffix) {
-			if errors.Is(err, fs.ErrNotExist) { // it was there a moment ago
+			if errors.Is(err, fs.ErrNotExist) { // removed during the walk
 				return nil
 			}
 			return err

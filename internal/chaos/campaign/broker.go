@@ -9,19 +9,19 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// broker is where the messages of one group wait.
+// broker is the topic or queue of one group.
 type broker interface {
 	handler.Publisher
 
-	// attach prepares a child that was not started yet to consume. detach is
-	// called when it has ended.
+	// attach connects a child to the broker before it starts. Call detach after
+	// the child exits.
 	attach(cmd *exec.Cmd) (detach func(), err error)
 
 	// close deletes the topic or queue.
 	close(ctx context.Context) error
 }
 
-// open makes a topic or queue of its own for a group.
+// open creates the topic or queue for a group.
 func open(ctx context.Context, s spec, topic string) (broker, error) {
 	var b broker
 	var err error
@@ -31,7 +31,7 @@ func open(ctx context.Context, s spec, topic string) (broker, error) {
 	case wire.Kafka:
 		b, err = openKafka(ctx, topic)
 	case wire.RabbitMQ:
-		b, err = openRabbitMQ(ctx, topic, s.crew.single)
+		b, err = openRabbitMQ(ctx, topic, s.topology.single)
 	default:
 		err = fmt.Errorf("unknown broker %q", s.broker)
 	}
@@ -41,5 +41,6 @@ func open(ctx context.Context, s spec, topic string) (broker, error) {
 	return b, nil
 }
 
-// itself is attach for a broker that a child reaches by itself.
-func itself() (detach func(), err error) { return func() {}, nil }
+// attachDirect implements attach for a broker that children connect to
+// directly.
+func attachDirect() (detach func(), err error) { return func() {}, nil }

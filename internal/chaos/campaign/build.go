@@ -20,7 +20,7 @@ const (
 	callerProgram   = "github.com/semel-go/semel/internal/chaos/caller"
 	archiverProgram = "github.com/semel-go/semel/internal/chaos/archiver"
 
-	// providerProgram is what the callers call. Bugs are never planted in it.
+	// providerProgram serves the callers. Bugs are never planted in it.
 	providerProgram = "github.com/semel-go/semel/internal/provider/simulator"
 )
 
@@ -35,8 +35,8 @@ func programOf(b wire.Broker) string {
 	return consumerProgram
 }
 
-// buildAll builds what a campaign needs. A plant that changes none of it, or that
-// nobody knows, is an error.
+// buildAll builds the campaign's programs. It fails if the plant is unknown or
+// does not change them.
 func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]string, err error) {
 	binaries = map[string]string{}
 	for _, b := range c.Brokers {
@@ -54,9 +54,9 @@ func (c Config) buildAll(ctx context.Context, dir string) (binaries map[string]s
 	return binaries, err
 }
 
-// leaveOut leaves out brokers whose program a plant does not change, unless it
-// changes none.
-func (c Config) leaveOut(ctx context.Context) ([]wire.Broker, error) {
+// affectedBrokers returns the brokers whose program the plant changes. If there
+// are none, it returns all brokers.
+func (c Config) affectedBrokers(ctx context.Context) ([]wire.Broker, error) {
 	if c.Plant == "" {
 		return c.Brokers, nil
 	}
@@ -79,7 +79,7 @@ func (c Config) leaveOut(ctx context.Context) ([]wire.Broker, error) {
 	return left, nil
 }
 
-// build builds the children's program into dir, with a planted bug or without.
+// build builds the children's program into dir, with an optional plant.
 func build(ctx context.Context, dir, program, plant string) (binary string, err error) {
 	if plant != "" {
 		changes, err := planted(ctx, program, plant)
@@ -111,7 +111,7 @@ func planted(ctx context.Context, program, plant string) (bool, error) {
 	return slices.ContainsFunc(edits, func(e overlay.Edit) bool { return slices.Contains(files, path.Join(overlay.Module, e.File)) }), err
 }
 
-// PlantsRelay reports whether a plant is one of relays.
+// PlantsRelay reports whether a plant changes the relay program.
 func PlantsRelay(ctx context.Context, plant string) (bool, error) {
 	return planted(ctx, relayProgram, plant)
 }

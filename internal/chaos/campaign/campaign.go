@@ -19,11 +19,11 @@ import (
 
 const cleanupTime = 30 * time.Second
 
-// Run runs all groups of a campaign. An error means that there was none; what
-// went wrong in a group is part of the summary.
+// Run runs all groups of a campaign. It returns an error if the campaign could
+// not start or was cancelled. Failures of groups are in the summary.
 func Run(ctx context.Context, config Config) (Summary, error) {
 	config = config.withDefaults()
-	if err := named(config.Brokers); err != nil {
+	if err := checkEnvironment(config.Brokers); err != nil {
 		return Summary{}, err
 	}
 	dir, err := os.MkdirTemp("", "semel-chaos-")
@@ -31,7 +31,7 @@ func Run(ctx context.Context, config Config) (Summary, error) {
 		return Summary{}, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	if config.Brokers, err = config.leaveOut(ctx); err != nil {
+	if config.Brokers, err = config.affectedBrokers(ctx); err != nil {
 		return Summary{}, err
 	}
 	binaries, err := config.buildAll(ctx, dir)
@@ -48,7 +48,7 @@ func Run(ctx context.Context, config Config) (Summary, error) {
 	}
 	pool, err := pgxpool.New(ctx, os.Getenv(services.PostgresVariable))
 	if err != nil {
-		return Summary{}, fmt.Errorf("connect to what %s names: %w", services.PostgresVariable, err)
+		return Summary{}, fmt.Errorf("connect to the database that %s names: %w", services.PostgresVariable, err)
 	}
 	defer pool.Close()
 
@@ -75,8 +75,8 @@ func Run(ctx context.Context, config Config) (Summary, error) {
 	return Summary{results}, ctx.Err()
 }
 
-// named says which services are missing in the environment, all at once.
-func named(brokers []wire.Broker) error {
+// checkEnvironment returns an error for all missing service variables.
+func checkEnvironment(brokers []wire.Broker) error {
 	variables := map[wire.Broker]string{wire.Kafka: services.KafkaVariable, wire.RabbitMQ: services.RabbitMQVariable}
 	var errs []error
 	for _, variable := range []string{services.PostgresVariable, variables[wire.Kafka], variables[wire.RabbitMQ]} {
@@ -96,12 +96,12 @@ type campaign struct {
 	binaries map[string]string // of the children's programs
 	old      map[string]string // the same at config.Old
 	pool     *pgxpool.Pool
-	id       string // in all names, so that campaigns do not meet
+	id       string // part of all names, to isolate concurrent campaigns
 
 	mu sync.Mutex // guards config.Progress
 }
 
-// group runs one group from its empty schema to the count.
+// group sets up, runs and checks one group of consumers.
 func (c *campaign) group(ctx context.Context, s spec) (result Result) {
 	result.spec = s
 	name := fmt.Sprintf("chaos_%s_%s_%s", c.id, s.broker, strings.ReplaceAll(string(s.point), "-", "_"))
@@ -127,17 +127,17 @@ func (c *campaign) group(ctx context.Context, s spec) (result Result) {
 	g := &group{
 		spec: s, config: c.config, name: name, binary: c.binaries[consumerProgram], queue: queue,
 		log:  func(format string, args ...any) { c.log(s, format, args...) },
-		load: newLoad(name, s.ofInbox()), books: newBooks(), store: store{c.pool, name}, events: make(chan event, 1024),
+		load: newLoad(name, s.ofInbox()), tracker: newTracker(), store: store{c.pool, name}, events: make(chan event, 1024),
 	}
 	g.versions.old = c.old[consumerProgram]
-	fail(g.runWithPerson(ctx))
+	fail(g.runWithOperator(ctx))
 	result.Work = g.versions.work
 	cleanup(func(ctx context.Context) error {
 		f, err := read(ctx, c.pool, name)
 		result.Tally = count(g.load.all, f, s)
 		return err
 	})
-	result.Kills, result.Redelivered = g.killed, g.books.redelivered
+	result.Kills, result.Redelivered = g.killed, g.tracker.redelivered
 	for _, note := range result.Notes {
 		c.log(s, "%s", note)
 	}

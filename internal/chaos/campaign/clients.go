@@ -27,11 +27,11 @@ var receiptsTableSQL string
 const (
 	clientCount = 2
 	callWave    = 16 // messages of a wave
-	callers     = 6  // calls that a client makes at once, and messages that it takes from the inbox
+	callers     = 6  // concurrent calls and prefetched messages per client
 )
 
-// mishaps is what goes wrong at the provider: each once, then by chance.
-func mishaps(seed uint64) []string {
+// faultFlags returns provider flags that inject each fault once, then randomly.
+func faultFlags(seed uint64) []string {
 	var script []string
 	for _, fault := range provider.AllFaults() {
 		script = append(script, string(fault))
@@ -45,8 +45,8 @@ func mishaps(seed uint64) []string {
 	}
 }
 
-// clients is the processes of one point that call a provider, which is a process
-// too. All of it but the sending end of events belongs to the goroutine that runs it.
+// clients runs the provider and its client processes for one point. One
+// goroutine owns it; others only send to events.
 type clients struct {
 	spec
 	config   Config
@@ -56,28 +56,28 @@ type clients struct {
 	provider *provider.Keeper
 	ledger   string // of the provider
 	store    store
-	inbox    *inbox.Inbox // to store messages with
+	inbox    *inbox.Inbox // only stores messages
 	log      func(format string, args ...any)
 
-	sent        []*handler.Message
-	crew        []*client // that live
-	events      chan event
-	asleep      *client      // stopped, until it is woken
-	wakeAt      time.Time    // zero: when all others are through
-	again       map[int]bool // were in hand of one that was killed
-	killed      int          // that count, stopped ones too
-	redelivered int
-	stock       stock     // at the last look
-	moved       time.Time // when something happened last
+	sent         []*handler.Message
+	children     []*client // running processes
+	events       chan event
+	stopped      *client      // waits for SIGCONT
+	wakeAt       time.Time    // zero: when all other clients have finished
+	again        map[int]bool // messages that a killed client had in progress
+	killed       int          // kills and stops at the point
+	redelivered  int
+	backlog      backlog // at the last poll
+	lastProgress time.Time
 }
 
 // client is one process.
 type client struct {
 	*process
-	hand map[int]bool // messages that it has in hand
+	active map[int]bool // messages in progress
 }
 
-// clients runs the group of one point of a call from its empty schema to the count.
+// clients sets up, runs and checks the group for one call point.
 func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 	result.spec = s
 	name := fmt.Sprintf("chaos_%s_%s_%s", c.id, s.broker, strings.ReplaceAll(string(s.point), "-", "_"))
@@ -97,8 +97,8 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 		fail(err)
 		return result
 	}
-	nobody := func(context.Context, pgx.Tx, *handler.Message) error { return nil }
-	in, err := inbox.New(c.pool, name, nobody, inbox.Config{Schema: name})
+	noop := func(context.Context, pgx.Tx, *handler.Message) error { return nil }
+	in, err := inbox.New(c.pool, name, noop, inbox.Config{Schema: name})
 	if err != nil {
 		fail(err)
 		return result
@@ -111,7 +111,7 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 	}
 	seed := rand.Uint64()
 	g.provider, err = provider.Keep(func(addr string) *exec.Cmd {
-		args := append([]string{"-addr", addr, "-ledger", g.ledger, "-attended"}, mishaps(seed)...)
+		args := append([]string{"-addr", addr, "-ledger", g.ledger, "-attended"}, faultFlags(seed)...)
 		return exec.Command(c.binaries[providerProgram], args...) //nolint:gosec // we have built it
 	})
 	if err != nil {
@@ -121,7 +121,7 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 	g.versions.old = c.old[callerProgram]
 	fail(g.run(ctx))
 	result.Work = g.versions.work
-	g.provider.Close() // what is late is done now
+	g.provider.Close() // waits for late work
 	cleanup(func(ctx context.Context) error { return g.count(ctx, &result) })
 	if result.Err == nil && c.config.Old == "" {
 		fail(result.Repeats.err())
@@ -136,11 +136,11 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 	return result
 }
 
-// run goes through all rounds and lets the last clients end as they should.
+// run executes all rounds, then shuts down the remaining processes.
 func (g *clients) run(ctx context.Context) error {
-	defer g.abandon()
+	defer g.killAll()
 	for range clientCount {
-		if err := g.recruit(); err != nil {
+		if err := g.spawn(); err != nil {
 			return err
 		}
 	}
@@ -152,45 +152,46 @@ func (g *clients) run(ctx context.Context) error {
 	if err := g.replayUnchecked(ctx); err != nil {
 		return err
 	}
-	for _, p := range g.crew {
+	for _, p := range g.children {
 		p.retired = true
 		p.terminate()
 	}
-	return g.await(ctx, "end the last clients", func() (bool, error) { return len(g.crew) == 0, nil })
+	return g.await(ctx, "shut down the remaining clients", func() (bool, error) { return len(g.children) == 0, nil })
 }
 
-// round kills or stops one client at the point, and ends when all is settled: a
-// message that is under way at three deaths is dead, and that would be right.
+// round kills or stops one client at the point, then waits until all messages
+// are settled. Otherwise a message could be in progress during three crashes,
+// and would correctly become a dead letter.
 func (g *clients) round(ctx context.Context) error {
 	redelivered, began := g.redelivered, time.Now()
-	if err := g.hunt(ctx); err != nil {
+	if err := g.killAtPoint(ctx); err != nil {
 		return err
 	}
-	if err := g.publish(ctx); err != nil { // behind what was in flight
+	if err := g.publish(ctx); err != nil { // queued after the in-flight messages
 		return err
 	}
-	if err := g.await(ctx, "settle what was in flight", func() (bool, error) { return g.settled(ctx) }); err != nil {
+	if err := g.await(ctx, "settle in-flight messages", func() (bool, error) { return g.settled(ctx) }); err != nil {
 		return err
 	}
 	g.log("kill %3d/%-3d redelivered %3d  all settled after %4.1fs", g.killed, g.kills, g.redelivered-redelivered, time.Since(began).Seconds())
 	return nil
 }
 
-// hunt arms all clients and stores messages, until one was killed at the point, or
-// stopped there and woken.
-func (g *clients) hunt(ctx context.Context) error {
+// killAtPoint arms all clients and stores messages, until one was killed at the
+// point, or stopped there and woken.
+func (g *clients) killAtPoint(ctx context.Context) error {
 	before := g.killed
 	for range maxWaves {
-		g.arm(g.crew...)
+		g.arm(g.children...)
 		if err := g.publish(ctx); err != nil {
 			return err
 		}
 		err := g.await(ctx, "reach the point", func() (bool, error) {
-			if g.killed > before && !g.dying() && g.asleep == nil {
+			if g.killed > before && !g.dying() && g.stopped == nil {
 				return true, nil
 			}
 			settled, err := g.settled(ctx)
-			if settled && g.asleep != nil { // all that others could do is done
+			if settled && g.stopped != nil { // the other clients have finished
 				g.wake()
 			}
 			return settled, err
@@ -199,7 +200,7 @@ func (g *clients) hunt(ctx context.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("reach the point: no call did in %d waves", maxWaves)
+	return fmt.Errorf("crash point not reached in %d waves", maxWaves)
 }
 
 // publish stores a wave of messages of all kinds.
@@ -227,26 +228,27 @@ func (g *clients) publish(ctx context.Context) error {
 // numberOf is the business number of a message's invoice.
 func numberOf(n int) string { return fmt.Sprintf("I-%06d", n) }
 
-// settled reports that nothing is under way any more. What a stopped client has in
-// hand others will have done.
+// settled reports whether all work is finished. It ignores a stopped client,
+// because other clients take over its messages.
 func (g *clients) settled(ctx context.Context) (bool, error) {
-	busy := slices.ContainsFunc(g.crew, func(p *client) bool { return p != g.asleep && len(p.hand) > 0 })
+	busy := slices.ContainsFunc(g.children, func(p *client) bool { return p != g.stopped && len(p.active) > 0 })
 	if busy || g.dying() {
 		return false, nil
 	}
-	s, err := g.store.stock(ctx)
-	if s != g.stock {
-		g.stock, g.moved = s, time.Now()
+	s, err := g.store.backlog(ctx)
+	if s != g.backlog {
+		g.backlog, g.lastProgress = s, time.Now()
 	}
-	s.undecided = 0 // they are counted
-	return s == stock{}, err
+	s.undecided = 0 // the final count checks dead letters
+	return s == backlog{}, err
 }
 
-// await handles events until done. It gives up when nothing happens for a while.
+// await handles events until done returns true. It fails if there is no
+// progress within the configured Patience.
 func (g *clients) await(ctx context.Context, what string, done func() (bool, error)) error {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
-	g.moved = time.Now()
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	g.lastProgress = time.Now()
 	for {
 		if is, err := done(); is || err != nil {
 			return err
@@ -256,13 +258,13 @@ func (g *clients) await(ctx context.Context, what string, done func() (bool, err
 			if err := g.apply(e); err != nil {
 				return err
 			}
-			g.moved = time.Now() // after apply, whose checks may be slow
-		case <-look.C:
-			if g.asleep != nil && !g.wakeAt.IsZero() && time.Now().After(g.wakeAt) {
+			g.lastProgress = time.Now() // after apply, whose checks may be slow
+		case <-poll.C:
+			if g.stopped != nil && !g.wakeAt.IsZero() && time.Now().After(g.wakeAt) {
 				g.wake()
 			}
-			if time.Since(g.moved) > g.config.Patience {
-				return fmt.Errorf("%s: %w (for %s; %s)", what, errStuck, g.config.Patience, g.stock)
+			if time.Since(g.lastProgress) > g.config.Patience {
+				return fmt.Errorf("%s: %w (for %s; %s)", what, errStuck, g.config.Patience, g.backlog)
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -17,11 +17,11 @@ import (
 //go:embed queries/receipts.sql
 var receiptsSQL string
 
-// receipt is what a handler noted.
+// receipt is a row that a handler inserted.
 type receipt struct{ Message, Number, Invoice string }
 
-// count counts at the provider and here, and asks neither the provider nor the
-// ledger of calls.
+// count compares the provider's file with the receipts table. It relies on
+// neither the provider's API nor the ledger of calls.
 func (g *clients) count(ctx context.Context, r *Result) error {
 	entries, err := provider.Read(g.ledger)
 	if err != nil {
@@ -50,7 +50,7 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 			r.Effects++
 		}
 	}
-	g.log("the provider died %d times, and a call waited %s there at most", g.provider.Deaths(), longest.Round(time.Millisecond))
+	g.log("the provider crashed %d times; the longest wait of a call was %s", g.provider.Deaths(), longest.Round(time.Millisecond))
 	r.Tally, r.Repeats = countInvoices(ids, entries, receipts, dead), countRepeats(len(ids), entries, dead)
 	if g.config.Old != "" { // no repeat met a fault, so no message may need an operator
 		r.Repeats = Repeats{}
@@ -61,9 +61,9 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 	return nil
 }
 
-// countInvoices wants of each message one invoice at the provider, and one row that
-// says which. A message whose outcome the caller cannot learn has at most one invoice,
-// and a dead letter instead of the row.
+// countInvoices expects one invoice and one matching row for each message. A
+// message whose outcome the caller cannot learn has at most one invoice, and a
+// dead letter instead of the row.
 func countInvoices(sent []string, entries []provider.Entry, receipts []receipt, dead []deadLetter) (t Tally) {
 	made := map[string][]string{} // invoices by number
 	for _, e := range entries {
@@ -89,21 +89,21 @@ func countInvoices(sent []string, entries []provider.Entry, receipts []receipt, 
 			t.note("lost: %s is dead, reason %s, with %d invoices and %d rows", id, reasons[id], len(invoices), len(rows))
 		case len(invoices) == 0 || len(rows) == 0:
 			t.Lost++
-			t.note("lost: %s has %d invoices at the provider and %d rows here: %s", id, len(invoices), len(rows), story(entries, number))
+			t.note("lost: %s has %d invoices at the provider and %d rows here: %s", id, len(invoices), len(rows), timeline(entries, number))
 		case rows[0].Number != number || !slices.Contains(invoices, rows[0].Invoice):
 			t.Lost++
 			t.note("lost: %s has invoice %s, and its row says %s", id, invoices[0], rows[0].Invoice)
 		}
 		if more := max(len(invoices)-1, 0) + max(len(rows)-1, 0); more > 0 {
 			t.Doubled += more
-			t.note("doubled: %s has %d invoices at the provider and %d rows here: %s", id, len(invoices), len(rows), story(entries, number))
+			t.note("doubled: %s has %d invoices at the provider and %d rows here: %s", id, len(invoices), len(rows), timeline(entries, number))
 		}
 		delete(made, number)
 		delete(noted, id)
 	}
 	for number, invoices := range made {
 		t.Doubled += len(invoices)
-		t.note("%d invoices that nobody wanted: %q", len(invoices), number)
+		t.note("%d invoices without a message: %q", len(invoices), number)
 	}
 	for id, rows := range noted {
 		t.Doubled += len(rows)
@@ -112,11 +112,11 @@ func countInvoices(sent []string, entries []provider.Entry, receipts []receipt, 
 	return t
 }
 
-// slow is what a provider is that stands still.
+// slow is the wait above which the provider counts as stalled.
 const slow = 100 * time.Millisecond
 
-// story is what the provider saw of a number, and when.
-func story(entries []provider.Entry, number string) string {
+// timeline formats the ledger entries for one invoice number.
+func timeline(entries []provider.Entry, number string) string {
 	var parts []string
 	var first time.Time
 	for _, e := range entries {

@@ -27,7 +27,7 @@ func TestCountInvoices(t *testing.T) {
 		lost     int
 		doubled  int
 	}{
-		{name: "Well", entries: entries, receipts: receipts},
+		{name: "Correct", entries: entries, receipts: receipts},
 		{name: "NoInvoice", entries: entries[:3], receipts: receipts, lost: 1},
 		{name: "NoRow", entries: entries, receipts: receipts[:1], lost: 1},
 		{name: "Nothing", lost: 2},
@@ -37,8 +37,8 @@ func TestCountInvoices(t *testing.T) {
 		{name: "DeadThoughDone", entries: entries, receipts: receipts, dead: []deadLetter{{Message: "m1", Reason: "crashed"}}, lost: 1},
 		{name: "TwoInvoices", entries: append(entries[:4:4], made(numberOf(1), "c")), receipts: receipts, doubled: 1},
 		{name: "TwoRows", entries: entries, receipts: append(receipts[:2:2], receipts[1]), doubled: 1},
-		{name: "InvoiceOfNobody", entries: append(entries[:4:4], made("I-7", "c")), receipts: receipts, doubled: 1},
-		{name: "RowOfNobody", entries: entries, receipts: append(receipts[:2:2], receipt{"m7", "I-7", "c"}), doubled: 1},
+		{name: "InvoiceWithoutMessage", entries: append(entries[:4:4], made("I-7", "c")), receipts: receipts, doubled: 1},
+		{name: "RowWithoutMessage", entries: entries, receipts: append(receipts[:2:2], receipt{"m7", "I-7", "c"}), doubled: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -53,21 +53,21 @@ func TestCountInvoices(t *testing.T) {
 	}
 }
 
-// Calls have points of their own, and share the kills with the others.
+// Call groups have their own points, and share the kills with the other groups.
 func TestPlan_Calls(t *testing.T) {
 	t.Parallel()
 
 	both := append(wire.Brokers(), wire.Calls)
 	groups := len(wire.Points())*len(wire.Brokers()) + len(wire.CallPoints())
 	require.Equal(t, groups, Config{Brokers: both}.Groups())
-	require.Equal(t, 1, Config{Brokers: both, Points: []wire.Point{wire.AfterSend}}.Groups(), "relays meet it too, consumers do not")
+	require.Equal(t, 1, Config{Brokers: both, Points: []wire.Point{wire.AfterSend}}.Groups(), "consumers do not have this point")
 	require.Zero(t, Config{Brokers: []wire.Broker{wire.Calls}, Points: []wire.Point{wire.AfterCommit}}.Groups())
 	for _, s := range (Config{Kills: 5 * groups, Brokers: both}).withDefaults().plan() {
 		require.Equal(t, 5, s.kills, "%s on %s", s.point, s.broker)
 	}
 }
 
-// A proof in which the provider was never called twice for one effect proves nothing.
+// A campaign without any repeated call fails, because it proves nothing.
 func TestResult_CalledOnce(t *testing.T) {
 	t.Parallel()
 

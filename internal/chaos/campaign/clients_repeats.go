@@ -39,8 +39,9 @@ func needsOperator(n int) bool {
 	return kind == wire.Keyed && onRepeat != ""
 }
 
-// replayUnchecked replays all dead letters without a look at the provider, after the
-// short-lived keys have expired. A ledger that misread an answer makes a second invoice here.
+// replayUnchecked replays all dead letters without checking the provider, after
+// the short-lived keys have expired. A ledger that misread an answer makes a
+// second invoice here.
 func (g *clients) replayUnchecked(ctx context.Context) error {
 	if g.config.Old != "" {
 		return nil

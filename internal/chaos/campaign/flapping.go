@@ -29,7 +29,7 @@ const (
 	flapMessages = 1000
 	flapPauses   = 60
 	flapLimit    = 20          // RabbitMQ's default delivery limit
-	flapStall    = time.Minute // without progress for so long, the missing messages are lost
+	flapStall    = time.Minute // after this time without progress, missing messages count as lost
 )
 
 // FlapResult is the result of [RunFlapping].
@@ -57,7 +57,7 @@ func (r FlapResult) Failure() error {
 // RunFlapping consumes a quorum queue with a delivery limit of 20 through 60
 // pauses. Point is one of [wire.FlapPoints]; plant may be empty.
 func RunFlapping(ctx context.Context, point wire.Point, plant string) (result FlapResult, err error) {
-	if err := named([]wire.Broker{wire.RabbitMQ}); err != nil {
+	if err := checkEnvironment([]wire.Broker{wire.RabbitMQ}); err != nil {
 		return result, err
 	}
 	dir, err := os.MkdirTemp("", "semel-chaos-")

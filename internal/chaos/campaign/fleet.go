@@ -21,18 +21,17 @@ import (
 //go:embed queries/accounts.sql
 var accountsSQL string
 
-// RunRelays kills relays while events are written, and counts what came out at
-// the broker. An error means that there was no proof; what went wrong in it is
-// part of the result.
+// RunRelays kills relays while events are written, and checks the events at the
+// broker. It returns an error if setup or cleanup fails, or ctx ends. Other
+// failures are in the result.
 //
-// Writers of many kinds write to one outbox; relays in processes of their own
-// publish to one topic or queue. Some relays at a time are armed, and killed
-// where they are when one of their events reaches the point; another process
-// takes the place of each. A stopped one is woken up when its leases are
-// another's. In the end what was committed is compared with what the broker has.
+// Concurrent writers fill one outbox, and relay processes publish it to one
+// topic or queue. A few relays at a time are armed, killed at the point, and
+// replaced. A stopped relay resumes after it has lost its leases. Finally the
+// committed events are compared with those at the broker.
 func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err error) {
 	config = config.withDefaults()
-	if err := named([]wire.Broker{config.Broker}); err != nil {
+	if err := checkEnvironment([]wire.Broker{config.Broker}); err != nil {
 		return result, err
 	}
 	dir, err := os.MkdirTemp("", "semel-chaos-")
@@ -82,7 +81,7 @@ func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err
 	result.config = config
 	result.Err = f.run(ctx, writers)
 	result.Kills, result.PIDs, result.Work = f.kills, f.pids, f.versions.work
-	result.Total, result.Points, result.Notes = ledger.judge(f.suspects)
+	result.Total, result.Points, result.Notes = ledger.compare(f.suspects)
 	for _, note := range result.Notes {
 		f.log("%s", note)
 	}
@@ -99,8 +98,8 @@ func parentPool(ctx context.Context) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(ctx, config)
 }
 
-// fleet is the relays of one proof. All of it but the sending end of events
-// belongs to the goroutine that runs it.
+// fleet runs the relays of one campaign. One goroutine owns it; others only
+// send to events.
 type fleet struct {
 	config FleetConfig
 	name   string // of the schema, and the topic or queue
@@ -108,24 +107,24 @@ type fleet struct {
 	queue  broker
 	ledger *ledger
 
-	versions versions
-	relays   []*relayProcess // that live
-	events   chan event
-	hunts    []wire.Point // to come
-	kills    map[wire.Point]int
-	suspects map[string]wire.Point // events that may be sent twice, and why
-	pids     []int                 // of the first relays
+	versions     versions
+	relays       []*relayProcess // running processes
+	events       chan event
+	pendingKills []wire.Point
+	kills        map[wire.Point]int
+	suspects     map[string]wire.Point // events that may be sent twice, and why
+	pids         []int                 // of the first relays
 }
 
-// run writes, kills, and waits until all is published and read back.
+// run writes, kills, and waits until all events are published and read back.
 func (f *fleet) run(ctx context.Context, w *writers) (err error) {
-	defer f.abandon()
-	harvest := harvestOf(f.config.Broker, f.name)
+	defer f.killAll()
+	readBack := readBackOf(f.config.Broker, f.name)
 	reading, stopReading := context.WithCancel(ctx)
 	var writing, all sync.WaitGroup
 	var enough atomic.Bool
-	errs := make(chan error, writerCount+1) // room for all
-	all.Go(func() { errs <- harvest.run(reading, f.ledger.sees) })
+	errs := make(chan error, writerCount+1) // one slot per sender
+	all.Go(func() { errs <- readBack.run(reading, f.ledger.recordSeen) })
 	for range writerCount {
 		writing.Go(func() { errs <- w.write(ctx, enough.Load) })
 	}
@@ -141,42 +140,42 @@ func (f *fleet) run(ctx context.Context, w *writers) (err error) {
 	}()
 
 	for range f.config.Relays {
-		p, err := f.recruit()
+		p, err := f.spawn()
 		if err != nil {
 			return err
 		}
 		f.pids = append(f.pids, p.cmd.Process.Pid)
 	}
 	for range f.config.Kills {
-		f.hunts = append(f.hunts, f.config.Points...)
+		f.pendingKills = append(f.pendingKills, f.config.Points...)
 	}
 	err = f.await(ctx, "kill as often as planned", func() bool {
 		committed, _, _ := f.ledger.counts()
-		f.hunt()
-		return len(f.hunts) == 0 && f.hunted() == 0 && committed >= f.config.Events
+		f.armRelays()
+		return len(f.pendingKills) == 0 && f.targeted() == 0 && committed >= f.config.Events
 	})
 	if err != nil {
 		return err
 	}
 	enough.Store(true)
 	writing.Wait()
-	if err := f.await(ctx, "publish what is left", func() bool { return f.ledger.backlog() <= 0 }); err != nil {
+	if err := f.await(ctx, "publish the remaining events", func() bool { return f.ledger.backlog() <= 0 }); err != nil {
 		return err
 	}
 	for _, p := range f.relays {
 		p.retired = true
 		p.terminate()
 	}
-	if err := f.await(ctx, "end the last relays", func() bool { return len(f.relays) == 0 }); err != nil {
+	if err := f.await(ctx, "shut down the remaining relays", func() bool { return len(f.relays) == 0 }); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.config.Patience)
 	defer cancel()
-	return harvest.complete(ctx, func() int { _, _, copies := f.ledger.counts(); return copies })
+	return readBack.complete(ctx, func() int { _, _, copies := f.ledger.counts(); return copies })
 }
 
-// await handles events until done. It gives up when nothing is killed, written
-// or seen for a while.
+// await handles events until done returns true. It fails if there is no
+// progress within the configured Patience.
 func (f *fleet) await(ctx context.Context, what string, done func() bool) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -188,7 +187,7 @@ func (f *fleet) await(ctx context.Context, what string, done func() bool) error 
 				return err
 			}
 		case <-tick.C:
-			f.lookAfter()
+			f.checkDeadlines()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -198,16 +197,16 @@ func (f *fleet) await(ctx context.Context, what string, done func() bool) error 
 		if time.Since(since) > f.config.Patience {
 			committed, distinct, _ := f.ledger.counts()
 			return fmt.Errorf("%s: %w (for %s; %d events committed, %d seen, %d kills to go)",
-				what, errStuck, f.config.Patience, committed, distinct, len(f.hunts)+f.hunted())
+				what, errStuck, f.config.Patience, committed, distinct, len(f.pendingKills)+f.targeted())
 		}
 	}
 	return nil
 }
 
-// progress changes as long as something happens.
+// progress returns a value that changes while the campaign advances.
 func (f *fleet) progress() [3]int {
 	_, distinct, _ := f.ledger.counts()
-	return [3]int{distinct, len(f.hunts), len(f.relays)}
+	return [3]int{distinct, len(f.pendingKills), len(f.relays)}
 }
 
 func (f *fleet) log(format string, args ...any) {

@@ -7,18 +7,18 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// FleetConfig says what to prove of relays.
+// FleetConfig configures [RunRelays].
 type FleetConfig struct {
 	// Relays is how many processes run at once. Defaults to 16.
 	Relays int
 
-	// Events is how many are committed at least. Defaults to 100,000.
+	// Events is the minimum number of committed events. Defaults to 100,000.
 	Events int
 
-	// Kills is how often each point must count. Defaults to 10.
+	// Kills is the number of kills per point. Defaults to 10.
 	Kills int
 
-	// Points are where. Empty: all of a relay.
+	// Points are the crash points. Defaults to all relay points.
 	Points []wire.Point
 
 	// Broker is [wire.Kafka], the default, or [wire.RabbitMQ].
@@ -30,8 +30,8 @@ type FleetConfig struct {
 	// Plant, if set, names a planted bug that the relays are built with.
 	Plant string
 
-	// Patience is how long nothing at all may happen while something must.
-	// Defaults to 30 s, with a plant to 10 s: there it is what is looked for.
+	// Patience is the maximum time without progress. Defaults to 30 s, or to 10
+	// s with a plant, where a stall is expected.
 	Patience time.Duration
 
 	// Progress gets a line for each kill.

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// FleetResult is what was proved of relays.
+// FleetResult is the result of [RunRelays].
 type FleetResult struct {
 	config FleetConfig
 	Total  RelayCounts
@@ -17,12 +17,12 @@ type FleetResult struct {
 	Kills  map[wire.Point]int
 	Work   Work
 	PIDs   []int    // of the relays at the start
-	Notes  []string // which events these are, up to a number
-	Err    error    // why the proof did not get to its end
+	Notes  []string // details of the first violations
+	Err    error    // why the run ended early
 }
 
-// Failure says what was lost, reordered or made up, and which points were not
-// reached as often as planned. Nil: all is well.
+// Failure reports lost, reordered, phantom and stray events, and points with
+// too few kills. It returns nil if the campaign passed.
 func (r FleetResult) Failure() error {
 	errs := []error{r.Err, r.Work.err(r.config.Broker)}
 	if t := r.Total; t.Lost+t.Reordered+t.Phantom+t.Stray > 0 {
@@ -36,8 +36,7 @@ func (r FleetResult) Failure() error {
 	return errors.Join(errs...)
 }
 
-// Write writes a line for each point, one with the processes, and a last one
-// that sums up.
+// Write writes one line per point, one with the process ids, and a summary.
 func (r FleetResult) Write(w io.Writer) {
 	for _, at := range r.config.Points {
 		counts := r.Points[at]
@@ -55,7 +54,7 @@ func (r FleetResult) Write(w io.Writer) {
 	fmt.Fprintf(w, "CHAOS broker=%s relays=%d kills=%d %s stray=%d%s\n", r.config.Broker, r.config.Relays, kills, &r.Total, r.Total.Stray, r.Work.numbers())
 }
 
-// String is the counts as they are printed.
+// String formats the counts as key=value pairs.
 func (c *RelayCounts) String() string {
 	return fmt.Sprintf("events=%d repeats=%d lost=%d reordered=%d phantom=%d", c.Events, c.Repeats, c.Lost, c.Reordered, c.Phantom)
 }

@@ -36,14 +36,14 @@ func openKafka(ctx context.Context, topic string) (broker, error) {
 	return kafkaBroker{kafka.NewPublisher(client).To(topic), topic, client}, nil
 }
 
-func (b kafkaBroker) attach(*exec.Cmd) (detach func(), err error) { return itself() }
+func (b kafkaBroker) attach(*exec.Cmd) (detach func(), err error) { return attachDirect() }
 
 func (b kafkaBroker) close(ctx context.Context) error {
 	defer b.client.Close()
 	admin := kadm.NewClient(b.client)
 	_, err := admin.DeleteTopic(ctx, b.topic)
 	_, groupErr := admin.DeleteGroup(ctx, b.topic)
-	if errors.Is(groupErr, kerr.GroupIDNotFound) { // nobody consumed as one
+	if errors.Is(groupErr, kerr.GroupIDNotFound) { // no consumer joined the group
 		groupErr = nil
 	}
 	return errors.Join(err, groupErr)

@@ -8,10 +8,10 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// ledger is what was written to the outbox, and what came out at the broker. It
-// is safe for concurrent use.
+// ledger records the events committed to the outbox and those seen at the
+// broker. It is safe for concurrent use.
 type ledger struct {
-	mu        sync.Mutex // guards all below
+	mu        sync.Mutex // guards the fields below
 	committed map[string]bool
 	seen      []seenEvent // in the order of the broker
 	distinct  map[string]bool
@@ -27,7 +27,7 @@ func newLedger() *ledger {
 	return &ledger{committed: map[string]bool{}, distinct: map[string]bool{}}
 }
 
-func (l *ledger) commits(events []outbox.Event) {
+func (l *ledger) recordCommitted(events []outbox.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range events {
@@ -35,7 +35,7 @@ func (l *ledger) commits(events []outbox.Event) {
 	}
 }
 
-func (l *ledger) sees(e seenEvent) {
+func (l *ledger) recordSeen(e seenEvent) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.seen = append(l.seen, e)
@@ -55,22 +55,22 @@ func (l *ledger) backlog() int {
 	return committed - distinct
 }
 
-// RelayCounts is what became of events.
+// RelayCounts counts the outcomes of events.
 type RelayCounts struct {
-	Events int // that were committed; for a point: that were on their way at its kills
+	Events int // committed; for a point, in flight at its kills
 
-	// Repeats are copies beyond the first. Stray ones are of events that were not
-	// on their way at a kill, and that every publisher confirmed.
+	// Repeats counts copies beyond the first. Stray counts the repeats that
+	// neither a kill nor a missing confirmation explains.
 	Repeats, Stray int
 
 	Lost      int // committed, and never seen
-	Reordered int // first seen behind a later one of the same aggregate
+	Reordered int // first seen after a later one of the same aggregate
 	Phantom   int // seen, and never committed
 }
 
-// judge compares what was written with what was seen. suspects says at which
-// kill an event was on its way, "" if it was something else.
-func (l *ledger) judge(suspects map[string]wire.Point) (total RelayCounts, points map[wire.Point]*RelayCounts, notes []string) {
+// compare checks the seen events against the committed ones. suspects maps each
+// event that may repeat to its kill point, or to "" for another cause.
+func (l *ledger) compare(suspects map[string]wire.Point) (total RelayCounts, points map[wire.Point]*RelayCounts, notes []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	points = map[wire.Point]*RelayCounts{}
@@ -105,11 +105,11 @@ func (l *ledger) judge(suspects map[string]wire.Point) (total RelayCounts, point
 			count(e.id, func(c *RelayCounts) { c.Repeats++ })
 			if !suspected {
 				total.Stray++
-				note("stray: event %s, version %d of %s, was sent twice and nobody was killed", e.id, e.version, e.aggregate)
+				note("stray: event %s, version %d of %s, was sent twice without a kill", e.id, e.version, e.aggregate)
 			}
 		case e.version < highest[e.aggregate]:
 			count(e.id, func(c *RelayCounts) { c.Reordered++ })
-			note("reordered: version %d of %s came behind %d", e.version, e.aggregate, highest[e.aggregate])
+			note("reordered: version %d of %s came after %d", e.version, e.aggregate, highest[e.aggregate])
 		default:
 			highest[e.aggregate] = e.version
 		}

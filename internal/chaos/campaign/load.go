@@ -13,16 +13,16 @@ import (
 const (
 	keyCount  = 12 // over all partitions of a topic
 	waveSize  = 60 // messages of a wave, before copies
-	distance  = 12 // how far behind its message a copy may be sent
-	keylessIn = 10 // one message in so many has no key,
-	copiedIn  = 3  // is sent again,
-	poisonIn  = 20 // can never succeed;
-	brokenIn  = 15 // and where a person decides, in so many must be mended and replayed,
-	flakyIn   = 5  // or is tried several times
-	behind    = 2  // messages behind the late one of a key
+	distance  = 12 // maximum distance between a message and its copy
+	keylessIn = 10 // one in this many messages has no key
+	copiedIn  = 3  // likewise: is sent again
+	poisonIn  = 20 // likewise: always fails
+	brokenIn  = 15 // likewise, with an operator: needs a fix and a replay
+	flakyIn   = 5  // likewise, with an operator: fails randomly
+	behind    = 2  // messages queued after the late message of a key
 )
 
-// undecodable is poison of which no handler can make anything.
+// undecodable is the kind of a message with an invalid payload.
 const undecodable = "undecodable"
 
 // sent is one message as it was published, whatever the number of its copies.
@@ -34,7 +34,7 @@ type sent struct {
 // load makes the messages of a group and remembers them.
 type load struct {
 	name    string
-	decided bool   // there is a person who decides about what is dead
+	decided bool   // an operator handles the dead letters
 	all     []sent // in the order of their first copies
 	rand    *rand.Rand
 }
@@ -85,8 +85,8 @@ func (l *load) wave() []*handler.Message {
 	return messages
 }
 
-// barrier makes one message of every key. Where a queue or a partition keeps
-// its order, they come behind everything that was in flight at a kill.
+// barrier creates one message per key. In an ordered queue or partition, they
+// follow all messages that were in flight at a kill.
 func (l *load) barrier() []*handler.Message {
 	var messages []*handler.Message
 	for _, key := range keys() {
@@ -95,9 +95,9 @@ func (l *load) barrier() []*handler.Message {
 	return messages
 }
 
-// crowd makes so many messages that wait for a later attempt, and some of each
-// key behind one that does.
-func (l *load) crowd(n int) []*handler.Message {
+// lateBatch creates n messages that wait for a later attempt, and a few
+// successors for each key.
+func (l *load) lateBatch(n int) []*handler.Message {
 	var messages []*handler.Message
 	for _, key := range keys() {
 		messages = append(messages, l.make(key, wire.Late))
@@ -113,7 +113,7 @@ func (l *load) crowd(n int) []*handler.Message {
 
 func (l *load) one(in int) bool { return l.rand.IntN(in) == 0 }
 
-// draw says what the next message of a wave is.
+// draw chooses the kind of the next message.
 func (l *load) draw() string {
 	switch {
 	case l.one(2 * poisonIn):

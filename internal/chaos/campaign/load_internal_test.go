@@ -9,14 +9,14 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// What a proof is worth depends on what is sent: copies, poison of both kinds,
-// messages without a key, and everything in the order in which it is counted.
+// The load must include copies, both kinds of poison, and keyless messages,
+// numbered in send order.
 func TestLoad_Waves(t *testing.T) {
 	t.Parallel()
 
 	l := newLoad("test", false)
 	first := map[string]int{}
-	copies, keyless, doomed, undecodable, last := 0, 0, 0, 0, -1
+	copies, keyless, alwaysFailing, undecodable, last := 0, 0, 0, 0, -1
 	for range 10 {
 		for _, m := range l.wave() {
 			if _, ok := first[m.ID]; ok {
@@ -32,7 +32,7 @@ func TestLoad_Waves(t *testing.T) {
 			case json.Unmarshal(m.Payload, &e) != nil:
 				undecodable++
 			case m.Type == wire.Doomed:
-				doomed++
+				alwaysFailing++
 			default:
 				require.Greater(t, e.N, last, "effects of a key must rise in the order sent")
 				last = e.N
@@ -42,7 +42,7 @@ func TestLoad_Waves(t *testing.T) {
 
 	require.Len(t, l.all, 10*waveSize)
 	require.Len(t, first, 10*waveSize)
-	for what, n := range map[string]int{"copies": copies, "keyless": keyless, "doomed": doomed, "undecodable": undecodable} {
+	for what, n := range map[string]int{"copies": copies, "keyless": keyless, "doomed": alwaysFailing, "undecodable": undecodable} {
 		require.Positive(t, n, what)
 	}
 	poison := 0
@@ -51,12 +51,11 @@ func TestLoad_Waves(t *testing.T) {
 			poison++
 		}
 	}
-	require.Equal(t, doomed+undecodable, poison)
+	require.Equal(t, alwaysFailing+undecodable, poison)
 }
 
-// Where a person decides there is more: what must be mended, and what fails now
-// and then.
-func TestLoad_Decided(t *testing.T) {
+// With an operator, the load also includes broken and flaky messages.
+func TestLoad_WithOperator(t *testing.T) {
 	t.Parallel()
 
 	l, types := newLoad("test", true), map[string]int{}
@@ -72,16 +71,16 @@ func TestLoad_Decided(t *testing.T) {
 	require.Zero(t, types[wire.Late])
 }
 
-// A worker can take all of the crowd at once, and of each key some wait behind it.
-func TestLoad_Crowd(t *testing.T) {
+// A worker can lease all late messages at once, and each key has successors.
+func TestLoad_LateBatch(t *testing.T) {
 	t.Parallel()
 
 	late, paid := map[string]int{}, map[string]int{}
-	for _, m := range newLoad("test", true).crowd(wire.Crowd) {
+	for _, m := range newLoad("test", true).lateBatch(wire.Crowd) {
 		if m.Type == wire.Late {
 			late[string(m.Key)]++
 		} else {
-			require.Positive(t, late[string(m.Key)], "it is behind")
+			require.Positive(t, late[string(m.Key)], "a late message comes first")
 			paid[string(m.Key)]++
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// memoryBroker is a queue in this process. Each child is a source of it, at
-// the other end of a pipe; when the child dies its source is aborted, and what
-// it had not answered goes back into the queue.
+// memoryBroker is a queue in this process. Each child consumes through a pipe.
+// When a child dies, its source is aborted and its unanswered messages are
+// requeued.
 type memoryBroker struct{ *memory.Queue }
 
 func openMemory(topic string) broker { return memoryBroker{memory.NewQueue(topic)} }
@@ -38,12 +38,12 @@ func (b memoryBroker) attach(cmd *exec.Cmd) (detach func(), err error) {
 	remote := &remoteSink{frames: json.NewEncoder(messages), out: map[int]*handler.Delivery{}, listened: make(chan struct{})}
 	ctx, stop := context.WithCancel(context.Background())
 	var pumps sync.WaitGroup
-	pumps.Go(func() { _ = source.Run(ctx, remote) }) // ends by Abort, or idle by stop
+	pumps.Go(func() { _ = source.Run(ctx, remote) }) // ends by Abort, or by stop if idle
 	pumps.Go(func() { remote.listen(answers) })
 	return func() {
 		closeExtra(cmd) // if it never started
 		_ = messages.Close()
-		// The pipe is read to its end first: what the child answered counts.
+		// Drain the pipe first, so that no answer of the child is lost.
 		<-remote.listened
 		source.Abort()
 		stop()
@@ -52,7 +52,7 @@ func (b memoryBroker) attach(cmd *exec.Cmd) (detach func(), err error) {
 	}, nil
 }
 
-// remoteSink is a child, seen from the queue: it takes everything at once.
+// remoteSink forwards deliveries to a child, without backpressure.
 type remoteSink struct {
 	frames   *json.Encoder
 	listened chan struct{} // closed when the child has answered for the last time
@@ -69,11 +69,11 @@ func (s *remoteSink) Deliver(_ context.Context, d *handler.Delivery) error {
 	f := wire.Frame{Number: s.number, Message: d.Message}
 	s.out[f.Number] = d
 	s.mu.Unlock()
-	_ = s.frames.Encode(f) // into a broken pipe: the abort takes it back
+	_ = s.frames.Encode(f) // if the pipe is broken, Abort requeues the message
 	return nil
 }
 
-// listen settles and returns what the child answers, until it has ended.
+// listen applies the child's answers until it exits.
 func (s *remoteSink) listen(answers io.Reader) {
 	defer close(s.listened)
 	decoder := json.NewDecoder(answers)
@@ -87,7 +87,7 @@ func (s *remoteSink) listen(answers io.Reader) {
 		delete(s.out, a.Number)
 		s.mu.Unlock()
 		switch {
-		case d == nil: // answered twice: the engine must not, and the count will tell
+		case d == nil: // answered twice: an engine bug, left to the final count
 		case a.Settled:
 			d.Settled()
 		default:
@@ -96,5 +96,5 @@ func (s *remoteSink) listen(answers io.Reader) {
 	}
 }
 
-// errReturned is what the queue is told; the reason stays in the child.
+// errReturned replaces the child's reason, which is not transmitted.
 var errReturned = errors.New("returned by the child")

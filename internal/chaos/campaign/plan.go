@@ -8,14 +8,14 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// Config says what to prove.
+// Config configures [Run].
 type Config struct {
-	// Kills is how many kills must count in all, spread evenly over points and
+	// Kills is the total number of kills, spread evenly over points and
 	// brokers, at least one each.
 	Kills int
 
-	// Points and Brokers are where. Empty: all points that a broker has, and all
-	// brokers but [wire.Calls] and [wire.Archive].
+	// Points and Brokers select the groups. They default to all points, and all
+	// brokers except [wire.Calls] and [wire.Archive].
 	Points  []wire.Point
 	Brokers []wire.Broker
 
@@ -29,8 +29,8 @@ type Config struct {
 	// Defaults to 8.
 	Parallel int
 
-	// Patience is how long nothing at all may happen while something must.
-	// Defaults to 30 s, with a plant to 10 s: there it is what is looked for.
+	// Patience is the maximum time without progress. Defaults to 30 s, or to 10
+	// s with a plant, where a stall is expected.
 	Patience time.Duration
 
 	// Progress gets a line for each kill.
@@ -58,14 +58,14 @@ func (c Config) withDefaults() Config {
 
 // spec is the plan of one group.
 type spec struct {
-	broker wire.Broker
-	point  wire.Point
-	kills  int
-	crew   crew
+	broker   wire.Broker
+	point    wire.Point
+	kills    int
+	topology topology
 }
 
-// ofInbox reports whether what is killed works the inbox: then a key's order is
-// kept past failures, and a person decides about what is dead.
+// ofInbox reports whether the point is an inbox point. Such groups use strict
+// ordering and a simulated operator.
 func (s spec) ofInbox() bool { return s.point.OfInbox() }
 
 // workAhead is how many messages of the inbox a worker takes; 0 is the default.
@@ -76,28 +76,28 @@ func (s spec) workAhead() int {
 	return 0
 }
 
-// crew is who consumes.
-type crew struct {
+// topology describes the consumers of a group.
+type topology struct {
 	size int
 
-	// single lets RabbitMQ deliver to one of several at a time.
+	// single enables RabbitMQ's single active consumer.
 	single bool
 
-	// ordered says that each key's order is promised across processes, and so
-	// counted. Between competing consumers of one queue it is not.
+	// ordered means that order per key is guaranteed across processes, and is
+	// checked. It is false for competing consumers of one queue.
 	ordered bool
 }
 
 var (
-	alone     = crew{size: 1, ordered: true}
-	active    = crew{size: 1, ordered: true, single: true}
-	members   = crew{size: 2, ordered: true}               // Kafka: a partition has one owner, and memory: a key
-	standby   = crew{size: 2, ordered: true, single: true} // x-single-active-consumer
-	competing = crew{size: 2}
+	alone     = topology{size: 1, ordered: true}
+	active    = topology{size: 1, ordered: true, single: true}
+	members   = topology{size: 2, ordered: true}               // each Kafka partition or memory key has one owner
+	standby   = topology{size: 2, ordered: true, single: true} // x-single-active-consumer
+	competing = topology{size: 2}
 )
 
-// crewOf gives about half of the groups a second process.
-func crewOf(broker wire.Broker, point wire.Point) crew {
+// topologyOf gives about half of the groups a second process.
+func topologyOf(broker wire.Broker, point wire.Point) topology {
 	two := slices.Contains([]wire.Point{
 		wire.AfterClaim, wire.BeforeCommit, wire.BeforeAck, wire.MidDrain,
 		wire.Stored, wire.Parked, wire.MidReplay, wire.MidRelease,
@@ -116,8 +116,7 @@ func crewOf(broker wire.Broker, point wire.Point) crew {
 	}
 }
 
-// pointsOf returns the points at which a process can be killed that consumes from a
-// broker.
+// pointsOf returns the selected crash points that apply to a broker.
 func (c Config) pointsOf(b wire.Broker) []wire.Point {
 	points := wire.Points()
 	switch b {
@@ -132,7 +131,7 @@ func (c Config) pointsOf(b wire.Broker) []wire.Point {
 	return points
 }
 
-// Groups is over how many groups the kills are spread.
+// Groups returns the number of groups in the campaign.
 func (c Config) Groups() int { return len(c.withDefaults().plan()) }
 
 // plan spreads the kills over the groups.
@@ -140,7 +139,7 @@ func (c Config) plan() []spec {
 	var specs []spec
 	for _, broker := range c.Brokers {
 		for _, point := range c.pointsOf(broker) {
-			specs = append(specs, spec{broker: broker, point: point, crew: crewOf(broker, point)})
+			specs = append(specs, spec{broker: broker, point: point, topology: topologyOf(broker, point)})
 		}
 	}
 	for i := range specs {

@@ -24,17 +24,17 @@ func TestPlan_SpreadsKillsEvenly(t *testing.T) {
 	}
 }
 
-// Two processes on each broker, an order that is counted on each, and never an
-// order that is not promised.
-func TestPlan_Crews(t *testing.T) {
+// Each broker has a group with two processes and a group that checks order.
+// Order is checked only where it is guaranteed.
+func TestPlan_Topologies(t *testing.T) {
 	t.Parallel()
 
 	two, ordered := map[wire.Broker]bool{}, map[wire.Broker]bool{}
 	for _, s := range (Config{Kills: 21}).withDefaults().plan() {
-		two[s.broker] = two[s.broker] || s.crew.size == 2
-		ordered[s.broker] = ordered[s.broker] || s.crew.ordered
-		if s.crew.ordered && s.crew.size == 2 {
-			require.Equal(t, s.broker == wire.RabbitMQ, s.crew.single, "%s on %s", s.point, s.broker)
+		two[s.broker] = two[s.broker] || s.topology.size == 2
+		ordered[s.broker] = ordered[s.broker] || s.topology.ordered
+		if s.topology.ordered && s.topology.size == 2 {
+			require.Equal(t, s.broker == wire.RabbitMQ, s.topology.single, "%s on %s", s.point, s.broker)
 		}
 	}
 	for _, broker := range wire.Brokers() {
@@ -43,9 +43,9 @@ func TestPlan_Crews(t *testing.T) {
 	}
 }
 
-// The order past failures is promised, and so counted, at all points of the inbox.
-// RabbitMQ promises it where one consumer at a time is active.
-func TestPlan_OfInbox(t *testing.T) {
+// Strict order is checked at all inbox points. On RabbitMQ it requires a single
+// active consumer.
+func TestPlan_InboxPoints(t *testing.T) {
 	t.Parallel()
 
 	ahead, n := 0, 0
@@ -55,8 +55,8 @@ func TestPlan_OfInbox(t *testing.T) {
 			continue
 		}
 		n++
-		require.True(t, s.crew.ordered, "%s on %s", s.point, s.broker)
-		require.Equal(t, s.broker == wire.RabbitMQ, s.crew.single)
+		require.True(t, s.topology.ordered, "%s on %s", s.point, s.broker)
+		require.Equal(t, s.broker == wire.RabbitMQ, s.topology.single)
 		ahead = max(ahead, s.workAhead())
 	}
 	require.Equal(t, 6*len(wire.Brokers()), n)
@@ -66,8 +66,8 @@ func TestPlan_OfInbox(t *testing.T) {
 func TestSummary_Err(t *testing.T) {
 	t.Parallel()
 
-	well := Result{spec: spec{broker: wire.Kafka, point: wire.AfterAck, kills: 2}, Kills: 2}
-	require.NoError(t, Summary{[]Result{well, well}}.Err())
+	passing := Result{spec: spec{broker: wire.Kafka, point: wire.AfterAck, kills: 2}, Kills: 2}
+	require.NoError(t, Summary{[]Result{passing, passing}}.Err())
 
 	tests := []struct {
 		name   string
@@ -84,10 +84,10 @@ func TestSummary_Err(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			bad := well
+			bad := passing
 			tt.change(&bad)
 
-			require.EqualError(t, Summary{[]Result{well, bad}}.Err(), tt.want)
+			require.EqualError(t, Summary{[]Result{passing, bad}}.Err(), tt.want)
 		})
 	}
 }

@@ -20,24 +20,24 @@ type process struct {
 	orders *json.Encoder
 	stdin  io.Closer
 	stderr *tail
-	detach func() // takes its deliveries back
+	detach func() // requeues its deliveries
 
-	armed   bool // it has obeyed the last order
-	told    bool // SIGTERM was sent
-	doomed  bool // SIGKILL is on its way
-	retired bool // it is to end because the group is done
+	armed       bool // it has confirmed the last order
+	termSent    bool // SIGTERM was sent
+	killPending bool // SIGKILL is scheduled
+	retired     bool // shutting down because the group is done
 }
 
-// event is something that a child reported, or its end.
+// event is a child's report or its exit.
 type event struct {
 	process *process
 	report  wire.Report
 	ended   bool
-	err     error // of its end
+	err     error // exit error
 }
 
-// start starts a child of binary that consumes from b. What it reports goes to
-// events; its end is the last one.
+// start starts a child that consumes from b. Its reports go to events, followed
+// by its exit.
 func start(binary string, setup wire.Setup, b broker, events chan<- event) (*process, error) {
 	p := &process{cmd: exec.Command(binary), stderr: &tail{}}
 	p.cmd.Stderr = p.stderr
@@ -67,7 +67,7 @@ func start(binary string, setup wire.Setup, b broker, events chan<- event) (*pro
 	return p, nil
 }
 
-// listen passes on what the child reports until it has ended.
+// listen forwards the child's reports until it exits.
 func (p *process) listen(stdout io.Reader, events chan<- event) {
 	reports := json.NewDecoder(stdout)
 	for {
@@ -78,25 +78,25 @@ func (p *process) listen(stdout io.Reader, events chan<- event) {
 		events <- event{process: p, report: r}
 	}
 	err := p.cmd.Wait()
-	p.detach() // only now: nothing that it answered may be missed
+	p.detach() // after Wait, so that no answer is missed
 	events <- event{process: p, ended: true, err: err}
 }
 
-// order arms the child. One that has just died is told in vain.
+// order arms the child. It has no effect if the child has exited.
 func (p *process) order(o wire.Order) {
 	p.armed = false
 	_ = p.orders.Encode(o)
 }
 
 func (p *process) terminate() {
-	p.told = true
+	p.termSent = true
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 }
 
-// kill ends the child as a power cut would. It is safe after its end.
+// kill sends SIGKILL. It is safe to call after the child has exited.
 func (p *process) kill() { _ = p.cmd.Process.Signal(syscall.SIGKILL) }
 
-// killedBy reports that a signal was the end of a child.
+// killedBy reports whether the signal terminated a child.
 func killedBy(err error, signal syscall.Signal) bool {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
@@ -106,15 +106,14 @@ func killedBy(err error, signal syscall.Signal) bool {
 	return ok && status.Signaled() && status.Signal() == signal
 }
 
-// closeExtra closes the parent's copies of what the child has inherited.
+// closeExtra closes the parent's copies of the inherited files.
 func closeExtra(cmd *exec.Cmd) {
 	for _, f := range cmd.ExtraFiles {
 		_ = f.Close()
 	}
 }
 
-// tail keeps the end of what a child writes to its log. It is safe for
-// concurrent use.
+// tail keeps the end of a child's log. It is safe for concurrent use.
 type tail struct {
 	mu   sync.Mutex // guards text
 	text []byte
@@ -133,7 +132,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// String returns what was kept, without the lines about planted poison.
+// String returns the log, without the expected lines about poison messages.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

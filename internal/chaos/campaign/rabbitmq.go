@@ -34,7 +34,7 @@ func openRabbitMQ(ctx context.Context, queue string, singleActive bool) (broker,
 	return rabbitBroker{publisher, queue}, ctx.Err()
 }
 
-func (b rabbitBroker) attach(*exec.Cmd) (detach func(), err error) { return itself() }
+func (b rabbitBroker) attach(*exec.Cmd) (detach func(), err error) { return attachDirect() }
 
 func (b rabbitBroker) close(ctx context.Context) error {
 	err := onChannel(func(ch *amqp.Channel) error {

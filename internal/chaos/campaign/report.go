@@ -8,22 +8,21 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// Result is what one group has proved.
+// Result is the result of one group.
 type Result struct {
 	spec
 	Tally
 	Work        Work
-	Kills       int   // that count
+	Kills       int   // at the point
 	Redelivered int   // copies that were delivered again
-	Err         error // why the group did not get to its end
+	Err         error // why the run ended early
 
-	// Calls that reached the provider, and Effects there, where there is one.
+	// Calls and Effects are the provider's totals, for [wire.Calls].
 	Calls, Effects int
 	Repeats        Repeats
 }
 
-// err says why the group is not well: something was lost, doubled or reordered,
-// or the point was not reached as often as planned.
+// err reports lost, doubled or reordered messages, or too few kills.
 func (r Result) err() error {
 	switch {
 	case r.Lost+r.Doubled+r.Reordered > 0:
@@ -43,7 +42,7 @@ type Summary struct {
 	Results []Result
 }
 
-// Err is nil if all groups are well.
+// Err returns nil if all groups passed.
 func (s Summary) Err() error {
 	var errs []error
 	work := map[wire.Broker]Work{}
@@ -57,7 +56,7 @@ func (s Summary) Err() error {
 	return errors.Join(errs...)
 }
 
-// Total sums the groups up.
+// Total returns the sum over all groups.
 func (s Summary) Total() (total Result) {
 	for _, r := range s.Results {
 		total.Work = total.Work.plus(r.Work)
@@ -73,7 +72,7 @@ func (s Summary) Total() (total Result) {
 	return total
 }
 
-// Write writes a line for each point and broker, and a last one that sums up.
+// Write writes a line for each point and broker, and a summary.
 func (s Summary) Write(w io.Writer) {
 	for _, r := range s.Results {
 		fmt.Fprintf(w, "CHAOS point=%s broker=%s %s\n", r.point, r.broker, r.numbers())

@@ -30,8 +30,7 @@ func createStore(ctx context.Context, pool *pgxpool.Pool, name string) error {
 	return nil
 }
 
-// dropStore ends what killed children have left on the server and drops the
-// schema.
+// dropStore terminates the sessions of killed children and drops the schema.
 func dropStore(ctx context.Context, pool *pgxpool.Pool, name string) error {
 	_, err := pool.Exec(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1`, name)
 	if err == nil {

@@ -24,21 +24,21 @@ var balancesSQL string
 //go:embed queries/dead_letters.sql
 var deadLettersSQL string
 
-// Tally is what became of the messages of a group.
+// Tally counts the violations in a group.
 type Tally struct {
-	// Lost: messages without an effect, and poison that is not in the dead
-	// letters as it came. A message that was dead-lettered wrongly is lost, and so
-	// is a decision about a dead one that was not carried out.
+	// Lost counts messages without an effect, and poison that is missing or
+	// altered in the dead letters. It includes wrong dead letters and operator
+	// decisions that were not applied.
 	Lost int
 
-	// Doubled: effects beyond one each, effects of poison among them.
+	// Doubled counts surplus effects, including any effect of poison.
 	Doubled int
 
-	// Reordered: effects behind that of a message of the same key that was
-	// sent later.
+	// Reordered counts effects that follow the effect of a later message with
+	// the same key.
 	Reordered int
 
-	// Notes tell which messages these are, up to a number.
+	// Notes describe the first violations.
 	Notes []string
 }
 
@@ -51,8 +51,8 @@ func (t *Tally) note(format string, args ...any) {
 	}
 }
 
-// facts is what a group's tables say.
-type facts struct {
+// snapshot holds the contents of a group's tables.
+type snapshot struct {
 	effects  []effect
 	balances map[string]int
 	dead     []deadLetter
@@ -70,8 +70,8 @@ type deadLetter struct {
 	State   string
 }
 
-// read reads the tables of a group. The queries know nothing of the engine.
-func read(ctx context.Context, pool *pgxpool.Pool, name string) (f facts, err error) {
+// read reads the tables of a group. The queries are independent of the engine.
+func read(ctx context.Context, pool *pgxpool.Pool, name string) (f snapshot, err error) {
 	type balance struct {
 		Key     string
 		Balance int
@@ -100,8 +100,8 @@ func collect[T any](ctx context.Context, pool *pgxpool.Pool, sql string, into *[
 	return err
 }
 
-// count compares what was sent with what happened.
-func count(all []sent, f facts, s spec) Tally {
+// count compares the sent messages with the tables.
+func count(all []sent, f snapshot, s spec) Tally {
 	var t Tally
 	rows := map[string]int{}
 	for _, e := range f.effects {
@@ -138,7 +138,7 @@ func count(all []sent, f facts, s spec) Tally {
 		t.note("a dead letter of a message that was never sent: %q", id)
 	}
 	t.countBalances(f.balances, wanted)
-	if s.crew.ordered {
+	if s.topology.ordered {
 		t.countOrder(f.effects)
 	}
 	return t
@@ -154,7 +154,7 @@ func (t *Tally) countEffects(id string, rows int, letters []deadLetter) {
 		t.note("lost: %s has no effect", id)
 	case len(letters) > 0:
 		t.Lost++
-		t.note("lost: a copy of %s is dead, reason %s, though its effect is there", id, letters[0].Reason)
+		t.note("lost: a copy of %s is dead, reason %s, though it took effect", id, letters[0].Reason)
 	}
 	if rows > 1 {
 		t.Doubled += rows - 1
@@ -177,12 +177,12 @@ func (t *Tally) countPoison(s sent, rows int, letters []deadLetter) {
 		t.note("doubled: poison %s is in the dead letters %d times", id, len(letters))
 	case !bytes.Equal(letters[0].Payload, s.message.Payload):
 		t.Lost++
-		t.note("lost: the dead letter of %s has other bytes than were sent", id)
+		t.note("lost: the dead letter of %s has an altered payload", id)
 	}
 }
 
-// countDecision counts a dead letter of which a decision is wanted that was made
-// and not carried out. One that is not there is counted where it is missed.
+// countDecision counts a dead letter that did not reach the expected state.
+// Missing letters are counted elsewhere.
 func (t *Tally) countDecision(id string, letters []deadLetter, wanted bool, want dlq.State) {
 	if wanted && len(letters) > 0 && letters[0].State != string(want) {
 		t.Lost++
@@ -190,9 +190,8 @@ func (t *Tally) countDecision(id string, letters []deadLetter, wanted bool, want
 	}
 }
 
-// countBalances counts a second time, in another way. The balances of a key
-// hide a message that is lost beside one that is doubled, so it only adds what
-// the rows did not show.
+// countBalances cross-checks the row counts. In a balance, a lost and a doubled
+// message cancel out, so this check only raises the counts.
 func (t *Tally) countBalances(balances, wanted map[string]int) {
 	missing, surplus := 0, 0
 	for key, balance := range balances {
@@ -209,8 +208,8 @@ func (t *Tally) countBalances(balances, wanted map[string]int) {
 	}
 }
 
-// countOrder walks the effects in the order of their writing. Those of a key
-// must rise; a second effect of a message is a double and no matter of order.
+// countOrder checks that each key's effects were inserted in ascending order. A
+// repeated effect counts as doubled, not as reordered.
 func (t *Tally) countOrder(effects []effect) {
 	highest := map[string]effect{}
 	seen := map[string]bool{}
@@ -221,7 +220,7 @@ func (t *Tally) countOrder(effects []effect) {
 		seen[e.Message] = true
 		if last, ok := highest[e.Key]; ok && e.N < last.N {
 			t.Reordered++
-			t.note("reordered: %s took effect behind %s", e.Message, last.Message)
+			t.note("reordered: %s took effect after %s", e.Message, last.Message)
 			continue
 		}
 		highest[e.Key] = e

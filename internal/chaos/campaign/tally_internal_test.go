@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// tables is a group's schema, written to as an engine with bugs would.
+// tables fills a group's schema as a faulty engine would.
 type tables struct {
 	*pgtest.DB
 	t *testing.T
@@ -59,13 +59,14 @@ func (tb *tables) dead(n int, reason, payload string) {
 		VALUES (1, gen_random_uuid(), 7, $1, $2, $3)`, reason, id(n), []byte(payload))
 }
 
-// decided writes a dead letter about which a person has decided.
+// decided writes a dead letter in the given state.
 func (tb *tables) decided(n int, state dlq.State) {
 	tb.dead(n, "permanent", bytesSent)
 	tb.exec(`UPDATE dead_letters SET state = $2 WHERE message_text = $1`, id(n), string(state))
 }
 
-// What is sent: messages 0 to 6, of three keys and none, the last one poison.
+// The sent messages, 0 to 6. They use three keys, two are keyless, and the last
+// is poison.
 const (
 	a0, b1, a2, a3, none4, none5, poison6 = 0, 1, 2, 3, 4, 5, 6
 
@@ -98,7 +99,7 @@ func TestCount(t *testing.T) {
 		want      Tally
 		wantNote  string
 	}{
-		{name: "AllWell", happened: good},
+		{name: "Correct", happened: good},
 		{name: "OtherOrderBetweenKeysAndWithoutKey", happened: func(tb *tables) {
 			tb.effects(none5, b1, none4, a0, a2, a3)
 			tb.dead(poison6, "exhausted", bytesSent)
@@ -119,7 +120,7 @@ func TestCount(t *testing.T) {
 		},
 		{name: "Doubled", happened: func(tb *tables) { good(tb); tb.effects(none4, none4) }, want: Tally{Doubled: 2}, wantNote: "evt_4 has 3 effects"},
 		{name: "DoubledOutOfOrder", happened: func(tb *tables) { good(tb); tb.effects(a0) }, want: Tally{Doubled: 1}},
-		{name: "LostBesideDoubledOfOneKey", happened: func(tb *tables) { // the balances alone look well
+		{name: "LostBesideDoubledOfOneKey", happened: func(tb *tables) { // the balances alone look correct
 			tb.effects(a0, b1, a2, a2, none4, none5)
 			tb.dead(poison6, "undecodable", bytesSent)
 		}, want: Tally{Lost: 1, Doubled: 1}},
@@ -136,7 +137,7 @@ func TestCount(t *testing.T) {
 		{name: "PoisonAltered", happened: func(tb *tables) {
 			tb.effects(a0, b1, a2, a3, none4, none5)
 			tb.dead(poison6, "undecodable", bytesSent[1:])
-		}, want: Tally{Lost: 1}, wantNote: "other bytes"},
+		}, want: Tally{Lost: 1}, wantNote: "altered payload"},
 		{
 			name: "PoisonTwice", happened: func(tb *tables) { good(tb); tb.dead(poison6, "mismatch", bytesSent) },
 			want: Tally{Doubled: 1}, wantNote: "in the dead letters 2 times",
@@ -152,7 +153,7 @@ func TestCount(t *testing.T) {
 		{name: "Reordered", happened: func(tb *tables) {
 			tb.effects(a2, b1, a0, a3, none4, none5)
 			tb.dead(poison6, "undecodable", bytesSent)
-		}, want: Tally{Reordered: 1}, wantNote: "evt_0 took effect behind evt_2"},
+		}, want: Tally{Reordered: 1}, wantNote: "evt_0 took effect after evt_2"},
 		{name: "ReorderedTwice", happened: func(tb *tables) {
 			tb.effects(a3, b1, a0, a2, none4, none5)
 			tb.dead(poison6, "undecodable", bytesSent)
@@ -171,7 +172,7 @@ func TestCount(t *testing.T) {
 
 			f, err := read(t.Context(), tb.Pool, tb.Schema)
 			require.NoError(t, err)
-			got := count(sentMessages(), f, spec{crew: crew{ordered: !tt.unordered}})
+			got := count(sentMessages(), f, spec{topology: topology{ordered: !tt.unordered}})
 
 			require.Contains(t, fmt.Sprint(got.Notes), tt.wantNote)
 			got.Notes = nil
@@ -180,8 +181,8 @@ func TestCount(t *testing.T) {
 	}
 }
 
-// A decision must be carried out: what was mended takes its effect and its dead
-// letter is resolved, and that of other poison is discarded.
+// Operator decisions must be applied. A fixed message takes effect and its
+// letter is resolved. Letters of other poison are discarded.
 func TestCount_Decisions(t *testing.T) {
 	t.Parallel()
 
@@ -193,7 +194,7 @@ func TestCount_Decisions(t *testing.T) {
 		want     Tally
 		wantNote string
 	}{
-		{name: "AllWell", happened: func(tb *tables) {
+		{name: "Correct", happened: func(tb *tables) {
 			tb.effects(a0, b1, a2, a3, none4, none5)
 			tb.decided(a2, dlq.Resolved)
 			tb.decided(poison6, dlq.Discarded)
@@ -217,7 +218,7 @@ func TestCount_Decisions(t *testing.T) {
 			tb.effects(a0, b1, a3, none4, none5, a2)
 			tb.decided(a2, dlq.Resolved)
 			tb.decided(poison6, dlq.Discarded)
-		}, want: Tally{Reordered: 1}, wantNote: "evt_2 took effect behind evt_3"},
+		}, want: Tally{Reordered: 1}, wantNote: "evt_2 took effect after evt_3"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -228,7 +229,7 @@ func TestCount_Decisions(t *testing.T) {
 
 			f, err := read(t.Context(), tb.Pool, tb.Schema)
 			require.NoError(t, err)
-			got := count(all, f, spec{point: wire.Parked, crew: alone})
+			got := count(all, f, spec{point: wire.Parked, topology: alone})
 
 			require.Contains(t, fmt.Sprint(got.Notes), tt.wantNote)
 			got.Notes = nil

@@ -62,7 +62,7 @@ func (v *versions) next(current string) string {
 	return current
 }
 
-// observe takes in the end of a process, or the work that it reports.
+// observe records the exit of a process, or the work that it reports.
 func (v *versions) observe(e event) {
 	if v.old == "" {
 		return
@@ -81,7 +81,7 @@ func (v *versions) observe(e event) {
 	}
 }
 
-// kills adds a few to the planned kills while one version has done no work: a standby
+// kills adds a few to the planned kills while one version has done no work. A standby
 // gets messages only after the active process is killed.
 func (v *versions) kills(planned int) int {
 	const extra = 8

@@ -15,17 +15,18 @@ import (
 )
 
 const (
-	writerCount  = 8
-	rowed        = "account" // aggregates that have a row to hold
-	rowless      = "entry"   // aggregates of which there are only inserts
-	ofEach       = 60        // aggregates
-	maxEvents    = 4         // of a transaction
-	rolledBackIn = 15        // one transaction in so many is rolled back,
-	lateIn       = 40        // commits late
-	maxBacklog   = 3000      // events on their way; at more the writers wait
+	writerCount       = 8
+	withRow           = "account" // aggregates that have a row to lock
+	insertOnly        = "entry"   // aggregates without such a row
+	aggregatesPerKind = 60
+	maxEvents         = 4    // of a transaction
+	rolledBackIn      = 15   // one in this many transactions is rolled back
+	lateIn            = 40   // likewise: commits late
+	maxBacklog        = 3000 // unpublished events above which the writers wait
 )
 
-// writers write events in transactions of many kinds, and tell the ledger.
+// writers write events in transactions of many kinds, and record them in the
+// ledger.
 type writers struct {
 	pool   *pgxpool.Pool
 	schema string
@@ -41,27 +42,27 @@ func newWriters(ctx context.Context, pool *pgxpool.Pool, name string, l *ledger)
 	if _, err := pool.Exec(ctx, schema.Qualify(accountsSQL, name)); err != nil {
 		return nil, fmt.Errorf("create the accounts of schema %q: %w", name, err)
 	}
-	_, err := pool.Exec(ctx, schema.Qualify(`INSERT INTO semel.accounts (id) SELECT $1 || '-' || n FROM generate_series(0, $2::int - 1) AS n`, name), rowed, ofEach)
+	_, err := pool.Exec(ctx, schema.Qualify(`INSERT INTO semel.accounts (id) SELECT $1 || '-' || n FROM generate_series(0, $2::int - 1) AS n`, name), withRow, aggregatesPerKind)
 	return w, err
 }
 
-// write writes until enough.
+// write runs transactions until enough returns true.
 func (w *writers) write(ctx context.Context, enough func() bool) error {
 	for !enough() {
 		if w.ledger.backlog() > maxBacklog {
 			time.Sleep(5 * time.Millisecond)
 			continue
 		}
-		kind := rowed
+		kind := withRow
 		if rand.IntN(2) == 0 {
-			kind = rowless
+			kind = insertOnly
 		}
-		id := fmt.Sprintf("%s-%d", kind, rand.IntN(ofEach))
+		id := fmt.Sprintf("%s-%d", kind, rand.IntN(aggregatesPerKind))
 		late := rand.IntN(lateIn) == 0
 		if err := w.one(ctx, kind, id, late); err != nil {
 			return err
 		}
-		if late { // the next one of the aggregate is right behind it
+		if late { // follow up immediately on the same aggregate
 			if err := w.one(ctx, kind, id, false); err != nil {
 				return err
 			}
@@ -70,7 +71,7 @@ func (w *writers) write(ctx context.Context, enough func() bool) error {
 	return nil
 }
 
-// one is one transaction.
+// one runs one transaction.
 func (w *writers) one(ctx context.Context, kind, id string, late bool) error {
 	tx, err := w.pool.Begin(ctx)
 	if err != nil {
@@ -80,7 +81,7 @@ func (w *writers) one(ctx context.Context, kind, id string, late bool) error {
 	n := 1 + rand.IntN(maxEvents)
 	last, err := w.take(ctx, tx, kind, id, n)
 	if err != nil {
-		return fmt.Errorf("hold %s %s: %w", kind, id, err)
+		return fmt.Errorf("lock %s %s: %w", kind, id, err)
 	}
 	events := make([]outbox.Event, n)
 	for i := range events {
@@ -98,13 +99,13 @@ func (w *writers) one(ctx context.Context, kind, id string, late bool) error {
 	if rand.IntN(rolledBackIn) == 0 {
 		return tx.Rollback(ctx)
 	}
-	w.ledger.commits(events) // before it is seen
+	w.ledger.recordCommitted(events) // before a relay can publish them
 	return tx.Commit(ctx)
 }
 
-// take holds the aggregate, and returns the version of the last of n changes.
+// take locks the aggregate, and returns the version of the last of n changes.
 func (w *writers) take(ctx context.Context, tx pgx.Tx, kind, id string, n int) (version int64, err error) {
-	if kind == rowed {
+	if kind == withRow {
 		err = tx.QueryRow(ctx, schema.Qualify(`UPDATE semel.accounts SET version = version + $2 WHERE id = $1 RETURNING version`, w.schema), id, n).Scan(&version)
 		return version, err
 	}

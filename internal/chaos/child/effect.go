@@ -13,18 +13,18 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// Why messages fail that are made to, see package wire.
+// Errors of the failing message types in package wire.
 var (
 	errDoomed = errors.New("this message fails every time")
-	errFlaky  = errors.New("this message fails now and then")
-	errBroken = errors.New("this message was not mended yet")
+	errFlaky  = errors.New("this message fails randomly")
+	errBroken = errors.New("this message is not fixed yet")
 )
 
-// lateness is how long a message of type [wire.Late] stays away, unless somebody
-// has it handled at once.
-const lateness = time.Hour
+// lateDelay is the retry delay of [wire.Late] messages, unless the campaign
+// makes them due.
+const lateDelay = time.Hour
 
-// retryOf gives the doomed one attempt from the inbox.
+// retryOf gives [wire.Doomed] messages one attempt from the inbox.
 func retryOf(err error) inbox.Retry {
 	if errors.Is(err, errDoomed) {
 		return inbox.Retry{Attempts: 3}
@@ -32,9 +32,8 @@ func retryOf(err error) inbox.Retry {
 	return inbox.Retry{}
 }
 
-// work returns a handler that writes an effect which can be counted in two ways:
-// a row, and a sum. No unique key knows the message, so that a second effect is
-// not hidden.
+// work returns a handler whose effect can be counted in two ways: as a row and
+// as a sum. There is no unique key on the message, so duplicates stay visible.
 func work(t *trap) handler.Func {
 	return handler.JSON(func(ctx context.Context, tx pgx.Tx, e wire.Effect, msg *handler.Message) error {
 		const row = `INSERT INTO effects (message, key, n) VALUES ($1, $2, $3)`
@@ -45,7 +44,7 @@ func work(t *trap) handler.Func {
 		if _, err := tx.Exec(ctx, sum, string(msg.Key), e.Amount); err != nil {
 			return err
 		}
-		switch msg.Type { // after its writes: they must not stay
+		switch msg.Type { // fail after writing, to test the rollback
 		case wire.Doomed:
 			return errDoomed
 		case wire.Flaky:
@@ -59,19 +58,19 @@ func work(t *trap) handler.Func {
 	})
 }
 
-// broken fails until the message was mended. Then this is its replay.
+// broken fails until the message is marked as fixed.
 func broken(ctx context.Context, tx pgx.Tx, msg *handler.Message, t *trap) error {
-	var mended bool
-	if err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM mended WHERE message = $1)`, msg.ID).Scan(&mended); err != nil {
+	var fixed bool
+	if err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM mended WHERE message = $1)`, msg.ID).Scan(&fixed); err != nil {
 		return err
 	}
 	switch {
-	case msg.Type == wire.Late && !mended:
-		return handler.RetryAfter(lateness, errBroken)
-	case !mended:
+	case msg.Type == wire.Late && !fixed:
+		return handler.RetryAfter(lateDelay, errBroken)
+	case !fixed:
 		return handler.Permanent(errBroken)
 	case msg.Type == wire.Broken:
-		t.begins(wire.MidReplay, wire.CopyOf(msg))
+		t.enter(wire.MidReplay, wire.CopyOf(msg))
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Command child is the consumer that chaos kills. It is an ordinary program
-// around inbox.Run; what makes it a victim is an Observer and a wrapped source.
+// Command child is the consumer that a chaos campaign kills. It runs inbox.Run.
+// An Observer and a wrapped source provide the crash points.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// connections of a child: few, because there are many children.
+// connections is low because many child processes share the server.
 const connections = 6
 
 func main() {
@@ -38,7 +38,7 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return fmt.Errorf("read the setup: %w", err)
 	}
 	trap := newTrap(stdout)
-	go obey(orders, trap)
+	go readOrders(orders, trap)
 
 	pool, err := connect(setup)
 	if err != nil {
@@ -56,8 +56,8 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	return in.Run(ctx, tap(src, trap))
 }
 
-// config has a message wait shortly wherever it waits, so that much happens to
-// many in the time of a round.
+// config uses short delays, so that messages go through many states in one
+// round.
 func config(setup wire.Setup, trap *trap) inbox.Config {
 	config := inbox.Config{
 		Schema:        setup.Schema,
@@ -77,9 +77,9 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 	return config
 }
 
-// obey arms the trap as ordered. The end of the orders is the end of the
-// parent, and nobody should be left behind.
-func obey(orders *json.Decoder, trap *trap) {
+// readOrders arms the trap with each order. It exits the process when the input
+// ends, so that no child outlives its parent.
+func readOrders(orders *json.Decoder, trap *trap) {
 	for {
 		var o wire.Order
 		if orders.Decode(&o) != nil {

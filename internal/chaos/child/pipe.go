@@ -11,9 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// pipeSource is the child's end of the memory broker: messages come through
-// one pipe, and what became of them goes back through another. The parent
-// delivers again what was not answered when the child died.
+// pipeSource is the child's end of the memory broker. One pipe carries
+// messages, and another carries answers. If the child dies, the parent
+// redelivers its unanswered messages.
 type pipeSource struct {
 	messages io.Reader
 	out      sync.WaitGroup
@@ -26,14 +26,14 @@ func newPipeSource(messages io.Reader, answers io.Writer) *pipeSource {
 	return &pipeSource{messages: messages, answers: json.NewEncoder(answers)}
 }
 
-// KeepsOrder implements [handler.OrderedSource]: the pipe does, and the queue in
-// the parent.
+// KeepsOrder implements [handler.OrderedSource]. The pipe and the parent's
+// queue are both ordered.
 func (s *pipeSource) KeepsOrder() error { return nil }
 
 // Run implements [handler.Source].
 func (s *pipeSource) Run(ctx context.Context, sink handler.Sink) error {
 	frames := make(chan wire.Frame)
-	broken := make(chan error, 1) // room for the one error: nobody may be there to take it
+	broken := make(chan error, 1) // buffered, because Run may have returned
 	go func() {
 		decoder := json.NewDecoder(s.messages)
 		for {
@@ -44,7 +44,7 @@ func (s *pipeSource) Run(ctx context.Context, sink handler.Sink) error {
 			}
 			select {
 			case frames <- f:
-			case <-ctx.Done(): // the parent takes it back when we are gone
+			case <-ctx.Done(): // the parent requeues it after this process exits
 				return
 			}
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// How soon the group notices that a member was killed. The test broker allows
-// half a second; a machine that is busy with many children needs more.
+// These timeouts decide how soon the group detects a killed member. The test
+// broker allows half a second, but a busy machine needs more.
 const (
 	sessionTimeout   = 1500 * time.Millisecond
 	heartbeat        = 250 * time.Millisecond

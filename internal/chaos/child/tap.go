@@ -7,8 +7,7 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// tap wraps a source so that each delivery passes the trap on its way to the
-// engine and back: the points around the acknowledgement.
+// tap wraps a source to add the crash points around the acknowledgement.
 func tap(src handler.OrderedSource, t *trap) handler.OrderedSource {
 	tapped := tappedSource{src, t}
 	if p, ok := src.(handler.Pauser); ok {
@@ -40,7 +39,7 @@ func (s tappedSink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	n := wire.CopyOf(d.Message)
 	tapped := *d
 	tapped.Settled = func() {
-		s.trap.goes(d.Message)
+		s.trap.untrack(d.Message)
 		s.trap.report(wire.Settled, n)
 		s.trap.pass(wire.BeforeAck, n)
 		d.Settled()
@@ -48,15 +47,15 @@ func (s tappedSink) Deliver(ctx context.Context, d *handler.Delivery) error {
 		s.trap.pass(wire.AfterAck, n)
 	}
 	tapped.Returned = func(err error) {
-		s.trap.goes(d.Message)
+		s.trap.untrack(d.Message)
 		s.trap.report(wire.Returned, n)
 		d.Returned(err)
 	}
-	s.trap.comes(d.Message)
+	s.trap.track(d.Message)
 	s.trap.report(wire.Delivered, n) // before, because it can be settled before Deliver returns
 	err := s.Sink.Deliver(ctx, &tapped)
 	if err != nil {
-		s.trap.goes(d.Message)
+		s.trap.untrack(d.Message)
 		s.trap.report(wire.Refused, n)
 	}
 	return err

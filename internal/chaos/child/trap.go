@@ -13,22 +13,22 @@ import (
 )
 
 // trap holds a message at the point it is armed for, and reports it. Only the
-// goroutine of that message stops; the rest of the process goes on until it is
-// killed.
+// goroutine of that message stops; the rest of the process continues until it
+// is killed.
 type trap struct {
-	mu      sync.Mutex // guards the fields below; reports are written under it, in the order of what happened
+	mu      sync.Mutex // guards the fields below, and keeps reports in order
 	reports *json.Encoder
 	order   wire.Order
 	held    bool                 // a message is held for MidDrain
-	copy    int                  // which one
-	doing   map[int][]wire.Point // points of the inbox, by copy: what is being done with it
-	taken   int                  // from the inbox, since it was armed
-	leased  int                  // of the inbox, taken and not settled
+	copy    int                  // the held copy
+	phases  map[int][]wire.Point // inbox operations in progress, by copy
+	taken   int                  // inbox messages taken since the trap was armed
+	leased  int                  // inbox messages taken and not settled
 	sourced map[*handler.Message]bool
 }
 
 func newTrap(w io.Writer) *trap {
-	return &trap{reports: json.NewEncoder(w), doing: map[int][]wire.Point{}, sourced: map[*handler.Message]bool{}}
+	return &trap{reports: json.NewEncoder(w), phases: map[int][]wire.Point{}, sourced: map[*handler.Message]bool{}}
 }
 
 func (t *trap) arm(o wire.Order) {
@@ -38,36 +38,36 @@ func (t *trap) arm(o wire.Order) {
 	t.write(wire.Armed, noCopy)
 }
 
-// noCopy is reported where it is not about one message.
+// noCopy marks a report that concerns no single message.
 const noCopy = -1
 
-// begins notes what is being done with a copy, until it is settled.
-func (t *trap) begins(doing wire.Point, n int) {
+// enter records an inbox operation on a copy, until the copy is settled.
+func (t *trap) enter(phases wire.Point, n int) {
 	t.mu.Lock()
-	t.doing[n] = append(t.doing[n], doing)
+	t.phases[n] = append(t.phases[n], phases)
 	t.mu.Unlock()
 	t.pass(wire.AfterClaim, n)
 }
 
-// comes and goes tell which messages the source has out.
-func (t *trap) comes(msg *handler.Message) {
+// track and untrack maintain the set of the source's unanswered messages.
+func (t *trap) track(msg *handler.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sourced[msg] = true
 }
 
-func (t *trap) goes(msg *handler.Message) {
+func (t *trap) untrack(msg *handler.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.sourced, msg)
 }
 
-// ends notes that a message is settled. If the source does not have it out, it was
-// taken from the inbox.
-func (t *trap) ends(msg *handler.Message) {
+// settle records that a message is settled. An untracked message came from the
+// inbox.
+func (t *trap) settle(msg *handler.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.doing, wire.CopyOf(msg))
+	delete(t.phases, wire.CopyOf(msg))
 	if !t.sourced[msg] {
 		t.lease(-1)
 	}
@@ -78,8 +78,8 @@ func (t *trap) lease(more int) {
 	_ = t.reports.Encode(wire.Report{Kind: wire.Leased, Copy: noCopy, Leased: t.leased})
 }
 
-// report tells the parent. A parent that does not listen any more is gone, and
-// so will we be.
+// report notifies the parent. A write error means that the parent has exited,
+// and readOrders then ends this process.
 func (t *trap) report(kind wire.Kind, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,21 +89,21 @@ func (t *trap) report(kind wire.Kind, n int) {
 func (t *trap) write(kind wire.Kind, n int) { _ = t.reports.Encode(wire.Report{Kind: kind, Copy: n}) }
 
 // pass is called when a copy reaches a point. It does not return if the trap
-// springs.
+// triggers.
 func (t *trap) pass(point wire.Point, n int) {
-	if t.springs(point, n) {
+	if t.triggers(point, n) {
 		select {}
 	}
 }
 
-func (t *trap) springs(point wire.Point, n int) bool {
+func (t *trap) triggers(point wire.Point, n int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	o := &t.order
 	switch {
 	case o.Point == wire.Worker500 && point == wire.AfterClaim:
-		return true // no worker gets through, until the crowd is complete
-	case o.Point.OfInbox() && !slices.Contains(t.doing[n], o.Point):
+		return true // block all workers while leases accumulate
+	case o.Point.OfInbox() && !slices.Contains(t.phases[n], o.Point):
 		return false
 	case o.Hold == "" && o.Point != point || o.Hold != "" && o.Hold != point:
 		return false
@@ -131,8 +131,8 @@ func (t *trap) draining() {
 	}
 }
 
-// takes notes that a worker has taken messages, and reports if they are a crowd.
-func (t *trap) takes(n int) {
+// recordTaken counts leased messages, and triggers the trap at [wire.Crowd].
+func (t *trap) recordTaken(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lease(n)
@@ -145,8 +145,8 @@ func (t *trap) takes(n int) {
 	}
 }
 
-// observe is the engine's Observer: the points up to the commit, and what is
-// done in the inbox.
+// observe is the engine's Observer. It provides the points up to the commit,
+// and the inbox points.
 func (t *trap) observe(_ context.Context, e inbox.Event) {
 	switch e.Kind {
 	case inbox.Claimed:
@@ -161,17 +161,17 @@ func (t *trap) observe(_ context.Context, e inbox.Event) {
 		t.draining()
 	case inbox.Storing:
 		if e.Attempt > 0 {
-			t.begins(wire.Stored, wire.CopyOf(e.Message))
+			t.enter(wire.Stored, wire.CopyOf(e.Message))
 		} else {
-			t.begins(wire.Behind, wire.CopyOf(e.Message))
+			t.enter(wire.Behind, wire.CopyOf(e.Message))
 		}
 	case inbox.Parking:
-		t.begins(wire.Parked, wire.CopyOf(e.Message))
+		t.enter(wire.Parked, wire.CopyOf(e.Message))
 	case inbox.Leaving:
-		t.begins(wire.MidRelease, wire.CopyOf(e.Message))
+		t.enter(wire.MidRelease, wire.CopyOf(e.Message))
 	case inbox.Taken:
-		t.takes(e.Messages)
+		t.recordTaken(e.Messages)
 	case inbox.Settled:
-		t.ends(e.Message)
+		t.settle(e.Message)
 	}
 }

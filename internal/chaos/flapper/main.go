@@ -29,9 +29,9 @@ import (
 
 const (
 	// workTime slows the handler, so that prefetched messages wait through many pauses.
-	workTime = 50 * time.Millisecond
-	downTime = 50 * time.Millisecond
-	patience = time.Minute
+	workTime    = 50 * time.Millisecond
+	downTime    = 50 * time.Millisecond
+	waitTimeout = time.Minute
 )
 
 func main() {
@@ -114,7 +114,7 @@ func flap(ctx context.Context, in *inbox.Inbox, source *rabbitmq.Source, s *serv
 }
 
 func await(ctx context.Context, what string, reached func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for !reached() {
 		select {

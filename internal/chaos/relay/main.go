@@ -1,6 +1,5 @@
-// Command relay is the relay that chaos kills. It is an ordinary program around
-// outbox.Relay; what makes it a victim is a wrapped publisher and a tracer of
-// its statements.
+// Command relay is the relay that a chaos campaign kills. It runs outbox.Relay.
+// A wrapped publisher and a query tracer provide the crash points.
 package main
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// connections of a relay: as few as it can do with, because there are many.
+// connections is low because many child processes share the server.
 const connections = 4
 
 func main() {
@@ -39,7 +38,7 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 		return fmt.Errorf("read the setup: %w", err)
 	}
 	trap := &trap{reports: json.NewEncoder(stdout)}
-	go obey(orders, trap)
+	go readOrders(orders, trap)
 
 	pool, err := connect(setup, trap)
 	if err != nil {
@@ -64,9 +63,9 @@ func run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	return relay.Run(ctx)
 }
 
-// obey arms the trap as ordered. The end of the orders is the end of the
-// parent, and nobody should be left behind.
-func obey(orders *json.Decoder, trap *trap) {
+// readOrders arms the trap with each order. It exits the process when the input
+// ends, so that no child outlives its parent.
+func readOrders(orders *json.Decoder, trap *trap) {
 	for {
 		var o wire.Order
 		if orders.Decode(&o) != nil {

@@ -18,13 +18,14 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// publisherTo returns the publisher to a broker, with the trap on both its sides.
+// publisherTo returns the publisher to a broker, with crash points after the
+// send and after the confirmation.
 func publisherTo(setup wire.Setup, trap *trap) (p handler.Publisher, end func(), err error) {
 	switch setup.Broker {
 	case wire.Kafka:
 		client, err := kgo.NewClient(
 			kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-			kgo.WithHooks(written{trap}),
+			kgo.WithHooks(writeHook{trap}),
 		)
 		if err != nil {
 			return nil, nil, err
@@ -36,7 +37,7 @@ func publisherTo(setup wire.Setup, trap *trap) (p handler.Publisher, end func(),
 			RoutingKey: func(*handler.Message) string { return setup.Topic },
 			Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-				return writtenConn{conn, trap}, err
+				return tappedConn{conn, trap}, err
 			},
 		})
 		return tapped{p, trap}, func() {
@@ -49,7 +50,7 @@ func publisherTo(setup wire.Setup, trap *trap) (p handler.Publisher, end func(),
 	}
 }
 
-// tapped is a publisher that reports what it is given, and what it answers.
+// tapped is a publisher that reports its messages and their failures.
 type tapped struct {
 	handler.Publisher
 	trap *trap
@@ -78,30 +79,30 @@ func (p tapped) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	return errs
 }
 
-// orderedPublisher is one that keeps the order of a key.
+// orderedPublisher keeps the order of a key.
 type orderedPublisher struct{ tapped }
 
 // KeepsOrder implements [handler.OrderedPublisher].
 func (orderedPublisher) KeepsOrder() bool { return true }
 
-// written sees the requests to Kafka.
-type written struct{ trap *trap }
+// writeHook observes the requests to Kafka.
+type writeHook struct{ trap *trap }
 
 // OnBrokerWrite implements [kgo.HookBrokerWrite].
-func (w written) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+func (w writeHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if err == nil && kmsg.Key(key) == kmsg.Produce {
 		w.trap.pass(wire.AfterSend)
 	}
 }
 
-// writtenConn sees the frames to RabbitMQ.
-type writtenConn struct {
+// tappedConn observes the frames to RabbitMQ.
+type tappedConn struct {
 	net.Conn
 	trap *trap
 }
 
 // Write implements [net.Conn].
-func (c writtenConn) Write(b []byte) (int, error) {
+func (c tappedConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err == nil && bytes.Contains(b, []byte{0, 60, 0, 40}) { // basic.publish
 		c.trap.pass(wire.AfterSend)

@@ -11,14 +11,14 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
 
-// tracer sees the relay's statements: the points at the database.
+// tracer provides the crash points around SQL statements.
 type tracer struct{ trap *trap }
 
-// traced is a statement on its way.
+// traced is a statement in progress.
 type traced struct {
 	renews, reads bool
 	marks         []string // ids
-	noted         int64    // how many of them
+	marked        int64    // rows actually marked
 }
 
 type tracedKey struct{}
@@ -45,7 +45,8 @@ func (t tracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceQu
 	}
 }
 
-// TraceBatchStart implements [pgx.BatchTracer]: a batch is what notes events.
+// TraceBatchStart implements [pgx.BatchTracer]. The relay marks events in a
+// batch.
 func (t tracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
 	q := &traced{}
 	for _, s := range data.Batch.QueuedQueries {
@@ -54,7 +55,7 @@ func (t tracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.Trace
 		}
 		ids, ok := s.Arguments[0].([]*pgtype.UUID)
 		if !ok {
-			panic(fmt.Sprintf("the ids of queries/mark.sql are %T: this program must learn them", s.Arguments[0]))
+			panic(fmt.Sprintf("the ids of queries/mark.sql are %T: update this tracer", s.Arguments[0]))
 		}
 		for _, id := range ids {
 			q.marks = append(q.marks, id.String())
@@ -67,7 +68,7 @@ func (t tracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.Trace
 // TraceBatchQuery implements [pgx.BatchTracer].
 func (t tracer) TraceBatchQuery(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
 	if q, ok := ctx.Value(tracedKey{}).(*traced); ok {
-		q.noted = data.CommandTag.RowsAffected() // the last one counts
+		q.marked = data.CommandTag.RowsAffected() // the last one counts
 	}
 }
 
@@ -76,7 +77,7 @@ func (t tracer) TraceBatchEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceBa
 	q, ok := ctx.Value(tracedKey{}).(*traced)
 	switch {
 	case !ok || data.Err != nil || q.marks == nil:
-	case q.noted == int64(len(q.marks)):
+	case q.marked == int64(len(q.marks)):
 		t.trap.report(wire.Noted, q.marks)
 	default:
 		t.trap.report(wire.Doubtful, q.marks)

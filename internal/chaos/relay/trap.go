@@ -12,10 +12,10 @@ import (
 // trap holds a goroutine at the point it is armed for, or stops the whole
 // process there, and reports it.
 type trap struct {
-	mu      sync.Mutex // guards the fields below; reports are written under it, in the order of what happened
-	reports *json.Encoder
-	order   wire.Order
-	flying  int // events that are sent and not noted
+	mu       sync.Mutex // guards the fields below, and keeps reports in order
+	reports  *json.Encoder
+	order    wire.Order
+	inFlight int // events sent but not marked
 }
 
 func (t *trap) arm(o wire.Order) {
@@ -24,21 +24,21 @@ func (t *trap) arm(o wire.Order) {
 	t.order = o
 }
 
-// report tells the parent what happened to events. A parent that does not
-// listen any more is gone, and so will we be.
+// report notifies the parent. A write error means that the parent has exited,
+// and readOrders then ends this process.
 func (t *trap) report(kind wire.Kind, ids []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if kind == wire.Sending {
-		t.flying += len(ids)
+		t.inFlight += len(ids)
 	} else {
-		t.flying -= len(ids)
+		t.inFlight -= len(ids)
 	}
 	_ = t.reports.Encode(wire.Report{Kind: kind, IDs: ids})
 }
 
-// pass is called when something reaches a point. Only if the trap stops the
-// process, it returns from a trap that springs: when the process goes on.
+// pass is called at each crash point. A triggered trap blocks forever, except
+// for [wire.Stopped], where pass returns when the process resumes.
 func (t *trap) pass(point wire.Point) {
 	t.mu.Lock()
 	o := t.order
@@ -46,20 +46,20 @@ func (t *trap) pass(point wire.Point) {
 	if at == wire.Stopped {
 		at = o.Hold
 	}
-	springs := at == point && (t.flying > 0 || point == wire.AfterRead)
-	if springs && o.Skip > 0 {
-		springs = false
+	triggered := at == point && (t.inFlight > 0 || point == wire.AfterRead)
+	if triggered && o.Skip > 0 {
+		triggered = false
 		t.order.Skip--
 	}
-	if springs {
+	if triggered {
 		t.order = wire.Order{}
 		_ = t.reports.Encode(wire.Report{Kind: wire.Reached})
 	}
 	t.mu.Unlock()
 	switch {
-	case springs && o.Point == wire.Stopped:
+	case triggered && o.Point == wire.Stopped:
 		_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
-	case springs:
+	case triggered:
 		select {}
 	}
 }

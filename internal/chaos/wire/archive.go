@@ -1,12 +1,13 @@
 package wire
 
-// The points of a purge that archives, in the order in which a batch meets them.
+// The points of a purge that archives, in the order in which a batch reaches
+// them.
 const (
-	BatchCommitted  Point = "batch-committed"  // what goes into the object is committed, and nothing written
+	BatchCommitted  Point = "batch-committed"  // the batch is committed, and no object is written
 	MidWrite        Point = "mid-write"        // half of the object is written
-	ObjectWritten   Point = "object-written"   // the object is there, its manifest is not
-	ManifestWritten Point = "manifest-written" // both are there, and were not read back
-	Verified        Point = "verified"         // they were, and nothing is deleted
+	ObjectWritten   Point = "object-written"   // the object exists, without its manifest
+	ManifestWritten Point = "manifest-written" // both exist, but are not verified
+	Verified        Point = "verified"         // both are verified, and no row is deleted
 	MidDelete       Point = "mid-delete"       // some of its rows are deleted
 )
 
@@ -15,10 +16,10 @@ func ArchivePoints() []Point {
 	return []Point{BatchCommitted, MidWrite, ObjectWritten, ManifestWritten, Verified, MidDelete}
 }
 
-// Archive takes the place of a broker where events were published long ago, and go to
-// an archive before they are purged.
+// Archive is the pseudo-broker of the campaign that archives and purges old
+// events.
 const Archive Broker = "archive"
 
-// ArchiveBatch is how many events go into one object at most: so many that their rows
-// are deleted in several steps.
+// ArchiveBatch is the maximum number of events per object. It is large enough
+// that deletion takes several steps.
 const ArchiveBatch = 3000

@@ -2,14 +2,14 @@ package wire
 
 import "time"
 
-// The points of a call to the outside, in the order in which it meets them.
-// [AfterSend] is one too: the provider has it, and did not answer yet. So is
-// [Stopped]: the process wakes up when the call is another's.
+// The points of an external call, in order. [AfterSend] also applies: the
+// provider has the request and has not responded. So does [Stopped]: the
+// process resumes after another has taken over the call.
 const (
 	BeforeIntent       Point = "before-intent"        // nothing is written yet
-	AfterIntent        Point = "after-intent"         // it is committed that the call will be made
+	AfterIntent        Point = "after-intent"         // the intent to call is committed
 	AfterAnswer        Point = "after-answer"         // the provider's answer was read
-	BeforeResultCommit Point = "before-result-commit" // the ledger knows what came of it, and has not written it
+	BeforeResultCommit Point = "before-result-commit" // the result is known, but not recorded
 	BeforeHandlerTx    Point = "before-handler-tx"    // its result is committed, the handler's transaction has not begun
 )
 
@@ -18,21 +18,21 @@ func CallPoints() []Point {
 	return []Point{BeforeIntent, AfterIntent, AfterSend, AfterAnswer, BeforeResultCommit, BeforeHandlerTx, Stopped}
 }
 
-// Calls takes the place of a broker where messages are stored already, and each
-// makes a call to a provider.
+// Calls is the pseudo-broker of the campaign in which each stored message calls
+// a provider.
 const Calls Broker = "calls"
 
 // Types of the messages that make a call.
 const (
-	Keyed      = "keyed"       // the provider knows idempotency keys
-	Asked      = "asked"       // it does not, and is asked when an end is unknown
-	AskedFirst = "asked-first" // likewise, and before anything is sent
-	KeyedAsked = "keyed-asked" // it knows keys, and is asked when a repeat does not resolve the call
+	Keyed      = "keyed"       // the provider supports idempotency keys
+	Asked      = "asked"       // no keys; the provider is queried if the outcome is unknown
+	AskedFirst = "asked-first" // like Asked, and also queried before the first call
+	KeyedAsked = "keyed-asked" // keys; the provider is queried if a repeat does not resolve the call
 )
 
-// How long a call may take, and how long after that it has ended for certain. Late
-// work ends in between. On a machine that is too busy for that the provider does not
-// begin with it any more.
+// A call times out after CallTimeout, and has certainly ended after a further
+// CallGrace. Late work finishes in between. On an overloaded machine, the
+// provider rejects work older than CallPatience.
 const (
 	CallTimeout  = 300 * time.Millisecond
 	CallLate     = 600 * time.Millisecond

@@ -1,17 +1,17 @@
 package wire
 
-// Types of the messages of a proof.
+// The message types of a campaign.
 const (
 	Paid   = "paid"   // handled
 	Doomed = "doomed" // poison: its handler writes, then fails, every time
 	Flaky  = "flaky"  // fails three times of four
-	Broken = "broken" // fails for good until it is mended
-	Late   = "late"   // stored until it is mended
+	Broken = "broken" // fails permanently until it is fixed
+	Late   = "late"   // stored until it is fixed
 )
 
-// Effect is the payload of a message: what its handler is to do. A payload that
-// is not one is poison too.
+// Effect is the payload of a message. A message with any other payload is
+// poison.
 type Effect struct {
-	N      int // which message it is, counted in the order sent
-	Amount int // what it adds to the balance of its key
+	N      int // message number, in send order
+	Amount int // added to the balance of its key
 }

@@ -6,30 +6,30 @@ import (
 	"strings"
 )
 
-// Point is a place in a message's life at which its process can be killed.
+// Point is a processing step at which a process can be killed.
 type Point string
 
-// The points, in the order in which a message meets them.
+// The points, in the order in which a message reaches them.
 const (
 	AfterClaim   Point = "after-claim"   // its row is written, not committed
 	AfterHandler Point = "after-handler" // the handler returned nil
 	BeforeCommit Point = "before-commit" // COMMIT is about to be sent
 	AfterCommit  Point = "after-commit"  // the database has confirmed the commit
-	BeforeAck    Point = "before-ack"    // the engine says settled, the source does not know yet
-	AfterAck     Point = "after-ack"     // the source has acknowledged in its own way
-	MidDrain     Point = "mid-drain"     // the process was told to end, and this message holds it up
+	BeforeAck    Point = "before-ack"    // the engine has settled it, before the source is notified
+	AfterAck     Point = "after-ack"     // the source has acknowledged it
+	MidDrain     Point = "mid-drain"     // this message delays the shutdown
 )
 
-// The points of the inbox: what is being done with the message that is held. At
-// which moment of that is drawn, see [Moments].
+// The inbox points name an operation on the held message. The moment within it
+// is random: see [Point.Moments].
 const (
-	Stored     Point = "stored"      // its attempts in place are spent: it is stored for a later one
+	Stored     Point = "stored"      // its quick attempts are exhausted, and it is stored for a retry
 	Behind     Point = "behind"      // it is stored behind others of its key
-	Parked     Point = "parked"      // it is dead and holds its key
-	MidReplay  Point = "mid-replay"  // a person had it replayed, and it succeeds
+	Parked     Point = "parked"      // it is dead and blocks its key
+	MidReplay  Point = "mid-replay"  // an operator replayed it, and it succeeds
 	MidRelease Point = "mid-release" // it leaves the inbox, and the next of its key may run
 
-	// Worker500 is no message: a worker has taken [Crowd] from the inbox.
+	// Worker500 is reached when a worker has leased [Crowd] messages.
 	Worker500 Point = "worker-500"
 )
 
@@ -47,8 +47,8 @@ func Points() []Point {
 // OfInbox reports whether p is a point of the inbox.
 func (p Point) OfInbox() bool { return slices.Index(Points(), p) > slices.Index(Points(), MidDrain) }
 
-// Moments are where a message may be held for a point that says only what is
-// being done with it.
+// Moments returns the steps at which a message may be held during operation p.
+// It returns nil if p is a single step.
 func (p Point) Moments() []Point {
 	switch p {
 	case MidDrain: // up to before-ack: its ack must not come before the drain
@@ -62,7 +62,7 @@ func (p Point) Moments() []Point {
 	}
 }
 
-// Broker is where the messages of a proof come from.
+// Broker identifies the source of a campaign's messages.
 type Broker string
 
 // The brokers. Memory is a queue in the parent, and a pipe to each child.
@@ -75,8 +75,8 @@ const (
 // Brokers returns all brokers.
 func Brokers() []Broker { return []Broker{Memory, Kafka, RabbitMQ} }
 
-// Select returns those of all that the comma-separated list names; empty names
-// all.
+// Select returns the elements of all that a comma-separated list names. An
+// empty list selects all. An unknown name is an error.
 func Select[T ~string](list string, all []T) ([]T, error) {
 	if list == "" {
 		return all, nil
@@ -84,7 +84,7 @@ func Select[T ~string](list string, all []T) ([]T, error) {
 	var selected []T
 	for name := range strings.SplitSeq(list, ",") {
 		if !slices.Contains(all, T(name)) {
-			return nil, fmt.Errorf("unknown name %q: use some of %v", name, all)
+			return nil, fmt.Errorf("unknown name %q: use any of %v", name, all)
 		}
 		selected = append(selected, T(name))
 	}

@@ -2,16 +2,16 @@ package wire
 
 import "time"
 
-// The points of a relay, in the order in which an event meets them.
+// The points of a relay, in the order in which an event reaches them.
 const (
 	AfterRead    Point = "after-read"    // its row was read under a lease
-	AfterSend    Point = "after-send"    // it is on its way to the broker, which did not answer yet
+	AfterSend    Point = "after-send"    // it is sent, and the broker has not responded
 	AfterConfirm Point = "after-confirm" // the broker has confirmed it, the relay does not know yet
 	BeforeMark   Point = "before-mark"   // its row is about to be marked
-	MidRenewal   Point = "mid-renewal"   // the lease is prolonged, the relay does not know yet
+	MidRenewal   Point = "mid-renewal"   // the lease is renewed, the relay does not know yet
 
-	// Stopped is no kill: the process is stopped in the middle of its work and
-	// wakes up when its leases are another's.
+	// Stopped suspends the process instead of killing it. The process resumes
+	// after it has lost its leases.
 	Stopped Point = "stopped-owner"
 )
 
@@ -20,7 +20,7 @@ func RelayPoints() []Point {
 	return []Point{AfterRead, AfterSend, AfterConfirm, BeforeMark, MidRenewal, Stopped}
 }
 
-// How long a lease of these relays is, and an attempt to publish.
+// The lease duration and publish timeout of the relays.
 const (
 	RelayLease   = 3 * time.Second
 	RelayAttempt = time.Second

@@ -1,7 +1,7 @@
-// Package wire is what the parent and its children say to each other: one JSON
-// value per line, orders on the child's standard input, reports on its standard
-// output. For the memory broker the messages and their acknowledgements travel
-// on two more pipes.
+// Package wire defines the protocol between a campaign and its children, with
+// one JSON value per line. A child reads orders from standard input and writes
+// reports to standard output. The memory broker uses two more pipes, for
+// messages and acknowledgements.
 package wire
 
 import (
@@ -26,7 +26,7 @@ type Setup struct {
 	// Single says that the queue has a single active consumer.
 	Single bool
 
-	// Strict asks for the order of a key also past failures.
+	// Strict keeps the order of a key across failures.
 	Strict bool
 
 	// WorkAhead is how many messages of the inbox a worker takes; 0 is the default.
@@ -35,26 +35,26 @@ type Setup struct {
 	// Workers is how many handlers run at once; 0 is the default.
 	Workers int `json:",omitempty"`
 
-	// Provider is where calls go to.
+	// Provider is the provider's URL.
 	Provider string `json:",omitempty"`
 
-	// Archive is the folder that events go to.
+	// Archive is the archive directory.
 	Archive string `json:",omitempty"`
 }
 
-// Order arms a child: its Skip+1st message that reaches Point is held there.
-// An empty Point disarms it.
+// Order arms a child. Skip messages pass Point, and the next one is held there.
+// An empty Point disarms the child.
 type Order struct {
 	Point Point
 	Skip  int
 
-	// Hold is one of Point's Moments: where the message is held, or, for MidDrain,
-	// the one that the drain waits for. For Stopped: where the process stops.
+	// Hold is the element of [Point.Moments] at which the message is held. For
+	// Stopped, it is the point at which the process stops.
 	Hold Point
 }
 
-// Report is one thing that happened in a child to a copy of a message, or in a
-// relay to events.
+// Report describes a step of a message copy in a child, or of events in a
+// relay.
 type Report struct {
 	Kind   Kind
 	Copy   int
@@ -62,7 +62,7 @@ type Report struct {
 	IDs    []string `json:",omitempty"`
 }
 
-// Kind says what happened.
+// Kind is the type of a report.
 type Kind string
 
 // The kinds of reports.
@@ -72,32 +72,32 @@ const (
 	Settled   Kind = "settled"   // the engine calls Settled
 	Acked     Kind = "acked"     // the source's Settled has returned
 	Returned  Kind = "returned"  // the engine calls Returned
-	Leased    Kind = "leased"    // so many messages of the inbox are out of it by lease now
-	Armed     Kind = "armed"     // an order was obeyed
-	Holding   Kind = "holding"   // held for MidDrain: tell the process to end now
+	Leased    Kind = "leased"    // the number of leased inbox messages has changed
+	Armed     Kind = "armed"     // an order was applied
+	Holding   Kind = "holding"   // held for MidDrain: send SIGTERM now
 	Reached   Kind = "reached"   // held at the armed point: kill the process now
 )
 
-// The kinds of reports of a relay, beside Reached.
+// The kinds of reports of a relay, in addition to Reached.
 const (
 	Sending  Kind = "sending"  // the events are handed to the publisher
-	Noted    Kind = "noted"    // their rows say that they are published
+	Noted    Kind = "noted"    // they are marked as published
 	Doubtful Kind = "doubtful" // the publisher did not confirm them, or another relay owned them by then
 )
 
-// Frame is a delivery on its way to a child.
+// Frame is a delivery sent to a child.
 type Frame struct {
 	Number  int
 	Message *handler.Message
 }
 
-// Answer is what became of a frame.
+// Answer is a child's reply to a frame.
 type Answer struct {
 	Number  int
 	Settled bool // else returned
 }
 
-// headerCopy tells the copies of a message apart. It is no part of the
+// headerCopy tells the copies of a message apart. It is not part of the
 // message's identity.
 const headerCopy = "chaos-copy"
 

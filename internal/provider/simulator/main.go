@@ -1,4 +1,4 @@
-// Command simulator is the provider of package provider as a process.
+// Command simulator runs the simulator of package provider.
 //
 //	go run ./internal/provider/simulator -ledger invoices.jsonl -chance silent=0.1,reset-after=0.1
 package main

@@ -1,6 +1,6 @@
-// Command ping asks the services that its arguments name (DATABASE_URL,
-// KAFKA_BROKERS, AMQP_URL) whether they answer, credentials included, before
-// anything is started for a test run that cannot succeed.
+// Command ping checks connectivity and credentials before a test run starts.
+// Its arguments name the variables to check: DATABASE_URL, KAFKA_BROKERS,
+// AMQP_URL.
 package main
 
 import (
@@ -38,7 +38,7 @@ func run(ctx context.Context, variables []string, stdout io.Writer) error {
 			failures = append(failures, fmt.Errorf("use the service that %s names: %w; start it, correct %s, or unset it to have one started", variable, err, variable))
 			continue
 		}
-		fmt.Fprintln(stdout, variable, "names a service that answers")
+		fmt.Fprintln(stdout, variable, "names a reachable service")
 	}
 	return errors.Join(failures...)
 }
@@ -58,7 +58,7 @@ func ping(ctx context.Context, variable, value string) error {
 	}
 }
 
-// A text that cannot be parsed is not repeated: it may hold a password.
+// pingPostgres omits the parse error, which may contain a password.
 
 func pingPostgres(ctx context.Context, value string) error {
 	config, err := pgx.ParseConfig(value)

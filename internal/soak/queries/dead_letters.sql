@@ -1,3 +1,3 @@
--- The messages in the dead letters of the one consumer, each as often as it is there.
+-- The message id of each dead letter, including duplicates.
 SELECT coalesce(message_text, '')
 FROM semel.dead_letters

@@ -1,4 +1,4 @@
--- All effects in the order of their writing. Index: effects_pkey.
+-- All effects in insertion order. Index: effects_pkey.
 SELECT message, n
 FROM semel.effects
 ORDER BY id

@@ -1,2 +1,2 @@
--- How many messages have had their effect or are dead. Counts a double twice.
+-- The number of effects and dead letters, including duplicates.
 SELECT (SELECT count(*) FROM semel.effects) + (SELECT count(*) FROM semel.dead_letters)

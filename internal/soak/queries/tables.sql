@@ -1,4 +1,5 @@
--- What a handler did. No unique key knows the message: a second effect must show.
+-- The handler's effects. There is no unique key on message, so duplicates stay
+-- visible.
 CREATE TABLE semel.effects (
     id      bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, -- per key, the order of the effects
     message text   NOT NULL,

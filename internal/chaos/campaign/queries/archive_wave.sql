@@ -1,6 +1,6 @@
--- Writes the events $1 to $2, all a month old: most are published, one of ten is
--- discarded, one in quarantine and one pending. A payload is $3 hashes of the
--- number of its event: nothing that could be compressed.
+-- Writes the events $1 to $2, all a month old. Of every ten, one is discarded,
+-- one quarantined, one pending, and the rest published. A payload is $3 hashes
+-- of the event number, so it is incompressible.
 INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, created_at, published_at, discarded_at, quarantined_at, payload)
 SELECT
     md5('event ' || n)::uuid,

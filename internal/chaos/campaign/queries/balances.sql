@@ -1,3 +1,3 @@
--- What the effects sum up to.
+-- The sum of the effects per key.
 SELECT key, balance
 FROM semel.balances

@@ -1,4 +1,4 @@
--- What waits for a person, the oldest first.
+-- Open dead letters, oldest first.
 SELECT id, coalesce(message_text, ''), coalesce(message_type, ''), coalesce(decided_by, '')
 FROM semel.dead_letters
 WHERE state = 'open'

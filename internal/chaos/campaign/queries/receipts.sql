@@ -1,3 +1,3 @@
--- All invoices that messages made, as their handlers noted them.
+-- The receipts that handlers recorded.
 SELECT message, number, invoice
 FROM semel.receipts

@@ -1,5 +1,5 @@
--- Which invoice a message made. No unique key knows the message: a second one must
--- show.
+-- The invoice of each message. There is no unique key on message, so duplicates
+-- stay visible.
 CREATE TABLE semel.receipts (
     id      bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     message text NOT NULL,

@@ -6,18 +6,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A kill is armed only when nothing of this is left.
-func TestStock(t *testing.T) {
+// The next kill is armed only when the backlog is empty.
+func TestBacklog(t *testing.T) {
 	t.Parallel()
 
 	tb := setupTables(t)
 	s := store{tb.Pool, tb.Schema}
-	stocked := func() stock {
-		now, err := s.stock(t.Context())
+	current := func() backlog {
+		now, err := s.backlog(t.Context())
 		require.NoError(t, err)
 		return now
 	}
-	require.Zero(t, stocked())
+	require.Zero(t, current())
 
 	tb.exec(`INSERT INTO inbox_messages (consumer_id, message_id, message_text, ready_at, lease_owner, parked_at)
 		VALUES (1, gen_random_uuid(), 'late', now() + interval '1 hour', NULL, NULL),
@@ -29,11 +29,11 @@ func TestStock(t *testing.T) {
 	tb.dead(a0, "permanent", bytesSent)
 	tb.dead(b1, "permanent", bytesSent)
 	tb.exec(`UPDATE dead_letters SET state = 'discarded' WHERE message_text = $1`, id(b1))
-	require.Equal(t, stock{delayed: 1, stored: 4, suspected: 1, undecided: 1}, stocked())
+	require.Equal(t, backlog{delayed: 1, stored: 4, suspected: 1, undecided: 1}, current())
 
-	require.NoError(t, s.mendLate(t.Context()))
-	require.Equal(t, stock{stored: 5, suspected: 1, undecided: 1}, stocked())
-	var mended string
-	require.NoError(t, tb.Pool.QueryRow(t.Context(), `SELECT message FROM mended`).Scan(&mended))
-	require.Equal(t, "late", mended)
+	require.NoError(t, s.fixLate(t.Context()))
+	require.Equal(t, backlog{stored: 5, suspected: 1, undecided: 1}, current())
+	var fixed string
+	require.NoError(t, tb.Pool.QueryRow(t.Context(), `SELECT message FROM mended`).Scan(&fixed))
+	require.Equal(t, "late", fixed)
 }

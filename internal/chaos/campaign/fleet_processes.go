@@ -12,34 +12,34 @@ import (
 )
 
 const (
-	atOnce      = 3                // relays that are hunted at a time, at most half
-	huntTime    = 10 * time.Second // to reach the point; then another relay is armed
+	maxTargets  = 3                // relays armed at a time, but at most half of all
+	armTimeout  = 10 * time.Second // to reach the point; then another relay is armed
 	wakeSurplus = 1500 * time.Millisecond
 )
 
 // relayProcess is one relay.
 type relayProcess struct {
 	*process
-	flying map[string]bool // events that it sent and did not note
+	inFlight map[string]bool // events sent but not marked
 
-	point  wire.Point // it is armed for, or held at; "" if for none
+	point  wire.Point // "" if the relay is not armed
 	armed  time.Time
 	wakeAt time.Time // it is stopped until then
-	awake  time.Time // since when it goes on: what it sends now it may have had in hand
+	awake  time.Time // resume time; the relay may then send events that it read earlier
 }
 
-func (f *fleet) recruit() (*relayProcess, error) {
+func (f *fleet) spawn() (*relayProcess, error) {
 	p, err := start(f.versions.next(f.binary), wire.Setup{Broker: f.config.Broker, Schema: f.name, Consumer: f.name, Topic: f.name}, f.queue, f.events)
 	if err != nil {
 		return nil, err
 	}
-	r := &relayProcess{process: p, flying: map[string]bool{}}
+	r := &relayProcess{process: p, inFlight: map[string]bool{}}
 	f.relays = append(f.relays, r)
 	return r, nil
 }
 
-// hunted is how many relays are armed, dying, or stopped.
-func (f *fleet) hunted() (n int) {
+// targeted is how many relays are armed, dying, or stopped.
+func (f *fleet) targeted() (n int) {
 	for _, r := range f.relays {
 		if r.point != "" {
 			n++
@@ -48,9 +48,9 @@ func (f *fleet) hunted() (n int) {
 	return n
 }
 
-// hunt arms relays for the points to come.
-func (f *fleet) hunt() {
-	for len(f.hunts) > 0 && f.hunted() < min(atOnce, max(f.config.Relays/2, 1)) {
+// armRelays arms free relays for the pending kills.
+func (f *fleet) armRelays() {
+	for len(f.pendingKills) > 0 && f.targeted() < min(maxTargets, max(f.config.Relays/2, 1)) {
 		var free []*relayProcess
 		for _, r := range f.relays {
 			if r.point == "" && time.Since(r.awake) > wire.RelayLease {
@@ -61,7 +61,7 @@ func (f *fleet) hunt() {
 			return
 		}
 		r := free[rand.IntN(len(free))]
-		r.point, r.armed, f.hunts = f.hunts[0], time.Now(), f.hunts[1:]
+		r.point, r.armed, f.pendingKills = f.pendingKills[0], time.Now(), f.pendingKills[1:]
 		order := wire.Order{Point: r.point, Skip: rand.IntN(4)}
 		if r.point == wire.Stopped {
 			holds := []wire.Point{wire.AfterRead, wire.AfterSend, wire.AfterConfirm, wire.BeforeMark}
@@ -71,49 +71,50 @@ func (f *fleet) hunt() {
 	}
 }
 
-// lookAfter disarms relays that do not come to the point, and wakes stopped ones.
-func (f *fleet) lookAfter() {
+// checkDeadlines disarms relays that do not reach the point, and wakes stopped
+// ones.
+func (f *fleet) checkDeadlines() {
 	for _, r := range f.relays {
 		switch {
 		case !r.wakeAt.IsZero() && time.Now().After(r.wakeAt):
 			f.kills[r.point]++
-			f.suspect(r, slices.Collect(maps.Keys(r.flying)))
+			f.suspect(r, slices.Collect(maps.Keys(r.inFlight)))
 			f.log("stopped %d for %s, kill %d", r.cmd.Process.Pid, wire.RelayLease+wakeSurplus, f.killed())
 			r.wakeAt, r.awake = time.Time{}, time.Now()
 			_ = r.cmd.Process.Signal(syscall.SIGCONT)
 			r.point = ""
-		case r.point != "" && !r.doomed && r.wakeAt.IsZero() && time.Since(r.armed) > huntTime:
+		case r.point != "" && !r.killPending && r.wakeAt.IsZero() && time.Since(r.armed) > armTimeout:
 			r.order(wire.Order{})
-			f.hunts = append(f.hunts, r.point)
+			f.pendingKills = append(f.pendingKills, r.point)
 			r.point = ""
 		}
 	}
 }
 
-// apply takes one event into the books.
+// apply handles one event from a child.
 func (f *fleet) apply(e event) error {
 	f.versions.observe(e)
 	i := slices.IndexFunc(f.relays, func(r *relayProcess) bool { return r.process == e.process })
 	r := f.relays[i]
 	if e.ended {
-		return f.bury(r, e.err)
+		return f.reap(r, e.err)
 	}
 	switch e.report.Kind {
 	case wire.Sending:
 		for _, id := range e.report.IDs {
-			r.flying[id] = true
+			r.inFlight[id] = true
 		}
 		if !r.awake.IsZero() && time.Since(r.awake) < wire.RelayLease {
 			f.suspect(r, e.report.IDs)
 		}
 	case wire.Noted:
 		for _, id := range e.report.IDs {
-			delete(r.flying, id)
+			delete(r.inFlight, id)
 		}
 	case wire.Doubtful:
 		f.suspect(r, e.report.IDs)
 		for _, id := range e.report.IDs {
-			delete(r.flying, id)
+			delete(r.inFlight, id)
 		}
 	case wire.Reached:
 		f.reached(r)
@@ -121,22 +122,23 @@ func (f *fleet) apply(e event) error {
 	return nil
 }
 
-// reached has a relay killed, or left alone until its leases are another's.
+// reached kills a relay, or leaves a stopped one suspended until its leases
+// expire.
 func (f *fleet) reached(r *relayProcess) {
 	switch r.point {
-	case "": // it was disarmed too late: another one is on its way here
-		r.doomed = true
+	case "": // disarmed too late: this kill was already reassigned
+		r.killPending = true
 		r.kill()
 	case wire.Stopped:
 		r.wakeAt = time.Now().Add(wire.RelayLease + wakeSurplus)
 	default:
-		r.doomed = true
+		r.killPending = true
 		time.AfterFunc(rand.N(30*time.Millisecond), r.kill)
 	}
 }
 
-// suspect takes events for ones that may be sent twice, since the relay was
-// killed or stopped, or was not sure itself.
+// suspect records events that may be sent twice, because their relay was
+// killed, stopped, or unsure of the result.
 func (f *fleet) suspect(r *relayProcess, ids []string) {
 	at := r.point
 	if !r.awake.IsZero() && at == "" {
@@ -149,22 +151,22 @@ func (f *fleet) suspect(r *relayProcess, ids []string) {
 	}
 }
 
-// bury takes a relay that has ended out of the books and replaces it.
-func (f *fleet) bury(r *relayProcess, err error) error {
+// reap removes an exited process, and replaces it if it was killed.
+func (f *fleet) reap(r *relayProcess, err error) error {
 	f.relays = slices.DeleteFunc(f.relays, func(other *relayProcess) bool { return other == r })
 	switch {
-	case r.doomed && killedBy(err, syscall.SIGKILL):
-		f.suspect(r, slices.Collect(maps.Keys(r.flying)))
+	case r.killPending && killedBy(err, syscall.SIGKILL):
+		f.suspect(r, slices.Collect(maps.Keys(r.inFlight)))
 		if r.point != "" {
 			f.kills[r.point]++
-			f.log("kill %d %s: %d events on their way", f.killed(), r.point, len(r.flying))
+			f.log("kill %d %s: %d events in flight", f.killed(), r.point, len(r.inFlight))
 		}
-		_, err := f.recruit()
+		_, err := f.spawn()
 		return err
 	case r.retired && err == nil:
 		return nil
 	default:
-		return fmt.Errorf("a relay ended by itself: %s; it said last: %s", r.cmd.ProcessState, r.stderr)
+		return fmt.Errorf("a relay exited unexpectedly: %s; last output: %s", r.cmd.ProcessState, r.stderr)
 	}
 }
 
@@ -175,8 +177,8 @@ func (f *fleet) killed() (n int) {
 	return n
 }
 
-// abandon makes sure that no relay is left.
-func (f *fleet) abandon() {
+// killAll kills the remaining processes and waits for them.
+func (f *fleet) killAll() {
 	for _, r := range f.relays {
 		r.kill()
 	}

@@ -16,24 +16,24 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// harvest reads what relays publish, without Semel's own consumers: from the
-// beginning, in the broker's order, until ctx ends. complete waits until
-// everything that the broker has by now was read.
-type harvest interface {
+// readBack reads the published events without using Semel's consumers. run
+// reads from the beginning, in broker order, until ctx ends. complete waits
+// until all events currently at the broker are read.
+type readBack interface {
 	run(ctx context.Context, see func(seenEvent)) error
 	complete(ctx context.Context, copies func() int) error
 }
 
-func harvestOf(b wire.Broker, topic string) harvest {
+func readBackOf(b wire.Broker, topic string) readBack {
 	if b == wire.RabbitMQ {
-		return rabbitHarvest{topic}
+		return rabbitReadBack{topic}
 	}
-	return kafkaHarvest{topic}
+	return kafkaReadBack{topic}
 }
 
-type kafkaHarvest struct{ topic string }
+type kafkaReadBack struct{ topic string }
 
-func (h kafkaHarvest) run(ctx context.Context, see func(seenEvent)) error {
+func (h kafkaReadBack) run(ctx context.Context, see func(seenEvent)) error {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
 		kgo.ConsumeTopics(h.topic),
@@ -62,7 +62,7 @@ func (h kafkaHarvest) run(ctx context.Context, see func(seenEvent)) error {
 	}
 }
 
-func (h kafkaHarvest) complete(ctx context.Context, copies func() int) error {
+func (h kafkaReadBack) complete(ctx context.Context, copies func() int) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...))
 	if err != nil {
 		return err
@@ -77,9 +77,9 @@ func (h kafkaHarvest) complete(ctx context.Context, copies func() int) error {
 	return until(ctx, func() (bool, error) { return copies() >= total, nil })
 }
 
-type rabbitHarvest struct{ queue string }
+type rabbitReadBack struct{ queue string }
 
-func (h rabbitHarvest) run(ctx context.Context, see func(seenEvent)) error {
+func (h rabbitReadBack) run(ctx context.Context, see func(seenEvent)) error {
 	return onChannel(func(ch *amqp.Channel) error {
 		deliveries, err := ch.Consume(h.queue, "", true, true, false, false, nil)
 		if err != nil {
@@ -106,8 +106,8 @@ func (h rabbitHarvest) run(ctx context.Context, see func(seenEvent)) error {
 	})
 }
 
-// complete waits for an empty queue, and then for what was delivered before.
-func (h rabbitHarvest) complete(ctx context.Context, copies func() int) error {
+// complete waits for an empty queue, and then for the deliveries in flight.
+func (h rabbitReadBack) complete(ctx context.Context, copies func() int) error {
 	return onChannel(func(ch *amqp.Channel) error {
 		before := -1
 		return until(ctx, func() (bool, error) {

@@ -6,26 +6,26 @@ import (
 	"sync"
 )
 
-// wires are the TCP connections to a broker, so that they can be cut without a
-// word, as a firewall does it. It is safe for concurrent use.
-type wires struct {
+// dialer tracks the TCP connections to a broker, so that it can reset them like
+// a firewall. It is safe for concurrent use.
+type dialer struct {
 	mu   sync.Mutex // guards open
-	open map[*wire]struct{}
+	open map[*trackedConn]struct{}
 }
 
-type wire struct {
+type trackedConn struct {
 	net.Conn
-	of *wires
+	of *dialer
 }
 
-func newWires() *wires { return &wires{open: map[*wire]struct{}{}} }
+func newDialer() *dialer { return &dialer{open: map[*trackedConn]struct{}{}} }
 
-func (w *wires) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+func (w *dialer) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
-	one := &wire{conn, w}
+	one := &trackedConn{conn, w}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.open[one] = struct{}{}
@@ -33,7 +33,7 @@ func (w *wires) dial(ctx context.Context, network, addr string) (net.Conn, error
 }
 
 // cut resets all connections that are open now.
-func (w *wires) cut() {
+func (w *dialer) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for one := range w.open {
@@ -45,7 +45,7 @@ func (w *wires) cut() {
 }
 
 // Close implements [net.Conn].
-func (w *wire) Close() error {
+func (w *trackedConn) Close() error {
 	w.of.mu.Lock()
 	delete(w.of.open, w)
 	w.of.mu.Unlock()

@@ -1,4 +1,4 @@
--- From now on the handler of this message succeeds.
+-- Makes the handler succeed for this message.
 INSERT INTO semel.mended (message)
 VALUES ($1)
 ON CONFLICT DO NOTHING

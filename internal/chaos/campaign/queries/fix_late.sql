@@ -1,4 +1,4 @@
--- Mends what waits for long, and makes it ready.
+-- Marks long-delayed messages as fixed, and makes them ready.
 WITH due AS (
     UPDATE semel.inbox_messages
     SET ready_at = clock_timestamp()

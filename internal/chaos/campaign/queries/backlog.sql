@@ -1,5 +1,5 @@
--- What is not over yet: delayed for long, else in the inbox, in the journal, dead
--- and undecided.
+-- Counts unfinished work: long-delayed messages, other inbox messages, journal
+-- entries, and undecided dead letters.
 SELECT
     count(*) FILTER (WHERE delayed),
     count(*) FILTER (WHERE NOT delayed),

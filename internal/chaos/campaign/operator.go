@@ -18,28 +18,26 @@ import (
 //go:embed queries/open_letters.sql
 var openLettersSQL string
 
-//go:embed queries/mend.sql
-var mendSQL string
+//go:embed queries/fix.sql
+var fixSQL string
 
-// decideEvery is how often a person looks: seldom enough that something has
-// gathered behind what is dead.
+// decideEvery is long enough for messages to queue behind a dead letter.
 const decideEvery = 50 * time.Millisecond
 
-// openLetter is a dead letter that nobody has decided about since it died last.
+// openLetter is a dead letter that awaits a decision.
 type openLetter struct {
 	ID                       int64
 	Message, Type, DecidedBy string
 }
 
-// person decides about dead letters until ctx ends, while consumers are killed:
-// what can be mended is mended and replayed, other poison is replayed once, in
-// vain, and then discarded.
-func (s store) person(ctx context.Context) error {
-	look := time.NewTicker(decideEvery)
-	defer look.Stop()
+// runOperator handles dead letters until ctx ends. It fixes and replays broken
+// messages. It replays other poison once, and discards it when it fails again.
+func (s store) runOperator(ctx context.Context) error {
+	poll := time.NewTicker(decideEvery)
+	defer poll.Stop()
 	for {
 		select {
-		case <-look.C:
+		case <-poll.C:
 		case <-ctx.Done():
 			return nil
 		}
@@ -58,23 +56,23 @@ func (s store) decide(ctx context.Context, letter openLetter) error {
 	decisions, do := inbox.NewStore(s.name), inbox.Store.Replay
 	switch {
 	case letter.Type == wire.Broken:
-		if _, err := s.pool.Exec(ctx, schema.Qualify(mendSQL, s.name), letter.Message); err != nil {
+		if _, err := s.pool.Exec(ctx, schema.Qualify(fixSQL, s.name), letter.Message); err != nil {
 			return err
 		}
 	case letter.DecidedBy != "":
 		do = inbox.Store.Discard
 	}
-	for range 1 + rand.IntN(2) { // some press twice
+	for range 1 + rand.IntN(2) { // simulates a double click
 		if err := do(decisions, ctx, s.pool, letter.ID, "ann"); err != nil {
-			return tolerate(err)
+			return ignoreConflict(err)
 		}
 	}
 	return nil
 }
 
-// tolerate passes over what keeps a decision from being made that is no mistake:
-// another one was faster, or the message is being handled at this moment.
-func tolerate(err error) error {
+// ignoreConflict ignores two expected errors: the letter is already decided, or
+// its message is being handled.
+func ignoreConflict(err error) error {
 	var refused *pgconn.PgError
 	if errors.Is(err, inbox.ErrNoDeadLetter) || errors.As(err, &refused) && refused.Code == "55P03" {
 		return nil

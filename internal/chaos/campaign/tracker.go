@@ -1,0 +1,95 @@
+package campaign
+
+// tracker follows every published copy through the children's reports. It is
+// owned by its group's goroutine.
+type tracker struct {
+	copies      []copyState // by number
+	unsettled   int         // copies no child has settled yet
+	out         map[*process]map[int]bool
+	leased      map[*process]int
+	again       map[int]bool // unacknowledged copies of killed children, to be settled again
+	redelivered int          // by a source, or from the inbox after a worker was killed
+	suspects    int          // in flight at the kills of this round
+}
+
+type copyState struct {
+	deliveries int
+	settled    bool
+}
+
+func newTracker() *tracker {
+	return &tracker{out: map[*process]map[int]bool{}, leased: map[*process]int{}, again: map[int]bool{}}
+}
+
+// publish registers the next copy.
+func (b *tracker) publish() (number int) {
+	b.copies = append(b.copies, copyState{})
+	b.unsettled++
+	return len(b.copies) - 1
+}
+
+func (b *tracker) delivered(p *process, n int) {
+	if b.out[p] == nil {
+		b.out[p] = map[int]bool{}
+	}
+	b.out[p][n] = true
+	if b.copies[n].deliveries++; b.copies[n].deliveries > 1 {
+		b.redelivered++
+	}
+}
+
+func (b *tracker) settled(n int) {
+	delete(b.again, n)
+	if !b.copies[n].settled {
+		b.copies[n].settled = true
+		b.unsettled--
+	}
+}
+
+// acked records that p acknowledged a copy. No redelivery is expected, even if
+// p is killed: an inbox worker may hold a message that the source has
+// acknowledged.
+func (b *tracker) acked(p *process, n int) {
+	delete(b.again, n)
+	b.ended(p, n)
+}
+
+// ended records that p acknowledged, returned or refused the copy.
+func (b *tracker) ended(p *process, n int) { delete(b.out[p], n) }
+
+// held records that p, about to be killed, holds a copy. An unacknowledged copy
+// must be settled again. Call held before the kill, because the redelivery can
+// be reported before the exit of p.
+func (b *tracker) held(p *process, n int) {
+	if b.out[p][n] {
+		b.again[n] = true
+	}
+}
+
+// died releases all copies of p. The progress of those that were not held is
+// unknown. Its leased inbox messages count as redelivered.
+func (b *tracker) died(p *process) {
+	b.suspects += len(b.out[p]) + b.leased[p]
+	b.redelivered += b.leased[p]
+	delete(b.out, p)
+	delete(b.leased, p)
+}
+
+// idle reports whether every copy is settled, including the expected
+// redeliveries.
+func (b *tracker) idle() bool {
+	for _, out := range b.out {
+		if len(out) > 0 {
+			return false
+		}
+	}
+	return b.unsettled == 0 && len(b.again) == 0
+}
+
+// inFlight returns the number of unanswered deliveries.
+func (b *tracker) inFlight() (n int) {
+	for _, out := range b.out {
+		n += len(out)
+	}
+	return n
+}
