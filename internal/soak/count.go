@@ -2,21 +2,11 @@ package main
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/schema"
-)
-
-var (
-	//go:embed queries/effects.sql
-	effectsSQL string
-	//go:embed queries/dead_letters.sql
-	deadLettersSQL string
 )
 
 // tally counts the outcomes of messages in one stream, or in all.
@@ -62,7 +52,7 @@ func (s *stream) count(ctx context.Context) (tally, error) {
 		t.note("%s: %d messages were sent again because the broker did not confirm them: order is not checked", s.target.Broker, n)
 	}
 
-	rows, err := s.pool.Query(ctx, schema.Qualify(effectsSQL, s.target.Name))
+	rows, err := s.pool.Query(ctx, s.sql("effects"))
 	if err == nil {
 		var message string
 		var n int
@@ -71,7 +61,7 @@ func (s *stream) count(ctx context.Context) (tally, error) {
 	if err != nil {
 		return t, fmt.Errorf("read the effects of %s: %w", s.target.Broker, err)
 	}
-	rows, err = s.pool.Query(ctx, schema.Qualify(deadLettersSQL, s.target.Name))
+	rows, err = s.pool.Query(ctx, s.sql("dead_letters"))
 	if err == nil {
 		var message string
 		_, err = pgx.ForEachRow(rows, []any{&message}, func() error { j.deadLetter(message); return nil })

@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 )
-
-//go:embed queries/terminate.sql
-var terminateSQL string
 
 // disturbance is a fault injected into the running consumer.
 type disturbance struct {
@@ -77,7 +73,7 @@ func (r *runner) disturb(ctx context.Context) error {
 
 func (r *runner) terminate(ctx context.Context) error {
 	var n int
-	return r.pool.QueryRow(ctx, terminateSQL, r.applications()).Scan(&n)
+	return r.pool.QueryRow(ctx, r.sql("terminate"), r.applications()).Scan(&n)
 }
 
 // visit has a second process take half of the partitions for a while.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -10,9 +9,6 @@ import (
 	"strings"
 	"time"
 )
-
-//go:embed queries/connections.sql
-var connectionsSQL string
 
 // sample is one measurement of the child.
 type sample struct {
@@ -37,7 +33,7 @@ func (r *runner) measure(ctx context.Context) (s sample, err error) {
 		return s, err
 	}
 	var sessions int
-	if err := r.pool.QueryRow(ctx, connectionsSQL, r.applications()).Scan(&sessions); err != nil {
+	if err := r.pool.QueryRow(ctx, r.sql("connections"), r.applications()).Scan(&sessions); err != nil {
 		return s, fmt.Errorf("count the consumer's sessions: %w", err)
 	}
 	for _, stream := range r.streams {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/services"
+	"github.com/semel-go/semel/internal/sqlfiles"
 )
 
 // stepTimeout bounds a single operation.
@@ -26,6 +27,7 @@ type runner struct {
 	cfg     config
 	stderr  io.Writer
 	pool    *pgxpool.Pool
+	sql     sqlfiles.Set // for statements that need no schema
 	streams []*stream
 	child   *process
 	began   time.Time
@@ -45,7 +47,7 @@ func soak(ctx context.Context, cfg config, stderr io.Writer) (res result, err er
 		return res, fmt.Errorf("connect to the database that %s names: it is not a connection string", services.PostgresVariable)
 	}
 	defer pool.Close()
-	r := &runner{cfg: cfg, stderr: stderr, pool: pool}
+	r := &runner{cfg: cfg, stderr: stderr, pool: pool, sql: sqlfiles.Load(queryFiles, "")}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 		defer cancel()

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -11,15 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 
-var (
-	//go:embed queries/tables.sql
-	tablesSQL string
-	//go:embed queries/settled.sql
-	settledSQL string
-)
+//go:embed queries/*.sql
+var queryFiles embed.FS
 
 // stream is one broker's half of a soak.
 type stream struct {
@@ -27,6 +24,7 @@ type stream struct {
 	load   load
 	broker broker
 	pool   *pgxpool.Pool
+	sql    sqlfiles.Set
 
 	distinct atomic.Int64 // messages sent; the next one's number
 	sent     atomic.Int64 // copies too
@@ -36,11 +34,11 @@ type stream struct {
 // newStream creates a stream's schema and its topic or queue. Call remove
 // afterwards, even after an error.
 func newStream(ctx context.Context, pool *pgxpool.Pool, p target, poisonIn int) (*stream, error) {
-	s := &stream{target: p, load: load{p.Name, poisonIn}, pool: pool}
+	s := &stream{target: p, load: load{p.Name, poisonIn}, pool: pool, sql: sqlfiles.Load(queryFiles, p.Name)}
 	if _, err := schema.Up(ctx, pool, p.Name, 0); err != nil {
 		return s, err
 	}
-	if _, err := pool.Exec(ctx, schema.Qualify(tablesSQL, p.Name)); err != nil {
+	if _, err := pool.Exec(ctx, s.sql("tables")); err != nil {
 		return s, fmt.Errorf("create the table of the effects in schema %q: %w", p.Name, err)
 	}
 	var err error
@@ -118,7 +116,7 @@ func (s *stream) send(ctx context.Context, n int) error {
 // progress is how many messages have had their effect or are dead, and how many
 // wait at the broker.
 func (s *stream) progress(ctx context.Context) (settled, lag int64, err error) {
-	if err := s.pool.QueryRow(ctx, schema.Qualify(settledSQL, s.target.Name)).Scan(&settled); err != nil {
+	if err := s.pool.QueryRow(ctx, s.sql("settled")).Scan(&settled); err != nil {
 		return 0, 0, fmt.Errorf("count settled messages of %s: %w", s.target.Broker, err)
 	}
 	lag, err = s.broker.lag(ctx)

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,14 +11,6 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/chaos/wire"
-	"github.com/semel-go/semel/schema"
-)
-
-var (
-	//go:embed queries/archive_wave.sql
-	archiveWaveSQL string
-	//go:embed queries/archive_backlog.sql
-	archiveBacklogSQL string
 )
 
 const (
@@ -64,15 +55,16 @@ func (c *campaign) archivers(ctx context.Context, s spec) (result Result) {
 		fail(do(ctx))
 	}
 
-	defer cleanup(func(ctx context.Context) error { return dropStore(ctx, c.pool, name) })
+	db := newStore(c.pool, name)
+	defer cleanup(db.drop)
 	g := &archivers{
 		spec: s, config: c.config, name: name, binary: c.binaries[archiverProgram],
-		dir: filepath.Join(c.dir, name), store: store{c.pool, name},
+		dir: filepath.Join(c.dir, name), store: db,
 		log:    func(format string, args ...any) { c.log(s, format, args...) },
 		events: make(chan event, 1024), heldObjects: map[*process]string{},
 	}
 	g.audit = archiveAudit{store: g.store, dir: g.dir}
-	err := createStore(ctx, c.pool, name)
+	err := db.create(ctx)
 	if err == nil {
 		err = g.audit.open()
 	}
@@ -153,7 +145,7 @@ func (g *archivers) arm(o wire.Order) {
 func (g *archivers) publish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, publishTime)
 	defer cancel()
-	_, err := g.store.pool.Exec(ctx, schema.Qualify(archiveWaveSQL, g.name), g.sent+1, g.sent+archiveWave, payloadHashes)
+	_, err := g.store.pool.Exec(ctx, g.store.sql("archive_wave"), g.sent+1, g.sent+archiveWave, payloadHashes)
 	if err != nil {
 		return fmt.Errorf("write old events into schema %q: %w", g.name, err)
 	}
@@ -172,7 +164,7 @@ func (g *archivers) settled(ctx context.Context) (bool, error) {
 }
 
 func (g *archivers) poll(ctx context.Context) (left int, object string, err error) {
-	err = g.store.pool.QueryRow(ctx, schema.Qualify(archiveBacklogSQL, g.name)).Scan(&left, &object)
+	err = g.store.pool.QueryRow(ctx, g.store.sql("archive_backlog")).Scan(&left, &object)
 	if err != nil {
 		return 0, "", fmt.Errorf("read the archive backlog of schema %q: %w", g.name, err)
 	}

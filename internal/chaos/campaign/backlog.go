@@ -2,25 +2,8 @@ package campaign
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
-
-	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/backlog.sql
-var backlogSQL string
-
-//go:embed queries/fix_late.sql
-var fixLateSQL string
-
-// store is the schema of one group.
-type store struct {
-	pool *pgxpool.Pool
-	name string
-}
 
 // backlog counts the unfinished work in the tables.
 type backlog struct {
@@ -36,7 +19,7 @@ func (s backlog) String() string {
 }
 
 func (s store) backlog(ctx context.Context) (now backlog, err error) {
-	err = s.pool.QueryRow(ctx, schema.Qualify(backlogSQL, s.name)).Scan(&now.delayed, &now.stored, &now.suspected, &now.undecided)
+	err = s.pool.QueryRow(ctx, s.sql("backlog")).Scan(&now.delayed, &now.stored, &now.suspected, &now.undecided)
 	if err != nil {
 		return now, fmt.Errorf("count the backlog in schema %q: %w", s.name, err)
 	}
@@ -45,7 +28,7 @@ func (s store) backlog(ctx context.Context) (now backlog, err error) {
 
 // fixLate makes all delayed messages due, and lets their handlers succeed.
 func (s store) fixLate(ctx context.Context) error {
-	if _, err := s.pool.Exec(ctx, schema.Qualify(fixLateSQL, s.name)); err != nil {
+	if _, err := s.pool.Exec(ctx, s.sql("fix_late")); err != nil {
 		return fmt.Errorf("make the delayed messages of schema %q due: %w", s.name, err)
 	}
 	return nil

@@ -11,7 +11,7 @@ func TestBacklog(t *testing.T) {
 	t.Parallel()
 
 	tb := setupTables(t)
-	s := store{tb.Pool, tb.Schema}
+	s := newStore(tb.Pool, tb.Schema)
 	current := func() backlog {
 		now, err := s.backlog(t.Context())
 		require.NoError(t, err)

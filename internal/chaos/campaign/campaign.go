@@ -112,8 +112,9 @@ func (c *campaign) group(ctx context.Context, s spec) (result Result) {
 		fail(do(ctx))
 	}
 
-	defer cleanup(func(ctx context.Context) error { return dropStore(ctx, c.pool, name) })
-	if err := createStore(ctx, c.pool, name); err != nil {
+	db := newStore(c.pool, name)
+	defer cleanup(db.drop)
+	if err := db.create(ctx); err != nil {
 		fail(err)
 		return result
 	}
@@ -127,13 +128,13 @@ func (c *campaign) group(ctx context.Context, s spec) (result Result) {
 	g := &group{
 		spec: s, config: c.config, name: name, binary: c.binaries[consumerProgram], queue: queue,
 		log:  func(format string, args ...any) { c.log(s, format, args...) },
-		load: newLoad(name, s.ofInbox()), tracker: newTracker(), store: store{c.pool, name}, events: make(chan event, 1024),
+		load: newLoad(name, s.ofInbox()), tracker: newTracker(), store: db, events: make(chan event, 1024),
 	}
 	g.versions.old = c.old[consumerProgram]
 	fail(g.runWithOperator(ctx))
 	result.Work = g.versions.work
 	cleanup(func(ctx context.Context) error {
-		f, err := read(ctx, c.pool, name)
+		f, err := db.read(ctx)
 		result.Tally = count(g.load.all, f, s)
 		return err
 	})

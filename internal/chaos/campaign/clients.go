@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -18,11 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/chaos/wire"
 	"github.com/semel-go/semel/internal/provider"
-	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/receipts_table.sql
-var receiptsTableSQL string
 
 const (
 	clientCount = 2
@@ -88,10 +83,11 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 		fail(do(ctx))
 	}
 
-	defer cleanup(func(ctx context.Context) error { return dropStore(ctx, c.pool, name) })
-	err := createStore(ctx, c.pool, name)
+	db := newStore(c.pool, name)
+	defer cleanup(db.drop)
+	err := db.create(ctx)
 	if err == nil {
-		_, err = c.pool.Exec(ctx, schema.Qualify(receiptsTableSQL, name))
+		_, err = c.pool.Exec(ctx, db.sql("receipts_table"))
 	}
 	if err != nil {
 		fail(err)
@@ -105,7 +101,7 @@ func (c *campaign) clients(ctx context.Context, s spec) (result Result) {
 	}
 	g := &clients{
 		spec: s, config: c.config, name: name, binary: c.binaries[callerProgram],
-		ledger: filepath.Join(c.dir, name+".jsonl"), store: store{c.pool, name}, inbox: in,
+		ledger: filepath.Join(c.dir, name+".jsonl"), store: db, inbox: in,
 		log:    func(format string, args ...any) { c.log(s, format, args...) },
 		events: make(chan event, 1024), again: map[int]bool{},
 	}

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,11 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/provider"
-	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/receipts.sql
-var receiptsSQL string
 
 // receipt is a row that a handler inserted.
 type receipt struct{ Message, Number, Invoice string }
@@ -30,8 +25,8 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 	var receipts []receipt
 	var dead []deadLetter
 	err = errors.Join(
-		collect(ctx, g.store.pool, schema.Qualify(receiptsSQL, g.name), &receipts),
-		collect(ctx, g.store.pool, schema.Qualify(deadLettersSQL, g.name), &dead),
+		collect(ctx, g.store.pool, g.store.sql("receipts"), &receipts),
+		collect(ctx, g.store.pool, g.store.sql("dead_letters"), &dead),
 	)
 	if err != nil {
 		return fmt.Errorf("read the receipts in schema %q: %w", g.name, err)

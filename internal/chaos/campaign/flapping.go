@@ -75,7 +75,7 @@ func RunFlapping(ctx context.Context, point wire.Point, plant string) (result Fl
 	}
 	defer pool.Close()
 
-	f := &flapping{FlapResult: FlapResult{Point: point}, pool: pool, name: "chaos_flap_" + strings.ToLower(rand.Text()[:8])}
+	f := &flapping{FlapResult: FlapResult{Point: point}, store: newStore(pool, "chaos_flap_"+strings.ToLower(rand.Text()[:8]))}
 	err = onChannel(func(ch *amqp.Channel) (err error) {
 		f.ch = ch
 		if err = f.prepare(ctx); err == nil {
@@ -89,9 +89,8 @@ func RunFlapping(ctx context.Context, point wire.Point, plant string) (result Fl
 // flapping is one run of [RunFlapping].
 type flapping struct {
 	FlapResult
-	pool *pgxpool.Pool
-	ch   *amqp.Channel
-	name string // of the schema and the queue
+	store // its name is also the name of the queue
+	ch    *amqp.Channel
 }
 
 func (f *flapping) deadQueue() string { return f.name + "_dead" }
@@ -101,7 +100,7 @@ func (f *flapping) prepare(ctx context.Context) error {
 	_, err := f.ch.QueueDeclare(f.name, true, false, false, false, amqp.Table{
 		"x-queue-type": "quorum", "x-delivery-limit": flapLimit, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": f.deadQueue(),
 	})
-	if err := errors.Join(deadErr, err, createStore(ctx, f.pool, f.name)); err != nil {
+	if err := errors.Join(deadErr, err, f.create(ctx)); err != nil {
 		return err
 	}
 	msgs := make([]*handler.Message, flapMessages)
@@ -117,7 +116,7 @@ func (f *flapping) remove(ctx context.Context) error {
 	defer cancel()
 	_, err := f.ch.QueueDelete(f.name, false, false, false)
 	_, deadErr := f.ch.QueueDelete(f.deadQueue(), false, false, false)
-	return errors.Join(err, deadErr, dropStore(ctx, f.pool, f.name))
+	return errors.Join(err, deadErr, f.drop(ctx))
 }
 
 // consume runs the consumer until every message has an effect or was dropped.

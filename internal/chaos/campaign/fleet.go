@@ -3,7 +3,6 @@ package campaign
 import (
 	"context"
 	"crypto/rand"
-	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -17,9 +16,6 @@ import (
 	"github.com/semel-go/semel/internal/chaos/wire"
 	"github.com/semel-go/semel/internal/services"
 )
-
-//go:embed queries/accounts.sql
-var accountsSQL string
 
 // RunRelays kills relays while events are written, and checks the events at the
 // broker. It returns an error if setup or cleanup fails, or ctx ends. Other
@@ -59,8 +55,9 @@ func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err
 		defer cancel()
 		err = errors.Join(err, do(ctx))
 	}
-	defer cleanup(func(ctx context.Context) error { return dropStore(ctx, pool, name) })
-	if err := createStore(ctx, pool, name); err != nil {
+	db := newStore(pool, name)
+	defer cleanup(db.drop)
+	if err := db.create(ctx); err != nil {
 		return result, err
 	}
 	queue, err := open(ctx, spec{broker: config.Broker, point: "relays"}, name)
@@ -70,7 +67,7 @@ func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err
 	defer cleanup(queue.close)
 
 	ledger := newLedger()
-	writers, err := newWriters(ctx, pool, name, ledger)
+	writers, err := newWriters(ctx, db, ledger)
 	if err != nil {
 		return result, err
 	}

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,14 +11,7 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/chaos/wire"
-	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/open_letters.sql
-var openLettersSQL string
-
-//go:embed queries/fix.sql
-var fixSQL string
 
 // decideEvery is long enough for messages to queue behind a dead letter.
 const decideEvery = 50 * time.Millisecond
@@ -42,7 +34,7 @@ func (s store) runOperator(ctx context.Context) error {
 			return nil
 		}
 		var letters []openLetter
-		err := collect(ctx, s.pool, schema.Qualify(openLettersSQL, s.name), &letters)
+		err := collect(ctx, s.pool, s.sql("open_letters"), &letters)
 		for i := 0; i < len(letters) && err == nil; i++ {
 			err = s.decide(ctx, letters[i])
 		}
@@ -56,7 +48,7 @@ func (s store) decide(ctx context.Context, letter openLetter) error {
 	decisions, do := inbox.NewStore(s.name), inbox.Store.Replay
 	switch {
 	case letter.Type == wire.Broken:
-		if _, err := s.pool.Exec(ctx, schema.Qualify(fixSQL, s.name), letter.Message); err != nil {
+		if _, err := s.pool.Exec(ctx, s.sql("fix"), letter.Message); err != nil {
 			return err
 		}
 	case letter.DecidedBy != "":

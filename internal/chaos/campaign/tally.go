@@ -3,7 +3,6 @@ package campaign
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 
@@ -12,17 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/chaos/wire"
-	"github.com/semel-go/semel/schema"
 )
-
-//go:embed queries/effects.sql
-var effectsSQL string
-
-//go:embed queries/balances.sql
-var balancesSQL string
-
-//go:embed queries/dead_letters.sql
-var deadLettersSQL string
 
 // Tally counts the violations in a group.
 type Tally struct {
@@ -71,23 +60,23 @@ type deadLetter struct {
 }
 
 // read reads the tables of a group. The queries are independent of the engine.
-func read(ctx context.Context, pool *pgxpool.Pool, name string) (f snapshot, err error) {
+func (s store) read(ctx context.Context) (f snapshot, err error) {
 	type balance struct {
 		Key     string
 		Balance int
 	}
 	var sums []balance
 	err = errors.Join(
-		collect(ctx, pool, schema.Qualify(effectsSQL, name), &f.effects),
-		collect(ctx, pool, schema.Qualify(balancesSQL, name), &sums),
-		collect(ctx, pool, schema.Qualify(deadLettersSQL, name), &f.dead),
+		collect(ctx, s.pool, s.sql("effects"), &f.effects),
+		collect(ctx, s.pool, s.sql("balances"), &sums),
+		collect(ctx, s.pool, s.sql("dead_letters"), &f.dead),
 	)
 	if err != nil {
-		return f, fmt.Errorf("read the effects in schema %q: %w", name, err)
+		return f, fmt.Errorf("read the effects in schema %q: %w", s.name, err)
 	}
 	f.balances = make(map[string]int, len(sums))
-	for _, s := range sums {
-		f.balances[s.Key] = s.Balance
+	for _, sum := range sums {
+		f.balances[sum.Key] = sum.Balance
 	}
 	return f, nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/chaos/wire"
 	"github.com/semel-go/semel/internal/pgtest"
-	"github.com/semel-go/semel/schema"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,7 +24,7 @@ type tables struct {
 func setupTables(t *testing.T) *tables {
 	t.Helper()
 	db := pgtest.New(t)
-	_, err := db.Pool.Exec(t.Context(), schema.Qualify(tablesSQL, db.Schema))
+	_, err := db.Pool.Exec(t.Context(), newStore(db.Pool, db.Schema).sql("tables"))
 	require.NoError(t, err)
 	tb := &tables{db, t}
 	tb.exec(`INSERT INTO balances (key) SELECT unnest($1::text[])`, keys())
@@ -170,7 +169,7 @@ func TestCount(t *testing.T) {
 			tb := setupTables(t)
 			tt.happened(tb)
 
-			f, err := read(t.Context(), tb.Pool, tb.Schema)
+			f, err := newStore(tb.Pool, tb.Schema).read(t.Context())
 			require.NoError(t, err)
 			got := count(sentMessages(), f, spec{topology: topology{ordered: !tt.unordered}})
 
@@ -227,7 +226,7 @@ func TestCount_Decisions(t *testing.T) {
 			tb := setupTables(t)
 			tt.happened(tb)
 
-			f, err := read(t.Context(), tb.Pool, tb.Schema)
+			f, err := newStore(tb.Pool, tb.Schema).read(t.Context())
 			require.NoError(t, err)
 			got := count(all, f, spec{point: wire.Parked, topology: alone})
 

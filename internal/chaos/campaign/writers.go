@@ -37,12 +37,12 @@ type writers struct {
 	versions map[string]int64
 }
 
-func newWriters(ctx context.Context, pool *pgxpool.Pool, name string, l *ledger) (*writers, error) {
-	w := &writers{pool: pool, schema: name, outbox: outbox.NewWriter(name), ledger: l, versions: map[string]int64{}}
-	if _, err := pool.Exec(ctx, schema.Qualify(accountsSQL, name)); err != nil {
-		return nil, fmt.Errorf("create the accounts of schema %q: %w", name, err)
+func newWriters(ctx context.Context, db store, l *ledger) (*writers, error) {
+	w := &writers{pool: db.pool, schema: db.name, outbox: outbox.NewWriter(db.name), ledger: l, versions: map[string]int64{}}
+	if _, err := db.pool.Exec(ctx, db.sql("accounts")); err != nil {
+		return nil, fmt.Errorf("create the accounts of schema %q: %w", db.name, err)
 	}
-	_, err := pool.Exec(ctx, schema.Qualify(`INSERT INTO semel.accounts (id) SELECT $1 || '-' || n FROM generate_series(0, $2::int - 1) AS n`, name), withRow, aggregatesPerKind)
+	_, err := db.pool.Exec(ctx, schema.Qualify(`INSERT INTO semel.accounts (id) SELECT $1 || '-' || n FROM generate_series(0, $2::int - 1) AS n`, db.name), withRow, aggregatesPerKind)
 	return w, err
 }
 
