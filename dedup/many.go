@@ -19,10 +19,11 @@ import (
 // ([Seen.AliasOf]). Use [Store.SeenMany] to tell these from duplicates.
 func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entries []Entry, outcome handler.Outcome) (map[ID]struct{}, error) {
 	ids, fingerprints, texts := make([]pgtype.UUID, len(entries)), make([]pgtype.Int8, len(entries)), make([]pgtype.Text, len(entries))
+	variants := make([]pgtype.Text, len(entries))
 	for i, e := range entries {
-		ids[i], fingerprints[i], texts[i] = pgtype.UUID{Bytes: e.MessageID, Valid: true}, e.Fingerprint, e.Text
+		ids[i], fingerprints[i], texts[i], variants[i] = pgtype.UUID{Bytes: e.MessageID, Valid: true}, e.Fingerprint, e.Text, e.Variant
 	}
-	rows, err := tx.Query(ctx, s.queries().sql("claim_many"), consumerID, ids, fingerprints, texts, int16(outcome))
+	rows, err := tx.Query(ctx, s.queries().sql("claim_many"), consumerID, ids, fingerprints, texts, int16(outcome), variants)
 	claimed := make(map[ID]struct{}, len(entries))
 	if err == nil {
 		var id pgtype.UUID
@@ -53,10 +54,11 @@ func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []
 			id          pgtype.UUID
 			outcome     int16
 			fingerprint pgtype.Int8
+			variant     string
 			aliasOf     string
 		)
-		_, err = pgx.ForEachRow(rows, []any{&id, &outcome, &fingerprint, &aliasOf}, func() error {
-			seen[id.Bytes] = Seen{Found: true, Outcome: handler.Outcome(outcome), Fingerprint: fingerprint, AliasOf: aliasOf}
+		_, err = pgx.ForEachRow(rows, []any{&id, &outcome, &fingerprint, &variant, &aliasOf}, func() error {
+			seen[id.Bytes] = Seen{Found: true, Outcome: handler.Outcome(outcome), Fingerprint: fingerprint, Variant: variant, AliasOf: aliasOf}
 			return nil
 		})
 	}

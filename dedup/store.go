@@ -62,6 +62,7 @@ type Entry struct {
 	Fingerprint pgtype.Int8 // NULL: unknown, matches everything
 	Text        pgtype.Text // the original id, if MessageID is its hash
 	Outcome     handler.Outcome
+	Variant     pgtype.Text // [handler.Message.Variant]; NULL: unknown
 }
 
 // Limits are the transaction-local timeouts that [Store.QueueClaim] sets.
@@ -91,7 +92,11 @@ func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limi
 	}
 	for i := range entries {
 		e := &entries[i]
-		b.Queue(sql, e.ConsumerID, e.MessageID, e.Fingerprint, e.Text, int16(e.Outcome), limits.lock, limits.idle)
+		var variant any // nil needs no allocation
+		if e.Variant.Valid {
+			variant = e.Variant
+		}
+		b.Queue(sql, e.ConsumerID, e.MessageID, e.Fingerprint, e.Text, int16(e.Outcome), limits.lock, limits.idle, variant)
 	}
 }
 
@@ -116,6 +121,7 @@ type Seen struct {
 	Found       bool
 	Outcome     handler.Outcome
 	Fingerprint pgtype.Int8
+	Variant     string // [handler.Message.Variant]; empty: unknown
 
 	// AliasOf is the id of another message if this record only stands for that
 	// message's [handler.Message.AliasID].
@@ -135,7 +141,7 @@ func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
 		for rows.Next() {
 			seen.Found = true
 			var outcome int16
-			if err := rows.Scan(&outcome, &seen.Fingerprint, &seen.AliasOf); err != nil {
+			if err := rows.Scan(&outcome, &seen.Fingerprint, &seen.Variant, &seen.AliasOf); err != nil {
 				return err
 			}
 			seen.Outcome = handler.Outcome(outcome)

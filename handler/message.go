@@ -57,9 +57,9 @@ type Message struct {
 	Stable []byte
 
 	// Variant names the shape of Payload if a producer sends one message in several
-	// shapes, such as Stripe's API versions. If an inbox has recently seen both
-	// variants, a copy in the other one is a duplicate, not a mismatch. The field
-	// is not stored.
+	// shapes, such as Stripe's API versions. The message's record keeps it. A copy in
+	// another variant is a duplicate, not a mismatch. If either variant is empty, the
+	// payloads are compared. A stored or replayed message has no Variant.
 	Variant string
 
 	// Envelope is the message as it arrived, if [Message.ReadHeaders] unwrapped a

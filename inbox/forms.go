@@ -1,12 +1,10 @@
 package inbox
 
 import (
-	"context"
-	"log/slog"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
@@ -38,17 +36,10 @@ func unwrapped(msg *handler.Message) *handler.Message {
 	return &event
 }
 
-// noteVariant limits comparisons to the message's variant. A custom fingerprint is
-// compared across variants.
-func (in *Inbox) noteVariant(id *attempt.Identity, msg *handler.Message) {
-	if msg.Variant != "" && (in.cfg.Fingerprint == nil || id.Fingerprint == ownNames(msg).fingerprint) {
-		in.shared.variants.Note(id, result.Printable(msg.Variant))
+// variantOf is NULL for a custom fingerprint, which is compared across variants.
+func (c *Config) variantOf(msg *handler.Message, fingerprint pgtype.Int8) pgtype.Text {
+	if msg.Variant == "" || c.Fingerprint != nil && fingerprint != ownNames(msg).fingerprint {
+		return pgtype.Text{}
 	}
-}
-
-// warnOfVariant leaves a trace of a differing payload that is skipped without proof.
-func (t *task) warnOfVariant(ctx context.Context, res result.Result) {
-	if res.AssumedVariant {
-		t.log().WarnContext(ctx, "copy with other content is assumed to be another variant", slog.String("variant", result.Printable(t.Message.Variant)))
-	}
+	return pgtype.Text{String: result.Printable(msg.Variant), Valid: true}
 }

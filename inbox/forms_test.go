@@ -2,8 +2,6 @@ package inbox_test
 
 import (
 	"context"
-	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -14,31 +12,23 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case B13: one event arrives in two shapes, also at a process that knows no variants.
-// The other shape is a duplicate, and changed content in the same shape is a mismatch.
+// Case B13: one event arrives in two shapes, each at another process. The second shape
+// is a duplicate, but a changed payload of the same shape is a mismatch.
 func TestVariants(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var logged strings.Builder
-	in := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
-	_, err := in.Process(t.Context(), &handler.Message{ID: "before"})
-	require.NoError(t, err)
-	outcome, err := in.Process(t.Context(), &handler.Message{ID: "before", Variant: "v1", Payload: []byte("x")})
-	require.NoError(t, err)
-	require.Equal(t, handler.Mismatch, outcome, "only one variant has arrived")
-
-	for name, accept := range map[string]func(context.Context, *handler.Message) (handler.Outcome, error){
-		"Process": in.Process,
-		"Store":   in.Store,
-		"StoreAll": func(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
+	for name, accept := range map[string]func(*inbox.Inbox, context.Context, *handler.Message) (handler.Outcome, error){
+		"Process": (*inbox.Inbox).Process,
+		"Store":   (*inbox.Inbox).Store,
+		"StoreAll": func(in *inbox.Inbox, ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 			outcomes, err := in.StoreAll(ctx, []*handler.Message{msg})
 			if err != nil {
 				return 0, err
 			}
 			return outcomes[0], nil
 		},
-		"StoreTx": func(ctx context.Context, msg *handler.Message) (outcome handler.Outcome, err error) {
+		"StoreTx": func(in *inbox.Inbox, ctx context.Context, msg *handler.Message) (outcome handler.Outcome, err error) {
 			err = pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error {
 				outcome, err = in.StoreTx(ctx, tx, msg)
 				return err
@@ -47,7 +37,8 @@ func TestVariants(t *testing.T) {
 		},
 	} {
 		send := func(id, variant, payload string) handler.Outcome {
-			outcome, err := accept(t.Context(), &handler.Message{ID: name + id, Variant: variant, Payload: []byte(payload)})
+			fresh := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{})
+			outcome, err := accept(fresh, t.Context(), &handler.Message{ID: name + id, Variant: variant, Payload: []byte(payload)})
 			require.NoError(t, err)
 			return outcome
 		}
@@ -55,14 +46,11 @@ func TestVariants(t *testing.T) {
 		require.Equal(t, handler.Duplicate, send("new", "v2", "b"), name)
 		require.Equal(t, handler.Duplicate, send("new", "", "a"), name)
 		require.Equal(t, handler.Mismatch, send("new", "v1", "c"), name)
-		send("elsewhere", "", "d")
-		require.Equal(t, handler.Duplicate, send("elsewhere", "v2", "e"), name)
 		send("old", "", "a")
 		require.Equal(t, handler.Duplicate, send("old", "v1", "a"), name)
-		require.Equal(t, handler.Duplicate, send("old", "v2", "b"), name)
+		require.Equal(t, handler.Mismatch, send("old", "v2", "b"), "%s: the record's variant is unknown", name)
 	}
-	require.Len(t, b.letters(t), 5)
-	require.Equal(t, 4, strings.Count(logged.String(), "assumed to be another variant"), "one for each unremembered record")
+	require.Len(t, b.letters(t), 8)
 	require.Equal(t, 8, b.count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1 AND message_id = message_id(message_text)`, dedup.Fingerprint("", []byte("a"))))
 }
 

@@ -106,7 +106,7 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) (attempt.Identity, re
 		identity.ID = dedup.MessageID(n.id)
 		identity.Text = dedup.Text(n.id, identity.ID)
 		identity.FormerID = formerID(msg)
-		in.noteVariant(&identity, msg)
+		identity.Variant = in.cfg.variantOf(msg, n.fingerprint)
 		if n.alias != "" && n.alias != n.id && dedup.CheckID(n.alias) == nil {
 			identity.Alias = n.alias
 		}

@@ -56,7 +56,6 @@ type shared struct {
 	probeFailed       atomic.Bool  // the result of the last probe
 	calls             sync.Pool    // of *call
 	warnedOfMissingID sync.Once
-	variants          attempt.Variants
 
 	working  chan struct{} // capacity 1, held by the worker
 	rowReady chan struct{} // capacity 1, wakes the worker

@@ -30,7 +30,6 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 			t.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
 		}
 	}
-	t.warnOfVariant(ctx, res)
 	if a.Note != 0 {
 		t.reportNote(ctx, a)
 	}

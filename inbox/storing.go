@@ -49,7 +49,6 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	}
 	// After a failed statement only the caller can go on, so there is no probe and no wait.
 	for ; res.Err == nil || res.Kind == result.Rejected || res.Kind == result.Alias; res = in.runner.RunIn(ctx, tx, &t.Job) {
-		t.warnOfVariant(ctx, res)
 		var action policy.Action
 		action, t.history = policy.Decide(t.history, res, policy.Situation{Caller: policy.Store, Surrogate: t.Surrogate, Available: policy.Yes}, &in.policy)
 		if action.Kind == policy.Acknowledge || action.Kind == policy.GiveBack {

@@ -2,9 +2,9 @@
 -- id prevents deadlocks between concurrent claims. Returns one row for each
 -- newly claimed id, even if the input repeats it.
 -- Locks: the keys of the new rows, until the transaction ends. Index: processed_messages_pkey.
-INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome)
-SELECT $1, m.message_id, m.fingerprint, m.message_text, $5
-FROM unnest($2::uuid[], $3::bigint[], $4::text[]) AS m (message_id, fingerprint, message_text)
+INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome, variant)
+SELECT $1, m.message_id, m.fingerprint, m.message_text, $5, m.variant
+FROM unnest($2::uuid[], $3::bigint[], $4::text[], $6::text[]) AS m (message_id, fingerprint, message_text, variant)
 ORDER BY m.message_id
 ON CONFLICT (consumer_id, message_id) DO NOTHING
 RETURNING message_id

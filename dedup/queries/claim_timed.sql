@@ -10,8 +10,8 @@
 WITH old AS MATERIALIZED (
     SELECT current_setting('lock_timeout') AS lock_timeout
 )
-INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome)
-SELECT $1::integer, $2::uuid, $3::bigint, $4::text, $5::smallint
+INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome, variant)
+SELECT $1::integer, $2::uuid, $3::bigint, $4::text, $5::smallint, $8::text
 FROM old
 WHERE set_config('lock_timeout', $6, true) IS NOT NULL
   AND set_config('idle_in_transaction_session_timeout', $7, true) IS NOT NULL

@@ -4,6 +4,7 @@
 SELECT
     outcome,
     fingerprint,
+    coalesce(variant, ''),
     CASE WHEN outcome = 2 AND starts_with(message_text, 'alias of ') THEN substr(message_text, 10) ELSE '' END
 FROM semel.processed_messages
 WHERE consumer_id = $1

@@ -129,12 +129,8 @@ func (j *Job) recorded(seen dedup.Seen) result.Result {
 	case !seen.Found:
 		return result.Result{Kind: result.EngineFailed, Err: fmt.Errorf("claim message: %w", dedup.ErrNoRecord)}
 	}
-	res := result.Result{Kind: result.Recorded, Outcome: seen.Outcome}
-	if seen.Differs(j.Fingerprint) {
-		other, assumed := j.otherShape(seen.Fingerprint.Int64)
-		res.Differs, res.AssumedVariant = !other, assumed
-	}
-	return res
+	otherVariant := j.Variant.Valid && seen.Variant != "" && seen.Variant != j.Variant.String
+	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: seen.Differs(j.Fingerprint) && !otherVariant}
 }
 
 // Settled reports whether the message has its outcome, so that no user code will run.

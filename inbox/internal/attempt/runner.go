@@ -98,12 +98,10 @@ type Identity struct {
 	ID          dedup.ID
 	Text        pgtype.Text
 	Fingerprint pgtype.Int8
-	Alias       string   // a second id, see alias.go
-	FormerID    dedup.ID // if set, the previous release dead-letters this very delivery under it
-	Surrogate   bool     // the message has no usable id, so only its dead letter is claimed
-
-	variant  string // see [Variants.Note]
-	variants *Variants
+	Variant     pgtype.Text // if set, a record of another variant is not compared
+	Alias       string      // a second id, see alias.go
+	FormerID    dedup.ID    // if set, the previous release dead-letters this very delivery under it
+	Surrogate   bool        // the message has no usable id, so only its dead letter is claimed
 }
 
 // Hooks connect an attempt with user code. No method may panic.
@@ -139,7 +137,7 @@ func (j *Job) reach(ctx context.Context, p Point) {
 }
 
 func (r *Runner) entry(j *Job, outcome handler.Outcome) dedup.Entry {
-	return dedup.Entry{ConsumerID: r.consumer, MessageID: j.ID, Fingerprint: j.Fingerprint, Text: j.Text, Outcome: outcome}
+	return dedup.Entry{ConsumerID: r.consumer, MessageID: j.ID, Fingerprint: j.Fingerprint, Text: j.Text, Variant: j.Variant, Outcome: outcome}
 }
 
 // timed bounds one round trip.

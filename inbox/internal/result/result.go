@@ -47,8 +47,6 @@ type Result struct {
 	ConnLost  bool // the handler's connection is closed
 	Readied   bool // a row of the inbox became ready, or will after the plan's delay
 
-	AssumedVariant bool // the fingerprint differs, probably because the record is of another variant
-
 	Claim  *Claim      // the handler has committed it, or that could not be ruled out
 	Letter *dlq.Letter // it was written in the transaction
 }

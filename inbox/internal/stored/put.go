@@ -77,7 +77,7 @@ func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *Put) {
 // false if the id has a record. The caller bounds the time.
 func (t *Table) ClaimAndPut(ctx context.Context, db DB, r *NewRow, limits dedup.Limits) (bool, error) {
 	args := append(t.leadingArgs(r, KeyHash(r.Message.Key)), new(msgrow.Alterations).Values(r.Message, r.Payload)...)
-	tag, err := db.Exec(ctx, t.sql("store_at_once"), append(args, r.Claim.Text, limits.Lock())...)
+	tag, err := db.Exec(ctx, t.sql("store_at_once"), append(args, r.Claim.Text, limits.Lock(), r.Claim.Variant)...)
 	return tag.RowsAffected() > 0, err
 }
 

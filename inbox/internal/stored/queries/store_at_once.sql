@@ -5,8 +5,8 @@
 -- A claim without its row would lose the message. The last cast raises an error then.
 -- Locks: the key of the claim. Index: processed_messages_pkey, inbox_messages_pkey.
 WITH claimed AS (
-    INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome)
-    SELECT $1, $3, $4, $33::text, 4 -- stored
+    INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, variant, outcome)
+    SELECT $1, $3, $4, $33::text, $35::text, 4 -- stored
     WHERE set_config('lock_timeout', $34, true) IS NOT NULL
         AND NOT EXISTS (SELECT FROM semel.processed_messages AS p WHERE p.consumer_id = $1 AND p.message_id = $3)
     ON CONFLICT (consumer_id, message_id) DO NOTHING
