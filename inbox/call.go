@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"runtime/debug"
 	"sync/atomic"
@@ -102,18 +101,6 @@ func (c *call) wait(grace time.Duration) (abandoned bool, err error) {
 		return false, <-c.done
 	}
 	return true, errors.New("handler ignored the end of its context")
-}
-
-// failAfterContext fails a handler or Prepare that returns nil after its context has ended:
-// it may have skipped a part of its work.
-func failAfterContext(h handler.Func) handler.Func {
-	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		err := h(ctx, tx, msg)
-		if err == nil && ctx.Err() != nil {
-			return fmt.Errorf("%w: the handler returned nil after its context ended: %w", ErrTxBroken, ctx.Err())
-		}
-		return err
-	}
 }
 
 // AfterCommit implements [attempt.Hooks].

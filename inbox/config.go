@@ -23,6 +23,16 @@ type Config struct {
 	// pool's size minus 2, at least 1. That leaves connections for the engine's own writes.
 	Workers int
 
+	// MaxBatch is the most messages that share one transaction, at most 1,000. A free
+	// worker takes the waiting messages of different keys and never waits for more. Their
+	// handlers run one after another. If one fails, each message runs again alone, and
+	// only that run counts as an attempt.
+	//
+	// The handlers of a batch share now(), SET LOCAL and other transaction state, and run
+	// under a lock_timeout of 10 ms. Keep the default if a handler sets a tenant or role
+	// that the next one would inherit. It has no effect with Prepare. Defaults to 1.
+	MaxBatch int
+
 	// HandlerTimeout limits one run of Prepare and one run of the handler. When it expires,
 	// the context is cancelled and the attempt fails. Defaults to 30 s.
 	HandlerTimeout time.Duration
@@ -82,8 +92,8 @@ type Config struct {
 	// counted. Defaults to 60 s, or to twice HandlerTimeout if that is more.
 	Lease time.Duration
 
-	// WorkAhead is the number of messages that a process prefetches from the inbox. Defaults
-	// to four times Workers, at least 16.
+	// WorkAhead is the number of messages that a process prefetches from the inbox.
+	// Defaults to the largest of 16, 4·Workers and 2·Workers·MaxBatch.
 	WorkAhead int
 
 	// OutageMaxDelay is the longest pause between two probes of an unavailable database.

@@ -120,9 +120,14 @@ func (t *task) attempt(ctx context.Context) result.Result {
 			return res
 		}
 	}
+	if t.entry.InGroup() { // see Config.MaxBatch
+		if res := t.attemptInGroup(ctx); res.Kind != 0 {
+			return res
+		}
+	}
 	return t.isolated(ctx, t.Plan.Work == result.Handle, func() result.Result {
 		var results [1]result.Result
-		t.in.runner.Run(ctx, []*attempt.Job{&t.Job}, results[:])
+		t.in.runJobs(ctx, []*attempt.Job{&t.Job}, results[:])
 		return results[0]
 	})
 }

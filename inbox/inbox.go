@@ -55,6 +55,7 @@ type shared struct {
 	tooOld            atomic.Int64 // in a row, in calls of Process
 	probeFailed       atomic.Bool  // the result of the last probe
 	calls             sync.Pool    // of *call
+	batchSize         batchSize
 	warnedOfMissingID sync.Once
 
 	working  chan struct{} // capacity 1, held by the worker
@@ -91,6 +92,8 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		shared:   shared{working: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
 		purges:   purging.Usual(),
 	}
+	in.shared.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
+	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.runner = attempt.New(cfg.forAttempts(pool, consumer, h), in.rows)
 	in.monitor = availability.New(availability.Config{
@@ -114,13 +117,13 @@ func (c Config) forPolicy(defaultAttempts bool) policy.Config {
 
 func (c Config) forAttempts(pool *pgxpool.Pool, consumer string, h handler.Func) attempt.Config {
 	a := attempt.Config{
-		Pool: pool, Schema: c.Schema, Consumer: consumer, Handler: failAfterContext(h), TxOptions: c.TxOptions,
+		Pool: pool, Schema: c.Schema, Consumer: consumer, Handler: attempt.FailAfterContext(h), TxOptions: c.TxOptions,
 		DeadLetterOwner: c.DeadLetterOwner, Codec: c.Codec, Route: c.forRoute(), Describe: describe,
 		HandlerTimeout: c.HandlerTimeout, WatchdogGrace: c.WatchdogGrace, LockTimeout: c.LockTimeout, StatementTimeout: c.StatementTimeout,
 		MaxStored: c.MaxStored, MaxStoredPerKey: c.MaxStoredPerKey,
 	}
 	if c.Prepare != nil {
-		a.Prepare = failAfterContext(func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error { return c.Prepare(ctx, msg) })
+		a.Prepare = attempt.FailAfterContext(func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error { return c.Prepare(ctx, msg) })
 	}
 	return a
 }

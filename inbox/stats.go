@@ -22,6 +22,10 @@ type Stats struct {
 	Outages        int64 // times the intake was paused
 	TooOld         int64 // messages whose record may be purged
 
+	Batches       int64 // transactions of more than one message, see [Config.MaxBatch]
+	Batched       int64 // messages in them
+	BatchesUndone int64 // batches that were rolled back, so that their messages ran alone
+
 	Running int // handlers that run now
 	Waiting int // messages taken that wait for their key, a worker or their next attempt
 	Stuck   int // goroutines of handlers that ignored the end of their context
@@ -42,6 +46,9 @@ type counters struct {
 	reruns         atomic.Int64
 	outages        atomic.Int64
 	tooOld         atomic.Int64
+	batches        atomic.Int64
+	batched        atomic.Int64
+	batchesUndone  atomic.Int64
 	stuck          atomic.Int64
 	paused         atomic.Int64 // runs that are paused
 }
@@ -74,6 +81,9 @@ func (in *Inbox) Stats() Stats {
 		Reruns:         c.reruns.Load(),
 		Outages:        c.outages.Load(),
 		TooOld:         c.tooOld.Load(),
+		Batches:        c.batches.Load(),
+		Batched:        c.batched.Load(),
+		BatchesUndone:  c.batchesUndone.Load(),
 		Running:        running,
 		Waiting:        waiting,
 		Stuck:          int(c.stuck.Load()),

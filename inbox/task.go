@@ -39,9 +39,10 @@ type task struct {
 	delivery *handler.Delivery
 	size     int // of its payload, before a handler could change it
 
-	admitted bool       // it has its id, and its copies in this process wait for it
-	suspect  *suspicion // set if it may have crashed a process
-	probed   time.Time  // the start of its last probe
+	admitted bool           // it has its id, and its copies in this process wait for it
+	suspect  *suspicion     // set if it may have crashed a process
+	probed   time.Time      // the start of its last probe
+	batched  *result.Result // of its batch; set by the member that runs the batch
 }
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
@@ -60,6 +61,7 @@ func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 	if caller == policy.Store || in.cfg.Ordering == ViaInbox {
 		t.Plan.Work = result.Store
 	}
+	t.entry.Shares = t.mayShare()
 	return t
 }
 
@@ -74,6 +76,7 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 	if first := time.Now().Add(-row.Failing); row.Attempts > 0 {
 		t.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
 	}
+	t.entry.Shares = t.mayShare()
 	return t
 }
 

@@ -20,6 +20,7 @@ import (
 func (c Config) withDefaults(maxConns int32) Config {
 	setDefault(&c.Schema, schema.Default)
 	setDefault(&c.Workers, maxWorkers(maxConns))
+	setDefault(&c.MaxBatch, 1)
 	setDefault(&c.HandlerTimeout, 30*time.Second)
 	setDefault(&c.WatchdogGrace, 5*time.Second)
 	setDefault(&c.DrainTimeout, 30*time.Second)
@@ -32,7 +33,7 @@ func (c Config) withDefaults(maxConns int32) Config {
 	setDefault(&c.MaxStored, 10_000_000)
 	setDefault(&c.MaxStoredPerKey, 100_000)
 	setDefault(&c.Lease, min(max(time.Minute, 2*c.HandlerTimeout), 24*time.Hour))
-	setDefault(&c.WorkAhead, max(4*c.Workers, 16))
+	setDefault(&c.WorkAhead, max(4*c.Workers, 2*c.Workers*c.MaxBatch, 16))
 	setDefault(&c.QuickDelay, 50*time.Millisecond)
 	setDefault(&c.QuickMaxDelay, time.Second)
 	setDefault(&c.OutageMaxDelay, 5*time.Second)
@@ -88,6 +89,9 @@ func (c Config) validate(maxConns int32) error {
 	}
 	if limit := maxWorkers(maxConns); c.Workers > limit {
 		refuse("Workers is %d; the pool has %d connections, and 2 must stay free for the engine's own writes: at most %d (raise pool_max_conns)", c.Workers, maxConns, limit)
+	}
+	if c.MaxBatch < 1 || c.MaxBatch > maxBatch {
+		refuse("MaxBatch is %d; it must be between 1 and %d", c.MaxBatch, maxBatch)
 	}
 	if c.QuickMaxDelay < c.QuickDelay {
 		refuse("QuickMaxDelay is %s; it must not be below QuickDelay, which is %s", c.QuickMaxDelay, c.QuickDelay)

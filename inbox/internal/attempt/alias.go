@@ -61,6 +61,9 @@ func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result 
 		return result.Result{}
 	}
 	tx.limit(tx.runner.cfg.LockTimeout + tx.runner.cfg.StatementTimeout)
+	if tx.isBatch() {
+		return tx.runner.writeAliases(ctx, tx, p.Job, nil)
+	}
 	return tx.runner.writeAliases(ctx, tx, p.Job, tx.runner.limits.Lock())
 }
 

@@ -2,8 +2,9 @@ package attempt
 
 import (
 	"context"
-	"errors"
 	"fmt"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
@@ -11,10 +12,12 @@ import (
 
 // Run makes one attempt and sets results[i] for jobs[i].
 //
-// Several jobs share a transaction. They must all have the work Handle, differ in id and
-// key, and be sorted by id. If one does not succeed, the others get [result.Repeat].
+// Several jobs are a batch. They must all have the work Handle and a Context, differ in id
+// and key, and all or none must have a row. If one fails, all get [result.Undone].
 func (r *Runner) Run(ctx context.Context, jobs []*Job, results []result.Result) {
 	switch j := jobs[0]; {
+	case len(jobs) > 1:
+		r.runBatch(jobs, results) //nolint:contextcheck // each job has its own context
 	case j.Plan.FollowUp != 0:
 		results[0] = r.followUp(context.WithoutCancel(ctx), j)
 	case j.Plan.Work == result.DeadLetter: // the end of ctx may be the cause of the failure
@@ -22,12 +25,10 @@ func (r *Runner) Run(ctx context.Context, jobs []*Job, results []result.Result) 
 	case j.Plan.Work == result.Store:
 		results[0] = r.store(ctx, j)
 	default:
-		tx := r.newTransaction(jobs...)
-		cause, res := tx.handle(ctx)
+		tx := r.newTransaction(j)
+		_, res := tx.handle(ctx)
 		tx.end(ctx) // first, because resultOf may need a connection
-		for i := range tx.parts {
-			results[i] = tx.resultOf(ctx, &tx.parts[i], cause, res)
-		}
+		results[0] = tx.resultOf(ctx, &tx.parts[0], res)
 	}
 }
 
@@ -40,7 +41,7 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.claim(ctx, handler.Processed); res.Kind != 0 {
 		return p, res
 	}
-	if p, res := tx.each(ctx, (*transaction).work); p != nil {
+	if p, res := tx.each(ctx, (*transaction).check, (*transaction).work, (*transaction).runCollected, (*transaction).conclude); p != nil {
 		return p, res
 	}
 	return nil, tx.commit(ctx)
@@ -63,32 +64,45 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	return res
 }
 
-// work runs the handler of a claimed message, then the engine's closing statements.
+// check has a result if a claimed message must not be handled.
+func (*transaction) check(_ context.Context, p *part) result.Result {
+	res := p.checks.result(p.Job)
+	if res.Kind == 0 && p.Row != nil && !p.Ordered && !p.removed {
+		res.Kind = result.Gone
+	}
+	return res
+}
+
+// work runs the handler of a claimed message.
 func (tx *transaction) work(ctx context.Context, p *part) result.Result {
-	if res := p.checks.result(p.Job); res.Kind != 0 {
-		return res
-	}
-	if p.Row != nil && !p.Ordered && !p.removed {
-		return result.Result{Kind: result.Gone}
-	}
 	p.reach(ctx, Claimed)
-	p.forHandler = handlerTx{Tx: tx.Tx, txFaults: &p.faults}
-	res := p.Hooks.Call(handler.WithCause(ctx, &p.cause), tx.runner.cfg.Handler, &p.forHandler)
-	p.faults.returned.Store(true)
+	if p.forHandler = (handlerTx{Tx: tx.Tx, txFaults: &p.faults}); tx.isBatch() {
+		p.forHandler.collections = &tx.collections
+	}
+	res := tx.call(ctx, p, tx.runner.cfg.Handler, &p.forHandler)
 	if res.Kind == 0 {
-		res = result.Failure(ctx, result.HandlerFailed, tx.verify(ctx, p))
+		p.reach(ctx, Handled)
+	}
+	return res
+}
+
+// call runs user code and verifies that it has left the transaction intact.
+func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
+	res := p.Hooks.Call(handler.WithCause(ctx, &p.cause), f, view)
+	view.returned.Store(true)
+	if res.Kind == 0 {
+		res = result.Failure(ctx, result.HandlerFailed, tx.verify(ctx, p, view.txFaults))
 	}
 	if res.Kind != 0 {
-		return tx.diagnose(p, res)
+		return tx.diagnose(view.txFaults, res)
 	}
-	p.reach(ctx, Handled)
-	return tx.conclude(ctx, p)
+	return res
 }
 
 // commit sends COMMIT and awaits the answer, even if ctx ends.
 func (tx *transaction) commit(ctx context.Context) result.Result {
-	for i := range tx.parts {
-		tx.parts[i].reach(ctx, Committing)
+	for ctx, p := range tx.claimed(ctx) {
+		p.reach(ctx, Committing)
 	}
 	tx.limit(tx.runner.cfg.HandlerTimeout)
 	err := tx.Commit(context.WithoutCancel(ctx))
@@ -96,25 +110,21 @@ func (tx *transaction) commit(ctx context.Context) result.Result {
 	if err != nil {
 		return result.Result{Kind: result.CommitFailed, Err: fmt.Errorf("commit: %w", err)}
 	}
-	for i := range tx.parts {
-		p := &tx.parts[i]
+	for ctx, p := range tx.claimed(ctx) {
 		p.Hooks.AfterCommit(ctx, &p.cause)
 		p.reach(ctx, Committed)
 	}
 	return result.Result{Kind: result.Committed}
 }
 
-// resultOf derives the result of one part from that of the ended transaction.
-func (tx *transaction) resultOf(ctx context.Context, p, cause *part, res result.Result) result.Result {
+// resultOf completes the result of an ended transaction of one message.
+func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result) result.Result {
 	switch {
 	case res.Kind == result.Committed:
-		res.Outcome, res.Readied = p.cause.Outcome(), p.readied
-	case cause != nil && cause != p:
-		res = result.Result{Kind: result.Repeat, Err: errUndone, Stopped: res.Stopped}
+		return p.committed()
 	case res.Kind == result.Gone:
 		return tx.runner.confirmGone(ctx, p.Job)
-	}
-	if !tx.mayHaveEnded {
+	case !tx.mayHaveEnded:
 		return res
 	}
 	claim := &result.Claim{Stamp: p.stamp, Err: res.Err}
@@ -127,4 +137,18 @@ func (tx *transaction) resultOf(ctx context.Context, p, cause *part, res result.
 	return res
 }
 
-var errUndone = errors.New("another message of the transaction did not succeed")
+func (p *part) committed() result.Result {
+	return result.Result{Kind: result.Committed, Outcome: p.cause.Outcome(), Readied: p.readied}
+}
+
+// FailAfterContext fails a handler or Prepare that returns nil after its context has ended:
+// it may have skipped a part of its work.
+func FailAfterContext(h handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		err := h(ctx, tx, msg)
+		if err == nil && ctx.Err() != nil {
+			return fmt.Errorf("%w: the handler returned nil after its context ended: %w", result.ErrTxBroken, ctx.Err())
+		}
+		return err
+	}
+}

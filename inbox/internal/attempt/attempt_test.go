@@ -33,9 +33,9 @@ func TestRun(t *testing.T) {
 		{name: "OneFails", actions: []string{"fail"}, want: kinds{result.HandlerFailed}},
 		{name: "OneIsDuplicate", earlier: []byte{0}, actions: []string{"ok"}, want: kinds{result.Recorded}, wantRows: 1},
 		{name: "AllCommit", actions: []string{"ok", "ok", "ok"}, want: kinds{result.Committed, result.Committed, result.Committed}, wantRows: 3},
-		{name: "FailureUndoesOthers", actions: []string{"ok", "fail", "ok"}, want: kinds{result.Repeat, result.HandlerFailed, result.Repeat}},
-		{name: "DuplicateUndoesOthers", earlier: []byte{1}, actions: []string{"ok", "ok", "ok"}, want: kinds{result.Repeat, result.Recorded, result.Repeat}, wantRows: 1},
-		{name: "CommitFailsForAll", actions: []string{"ok", "violate"}, want: kinds{result.CommitFailed, result.CommitFailed}},
+		{name: "FailureUndoesOthers", actions: []string{"ok", "fail", "ok"}, want: kinds{result.Undone, result.Undone, result.Undone}},
+		{name: "DuplicateIsFinal", earlier: []byte{1}, actions: []string{"ok", "ok", "ok"}, want: kinds{result.Committed, result.Recorded, result.Committed}, wantRows: 3},
+		{name: "CommitFailsForAll", actions: []string{"ok", "violate"}, want: kinds{result.Undone, result.Undone}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func (b *testBundle) job(id byte, action string) *attempt.Job {
 	msg := &handler.Message{ID: fmt.Sprint("evt_", id), Type: action}
 	return &attempt.Job{
 		Identity: attempt.Identity{ID: dedup.ID{1, id}}, Message: msg,
-		Plan: &result.Plan{}, Failures: &result.Failures{}, Hooks: hooks{b, msg},
+		Plan: &result.Plan{}, Failures: &result.Failures{}, Context: context.Background(), Hooks: hooks{b, msg},
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 )
 
 // claim sends BEGIN, the claims and the statements that depend on them in one round
-// trip. The zero result means that the transaction owns all its messages.
+// trip. The zero result means that the transaction owns all its messages, except the
+// recorded ones of a batch.
 func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*part, result.Result) {
 	r := tx.runner
 	conn, res := r.acquire(ctx)
@@ -25,17 +26,10 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 	tx.conn, tx.socket = conn, conn.Conn().PgConn().Conn()
 	tx.markable = tx.pg().ParameterStatus(markerSetting) == "off"
 	b := &pgx.Batch{}
-	b.BeginTx(r.cfg.TxOptions)
-	for i := range tx.parts {
-		r.queueClaim(b, tx.parts[i].Job, outcome)
-	}
-	for i := range tx.parts {
-		r.queueAfterClaim(b, &tx.parts[i])
-	}
+	claimed := make([]bool, tx.queueOpening(b, outcome))
 	tx.limit(r.cfg.LockTimeout + r.cfg.StatementTimeout)
 	results := conn.Conn().SendBatch(ctx, b)
 	tx.Tx, tx.reader = results.Tx(), receiptReader{BatchResults: results, parts: tx.parts}
-	claimed := make([]bool, len(tx.parts))
 	if err := dedup.ReadClaim(&tx.reader, claimed); err != nil {
 		closeIfMisconfigured(ctx, conn, err)
 		return nil, result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim message: %w", err))
@@ -43,21 +37,48 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 	if i := slices.Index(claimed, false); i >= 0 {
 		return &tx.parts[i], tx.rollBackAndRead(ctx, tx.parts[i].Job)
 	}
+	for i := range tx.parts {
+		if p := &tx.parts[i]; p.unclaimed && !p.record.Found {
+			return p, result.Result{Kind: result.Undone}
+		}
+	}
 	defer tx.limit(0)
 	return tx.each(ctx, (*transaction).claimAliases)
 }
 
-func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome) {
+// queueOpening returns the number of messages that are claimed by a statement of their own.
+func (tx *transaction) queueOpening(b *pgx.Batch, outcome handler.Outcome) (singles int) {
+	r := tx.runner
+	options, limits := r.cfg.TxOptions, r.limits
+	switch {
+	case tx.isBatch():
+		options.CommitQuery, limits = batchCommit, r.batchLimits
+	case outcome == handler.Stored:
+		limits = r.storeLimits
+	}
+	b.BeginTx(options)
+	if !tx.isBatch() || tx.parts[0].Row != nil {
+		singles = len(tx.parts)
+	}
+	for i := range singles {
+		r.queueClaim(b, tx.parts[i].Job, outcome, limits)
+	}
+	if tx.isBatch() {
+		tx.queueBatch(b, singles == 0)
+	}
+	for i := range tx.parts {
+		r.queueAfterClaim(b, &tx.parts[i])
+	}
+	return singles
+}
+
+func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome, limits dedup.Limits) {
 	if j.Plan.ReplaceAlias {
 		b.Queue(r.sql("alias_remove"), r.consumer, j.ID)
 	}
 	if j.Plan.ClaimCommitted {
 		b.Queue(r.sql("claim_committed_as_dead"), r.consumer, j.ID, j.Plan.Claim.Stamp)
 		return
-	}
-	limits := r.limits
-	if outcome == handler.Stored {
-		limits = r.storeLimits
 	}
 	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, outcome)}, j.Row != nil, limits)
 }

@@ -19,6 +19,7 @@ import (
 type handlerTx struct {
 	pgx.Tx
 	*txFaults
+	collections *[]collection // nil outside a batch, and in a savepoint
 }
 
 // txFaults is shared by a handler's transaction and its savepoints.
@@ -26,6 +27,7 @@ type txFaults struct {
 	unsent      error       // of the first statement that failed in the client
 	atSavepoint error       // the value of unsent at the last SAVEPOINT statement
 	escaped     bool        // a statement of the handler ended with a commit
+	collected   bool        // the handler's work is postponed, see Collect
 	returned    atomic.Bool // the handler has returned
 }
 
@@ -102,6 +104,8 @@ func (tx *handlerTx) admit(ctx context.Context) context.Context {
 		return ctx
 	}
 	switch pg := tx.Conn().PgConn(); {
+	case tx.collected && pg.TxStatus() != 'I':
+		_ = tx.record(errUsedAfterBatch)
 	case pg.IsBusy():
 		_ = tx.record(errors.New("conn busy: close the rows of the previous query first"))
 	case pg.TxStatus() == 'I': // the statement would commit by itself, in every attempt

@@ -54,6 +54,7 @@ type Runner struct {
 	rows     *stored.Table
 
 	limits      dedup.Limits
+	batchLimits dedup.Limits
 	storeLimits dedup.Limits // short, because a worker may hold the record of a stored copy
 
 	poolSettings  []string    // see [Runner.ReadSettings]
@@ -72,6 +73,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
+		batchLimits: dedup.NewLimits(batchLockTimeout, idle),
 		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
 	}
 }
@@ -89,6 +91,7 @@ type Job struct {
 	Plan     *result.Plan
 	Failures *result.Failures
 	Hooks    Hooks
+	Context  context.Context //nolint:containedctx // an argument: each job of a batch has its own
 
 	encoded msgrow.Payload // kept, because a codec may call a key service
 }

@@ -62,7 +62,7 @@ func (tx *transaction) marked() bool {
 
 // verify returns an error unless a handler that returned nil has left the claim's
 // transaction open and complete.
-func (tx *transaction) verify(ctx context.Context, p *part) error {
+func (tx *transaction) verify(ctx context.Context, p *part, faults *txFaults) error {
 	const advice = "return its error, or guard it with a savepoint (tx.Begin)"
 	switch pg := tx.pg(); {
 	case pg.IsClosed():
@@ -73,8 +73,8 @@ func (tx *transaction) verify(ctx context.Context, p *part) error {
 		return fmt.Errorf("%w: a statement in it failed; %s", result.ErrTxBroken, advice)
 	case pg.TxStatus() != 'T':
 		return result.ErrTxEnded
-	case p.faults.unsent != nil:
-		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, p.faults.unsent)
+	case faults.unsent != nil:
+		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, faults.unsent)
 	case tx.marked():
 		return nil
 	}
@@ -91,12 +91,12 @@ func (tx *transaction) verify(ctx context.Context, p *part) error {
 }
 
 // diagnose adds the state of the connection to the result of a failed handler.
-func (tx *transaction) diagnose(p *part, res result.Result) result.Result {
+func (tx *transaction) diagnose(faults *txFaults, res result.Result) result.Result {
 	tx.mayHaveEnded = res.Abandoned || !tx.marked()
 	switch {
 	case res.Abandoned:
 		tx.abandon()
-	case p.faults.escaped:
+	case faults.escaped:
 		return result.Result{Kind: result.Escaped, Err: fmt.Errorf("%w, which then committed on its own: a replay repeats those writes: %w", result.ErrTxEnded, res.Err)}
 	case tx.pg().IsClosed():
 		res.ConnLost = true

@@ -2,6 +2,7 @@ package attempt
 
 import (
 	"context"
+	"iter"
 	"net"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
@@ -23,6 +25,8 @@ type transaction struct {
 	parts  []part
 	single [1]part // the usual memory of parts
 	reader receiptReader
+
+	collections []collection
 
 	markable     bool // markerSetting was off before the claim
 	mayHaveEnded bool // a handler failed and may have committed
@@ -41,6 +45,11 @@ type part struct {
 	cause      handler.Cause
 	forHandler handlerTx
 	faults     txFaults
+
+	// Set in a batch.
+	ctx       batchContext
+	unclaimed bool
+	record    dedup.Seen // of an unclaimed message
 }
 
 func (r *Runner) newTransaction(jobs ...*Job) *transaction {
@@ -55,11 +64,30 @@ func (r *Runner) newTransaction(jobs ...*Job) *transaction {
 	return tx
 }
 
-// each runs step for the parts in order, up to the first one that has a result.
-func (tx *transaction) each(ctx context.Context, step func(*transaction, context.Context, *part) result.Result) (*part, result.Result) {
-	for i := range tx.parts {
-		if res := step(tx, ctx, &tx.parts[i]); res.Kind != 0 {
-			return &tx.parts[i], res
+func (tx *transaction) isBatch() bool { return len(tx.parts) > 1 }
+
+// claimed yields the parts, each with its context, without the duplicates of a batch.
+func (tx *transaction) claimed(ctx context.Context) iter.Seq2[context.Context, *part] {
+	return func(yield func(context.Context, *part) bool) {
+		for i := range tx.parts {
+			p, own := &tx.parts[i], ctx
+			if tx.isBatch() {
+				own = &p.ctx
+			}
+			if !p.unclaimed && !yield(own, p) {
+				return
+			}
+		}
+	}
+}
+
+// each runs one step after another for all claimed parts, up to the first result.
+func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, context.Context, *part) result.Result) (*part, result.Result) {
+	for _, step := range steps {
+		for ctx, p := range tx.claimed(ctx) {
+			if res := step(tx, ctx, p); res.Kind != 0 {
+				return p, res
+			}
 		}
 	}
 	return nil, result.Result{}

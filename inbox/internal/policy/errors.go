@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
@@ -59,7 +57,7 @@ func (d *decision) commitFailed(err error) Action {
 	switch {
 	case sqlstate.IsCollision(err):
 		return d.rerun(err)
-	case errors.Is(err, pgx.ErrTxCommitRollback), sqlstate.Of(err) != "" && !sqlstate.IsOutage(err):
+	case result.RolledBack(err):
 		return d.fail(err) // for example a deferred constraint
 	}
 	// The next claim waits for this transaction and then knows. A SELECT would prove nothing.

@@ -69,6 +69,8 @@ func (d *decision) decide() Action {
 		return d.deadLetter(reasonOf(err), err)
 	case result.Repeat:
 		return d.rerun(err)
+	case result.Undone: // at most once, because only a first attempt is part of a batch
+		return Action{Kind: RetryHere, Err: err}
 	case result.HandlerCommitted:
 		if d.Plan.ClaimCommitted, d.note = true, HandlerCommitted; !d.knownClaim {
 			d.spend()

@@ -208,6 +208,7 @@ func TestDecide(t *testing.T) {
 		{name: "TooOld/OverBound", r: result.Result{Kind: result.TooOld, Err: plain}, s: Situation{TooOldInARow: 101}, want: verdict{kind: Halt}},
 		{name: "Gone", r: result.Result{Kind: result.Gone}, s: hasRow, want: acknowledged(handler.Stored)},
 		{name: "Rejected", r: result.Result{Kind: result.Rejected, Err: result.ErrUnusableID}, want: verdict{kind: Write, work: result.DeadLetter, reason: dlq.BadID}},
+		{name: "Undone", r: result.Result{Kind: result.Undone, Err: plain}, want: verdict{kind: RetryHere}},
 		{name: "Repeat", r: result.Result{Kind: result.Repeat}, want: rerun},
 		{name: "HandlerCommitted", r: result.Result{Kind: result.HandlerCommitted, Claim: &result.Claim{}}, want: verdict{kind: Write, work: result.DeadLetter, reason: dlq.Permanent, note: HandlerCommitted, failed: true}},
 		{name: "Escaped", r: result.Result{Kind: result.Escaped}, want: spent(dlq.Permanent)},

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/sqlstate"
 )
 
 // Package inbox exports and documents these errors.
@@ -31,6 +34,11 @@ type EventError struct{ Err error }
 
 func (e *EventError) Error() string { return e.Err.Error() }
 func (e *EventError) Unwrap() error { return e.Err }
+
+// RolledBack reports whether the error of a COMMIT proves that nothing was committed.
+func RolledBack(err error) bool {
+	return errors.Is(err, pgx.ErrTxCommitRollback) || sqlstate.Of(err) != "" && !sqlstate.IsOutage(err)
+}
 
 // Outage returns the error for a caller whose message must come again. Probe is nil
 // if the database is available.

@@ -24,7 +24,8 @@ const (
 	Gone                      // its row in the inbox belongs to another process, or an operator decided
 	Full                      // the inbox has no room
 	Rejected                  // its id or size is unusable
-	Repeat                    // another job of the transaction failed, or the next attempt avoids the error
+	Repeat                    // the next attempt avoids the error
+	Undone                    // its batch was rolled back
 
 	HandlerFailed    // or Prepare
 	HandlerCommitted // the handler failed after it committed Claim itself

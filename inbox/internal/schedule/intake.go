@@ -18,7 +18,6 @@ func NewIntake(start func(*Entry)) *Intake {
 }
 
 func (in *Intake) begin(e *Entry) {
-	e.started = true
 	in.unstarted.remove(e)
 	in.lastStarted = max(in.lastStarted, e.number)
 	in.start(e)

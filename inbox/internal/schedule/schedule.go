@@ -25,6 +25,7 @@ type Entry struct {
 	Key    uint64  // 0: in no lane
 	Intake *Intake // nil: its caller waits for the slot, and no barrier holds it
 	Passes bool    // it may pass an entry that yields
+	Shares bool    // it may share its first slot, see [Schedule.SetGroupSize]
 
 	// Guarded by Schedule.mu.
 	state   state
@@ -34,6 +35,8 @@ type Entry struct {
 	granted chan struct{}
 	waitsAt *Barrier // of scope Waiters
 	trial   *trial
+	group   *group
+	arrived bool // it has called Together
 }
 
 // Granted receives once when a waiting entry gets a slot. An entry of an intake
@@ -47,6 +50,7 @@ type Schedule struct {
 
 	mu             sync.Mutex // guards the fields below, entries, intakes and barriers
 	running, total int
+	groupSize      int
 	entered        uint64
 	lanes          map[uint64]list
 	ready, held    list
@@ -61,6 +65,26 @@ func New(slots int) *Schedule { return &Schedule{slots: slots, lanes: make(map[u
 func (s *Schedule) Enter(e *Entry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.enqueue(e)
+	s.dispatch()
+	if e.Intake == nil && e.state != running {
+		e.granted = make(chan struct{}, 1)
+	}
+	return e.state == running
+}
+
+// EnterAll enters entries without an intake at once, so that they can share slots. Each
+// gets its slot through [Entry.Granted].
+func (s *Schedule) EnterAll(entries []*Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, e := range entries {
+		e.granted = make(chan struct{}, 1)
+		s.enqueue(e)
+	}
+}
+
+func (s *Schedule) enqueue(e *Entry) {
 	s.total++
 	s.entered++
 	e.number = s.entered
@@ -76,11 +100,6 @@ func (s *Schedule) Enter(e *Entry) bool {
 	default:
 		s.joinLane(e, nil, behind)
 	}
-	s.dispatch()
-	if e.Intake == nil && e.state != running {
-		e.granted = make(chan struct{}, 1)
-	}
-	return e.state == running
 }
 
 // Rest frees the slot of e until [Schedule.Resume]. The entry keeps its lane.
@@ -131,7 +150,7 @@ func (s *Schedule) InLane(key uint64, match func(*Entry) bool) bool {
 	return s.lanes[key].first(match) != nil
 }
 
-// Counts returns the number of entries with and without a slot.
+// Counts returns the number of used slots, and of the other entries.
 func (s *Schedule) Counts() (running, waiting int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,13 +170,21 @@ func (s *Schedule) dispatch() {
 			s.move(e, held)
 			continue
 		}
-		s.move(e, running)
-		switch {
-		case e.granted != nil:
-			e.granted <- struct{}{} // capacity 1, read once for each grant
-		case e.Intake != nil:
-			e.Intake.begin(e)
+		s.running++
+		g, n := s.nextGroup()
+		for range n {
+			s.grant(s.ready.head, g)
 		}
+	}
+}
+
+func (s *Schedule) grant(e *Entry, g *group) {
+	s.move(e, running)
+	switch e.group, e.started = g, true; {
+	case e.granted != nil:
+		e.granted <- struct{}{} // capacity 1, read once for each grant
+	case e.Intake != nil:
+		e.Intake.begin(e)
 	}
 }
 
@@ -169,7 +196,9 @@ func (s *Schedule) move(e *Entry, to state) {
 	case held:
 		s.held.remove(e)
 	case running:
-		s.running--
+		if e.leaveGroup() {
+			s.running--
+		}
 	}
 	switch e.state = to; to {
 	case ready:
@@ -180,8 +209,6 @@ func (s *Schedule) move(e *Entry, to state) {
 			close(s.arrival)
 			s.arrival = nil
 		}
-	case running:
-		s.running++
 	}
 }
 

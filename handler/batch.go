@@ -1,0 +1,79 @@
+package handler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// BatchFunc handles one or more messages in one transaction, usually with set-based SQL.
+// The rules of [Func] apply. The messages differ in id and, if they have one, in key.
+//
+// After an error the transaction is rolled back. The engine then calls the function with
+// each message alone, and only those calls count as attempts.
+type BatchFunc func(ctx context.Context, tx pgx.Tx, msgs []*Message) error
+
+// BatchErrors lets a [BatchFunc] return an error for each message, by index. It means
+// success if all elements are nil. A length other than that of the messages is an error.
+type BatchErrors []error
+
+// Error joins the texts of the errors.
+func (e BatchErrors) Error() string { return fmt.Sprint(errors.Join(e...)) }
+
+// collector is the engine's transaction. Collect reports false outside a batch. Otherwise
+// the engine calls run before COMMIT, with all messages that were collected for it.
+type collector interface {
+	Collect(run *func(context.Context, pgx.Tx, []*Message, []*Cause) error, msg *Message, cause *Cause) bool
+}
+
+// Batch returns a handler that passes all its messages of one transaction to f in one
+// call. The inbox's Config.MaxBatch limits their number, and defaults to 1. Call Batch
+// once and reuse the handler. It is safe for concurrent use if f is.
+//
+// The handler works behind a [Mux] and middleware. In a batch, middleware returns before
+// f runs, so its deadlines and context values do not reach f. Middleware that uses the
+// transaction after the handler makes each message run alone.
+//
+// The context of f has no [Cause]. Use [ContextOf] for work on behalf of one message.
+func Batch(f BatchFunc) Func {
+	run := f.run
+	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
+		if c, ok := tx.(collector); ok && c.Collect(&run, msg, CauseFrom(ctx)) {
+			return nil
+		}
+		return run(ctx, tx, []*Message{msg}, []*Cause{CauseFrom(ctx)})
+	}
+}
+
+type causesKey struct{}
+
+// ContextOf returns the context of a [BatchFunc] with the [Cause] of one of its messages.
+// An outbox event written with it inherits that message's correlation and trace. For any
+// other context or message it returns ctx.
+func ContextOf(ctx context.Context, msg *Message) context.Context {
+	if causes, _ := ctx.Value(causesKey{}).(map[*Message]*Cause); causes[msg] != nil {
+		return WithCause(ctx, causes[msg])
+	}
+	return ctx
+}
+
+func (f BatchFunc) run(ctx context.Context, tx pgx.Tx, msgs []*Message, causes []*Cause) error {
+	byMessage := make(map[*Message]*Cause, len(msgs))
+	for i, msg := range msgs {
+		byMessage[msg] = causes[i]
+	}
+	err := f(context.WithValue(WithCause(ctx, nil), causesKey{}, byMessage), tx, msgs)
+
+	each, ok := err.(BatchErrors) //nolint:errorlint // a wrapped list is a failure, even if it is empty
+	switch {
+	case !ok:
+		return err
+	case len(each) != len(msgs):
+		return fmt.Errorf("batch handler returned %d results for %d messages", len(each), len(msgs))
+	case len(each) == 1:
+		return each[0]
+	}
+	return errors.Join(each...)
+}

@@ -1,0 +1,137 @@
+package attempt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+const (
+	batchLockTimeout = 10 * time.Millisecond
+	maxBatchTime     = time.Second // until COMMIT; it bounds the delay that a slow handler causes its neighbours
+
+	batchCommit = "close semel_batch; commit" // see batch_guard.sql
+)
+
+var (
+	errSlowBatch = errors.New("batch took too long")
+	errUndone    = errors.New("a message of the batch must run alone")
+)
+
+// runBatch handles several jobs in one transaction. The end of any job's context ends it.
+func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), maxBatchTime, errSlowBatch)
+	defer cancel()
+	tx := r.newTransaction(jobs...)
+	for i, j := range jobs {
+		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context}
+		if i == 0 || j.Context.Done() != jobs[i-1].Context.Done() {
+			defer context.AfterFunc(j.Context, cancel)()
+		}
+		if j.Context.Err() != nil {
+			cancel()
+		}
+	}
+
+	cause, res := tx.handle(&batchContext{Context: ctx, own: jobs[0].Context})
+	tx.end(ctx)
+	var audit result.Result
+	if tx.mayHaveEnded { // all claims are committed or none, so one audit is enough
+		audit = r.audit(cause.Context, cause.Job, &result.Claim{Stamp: cause.stamp, Err: res.Err})
+	}
+	for i := range tx.parts {
+		results[i] = tx.parts[i].resultInBatch(cause, res, audit)
+	}
+}
+
+// resultInBatch blames no message for a failure, because a neighbour may be its cause.
+func (p *part) resultInBatch(cause *part, res, audit result.Result) result.Result {
+	switch {
+	case p.record.Found:
+		return p.recorded(p.record)
+	case res.Kind == result.Committed:
+		return p.committed()
+	case audit.Kind == result.HandlerCommitted:
+		audit.Claim = &result.Claim{Stamp: p.stamp, Err: res.Err}
+		return audit
+	case res.Kind == result.CommitFailed && !result.RolledBack(res.Err), res.Kind == result.Escaped && (p == cause || p.faults.collected):
+		return res
+	}
+	undone := result.Failure(p.Context, result.Undone, cmp.Or(res.Err, errUndone))
+	if audit.Kind == result.EngineFailed {
+		undone.Claim = &result.Claim{Stamp: p.stamp, Err: res.Err}
+	}
+	return undone
+}
+
+// queueBatch queues the settings of a batch. If claim is set, one statement claims all its messages.
+func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
+	r := tx.runner
+	idle := strconv.FormatInt((r.cfg.HandlerTimeout + r.cfg.WatchdogGrace).Milliseconds(), 10)
+	settings := b.Queue(r.sql("batch_settings"), r.batchLimits.Lock(), idle)
+	if b.Queue(r.sql("batch_guard")); !claim {
+		return
+	}
+	settings.QueryRow(func(row pgx.Row) error {
+		var common receipt
+		err := row.Scan(&common.xid, &common.stamp, nil, nil, nil)
+		for i := range tx.parts {
+			tx.parts[i].receipt = common
+		}
+		return err
+	})
+	b.Queue(r.sql("batch_claim"), tx.claimArguments()...).Query(func(rows pgx.Rows) error {
+		var i int
+		var outcome int16
+		var seen dedup.Seen
+		_, err := pgx.ForEachRow(rows, []any{&i, &outcome, &seen.Fingerprint, &seen.Variant}, func() error {
+			seen.Found, seen.Outcome = outcome != 0, handler.Outcome(outcome)
+			tx.parts[i].unclaimed, tx.parts[i].record = true, seen
+			return nil
+		})
+		return err
+	})
+}
+
+func (tx *transaction) claimArguments() []any {
+	n := len(tx.parts)
+	ids, fingerprints := make([]pgtype.UUID, n), make([]pgtype.Int8, n)
+	var texts, variants []pgtype.Text // usually empty; unnest fills them with NULL
+	for i := range tx.parts {
+		j := tx.parts[i].Job
+		ids[i], fingerprints[i] = pgtype.UUID{Bytes: j.ID, Valid: true}, j.Fingerprint
+		if j.Text.Valid || j.Variant.Valid {
+			if texts == nil {
+				texts, variants = make([]pgtype.Text, n), make([]pgtype.Text, n)
+			}
+			texts[i], variants[i] = j.Text, j.Variant
+		}
+	}
+	return []any{tx.runner.consumer, ids, fingerprints, texts, variants}
+}
+
+// batchContext ends with the batch, and has the values and the deadline of one job.
+type batchContext struct {
+	context.Context                 //nolint:containedctx // it is a context
+	own             context.Context //nolint:containedctx // likewise
+}
+
+// Deadline hides maxBatchTime, so that a handler plans as it would alone.
+func (c *batchContext) Deadline() (time.Time, bool) { return c.own.Deadline() }
+
+// Value asks the batch first, because package context finds the cause of a cancellation that way.
+func (c *batchContext) Value(key any) any {
+	if value := c.Context.Value(key); value != nil {
+		return value
+	}
+	return c.own.Value(key)
+}

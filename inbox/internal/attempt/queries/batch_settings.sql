@@ -1,0 +1,11 @@
+-- Sets the limits of a batch, and the marker that dedup's claim_timed.sql explains.
+-- Handlers in different batches lock shared rows in any order. The short lock_timeout
+-- ends such a deadlock long before the server would detect it.
+-- The first two columns identify the transaction and the rows of batch_claim.sql.
+-- Locks: nothing.
+SELECT
+    pg_current_xact_id(),
+    (date_part('epoch', now()) * 1e6)::bigint,
+    set_config('lock_timeout', $1, true),
+    set_config('idle_in_transaction_session_timeout', $2, true),
+    set_config('default_transaction_read_only', 'on', true)

@@ -1,0 +1,40 @@
+package policy
+
+import "time"
+
+const (
+	// batchTarget is the longest intended time of a batch. Slow handlers gain nothing from
+	// a shared commit, and they would hold their neighbours' locks.
+	batchTarget = 250 * time.Millisecond
+
+	// The size grows after this many successful messages. The number doubles while
+	// even the smallest batches fail.
+	minPatience, maxPatience = 100, 12_800
+)
+
+// BatchSize adapts the size of batches: it halves after a failure and grows slowly.
+type BatchSize struct {
+	Size, Max int
+
+	successes, patience int
+}
+
+// After returns the state after a transaction of n messages.
+func (b BatchSize) After(n int, took time.Duration, undone bool) BatchSize {
+	b.patience = max(b.patience, minPatience)
+	switch {
+	case n > 1 && (undone || took > batchTarget):
+		if n <= b.Size { // a larger batch began before the last change
+			if b.Size, b.successes = b.Size/2, 0; b.Size == 1 {
+				b.patience = min(2*b.patience, maxPatience)
+			}
+		}
+	case b.Size < b.Max && took/time.Duration(n) < batchTarget/time.Duration(b.Size+1):
+		if b.successes += n; b.successes >= b.patience {
+			if b.Size, b.successes = min(b.Size+1+b.Size/10, b.Max), 0; b.Size > 2 {
+				b.patience /= 2
+			}
+		}
+	}
+	return b
+}
