@@ -207,7 +207,7 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 	}
 	for aggregate, want := range map[string]string{
 		"fails": "/: status 500 Internal Server Error", "refused": "/: status 422",
-		"redirects": `it leads to "` + elsewhere.URL + `/login", and redirects are not followed`,
+		"redirects": `the location is "` + elsewhere.URL + `/login", and redirects are not followed`,
 	} {
 		require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, aggregate), want) }, deadline, 10*time.Millisecond, "%s\n%s", want, p.stderr)
 		require.NotContains(t, errorOf(t, db, aggregate), "hunter2")
@@ -253,7 +253,7 @@ func TestRelay_HTTP_Hangs(t *testing.T) {
 	})
 	writeEach(t, db, 3, "hangs")
 	p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL, "-http-timeout", "2s")
-	require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, "hangs"), ": no whole answer in ") }, deadline, 10*time.Millisecond, p.stderr)
+	require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, "hangs"), ": no complete response in ") }, deadline, 10*time.Millisecond, p.stderr)
 
 	writeEach(t, db, 10, "a", "b")
 	for _, aggregate := range []string{"a", "b"} {

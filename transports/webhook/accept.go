@@ -9,19 +9,18 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// errGoexit is of an Accept that ended its goroutine.
 var errGoexit = errors.New("function Accept called runtime.Goexit")
 
-// inTime returns accept so that it returns when its context ends, whatever accept
-// does. Accept is the user's: it may not look at its context. It is left to end by
-// itself then, and the next copy of the message meets what it did.
-func inTime(accept AcceptFunc) AcceptFunc {
+// cancellable wraps accept so that it returns when its context ends, even if
+// accept ignores the context. accept then finishes in the background, and the
+// next copy of the message finds its result.
+func cancellable(accept AcceptFunc) AcceptFunc {
 	type result struct {
 		outcome handler.Outcome
 		err     error
 	}
 	return func(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
-		done := make(chan result, 1) // room, so that one who comes late waits for nobody
+		done := make(chan result, 1) // buffered, so that a late result does not block
 		go func() {
 			r := result{err: errGoexit}
 			defer func() {
@@ -38,7 +37,7 @@ func inTime(accept AcceptFunc) AcceptFunc {
 		case <-ctx.Done():
 		}
 		select {
-		case r := <-done: // at the same moment
+		case r := <-done: // prefer a result that is ready
 			return r.outcome, r.err
 		default:
 			return 0, context.Cause(ctx)

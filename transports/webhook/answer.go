@@ -9,18 +9,18 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// ending is how a request ended.
-type ending int
+// disposition is how a request ended.
+type disposition int
 
 const (
-	unknown ending = iota // not yet
+	pending disposition = iota
 
 	wrongMethod
 	encoded
 	wrongType
 	tooLarge
 	slow
-	torn
+	unreadable
 
 	unsigned
 	repeated
@@ -35,12 +35,12 @@ const (
 	failed
 	late
 
-	settled    // and, behind it, one for each outcome
-	lastEnding = settled + ending(handler.Mismatch)
+	settled         // settled + outcome encodes each handler.Outcome
+	lastDisposition = settled + disposition(handler.Mismatch)
 )
 
-// refusal is how a request ends that verify refused with err.
-func refusal(err error) ending {
+// refusal maps an error of verify to a disposition.
+func refusal(err error) disposition {
 	switch {
 	case errors.Is(err, errUnsigned):
 		return unsigned
@@ -53,18 +53,19 @@ func refusal(err error) ending {
 	}
 }
 
-// answers are what a provider is told. It never gets a redirect, which all count as a
-// failure, and never 410, on which some switch an endpoint off.
+// answers holds the response for each disposition. It has no redirect, which
+// providers count as a failure, and no 410, which makes some disable the
+// endpoint.
 var answers = [settled]struct {
 	status int
-	text   string // a line for a person who looks at the provider's page; empty: no body
+	text   string // shown in the provider's dashboard; empty means no body
 }{
 	wrongMethod: {http.StatusMethodNotAllowed, "use POST"},
 	encoded:     {http.StatusUnsupportedMediaType, "content encoding is not accepted"},
 	wrongType:   {http.StatusUnsupportedMediaType, "content type is not accepted"},
 	tooLarge:    {http.StatusRequestEntityTooLarge, "body is too large"},
 	slow:        {http.StatusRequestTimeout, "body came too slowly"},
-	torn:        {http.StatusBadRequest, "body could not be read"},
+	unreadable:  {http.StatusBadRequest, "body could not be read"},
 
 	unsigned:  {http.StatusUnauthorized, "signature is missing"},
 	repeated:  {http.StatusUnauthorized, "a signed header came more than once"},
@@ -80,7 +81,7 @@ var answers = [settled]struct {
 	late:   {http.StatusServiceUnavailable, "not stored in time, try again later"},
 }
 
-func (h *Handler) answer(w http.ResponseWriter, end ending) {
+func (h *Handler) answer(w http.ResponseWriter, end disposition) {
 	if end > settled {
 		w.WriteHeader(http.StatusOK)
 		return
@@ -99,5 +100,5 @@ func (h *Handler) answer(w http.ResponseWriter, end ending) {
 	}
 	header.Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(a.status)
-	_, _ = w.Write([]byte(a.text + "\n")) // who does not listen is not told
+	_, _ = w.Write([]byte(a.text + "\n")) // fails only if the client is gone
 }

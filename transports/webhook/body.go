@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// read returns the body as it came, or how the request ends instead.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, ending) {
-	// First of all: net/http reads on in the body of a request that was refused, and
-	// would wait for a slow one as long as the server allows. A writer that knows no
-	// deadlines is not the server's. The server lifts it behind the last byte.
+// read returns the raw body, or the reason to reject the request.
+func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, disposition) {
+	// Set the deadline first: net/http drains the body even of a rejected request,
+	// and would wait for a slow sender. The server clears the deadline after the
+	// last byte. Writers that do not support deadlines are tolerated.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(h.cfg.ReadTimeout))
-	if end := h.admit(r); end != unknown {
+	if end := h.admit(r); end != pending {
 		return nil, end
 	}
 	var body bytes.Buffer
-	body.Grow(int(min(max(r.ContentLength, 0), grow)) + bytes.MinRead) // a length is only a claim
+	body.Grow(int(min(max(r.ContentLength, 0), maxPrealloc)) + bytes.MinRead)
 	_, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, h.cfg.MaxBody))
 	var over *http.MaxBytesError
 	switch {
@@ -28,16 +28,16 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, ending) 
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, slow
 	case err != nil:
-		return nil, torn
+		return nil, unreadable
 	}
-	return body.Bytes(), unknown
+	return body.Bytes(), pending
 }
 
-// grow is the largest body that is believed to come before it does.
-const grow = 64 << 10
+// maxPrealloc limits the memory reserved for an untrusted Content-Length.
+const maxPrealloc = 64 << 10
 
-// admit looks at what is known of a request before its body is.
-func (h *Handler) admit(r *http.Request) ending {
+// admit checks the method and the headers before the body is read.
+func (h *Handler) admit(r *http.Request) disposition {
 	if r.Method != http.MethodPost {
 		return wrongMethod
 	}
@@ -57,7 +57,7 @@ func (h *Handler) admit(r *http.Request) ending {
 	case r.ContentLength > h.cfg.MaxBody:
 		return tooLarge
 	}
-	return unknown
+	return pending
 }
 
 // isType reports whether a content type, without its parameters, is want.

@@ -19,9 +19,9 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-const patience = time.Minute
+const testTimeout = time.Minute
 
-// served is a handler behind a real server, spoken to byte by byte.
+// served starts a server for the handler and returns a raw connection to it.
 func served(t *testing.T, b *testBundle) net.Conn {
 	t.Helper()
 	server := httptest.NewServer(b)
@@ -34,7 +34,7 @@ func dial(t *testing.T, server *httptest.Server) net.Conn {
 	conn, err := net.Dial("tcp", server.Listener.Addr().String())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	return conn
 }
 
@@ -54,8 +54,7 @@ func answer(t *testing.T, conn net.Conn) (status int, text string) {
 	return response.StatusCode, strings.TrimSpace(string(raw))
 }
 
-// A body that says it is too large is refused before a byte of it is read, and its
-// sender is not waited for.
+// An excessive Content-Length is rejected without waiting for the body.
 func TestBody_DeclaredTooLarge(t *testing.T) {
 	t.Parallel()
 
@@ -72,7 +71,7 @@ func TestBody_DeclaredTooLarge(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF, "the connection is closed")
 }
 
-// One that does not say so is read up to the limit.
+// A body without Content-Length is read up to the limit.
 func TestBody_TooLarge(t *testing.T) {
 	t.Parallel()
 
@@ -92,12 +91,11 @@ func TestBody_TooLarge(t *testing.T) {
 		}
 		require.Equal(t, http.StatusRequestEntityTooLarge, w.Code)
 		require.Equal(t, webhook.Stats{TooLarge: 1}, b.Stats())
-		require.Empty(t, b.shelf.stored())
+		require.Empty(t, b.store.stored())
 	}
 }
 
-// A sender that says nothing holds nothing: not while its body is read, and not while
-// it is refused.
+// A stalled sender is disconnected, even if its request was already rejected.
 func TestBody_Slow(t *testing.T) {
 	t.Parallel()
 
@@ -123,13 +121,13 @@ func TestBody_Slow(t *testing.T) {
 			require.Equal(t, tt.status, status)
 			_, err := conn.Read(make([]byte, 1))
 			require.ErrorIs(t, err, io.EOF, "the connection is closed")
-			require.Empty(t, b.shelf.stored())
+			require.Empty(t, b.store.stored())
 		})
 	}
 }
 
-// A body that is broken off or wrongly framed is none.
-func TestBody_Torn(t *testing.T) {
+// A truncated or wrongly framed body is rejected.
+func TestBody_Unreadable(t *testing.T) {
 	t.Parallel()
 
 	p := providers()[0]
@@ -152,7 +150,8 @@ type broken struct{}
 
 func (broken) Read([]byte) (int, error) { return 0, errors.New("connection reset with some content") }
 
-// Case H2: chunked. The frames are the connection's, the bytes in them the provider's.
+// Case H2: the body is chunked. The signature covers its content, not the
+// framing.
 func TestBody_Chunked(t *testing.T) {
 	t.Parallel()
 
@@ -174,12 +173,12 @@ func TestBody_Chunked(t *testing.T) {
 
 		require.Equal(t, http.StatusOK, status, text)
 		require.Empty(t, text)
-		require.Equal(t, body, string(b.shelf.stored()[0].Payload))
+		require.Equal(t, body, string(b.store.stored()[0].Payload))
 	})
 }
 
-// HTTP/2 has no connection of its own for a body: the deadline is the stream's, and the
-// next request on the connection knows nothing of it.
+// In HTTP/2 the read deadline belongs to the stream. It does not affect the
+// next request on the connection.
 func TestBody_HTTP2(t *testing.T) {
 	t.Parallel()
 
@@ -192,7 +191,7 @@ func TestBody_HTTP2(t *testing.T) {
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	client := server.Client()
-	client.Timeout = patience
+	client.Timeout = testTimeout
 	post := func(payload io.Reader, closer io.Closer) int {
 		r := p.request(t, preset, body, signedAt)
 		r.Body, r.ContentLength, r.RequestURI = struct {
@@ -211,8 +210,8 @@ func TestBody_HTTP2(t *testing.T) {
 
 	silent, _ := io.Pipe()
 	require.Equal(t, http.StatusRequestTimeout, post(io.MultiReader(strings.NewReader("{"), silent), silent))
-	b.shelf.fail = func(context.Context) error {
-		passes := time.NewTimer(2 * readTimeout) // what is tested is that time passes
+	b.store.fail = func(context.Context) error {
+		passes := time.NewTimer(2 * readTimeout) // outlast the read deadline
 		<-passes.C
 		return nil
 	}
@@ -222,7 +221,7 @@ func TestBody_HTTP2(t *testing.T) {
 	require.Equal(t, webhook.Stats{Slow: 1, Stored: 1, Duplicate: 1}, b.Stats())
 }
 
-// The deadline of a body is not that of storing it, nor of the next request on the
+// The read deadline affects neither storing nor the next request on the
 // connection.
 func TestBody_DeadlineEnds(t *testing.T) {
 	t.Parallel()
@@ -232,8 +231,8 @@ func TestBody_DeadlineEnds(t *testing.T) {
 	const readTimeout = 100 * time.Millisecond
 	b := setup(t, preset, webhook.Config{ReadTimeout: readTimeout})
 	var hungUp atomic.Bool
-	b.shelf.fail = func(context.Context) error {
-		passes := time.NewTimer(2 * readTimeout) // what is tested is that time passes
+	b.store.fail = func(context.Context) error {
+		passes := time.NewTimer(2 * readTimeout) // outlast the read deadline
 		<-passes.C
 		return nil
 	}
@@ -249,5 +248,5 @@ func TestBody_DeadlineEnds(t *testing.T) {
 		require.Equal(t, http.StatusOK, status, text)
 	}
 	require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 2}, b.Stats())
-	require.False(t, hungUp.Load(), "nobody has hung up")
+	require.False(t, hungUp.Load(), "the request context was cancelled")
 }

@@ -26,16 +26,16 @@ var signedAt = time.Unix(1_700_000_000, 0)
 
 func at(t time.Time) func() time.Time { return func() time.Time { return t } }
 
-// shelf stores messages as an inbox does: an id once.
-type shelf struct {
-	fail func(ctx context.Context) error // nil: it does not
+// fakeStore stores each message id once, as an inbox does.
+type fakeStore struct {
+	fail func(ctx context.Context) error // optional fault injection
 
 	mu   sync.Mutex // guards the fields below
 	msgs []*handler.Message
 	seen map[string]bool
 }
 
-func (s *shelf) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
+func (s *fakeStore) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if s.fail != nil {
 		if err := s.fail(ctx); err != nil {
 			return 0, err
@@ -54,20 +54,20 @@ func (s *shelf) Store(ctx context.Context, msg *handler.Message) (handler.Outcom
 	return handler.Stored, nil
 }
 
-func (s *shelf) stored() []*handler.Message {
+func (s *fakeStore) stored() []*handler.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.msgs
 }
 
-// provider is a preset in a test: how to make it with secrets, and which fit.
+// provider is a preset constructor with valid test data.
 type provider struct {
 	name    string
 	preset  func(secrets ...string) webhook.Preset
 	secrets [2]string
 	headers map[string]string // set before signing
-	id      string            // of the message whose body is body
-	header  string            // of the signature
+	id      string            // expected message id for body
+	header  string            // name of the signature header
 }
 
 func standardSecret(raw string) string {
@@ -104,7 +104,7 @@ func providers() []provider {
 	}
 }
 
-// request is one that the provider has signed.
+// request returns a signed request.
 func (p provider) request(t testing.TB, preset webhook.Preset, payload string, when time.Time) *http.Request {
 	t.Helper()
 	r := p.unsigned(payload)
@@ -139,17 +139,18 @@ func eachProvider(t *testing.T, test func(t *testing.T, p provider)) {
 	}
 }
 
-// testBundle is a handler and what it stored and logged.
+// testBundle is a handler with its store and its log.
 type testBundle struct {
 	*webhook.Handler
-	shelf *shelf
+	store *fakeStore
 	log   *bytes.Buffer
 }
 
-// setup makes a handler whose clock stands at signedAt, unless cfg has one.
+// setup returns a handler whose clock is fixed at signedAt, unless cfg has a
+// clock.
 func setup(t testing.TB, preset webhook.Preset, cfg webhook.Config) *testBundle {
 	t.Helper()
-	b := &testBundle{shelf: &shelf{}, log: &bytes.Buffer{}}
+	b := &testBundle{store: &fakeStore{}, log: &bytes.Buffer{}}
 	if cfg.Clock == nil {
 		cfg.Clock = at(signedAt)
 	}
@@ -157,7 +158,7 @@ func setup(t testing.TB, preset webhook.Preset, cfg webhook.Config) *testBundle 
 		cfg.Logger = slog.New(slog.NewTextHandler(b.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	var err error
-	b.Handler, err = webhook.NewHandler(b.shelf, preset, cfg)
+	b.Handler, err = webhook.NewHandler(b.store, preset, cfg)
 	require.NoError(t, err)
 	return b
 }
@@ -169,11 +170,11 @@ func (b *testBundle) serve(r *http.Request) *httptest.ResponseRecorder {
 	return w
 }
 
-// requireRefused is what becomes of a request that nobody vouches for.
+// requireRefused asserts that r gets the given response and is not stored.
 func (b *testBundle) requireRefused(t testing.TB, status int, text string, r *http.Request) {
 	t.Helper()
 	w := b.serve(r)
 	require.Equal(t, status, w.Code, w.Body.String())
 	require.Equal(t, text+"\n", w.Body.String())
-	require.Empty(t, b.shelf.stored())
+	require.Empty(t, b.store.stored())
 }

@@ -17,60 +17,62 @@ import (
 // inbox does. A nil error means that it is settled.
 type AcceptFunc func(ctx context.Context, msg *handler.Message) (handler.Outcome, error)
 
-// Config holds what is optional. The zero value works.
+// Config holds the optional settings of a [Handler]. The zero value works.
 type Config struct {
-	// Endpoint is the name of this endpoint, the first part of every message id: two
-	// accounts of one provider that share a consumer need two names, and a name that
-	// changes makes resends new messages. At most 64 letters, digits and any of "._-/".
-	// Defaults to the preset's name.
+	// Endpoint names this endpoint and prefixes every message id. Two accounts of
+	// one provider that share a consumer need different names. After a name
+	// change, resent callbacks count as new messages. At most 64 letters, digits
+	// and any of "._-/". Defaults to the preset's name.
 	Endpoint string
 
 	// MaxBody is the largest body accepted, in bytes. Defaults to 1 MB, for [GitHub]
 	// to 25 MB.
 	MaxBody int64
 
-	// Timeout is how long after its arrival a request is answered at the latest,
-	// stored or not; it should be well below what the provider allows. Defaults to
-	// 5 seconds.
+	// Timeout is the maximum time from the arrival of a request to its response,
+	// whether or not the message was stored. Keep it well below the provider's
+	// timeout. Defaults to 5 seconds.
 	Timeout time.Duration
 
-	// ReadTimeout is how long a body may take to arrive. It stands in for the
-	// ReadTimeout of the server meanwhile. Below Timeout; defaults to half of it.
+	// ReadTimeout is how long a body may take to arrive. It replaces the server's
+	// ReadTimeout during that time, and must be below Timeout. Defaults to half of
+	// Timeout.
 	ReadTimeout time.Duration
 
-	// RetryAfter is when the provider is asked to come again after what was not
-	// stored. Defaults to 30 seconds.
+	// RetryAfter is the Retry-After value sent when a message was not stored.
+	// Defaults to 30 seconds.
 	RetryAfter time.Duration
 
-	// Tolerance is how far the signed time may be from our clock, on either side.
-	// Defaults to the preset's, 5 minutes where a time is signed. It is an error
-	// where none is.
+	// Tolerance is how far the signed time may differ from Clock, in either
+	// direction. Defaults to 5 minutes. Setting it is an error if the preset signs
+	// no time.
 	Tolerance time.Duration
 
-	// Types, if set, are the types of message that are of interest. All others are
-	// answered as if they were stored, and are not; what has none that can be read is
-	// stored.
+	// Types, if set, lists the message types to store. Other types get status 200
+	// and are dropped. A message without a readable type is always stored.
 	Types []string
 
-	// Key, if set, returns the ordering key of a message, of which all else is known: a
-	// charge and its payment intent, for one, are two objects. Nil: it waits for no
-	// other. Defaults to what the preset says. It must not change the message.
+	// Key, if set, replaces the preset's ordering key, for example to order a
+	// charge with its payment intent. It receives the complete message and must
+	// not modify it. If it returns nil, the message waits for no other message.
 	Key func(msg *handler.Message) []byte
 
-	// RequireLive has only events about real money stored; others are answered as if
-	// they were. A live endpoint of Stripe Connect gets test events too, and an error
-	// for them would count against it. It is an error where a preset has no such mark.
+	// RequireLive stores only live-mode events. Test events get status 200 and are
+	// dropped. A live Stripe Connect endpoint receives test events too, and error
+	// responses would count against it. Setting RequireLive is an error if the
+	// preset has no live mode.
 	RequireLive bool
 
-	// Headers are further headers of a request that the message keeps.
+	// Headers lists additional request headers to copy into the message.
 	Headers []string
 
-	// Accept, if set, is called in place of Store: to handle a message while the
-	// provider waits. It is given what is left of Timeout. What takes longer is
-	// answered by an error and left to end; the provider's next try finds it done.
+	// Accept, if set, replaces Store, to handle a message while the provider
+	// waits. Its context ends when Timeout expires. The provider then gets status
+	// 503, and Accept may finish in the background. If it succeeds, the provider's
+	// retry is a duplicate.
 	Accept AcceptFunc
 
-	// Clock tells the time that a signature's is held against. Defaults to
+	// Clock returns the time that signed times are compared with. Defaults to
 	// [time.Now].
 	Clock func() time.Time
 
@@ -98,7 +100,7 @@ func (c Config) withDefaults(of traits) Config {
 	return c
 }
 
-// validate names every impossible value: the field, its bound, the value.
+// validate reports all invalid fields.
 func (c Config) validate(of traits) error {
 	var errs []error
 	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -135,19 +137,19 @@ func (c Config) validate(of traits) error {
 	}
 	for i, kind := range c.Types {
 		if kind == "" {
-			refuse("Types: the one at %d is empty", i)
+			refuse("Types[%d] is empty", i)
 		}
 	}
 	for _, name := range c.Headers {
 		if strings.EqualFold(name, of.signature) || slices.Contains(neverKept[:], strings.ToLower(name)) {
-			refuse("Headers has %.80q; what authenticates is not kept", name)
+			refuse("Headers has %.80q; authentication headers cannot be stored", name)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// isName reports whether text can be the name of an endpoint. A colon cannot be in it:
-// it ends the name in an id.
+// isName reports whether text is a valid endpoint name. The colon is excluded
+// because it ends the name in a message id.
 func isName(text string) bool {
 	for i := range len(text) {
 		switch c := text[i]; {
@@ -159,21 +161,20 @@ func isName(text string) bool {
 	return len(text) >= 1 && len(text) <= 64
 }
 
-// kept are the headers that a message keeps, by the names they have in it and in a
-// request.
+// kept returns the request headers to copy into a message.
 func (c Config) kept(of traits) []headerName {
 	names := slices.Concat(of.headers, []string{handler.HeaderTraceparent, handler.HeaderTracestate, "user-agent", "x-request-id"}, c.Headers)
 	var kept []headerName
 	for _, name := range names {
-		h := headerName{ours: strings.ToLower(name), theirs: http.CanonicalHeaderKey(name)}
-		if h.theirs != of.signature && !slices.Contains(kept, h) {
+		h := headerName{lower: strings.ToLower(name), canonical: http.CanonicalHeaderKey(name)}
+		if h.canonical != of.signature && !slices.Contains(kept, h) {
 			kept = append(kept, h)
 		}
 	}
 	return kept
 }
 
-type headerName struct{ ours, theirs string }
+type headerName struct{ lower, canonical string }
 
 func setDefault[T comparable](field *T, value T) {
 	var zero T

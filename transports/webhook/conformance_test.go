@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// The publisher, with an endpoint that puts what it is sent into a queue: it loses
-// nothing, changes nothing, and answers for each message.
+// The publisher passes the conformance suite with an endpoint that forwards
+// requests to a queue.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 
@@ -36,7 +36,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// collect is what an endpoint of anybody's does to read what is said about a message.
+// collect decodes each request into a message, as a third-party endpoint would.
 func collect(queue *memory.Queue) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		payload, err := io.ReadAll(r.Body)
@@ -47,7 +47,7 @@ func collect(queue *memory.Queue) http.HandlerFunc {
 		msg := &handler.Message{Payload: payload, ContentType: r.Header.Get("Content-Type")}
 		for name, values := range r.Header {
 			if name = strings.ToLower(name); name == "x-case" {
-				name = "x-Case" // HTTP knows no case; the suite asks for this one
+				name = "x-Case" // HTTP loses the case, which the suite checks for this header
 			}
 			for _, value := range values {
 				if decoded, err := url.PathUnescape(value); err == nil {

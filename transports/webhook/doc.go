@@ -1,6 +1,6 @@
-// Package webhook receives the signed callbacks of payment providers and others: it
-// verifies the bytes as they came, stores them in the inbox, and answers. And it sends
-// events in the same manner: see [Publisher].
+// Package webhook receives and sends signed HTTP callbacks. A [Handler]
+// verifies the raw request, stores it in the inbox, and responds. A [Publisher]
+// signs and posts events.
 //
 //	in, err := inbox.New(pool, "billing", h, inbox.Config{})
 //	...
@@ -8,68 +8,75 @@
 //	...
 //	http.Handle("POST /webhooks/stripe", hook)
 //
-// Providers call twice, out of order, and give up after seconds. So the answer is sent
-// as soon as the message is stored, in milliseconds, and whoever works the inbox
-// (inbox.Inbox.Work, inbox.Inbox.Run) handles it: once, however often it is sent.
-// [Config.Accept] handles it while the provider waits instead.
+// Providers send duplicates, send out of order, and time out after seconds. The
+// handler therefore responds as soon as the message is stored, usually within
+// milliseconds. A worker (inbox.Inbox.Work or inbox.Inbox.Run) then handles the
+// message once, however often it was sent. To handle it while the provider
+// waits, set [Config.Accept].
 //
-// # In which order things are looked at
+// # Order of checks
 //
-// What costs little and needs no trust comes first:
+// Cheap checks that need no trust come first:
 //
-//  1. A deadline for the whole body, since a slow sender must not hold anything, not
-//     even while being refused.
+//  1. A read deadline is set, so that a slow sender cannot hold resources, even
+//     after a rejection.
 //  2. Method, content encoding, content type, declared length. A compressed body is
-//     refused: what is signed are the bytes before, or those after, and nobody says
-//     which.
+//     rejected, because providers do not specify which form they sign.
 //  3. The body, up to [Config.MaxBody].
-//  4. The signature, over the bytes as they came and before anything in them is
-//     looked at; in constant time. A parser never meets what a stranger wrote.
-//  5. The signed time, on both sides of our clock. After the signature, so that only
-//     who can sign learns that a clock is off.
-//  6. Id, type and key, from where the preset says. A body that is verified and cannot
-//     be read goes on, without an id.
+//  4. The signature of the raw bytes, compared in constant time. An
+//     unauthenticated body is never parsed.
+//  5. The signed time, in both directions. This follows the signature check, so
+//     that only authenticated senders learn about clock skew.
+//  6. Id, type and key, as the preset defines them. A verified body that cannot
+//     be parsed continues without an id.
 //  7. [Config.RequireLive] and [Config.Types].
-//  8. Storing, until [Config.Timeout]. A provider that hangs up does not stop it.
+//  8. Storing, until [Config.Timeout], even if the provider disconnects.
 //
-// # What is answered
+// # Responses
 //
-//	200  settled: stored, duplicate, superseded, and also dead and mismatch, which are in
-//	     front of a person, and whom another copy would not help; or of no interest
-//	401  signature missing, malformed or wrong, too old, in the future: nothing stored
-//	400, 405, 408, 413, 415  body torn, not POST, too slow, too large, of another type
-//	503  not stored, or not in time, with Retry-After: it must come again
+//	200  filtered out, or settled with any outcome; a resend would not help
+//	     a dead letter or a mismatch
+//	400  the body could not be read
+//	401  signature missing, malformed, wrong or outside the tolerance; not stored
+//	405  the method is not POST
+//	408  the body arrived too slowly
+//	413  the body is too large
+//	415  unsupported content type or encoding
+//	503  storing failed or timed out; the provider must resend (Retry-After)
 //
-// Never a redirect and never 410. Register the path exactly as the provider has it: a
-// mux that adds a slash answers by a redirect, which all count as a failure.
+// The handler never responds with a redirect or 410. Register exactly the path
+// that the provider uses. A mux that adds a slash responds with a redirect,
+// which providers count as a failure.
 //
-// A message without an id, or with one that nobody could store, is the engine's to bury:
-// it becomes a dead letter, reason bad_id, and the provider is answered 200. Sent again it
-// would be no better, and providers switch off endpoints that go on refusing.
+// A message with a missing or invalid id becomes a dead letter with reason
+// bad_id, and the provider gets status 200. A resend would have the same
+// defect, and providers disable endpoints that keep failing.
 //
 // # The message
 //
-// Its id is the endpoint's name, a colon and the provider's id, so that two accounts
-// never meet; type, key, version and time are what the preset finds. Payload holds the
-// body byte for byte. Headers are those on a list: the provider's own, traceparent,
-// tracestate, user-agent, x-request-id, [Config.Headers]; never a signature, a
-// cookie or an authorization. Origin.Time is the signed time.
+// The id is the endpoint's name, a colon and the provider's id, so ids of two
+// accounts cannot collide. The preset supplies type, key, version and time.
+// Payload holds the body byte for byte. Headers holds the provider's own
+// headers, traceparent, tracestate, user-agent, x-request-id and
+// [Config.Headers]. It never holds a signature, cookie or authorization header.
+// Origin.Time is the signed time.
 //
 // If the preset finds no id in a structured CloudEvent, the event is read as in binary
 // mode, and Payload holds its data. See [HMACConfig.CloudEvents]. Its source, subject,
 // dataschema and extensions become headers with the same names as on Kafka, such as
 // ce_subject. A request's ce-* headers are unsigned: list them in [Config.Headers] to keep them.
 //
-// # What is not guaranteed
+// # Limits
 //
-// What a preset does not name as signed is a claim of whoever sent it. A provider that
-// signs no time ([GitHub]) can have its bodies sent again by who has seen one, under
-// another id where that is not signed either. And a body that is signed can be
-// sent again within the tolerance by anybody: it is a duplicate then.
+// Trust only the data that a preset documents as signed. If a provider signs no
+// time ([GitHub]), an attacker can replay a captured body at any time. If the
+// id is unsigned too, the replay can carry a new id. An unchanged request that
+// is replayed within the tolerance is a duplicate.
 //
-// Nothing limits how many requests are served at once; each holds its body until it
-// is stored. Put a limit before it where strangers can reach it, and set the
-// ReadHeaderTimeout of the [net/http.Server]: nobody can bound headers but it.
+// The handler does not limit concurrent requests, and each request holds its
+// body in memory until it is stored. Put a limiter in front of a public
+// endpoint. Also set ReadHeaderTimeout on the [net/http.Server], because only
+// the server can bound the time for headers.
 //
 // # Sending
 //
@@ -77,48 +84,50 @@
 //	...
 //	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
 //
-// Each event is one POST: its payload byte for byte, its content type (without one:
-// JSON if it is, else application/octet-stream), and its fields and headers under the
-// names that all transports use, message-id, message-type and so on. It is signed
-// as Standard Webhooks has it, with webhook-id the id of the event, the same in
-// every attempt, and has an Idempotency-Key. What an answer means for the event:
+// Each event is one POST with the unchanged payload and its content type. The
+// default type is application/json for valid JSON, and application/octet-stream
+// otherwise. Fields are sent under the header names that all transports use,
+// such as message-id and message-type. The request has an Idempotency-Key and a
+// Standard Webhooks signature. Its webhook-id is the event id, which is the
+// same in every attempt. The response determines the result:
 //
 //	2xx                      confirmed
-//	408, 409, 425, 429, 5xx  failed, not before Retry-After if there is one (an hour at most)
+//	408, 409, 425, 429, 5xx  failed; Retry-After is honoured, up to one hour
 //	404, 405, 421            failed: the route may be missing during a deploy
 //	3xx                      permanent: redirects are not followed, nothing goes to the other host
-//	401, 403                 permanent; but five in a row, and all wait (see below)
+//	401, 403                 permanent; five in a row pause all events (see below)
 //	any other 4xx            permanent
-//	none, not connected      the endpoint is away
-//	none in time, or torn    failed
+//	no connection            the endpoint is unavailable
+//	timeout or disconnect    failed
 //
-// A 429 or 5xx (but 501 and 505), a missing route,
-// or no answer, is the event's failure as long as
-// others are answered between: an event that the endpoint dies of holds up its own
-// aggregate, and comes in front of a person. Once three different ones failed in a row
-// it is the endpoint that is away, of which no event spends an attempt; a Retry-After is
-// obeyed for all events then, five minutes at most, and nothing is sent before. A relay
-// then tries events of other aggregates. If the endpoint confirms one, the events that
-// keep failing spend attempts and end in quarantine.
+// Some failures may come from either the event or the endpoint: 429, 5xx
+// (except 501 and 505), a missing route, and no response. While other events
+// get responses, such a failure counts against the event. An event that crashes
+// the endpoint thus blocks only its aggregate and reaches an operator.
 //
-// A secret that was changed on the other side does not empty the outbox into
-// quarantine: after five refusals in a row one request every 30 seconds tries, the
-// others wait, and the log calls for a person. The four before are in quarantine.
+// After three different events fail in a row, the endpoint counts as
+// unavailable and events spend no attempts. A Retry-After then pauses all
+// sending, for up to five minutes. A relay next tries events of other
+// aggregates. If the endpoint confirms one, the events that keep failing spend
+// attempts and end in quarantine.
 //
-// Nothing is sent twice but by whoever calls Publish. Whoever answers 2xx has the event,
-// whatever the answer says: a login page or a proxy's page with status 200 would be
-// taken for a confirmation. Use https, so that nobody between can answer.
+// If the receiver changes its secret, only the first four rejected events go to
+// quarantine. After five rejections in a row, the publisher logs the problem
+// and sends one probe request every 30 seconds. The other events wait.
 //
-// In HTTP a header's value is printable ASCII. So all that a message says is
-// percent-encoded, as CloudEvents has it: what is no printable ASCII, space, quote
-// and percent sign. (traceparent, tracestate and baggage are sent as they are, or not at
-// all if they cannot be.) In webhook-id a dot is encoded too, which would move
-// the boundary of what is signed. A header without a value arrives as an empty one, its
-// name without regard to case; one whose name HTTP does not allow is left out, and so is
-// what belongs to the connection, to the signature, or to a login (authorization,
-// cookie).
+// The publisher never resends a request; retries are up to the caller of
+// Publish. Any 2xx response confirms the event, even a login page or a proxy's
+// page. Use https, so that an intermediary cannot respond.
 //
-// # Tests of your own
+// HTTP header values are printable ASCII. As in CloudEvents, the publisher
+// percent-encodes all other bytes, and also space, quote and percent sign. It
+// sends traceparent, tracestate and baggage unchanged, or omits them if they
+// would need encoding. In webhook-id it also encodes the dot, which separates
+// the signed parts. A nil header value arrives as empty, and names lose their
+// case. Headers with invalid names are omitted, as are connection, signature
+// and credential headers (authorization, cookie).
+//
+// # Testing
 //
 // [Preset.Sign] signs a request as the provider would.
 package webhook

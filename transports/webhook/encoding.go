@@ -30,7 +30,7 @@ const (
 	Base64URL Encoding = "base64url"
 )
 
-// hash is nil for an algorithm that nobody knows.
+// hash returns nil for an unknown algorithm.
 func (a Algorithm) hash() func() hash.Hash {
 	switch a {
 	case SHA256:
@@ -44,8 +44,7 @@ func (a Algorithm) hash() func() hash.Hash {
 	}
 }
 
-// bytes returns nil for text that is not written so, and for an encoding that nobody
-// knows.
+// bytes decodes text. It returns nil for invalid text or an unknown encoding.
 func (e Encoding) bytes(text string) []byte {
 	switch e {
 	case Text:

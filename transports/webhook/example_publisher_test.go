@@ -36,7 +36,7 @@ func ExampleNewPublisher() {
 	// <nil>
 }
 
-// Whoever receives with this package knows the copies of an event by its id.
+// A Handler recognises the copies of a published event by its id.
 func ExamplePublisher() {
 	const secret = "whsec_ZXhhbXBsZS1zZWNyZXQtZXhhbXBsZS1zZWNyZXQtMzI="
 	hook, err := webhook.NewHandler(printer{}, webhook.StandardWebhooks(secret), webhook.Config{Endpoint: "shop"})

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// printer stands for an inbox.
+// printer is a stand-in for an inbox.
 type printer struct{}
 
 func (printer) Store(_ context.Context, msg *handler.Message) (handler.Outcome, error) {
@@ -33,7 +33,7 @@ func ExampleNewHandler() {
 	mux := http.NewServeMux()
 	mux.Handle("POST /webhooks/stripe", hook)
 
-	// In a test of your own the provider is a line:
+	// In a test, Sign simulates the provider.
 	event := `{"id":"evt_1","type":"charge.succeeded","data":{"object":{"id":"ch_1"}}}`
 	r := httptest.NewRequest("POST", "/webhooks/stripe", strings.NewReader(event))
 	r.Header.Set("Content-Type", "application/json")
@@ -53,16 +53,16 @@ func ExampleNewHandler() {
 	// 405
 }
 
-// A wrong secret is found at start.
+// A malformed secret is detected at startup.
 func ExampleNewHandler_badSecret() {
 	_, err := webhook.NewHandler(printer{}, webhook.Stripe("sk_live_an_api_key"), webhook.Config{})
 	fmt.Println(err)
 	// Output:
-	// make webhook handler of preset stripe: secret 1 is no signing secret of an endpoint: it must begin with whsec_
+	// create webhook handler for preset stripe: secret 1 is not an endpoint signing secret: it must begin with whsec_
 }
 
-// What each provider signs differs; how a test signs does not. What is signed beside
-// the body must be there before.
+// Sign works the same way for every provider. Set signed headers, such as
+// webhook-id, before calling it.
 func ExamplePreset_Sign() {
 	at := time.Unix(1_700_000_000, 0)
 	sign := func(preset webhook.Preset, header string) {
@@ -82,7 +82,8 @@ func ExamplePreset_Sign() {
 	// webhook-signature: v1,dAHU0rAc26yGjoi73WfUT0inWMFIVp5fCyR/f...
 }
 
-// A provider that has no preset: Slack's form, with the time in front of the body.
+// HMAC describes a provider without a preset. Slack signs the time and the
+// body.
 func ExampleHMAC() {
 	preset := webhook.HMAC(webhook.HMACConfig{
 		Name:            "slack",
@@ -151,8 +152,8 @@ func ExampleConfig_accept() {
 	// 1 processed, 1 ignored
 }
 
-// The number that changes when Stripe sends an event again is not compared: a Handler
-// gives the inbox this part of each message.
+// Stripe changes pending_webhooks when it resends an event, so the fingerprint
+// omits that number.
 func ExamplePreset_Fingerprint() {
 	preset := webhook.Stripe("whsec_example_not_a_real_secret")
 	first := preset.Fingerprint(&handler.Message{Payload: []byte(`{"id":"evt_1","pending_webhooks":2}`)})

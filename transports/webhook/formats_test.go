@@ -19,7 +19,7 @@ func received(t *testing.T, preset webhook.Preset, headers map[string]string, pa
 	t.Helper()
 	b := setup(t, preset, webhook.Config{})
 	require.Equal(t, http.StatusOK, b.serve(provider{headers: headers}.request(t, preset, payload, signedAt)).Code)
-	return b.shelf.stored()[0]
+	return b.store.stored()[0]
 }
 
 // Case B10: a provider posts one CloudEvent in binary mode and in structured mode.

@@ -20,8 +20,8 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// ofBytes is what a request sends; names and values as a server would let through.
-func ofBytes(payload []byte, headers map[string]string) *http.Request {
+// rawRequest builds a request without validating the header values.
+func rawRequest(payload []byte, headers map[string]string) *http.Request {
 	r := httptest.NewRequest(http.MethodPost, "/hook", bytes.NewReader(payload))
 	r.Header.Set("Content-Type", "application/json")
 	for name, value := range headers {
@@ -38,18 +38,18 @@ func macOf(secret string, parts ...string) []byte {
 	return mac.Sum(nil)
 }
 
-// requireVouched requires what must hold whatever is sent: a request is stored, byte for
-// byte, if a right signature is among what it has, and else is refused.
-func requireVouched(t *testing.T, b *testBundle, r *http.Request, payload []byte, vouched bool) {
+// requireAuthenticated asserts that r is either rejected, or has a valid
+// signature and is stored byte for byte.
+func requireAuthenticated(t *testing.T, b *testBundle, r *http.Request, payload []byte, valid bool) {
 	t.Helper()
 	w := b.serve(r)
-	stored := b.shelf.stored()
+	stored := b.store.stored()
 	if w.Code == http.StatusUnauthorized {
 		require.Empty(t, stored)
 		return
 	}
 	require.Equal(t, http.StatusOK, w.Code)
-	require.True(t, vouched, "nobody has signed this")
+	require.True(t, valid, "a request without a valid signature was accepted")
 	require.Len(t, stored, 1)
 	require.True(t, bytes.Equal(payload, stored[0].Payload))
 }
@@ -66,8 +66,8 @@ func FuzzStripeSignature(f *testing.F) {
 	f.Add(good, []byte{})
 	f.Fuzz(func(t *testing.T, header string, payload []byte) {
 		b := setup(t, webhook.Stripe(secret), webhook.Config{Tolerance: 24 * time.Hour})
-		vouched := strings.Contains(strings.ToLower(header), hex.EncodeToString(macOf(secret, "1700000000.", string(payload)))) // for no other time is one known
-		requireVouched(t, b, ofBytes(payload, map[string]string{"Stripe-Signature": header}), payload, vouched)
+		valid := strings.Contains(strings.ToLower(header), hex.EncodeToString(macOf(secret, "1700000000.", string(payload)))) // the corpus has a signature for this time only
+		requireAuthenticated(t, b, rawRequest(payload, map[string]string{"Stripe-Signature": header}), payload, valid)
 	})
 }
 
@@ -84,9 +84,9 @@ func FuzzGitHubSignature(f *testing.F) {
 			cfg.Types = []string{event}
 		}
 		b := setup(t, webhook.GitHub(secret), cfg)
-		vouched := strings.EqualFold(header, "sha256="+hex.EncodeToString(macOf(secret, string(payload))))
-		r := ofBytes(payload, map[string]string{"X-Hub-Signature-256": header, "X-GitHub-Event": event, "X-GitHub-Delivery": delivery})
-		requireVouched(t, b, r, payload, vouched)
+		valid := strings.EqualFold(header, "sha256="+hex.EncodeToString(macOf(secret, string(payload))))
+		r := rawRequest(payload, map[string]string{"X-Hub-Signature-256": header, "X-GitHub-Event": event, "X-GitHub-Delivery": delivery})
+		requireAuthenticated(t, b, r, payload, valid)
 	})
 }
 
@@ -103,9 +103,9 @@ func FuzzStandardWebhooksSignature(f *testing.F) {
 		preset := webhook.StandardWebhooks(standardSecret(secret), "whpk_p2GJ3hwFZsw+U4Iwkaek0xR+cfR9wDhmmua8DI+Q1jA=")
 		b := setup(t, preset, webhook.Config{})
 		want := strings.TrimRight(base64.StdEncoding.EncodeToString(macOf(secret, id, ".", at, ".", string(payload))), "=")
-		vouched := strings.Contains(signature, want) ||
+		valid := strings.Contains(signature, want) ||
 			id == "msg_example_1" && at == "1700000000" && string(payload) == body && strings.Contains(signature, asymmetric[:80])
-		requireVouched(t, b, ofBytes(payload, map[string]string{"webhook-id": id, "webhook-timestamp": at, "webhook-signature": signature}), payload, vouched)
+		requireAuthenticated(t, b, rawRequest(payload, map[string]string{"webhook-id": id, "webhook-timestamp": at, "webhook-signature": signature}), payload, valid)
 	})
 }
 
@@ -118,13 +118,13 @@ func FuzzHMACSignature(f *testing.F) {
 	f.Fuzz(func(t *testing.T, header, prefix, separator string, payload []byte) {
 		preset := webhook.HMAC(webhook.HMACConfig{Secrets: []string{"example-generic-secret"}, Header: "Signature", Prefix: prefix, Separator: separator, ID: "/id"})
 		b := setup(t, preset, webhook.Config{})
-		vouched := strings.Contains(strings.ToLower(header), hex.EncodeToString(macOf("example-generic-secret", string(payload))))
-		requireVouched(t, b, ofBytes(payload, map[string]string{"Signature": header}), payload, vouched)
+		valid := strings.Contains(strings.ToLower(header), hex.EncodeToString(macOf("example-generic-secret", string(payload))))
+		requireAuthenticated(t, b, rawRequest(payload, map[string]string{"Signature": header}), payload, valid)
 	})
 }
 
-// No two requests that differ in id, time or body are signed as one, whatever template
-// was taken.
+// With any valid template, requests that differ in a signed part have different
+// signatures.
 func FuzzTemplate(f *testing.F) {
 	for _, template := range []string{"{body}", "{id}.{timestamp}.{body}", "v0:{timestamp}:{body}", "{timestamp}{body}", "{body}.{id}", "{id}{body}", "{body}{", "}{", "{id}aa{body}aa{timestamp}", "{timestamp}1{id}1{body}", "{url}{body}"} {
 		f.Add(template, "a", "b", []byte("x"), []byte("y"))
@@ -143,7 +143,7 @@ func FuzzTemplate(f *testing.F) {
 			cfg.URL = "https://shop.example.com/hook"
 		}
 		preset := webhook.HMAC(cfg)
-		one, other := ofBytes(payload, map[string]string{"Id": id}), ofBytes(otherPayload, map[string]string{"Id": otherID})
+		one, other := rawRequest(payload, map[string]string{"Id": id}), rawRequest(otherPayload, map[string]string{"Id": otherID})
 		if preset.Sign(one, signedAt) != nil || preset.Sign(other, signedAt.Add(time.Hour)) != nil {
 			return
 		}
@@ -153,12 +153,11 @@ func FuzzTemplate(f *testing.F) {
 			require.True(t, cfg.IDHeader == "" || id == otherID)
 		}
 		b := setup(t, preset, webhook.Config{})
-		require.Equal(t, http.StatusOK, b.serve(one).Code, "what it signs, it takes")
+		require.Equal(t, http.StatusOK, b.serve(one).Code, "the preset must accept its own signature")
 	})
 }
 
-// Whatever a provider has signed is stored as it came, under an id that is its own or
-// under none.
+// Any signed body is stored unchanged, with a prefixed id or a blank one.
 func FuzzMessage(f *testing.F) {
 	for _, payload := range []string{
 		body, "", "null", "[]", `{"id":1.5e3,"type":null,"data":{"object":[]},"created":"x"}`, `{"id":"\u0000"}`, "\ufeff{}", `{"id":"`, `{"id":" "}`, `{"ID":"a","id":"b"}`,
@@ -170,13 +169,13 @@ func FuzzMessage(f *testing.F) {
 		for _, p := range providers() {
 			preset := p.preset(p.secrets[0])
 			b := setup(t, preset, webhook.Config{Endpoint: "e"})
-			r := ofBytes(payload, p.headers)
+			r := rawRequest(payload, p.headers)
 			if p.name == "GitHub" && event != "ping" {
 				r.Header["X-Github-Event"], r.Header["X-Github-Delivery"] = []string{event}, []string{delivery}
 			}
 			require.NoError(t, preset.Sign(r, signedAt))
 			require.Equal(t, http.StatusOK, b.serve(r).Code)
-			msg := b.shelf.stored()[0]
+			msg := b.store.stored()[0]
 			require.True(t, bytes.Equal(payload, msg.Payload))
 			require.True(t, strings.TrimSpace(msg.ID) == "" || strings.HasPrefix(msg.ID, "e:") && strings.TrimSpace(msg.ID[2:]) != "", msg.ID)
 			require.NotNil(t, preset.Fingerprint(msg))
@@ -184,7 +183,7 @@ func FuzzMessage(f *testing.F) {
 	})
 }
 
-// A pointer finds what a full reading of the body finds.
+// The pointer lookup agrees with a full parse of the body.
 func FuzzPointer(f *testing.F) {
 	for _, pointer := range []string{"/id", "/data/id", "/a~1b", "/~0", "/0", "/data/00", "/", "//", "/-1", "id", "/a~", "/~2", "/data/-"} {
 		f.Add(pointer, []byte(`{"id":"x","data":{"id":"y","00":"z"},"a/b":"1","~":"2","":{"":"3"},"l":["4"]}`))
@@ -192,18 +191,18 @@ func FuzzPointer(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, pointer string, payload []byte) {
 		preset := webhook.HMAC(webhook.HMACConfig{Secrets: []string{"s"}, Header: "Signature", ID: "/id", Key: pointer})
-		r := ofBytes(payload, nil)
+		r := rawRequest(payload, nil)
 		if preset.Sign(r, signedAt) != nil {
 			require.True(t, pointer != "" && (pointer[0] != '/' || strings.Contains(pointer, "~")))
 			return
 		}
 		b := setup(t, preset, webhook.Config{})
 		require.Equal(t, http.StatusOK, b.serve(r).Code)
-		require.Equal(t, walk(pointer, payload), string(b.shelf.stored()[0].Key))
+		require.Equal(t, walk(pointer, payload), string(b.store.stored()[0].Key))
 	})
 }
 
-// walk looks a pointer up in a body that was read as a whole.
+// walk is the reference implementation of the pointer lookup.
 func walk(pointer string, payload []byte) string {
 	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(payload, []byte("\ufeff"))))
 	decoder.UseNumber()
@@ -238,7 +237,7 @@ func walk(pointer string, payload []byte) string {
 	return ""
 }
 
-// Whatever an event holds, only the number that changes between copies is left out.
+// The fingerprint omits only the value of pending_webhooks.
 func FuzzFingerprint(f *testing.F) {
 	for _, payload := range []string{`{"id":"a","pending_webhooks":1}`, `{"pending_webhooks":1,"pending_webhooks":2}`, `{"pending_webhooks":{"a":[]},"b":"\u2028<>"}`, "{}", "null", "[1]", "", "\ufeff{}", "{\"a\":\"\xff\"}"} {
 		f.Add([]byte(payload))

@@ -18,30 +18,30 @@ const (
 	formType     = "application/x-www-form-urlencoded"
 )
 
-var errNoField = errors.New("it has not one field payload")
+var errNoField = errors.New("form must be valid and have exactly one payload field")
 
 // GitHub is the preset of GitHub's webhooks. A secret is the text entered in the
 // settings of the hook.
 //
-// Signed: the bytes of the body, and nothing else. X-GitHub-Event and
-// X-GitHub-Delivery can be trusted as far as the connection can: somebody who has seen
-// one delivery can send its body again under another id, and as an event of another
-// type. Serve it by TLS only, and let a handler check that the body fits its type.
+// Signed: only the body. X-GitHub-Event and X-GitHub-Delivery are only as
+// trustworthy as the connection. An attacker can replay a captured body with
+// another id or type. Serve the endpoint over TLS only, and check in the
+// handler that the body fits its type.
 //
-// The message: its id is X-GitHub-Delivery, the same when a person asks for a
-// redelivery; its type X-GitHub-Event; its key the full name of the repository, else
-// the login of the organization. There is no version and no time, so nothing is
-// too old.
+// The message: the id is X-GitHub-Delivery, which a manual redelivery
+// preserves. The type is X-GitHub-Event. The key is the full name of the
+// repository, or else the login of the organization. There is no version and no
+// time, so a message is never too old.
 //
 // Stable: all of the body.
 //
-// GitHub waits 10 seconds and does not send again what was answered by an error: a
-// person has to ask for it, within 3 days. The ping that comes first is answered and
-// ignored, unless [Config.Types] names it. Bodies have up to 25 MB, which is why that
-// is the default of [Config.MaxBody] here. A hook set to
-// application/x-www-form-urlencoded sends its JSON in a field: see [FormPayload].
+// GitHub waits 10 seconds and does not retry after an error. An operator must
+// request a redelivery within 3 days. The initial ping is acknowledged and
+// ignored, unless [Config.Types] lists it. [Config.MaxBody] defaults to 25 MB,
+// GitHub's maximum. A hook set to application/x-www-form-urlencoded sends its
+// JSON in a form field; see [FormPayload].
 //
-// X-Hub-Signature, of SHA-1, is not looked at.
+// The SHA-1 header X-Hub-Signature is ignored.
 func GitHub(secrets ...string) Preset {
 	s := github{}
 	for _, secret := range secrets {
@@ -82,7 +82,7 @@ func (g github) sign(h http.Header, body []byte, _ time.Time) error {
 
 func (github) read(h http.Header, body []byte) event {
 	found := event{id: h.Get("X-GitHub-Delivery"), kind: h.Get("X-GitHub-Event")}
-	found.greeting = found.kind == "ping"
+	found.ping = found.kind == "ping"
 	if isType(h.Get("Content-Type"), formType) {
 		body, _ = formField(body)
 	}
@@ -103,9 +103,10 @@ func (github) read(h http.Header, body []byte) event {
 
 func (github) stable(payload []byte) []byte { return whole(payload) }
 
-// FormPayload returns the JSON of a message whose payload is a form: what a hook of
-// GitHub's sends that is set to application/x-www-form-urlencoded. The payload of any
-// other message is returned as it is.
+// FormPayload extracts the JSON from a GitHub webhook sent as
+// application/x-www-form-urlencoded. It returns any other payload unchanged. If
+// the form is invalid or does not have exactly one payload field, it returns a
+// permanent error.
 func FormPayload(msg *handler.Message) ([]byte, error) {
 	if !isType(msg.ContentType, formType) {
 		return msg.Payload, nil
@@ -117,8 +118,8 @@ func FormPayload(msg *handler.Message) ([]byte, error) {
 	return field, nil
 }
 
-// formField returns the one field called payload. What url says about a form that it
-// cannot read would quote it.
+// formField returns the field named payload. It discards the parser's error,
+// which would quote the body.
 func formField(body []byte) ([]byte, error) {
 	form, err := url.ParseQuery(string(body))
 	if err != nil || len(form["payload"]) != 1 {

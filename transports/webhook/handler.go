@@ -11,17 +11,17 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Storer keeps a message, to be handled later. An inbox is one.
+// Storer stores a message for later handling. An inbox implements it.
 //
-// A nil error must mean that the message is settled: its provider is told so and
-// forgets it. Store must return when ctx ends.
+// A nil error must mean that the message is settled, because the provider will
+// not resend it. Store must return when ctx ends.
 type Storer interface {
 	Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error)
 }
 
 // errLate is the cause with which storing is cancelled at the end of
 // [Config.Timeout].
-var errLate = errors.New("the provider was to be answered by now")
+var errLate = errors.New("webhook response deadline exceeded")
 
 // Handler receives the callbacks of one endpoint. It is safe for concurrent use.
 type Handler struct {
@@ -31,69 +31,69 @@ type Handler struct {
 	kept    []headerName
 	accept  AcceptFunc
 	counts  counters
-	refused murmur // of lines about signatures
-	failed  murmur // of lines about storing
+	refused logLimiter // for rejected signatures
+	failed  logLimiter // for storage failures
 }
 
-// NewHandler returns the [http.Handler] of an endpoint: it verifies what a provider
-// sends and stores it in in, which may be nil if [Config.Accept] is set. Secrets of the
-// wrong form and impossible values are reported all at once, secrets by their place.
+// NewHandler returns an [http.Handler] that verifies a provider's callbacks and
+// passes them to in. in may be nil if [Config.Accept] is set. The error lists
+// malformed secrets, by position only, or all invalid settings.
 func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	if err := preset.check(); err != nil {
-		return nil, fmt.Errorf("make webhook handler of %s: %w", preset.named(cfg), err)
+		return nil, fmt.Errorf("create webhook handler for %s: %w", preset.named(cfg), err)
 	}
 	cfg = cfg.withDefaults(preset.traits)
 	errs := []error{cfg.validate(preset.traits)}
 	if s, ok := preset.scheme.(*standard); ok && s.private != nil {
-		errs = append(errs, errors.New("a secret is a private key, whsk_; only the sender may have it: give the public one, whpk_"))
+		errs = append(errs, errors.New("a secret is the sender's private key (whsk_): use the public key (whpk_)"))
 	}
 	h := &Handler{scheme: preset.scheme, traits: preset.traits, cfg: cfg, kept: cfg.kept(preset.traits)}
 	switch {
 	case cfg.Accept != nil:
-		h.accept = inTime(cfg.Accept)
+		h.accept = cancellable(cfg.Accept)
 	case in != nil:
 		h.accept = in.Store
 	default:
-		errs = append(errs, errors.New("nothing takes the messages: give an inbox, or set Accept"))
+		errs = append(errs, errors.New("no destination for messages: pass an inbox or set Accept"))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("make webhook handler of %s: %w", preset.named(cfg), err)
+		return nil, fmt.Errorf("create webhook handler for %s: %w", preset.named(cfg), err)
 	}
 	return h, nil
 }
 
-// ServeHTTP implements [http.Handler]. The package comment says in which order things
-// are looked at.
+// ServeHTTP implements [http.Handler]. The package documentation lists the
+// checks and the responses.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	deadline := time.Now().Add(h.cfg.Timeout)
 	body, end := h.read(w, r)
 	var msg *handler.Message
-	if end == unknown {
+	if end == pending {
 		msg, end = h.verified(r, body)
 	}
-	if end == unknown {
+	if end == pending {
 		end = h.settle(r.Context(), deadline, msg)
 	}
 	h.counts[end].Add(1)
 	h.answer(w, end)
 }
 
-// verified returns the message of a request whose signature is right. Nothing in the
-// body is looked at before.
-func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, ending) {
+// verified returns the message of a correctly signed request. It parses the
+// body only after verifying it.
+func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, disposition) {
 	signed, err := h.scheme.verify(r.Header, body)
 	if err != nil {
 		end := refusal(err)
-		h.complain(r.Context(), end)
+		h.logRefused(r.Context(), end)
 		return nil, end
 	}
 	if h.cfg.Tolerance > 0 {
 		switch age := h.cfg.Clock().Sub(signed); {
 		case age > h.cfg.Tolerance:
-			h.complain(r.Context(), tooOld)
+			h.logRefused(r.Context(), tooOld)
 			return nil, tooOld
 		case age < -h.cfg.Tolerance:
-			h.complain(r.Context(), tooNew)
+			h.logRefused(r.Context(), tooNew)
 			return nil, tooNew
 		}
 	}
@@ -103,42 +103,42 @@ func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, endi
 	switch named := slices.Contains(h.cfg.Types, e.kind); {
 	case h.cfg.RequireLive && e.test:
 		return nil, notLive
-	case len(h.cfg.Types) > 0 && e.kind != "" && !named, e.greeting && !named:
-		return nil, ignored // what has no type that can be read is kept: a person must see it
+	case len(h.cfg.Types) > 0 && e.kind != "" && !named, e.ping && !named:
+		return nil, ignored // a message without a readable type is stored for an operator
 	}
 	msg := h.message(c, signed)
 	if unwrapped {
 		msg.Envelope = h.message(arrived, signed)
 	}
-	return msg, unknown
+	return msg, pending
 }
 
-// settle stores a message. A provider that hangs up does not stop that: it will come
-// again, and finds that it is done.
-func (h *Handler) settle(ctx context.Context, deadline time.Time, msg *handler.Message) ending {
+// settle stores a message, even if the provider disconnects. The provider's
+// retry is then a duplicate.
+func (h *Handler) settle(ctx context.Context, deadline time.Time, msg *handler.Message) disposition {
 	ctx, cancel := context.WithDeadlineCause(context.WithoutCancel(ctx), deadline, errLate)
 	defer cancel()
 	began := time.Now()
-	id, kind := msg.ID, msg.Type // whoever is late may still have the message
+	id, kind := msg.ID, msg.Type // after a timeout, Accept may still be using msg
 	outcome, err := h.accept(ctx, msg)
-	if err == nil && !isOutcome(outcome) { // whoever says so may not have stored it
-		err = fmt.Errorf("it was said to be settled as %s, which is no outcome", outcome)
+	if err == nil && !isOutcome(outcome) { // the message may not have been stored
+		err = fmt.Errorf("store message: invalid outcome %s", outcome)
 	}
 	if err != nil {
 		end := failed
 		if ctx.Err() != nil {
 			end = late
 		}
-		h.lament(ctx, id, kind, err)
+		h.logNotStored(ctx, id, kind, err)
 		return end
 	}
-	h.tell(ctx, id, kind, outcome, time.Since(began))
-	return settled + ending(outcome)
+	h.logSettled(ctx, id, kind, outcome, time.Since(began))
+	return settled + disposition(outcome)
 }
 
 func isOutcome(o handler.Outcome) bool { return o >= handler.Processed && o <= handler.Mismatch }
 
-// named is what a handler is called in its own errors.
+// named identifies a handler in its errors.
 func (p Preset) named(cfg Config) string {
 	switch {
 	case isName(cfg.Endpoint):

@@ -17,8 +17,8 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// All that is settled is answered 200, also what nobody will ever handle: another copy
-// would not help it, and providers switch off endpoints that go on refusing.
+// Every settled message gets status 200, even a dead letter. A resend would not
+// help, and providers disable endpoints that keep failing.
 func TestHandler_AnswersOutcomes(t *testing.T) {
 	t.Parallel()
 
@@ -36,7 +36,7 @@ func TestHandler_AnswersOutcomes(t *testing.T) {
 		{handler.Skipped, http.StatusOK, webhook.Stats{Skipped: 1}},
 		{handler.Mismatch, http.StatusOK, webhook.Stats{Mismatch: 1}},
 		{handler.Dead, http.StatusOK, webhook.Stats{Dead: 1}},
-		{0, http.StatusServiceUnavailable, webhook.Stats{Failed: 1}}, // whoever says this may have stored nothing
+		{0, http.StatusServiceUnavailable, webhook.Stats{Failed: 1}}, // an invalid outcome does not prove storage
 		{99, http.StatusServiceUnavailable, webhook.Stats{Failed: 1}},
 	}
 	for _, tt := range tests {
@@ -54,15 +54,15 @@ func TestHandler_AnswersOutcomes(t *testing.T) {
 	}
 }
 
-// Case H7: the database was down. Nothing may be acknowledged that is not stored: 503,
-// and when to come again.
+// Case H7: the database is unavailable. The provider gets status 503 with
+// Retry-After, because only stored messages may be acknowledged.
 func TestHandler_StoringFails(t *testing.T) {
 	t.Parallel()
 
 	eachProvider(t, func(t *testing.T, p provider) {
 		preset := p.preset(p.secrets[0])
 		b := setup(t, preset, webhook.Config{RetryAfter: 1500 * time.Millisecond})
-		b.shelf.fail = func(context.Context) error { return errors.New("connection refused") }
+		b.store.fail = func(context.Context) error { return errors.New("connection refused") }
 		for range 3 {
 			w := b.serve(p.request(t, preset, body, signedAt))
 			require.Equal(t, http.StatusServiceUnavailable, w.Code)
@@ -75,9 +75,9 @@ func TestHandler_StoringFails(t *testing.T) {
 		require.Contains(t, log, "connection refused")
 		require.NotContains(t, log, "1999", "the payload")
 
-		b.shelf.fail = nil
+		b.store.fail = nil
 		require.Equal(t, http.StatusOK, b.serve(p.request(t, preset, body, signedAt)).Code)
-		require.Len(t, b.shelf.stored(), 1)
+		require.Len(t, b.store.stored(), 1)
 	})
 }
 
@@ -89,7 +89,7 @@ func TestHandler_StoringTakesTooLong(t *testing.T) {
 		p := providers()[0]
 		preset := p.preset(p.secrets[0])
 		b := setup(t, preset, webhook.Config{})
-		b.shelf.fail = func(ctx context.Context) error {
+		b.store.fail = func(ctx context.Context) error {
 			<-ctx.Done()
 			return context.Cause(ctx)
 		}
@@ -101,12 +101,12 @@ func TestHandler_StoringTakesTooLong(t *testing.T) {
 		require.Equal(t, http.StatusServiceUnavailable, w.Code)
 		require.Equal(t, "30", w.Header().Get("Retry-After"))
 		require.Equal(t, webhook.Stats{Late: 1}, b.Stats())
-		require.Contains(t, b.log.String(), "the provider was to be answered by now")
+		require.Contains(t, b.log.String(), "webhook response deadline exceeded")
 	})
 }
 
-// A provider that hangs up comes again. What it sent is stored all the same, and no
-// connection to the database is lost over it.
+// A disconnect does not cancel storing, which would also close a database
+// connection.
 func TestHandler_ProviderHangsUp(t *testing.T) {
 	t.Parallel()
 
@@ -114,19 +114,19 @@ func TestHandler_ProviderHangsUp(t *testing.T) {
 	preset := p.preset(p.secrets[0])
 	b := setup(t, preset, webhook.Config{})
 	ctx, hangUp := context.WithCancel(t.Context())
-	b.shelf.fail = func(ctx context.Context) error {
+	b.store.fail = func(ctx context.Context) error {
 		hangUp()
 		return ctx.Err()
 	}
 
 	b.serve(p.request(t, preset, body, signedAt).WithContext(ctx))
 
-	require.Len(t, b.shelf.stored(), 1)
+	require.Len(t, b.store.stored(), 1)
 	require.Equal(t, webhook.Stats{Stored: 1}, b.Stats())
 }
 
-// Accept may be anybody's: one that takes too long is answered for and left to end, and
-// one that panics or ends its goroutine has settled nothing.
+// If Accept times out, panics or ends its goroutine, the provider gets status
+// 503. After a timeout, Accept continues in the background.
 func TestHandler_Accept(t *testing.T) {
 	t.Parallel()
 
@@ -140,7 +140,7 @@ func TestHandler_Accept(t *testing.T) {
 			var finished atomic.Bool
 			b := setup(t, preset, webhook.Config{Timeout: time.Second, Accept: func(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 				<-ctx.Done()
-				msg.ID = "still its own" // under -race: nobody else reads it
+				msg.ID = "changed" // the race detector checks that ServeHTTP does not read it
 				time.Sleep(time.Minute)
 				finished.Store(true)
 				return handler.Processed, nil
@@ -167,14 +167,14 @@ func TestHandler_Accept(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t, preset, webhook.Config{Accept: func(context.Context, *handler.Message) (handler.Outcome, error) {
-			t.SkipNow() // as a test's helper would
+			t.SkipNow() // calls runtime.Goexit
 			return handler.Processed, nil
 		}})
 		require.Equal(t, http.StatusServiceUnavailable, b.serve(p.request(t, preset, body, signedAt)).Code)
 	})
 }
 
-// What is of no interest is answered as if it were stored, and counted.
+// A filtered message gets status 200 and is counted.
 func TestHandler_Types(t *testing.T) {
 	t.Parallel()
 
@@ -214,13 +214,13 @@ func TestHandler_Types(t *testing.T) {
 				want = webhook.Stats{Stored: 1}
 			}
 			require.Equal(t, want, b.Stats())
-			require.Len(t, b.shelf.stored(), int(want.Stored))
+			require.Len(t, b.store.stored(), int(want.Stored))
 		})
 	}
 }
 
-// A live endpoint of a platform gets its test events too. An error for them would count
-// against the endpoint; acting on one would be worse.
+// A platform's live endpoint also receives test events. They get status 200,
+// because errors count against the endpoint, but they are not stored.
 func TestHandler_RequireLive(t *testing.T) {
 	t.Parallel()
 
@@ -235,17 +235,17 @@ func TestHandler_RequireLive(t *testing.T) {
 		{`{"id":"evt_1","livemode":null}`, false},
 		{`{"id":"evt_1","livemode":"true"}`, false},
 		{`{"id":"evt_1"}`, false},
-		{`not JSON: a person should see it`, true},
+		{`not JSON`, true},
 	}
 	for _, tt := range tests {
 		b := setup(t, preset, webhook.Config{RequireLive: true})
 		require.Equal(t, http.StatusOK, b.serve(p.request(t, preset, tt.body, signedAt)).Code, tt.body)
-		require.Equal(t, tt.stored, len(b.shelf.stored()) == 1, tt.body)
+		require.Equal(t, tt.stored, len(b.store.stored()) == 1, tt.body)
 		require.Equal(t, tt.stored, b.Stats().NotLive == 0, tt.body)
 
 		b = setup(t, preset, webhook.Config{})
 		b.serve(p.request(t, preset, tt.body, signedAt))
-		require.Len(t, b.shelf.stored(), 1, tt.body)
+		require.Len(t, b.store.stored(), 1, tt.body)
 	}
 }
 
@@ -305,22 +305,22 @@ func TestHandler_ContentTypes(t *testing.T) {
 	}
 }
 
-// No answer is a redirect, none is 410, and none tells what a request held.
-func TestHandler_NeverAnswers(t *testing.T) {
+// No response is a redirect or 410, or echoes the request.
+func TestHandler_SafeResponses(t *testing.T) {
 	t.Parallel()
 
 	eachProvider(t, func(t *testing.T, p provider) {
 		preset := p.preset(p.secrets[0])
 		b := setup(t, preset, webhook.Config{MaxBody: 1000})
 		for _, payload := range []string{body, "", "secret content", strings.Repeat("secret content", 1000)} {
-			for _, spoil := range []func(*http.Request){
+			for _, modify := range []func(*http.Request){
 				func(*http.Request) {},
 				func(r *http.Request) { r.Method = http.MethodGet },
 				func(r *http.Request) { r.Header = http.Header{} },
 				func(r *http.Request) { r.Header.Set(p.header, "secret content") },
 			} {
 				r := p.request(t, preset, payload, signedAt)
-				spoil(r)
+				modify(r)
 				w := httptest.NewRecorder()
 				b.ServeHTTP(w, r)
 				require.NotEqual(t, 3, w.Code/100)

@@ -6,54 +6,53 @@ import (
 )
 
 const (
-	// manyFailed is how many different messages fail in a row, with none between that
-	// was answered, when it is the endpoint and not the messages. One that fails every
-	// time while others are answered never looks like an outage: it comes in front of
-	// a person, and the others go on. One that the endpoint dies of takes with it what
-	// was out at the same moment, which does look like one: it is told apart slowly.
-	manyFailed = 3
+	// outageThreshold is the number of different messages that must fail in a row
+	// for the endpoint to count as unavailable. One message that always fails
+	// never reaches it, so that message spends its attempts while the others
+	// continue. A message that crashes the endpoint also fails concurrent
+	// requests. That resembles an outage and takes longer to isolate.
+	outageThreshold = 3
 
-	// longestHold bounds what an endpoint may ask for all messages: it is tried now and
-	// then.
-	longestHold = 5 * time.Minute
+	// maxPause caps a Retry-After that applies to all messages, so that the
+	// endpoint is still probed regularly.
+	maxPause = 5 * time.Minute
 )
 
-// health is what the failures of messages say about the endpoint.
+// health infers the availability of the endpoint from failed messages.
 type health struct {
-	mu     sync.Mutex // guards what follows
-	ids    map[string]bool
-	notYet time.Time // nothing is sent before
+	mu          sync.Mutex // guards the fields below
+	ids         map[string]bool
+	pausedUntil time.Time
 }
 
-// answered counts anew. What the endpoint asked for stands.
+// answered resets the failure count. A requested pause stays in effect.
 func (h *health) answered() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clear(h.ids)
 }
 
-// failed reports whether the endpoint is away now, rather than the message at fault.
-// If it is, and asked for a delay, all wait for that.
-func (h *health) failed(id string, asked time.Duration, now time.Time) (away bool) {
+// failed records a failure and reports whether the endpoint counts as
+// unavailable. If so, the requested delay pauses all messages.
+func (h *health) failed(id string, asked time.Duration, now time.Time) (unavailable bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ids == nil {
-		h.ids = make(map[string]bool, manyFailed)
+		h.ids = make(map[string]bool, outageThreshold)
 	}
-	if len(h.ids) < manyFailed {
+	if len(h.ids) < outageThreshold {
 		h.ids[id] = true
 	}
-	if away = len(h.ids) >= manyFailed; away {
-		if until := now.Add(min(asked, longestHold)); until.After(h.notYet) {
-			h.notYet = until
+	if unavailable = len(h.ids) >= outageThreshold; unavailable {
+		if until := now.Add(min(asked, maxPause)); until.After(h.pausedUntil) {
+			h.pausedUntil = until
 		}
 	}
-	return away
+	return unavailable
 }
 
-// holds is how long nothing may be sent.
-func (h *health) holds(now time.Time) time.Duration {
+func (h *health) remainingPause(now time.Time) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return max(0, h.notYet.Sub(now))
+	return max(0, h.pausedUntil.Sub(now))
 }

@@ -16,21 +16,21 @@ type HMACConfig struct {
 	// Name is the default of [Config.Endpoint]. Defaults to "hmac".
 	Name string
 
-	// Secrets are those that are valid at the moment, in the form that KeyForm says.
+	// Secrets are the currently valid secrets, encoded as KeyForm specifies.
 	Secrets []string
 
-	// KeyForm is how a secret is written: [Text], [Hex] or [Base64]. Defaults to
-	// [Text], its very bytes.
+	// KeyForm is the encoding of Secrets: [Text], [Hex], [Base64] or [Base64URL].
+	// Defaults to [Text], which uses the bytes unchanged.
 	KeyForm Encoding
 
 	// Header holds the signature.
 	Header string
 
-	// Prefix stands before each signature, for example "sha256=" or "v1=".
-	// Signatures without it are skipped.
+	// Prefix precedes each signature, for example "sha256=" or "v1=". Signatures
+	// without it are skipped.
 	Prefix string
 
-	// Separator stands between several signatures. Empty: there is one.
+	// Separator separates multiple signatures. Empty means a single signature.
 	Separator string
 
 	// Algorithm defaults to [SHA256].
@@ -39,18 +39,19 @@ type HMACConfig struct {
 	// Encoding of a signature: [Hex], [Base64] or [Base64URL]. Defaults to [Hex].
 	Encoding Encoding
 
-	// Template is what is signed: text around {id}, {timestamp}, {url} and {body},
-	// each at most once. {body} must be there. Defaults to "{body}".
+	// Template defines the signed content: literal text and the placeholders {id},
+	// {timestamp}, {url} and {body}, each at most once. {body} is required.
+	// Defaults to "{body}".
 	Template string
 
-	// URL is what {url} stands for: the address as the provider has it. It is never
-	// taken from the request, which proxies rewrite.
+	// URL is the value of {url}: the address as configured at the provider. It is
+	// never taken from the request, which proxies rewrite.
 	URL string
 
-	// TimestampHeader holds when it was signed, and TimestampUnit, [time.Second] or
-	// [time.Millisecond], how that is counted: there is no guessing. Both are
-	// needed for {timestamp} and refused without it: what is not signed proves no
-	// age.
+	// TimestampHeader holds the signing time. TimestampUnit is its unit,
+	// [time.Second] or [time.Millisecond], and has no default. {timestamp}
+	// requires both. TimestampHeader without {timestamp} is an error, because an
+	// unsigned time can be forged.
 	TimestampHeader string
 	TimestampUnit   time.Duration
 
@@ -58,17 +59,16 @@ type HMACConfig struct {
 	// Header: "ts=" for "ts=...;h1=...". It needs Separator and Prefix.
 	TimestampPrefix string
 
-	// IDHeader holds the id of the message. It is signed only if {id} is in the
-	// template; if not, whoever has seen one delivery can send it again under
-	// another id.
+	// IDHeader holds the id of the message. It is signed only if Template contains
+	// {id}. Otherwise an attacker can replay a captured request under another id.
 	IDHeader string
 
-	// ID, Type, Key, Version and OccurredAt are where the body, which is JSON then,
-	// says so: JSON pointers (RFC 6901) such as "/data/id". OccurredAt is RFC 3339,
-	// or seconds since 1970. ID is for providers without IDHeader.
+	// ID, Type, Key, Version and OccurredAt locate those fields in a JSON body.
+	// They are JSON pointers (RFC 6901) such as "/data/id". OccurredAt must point
+	// to an RFC 3339 time or Unix seconds. ID is for providers without IDHeader.
 	ID, Type, Key, Version, OccurredAt string
 
-	// TypeHeader holds the type. Like any header it is not signed.
+	// TypeHeader holds the type. It is not signed.
 	TypeHeader string
 
 	// CloudEvents reads id, type and time from a CloudEvent in binary or structured
@@ -76,15 +76,15 @@ type HMACConfig struct {
 	// mode these attributes are headers, and the signature does not cover them.
 	CloudEvents bool
 
-	// ContentTypes are those of the bodies. Defaults to application/json and
-	// application/cloudevents+json.
+	// ContentTypes lists the accepted content types. Defaults to application/json
+	// and application/cloudevents+json.
 	ContentTypes []string
 }
 
 // HMAC is the preset of a provider as cfg describes it.
 //
-// Signed: what the template says. Where {id} or {timestamp} is not in it, the id or
-// the age of a request proves nothing.
+// Signed: the parts in [HMACConfig.Template]. Without {id}, an id header can be
+// forged. Without {timestamp}, the age of a request is not checked.
 //
 // Stable: all of the body.
 func HMAC(cfg HMACConfig) Preset {
@@ -155,7 +155,7 @@ func (c HMACConfig) validate() error {
 		refuse("KeyForm is %q; it must be %s, %s, %s or %s", c.KeyForm, Text, Hex, Base64, Base64URL)
 	}
 	if c.IDHeader != "" && c.ID != "" {
-		refuse("IDHeader is %q and ID %q; the id is in one of them", c.IDHeader, c.ID)
+		refuse("IDHeader is %q and ID %q; set only one source for the id", c.IDHeader, c.ID)
 	}
 	if c.CloudEvents && (c.IDHeader != "" || c.ID != "") {
 		refuse("CloudEvents is set; IDHeader and ID must be empty")
@@ -164,14 +164,14 @@ func (c HMACConfig) validate() error {
 		refuse("TimestampPrefix is %q; it needs Separator and Prefix, and no TimestampHeader", c.TimestampPrefix)
 	}
 	if c.IDHeader == "" && c.ID == "" && !c.CloudEvents {
-		refuse("IDHeader and ID are empty; one of them must say where the id is")
+		refuse("IDHeader and ID are empty; set one of them, or CloudEvents")
 	}
 	if c.TypeHeader != "" && c.Type != "" {
-		refuse("TypeHeader is %q and Type %q; the type is in one of them", c.TypeHeader, c.Type)
+		refuse("TypeHeader is %q and Type %q; set only one source for the type", c.TypeHeader, c.Type)
 	}
 	signsTime := strings.Contains(c.Template, "{timestamp}")
 	if c.hasTimestamp() != signsTime {
-		refuse("TimestampHeader is %q and Template %q; a time that is not signed proves no age, and {timestamp} needs its header or TimestampPrefix", c.TimestampHeader, c.Template)
+		refuse("TimestampHeader is %q and Template %q; the time must be signed with {timestamp}, and {timestamp} needs its header or TimestampPrefix", c.TimestampHeader, c.Template)
 	}
 	if signsTime && c.TimestampUnit != time.Second && c.TimestampUnit != time.Millisecond {
 		refuse("TimestampUnit is %s; it must be time.Second or time.Millisecond", c.TimestampUnit)
@@ -180,16 +180,15 @@ func (c HMACConfig) validate() error {
 		refuse("Template has {id}; it needs IDHeader")
 	}
 	if strings.Contains(c.Template, "{url}") != (c.URL != "") {
-		refuse("URL is %q and Template %q; {url} and URL need each other", c.URL, c.Template)
+		refuse("URL is %q and Template %q; {url} and URL must be set together", c.URL, c.Template)
 	}
 	return errors.Join(errs...)
 }
 
-// add takes a secret in.
 func (s *generic) add(secret string) error {
 	raw := s.cfg.KeyForm.bytes(secret)
 	if len(raw) == 0 {
-		return fmt.Errorf("is no %s", s.cfg.KeyForm)
+		return fmt.Errorf("is not valid %s", s.cfg.KeyForm)
 	}
 	s.keys = append(s.keys, key{raw, s.cfg.Algorithm.hash()})
 	return nil
@@ -265,7 +264,7 @@ func (s *generic) sign(h http.Header, body []byte, at time.Time) error {
 	}
 	parts, err := s.fill(h, stamp, body)
 	if err != nil {
-		return fmt.Errorf("set its %s first, once: %w", s.cfg.IDHeader, err)
+		return fmt.Errorf("set exactly one %s header before signing: %w", s.cfg.IDHeader, err)
 	}
 	h.Set(s.cfg.Header, prefix+s.cfg.Encoding.text(s.keys[0].sum(parts...)))
 	return nil

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// maxHeaderValue bounds each header that a message keeps. Nobody signs them.
+	// maxHeaderValue bounds each stored header, because headers are unsigned.
 	maxHeaderValue = 1 << 10
 
-	// maxContentType is as long as other transports can carry.
+	// maxContentType is the longest content type that other transports can carry.
 	maxContentType = 255
 )
 
-// message is what the engine is given.
+// message converts a verified callback to a message.
 func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	header, body, e := c.header, c.body, c.event
 	msg := &handler.Message{
@@ -40,8 +40,8 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		msg.ContentType, _, _ = strings.Cut(msg.ContentType[:maxContentType], ";")
 	}
 	for _, name := range h.kept {
-		if lines := header[name.theirs]; len(lines) > 0 && len(lines[0]) <= maxHeaderValue {
-			msg.Headers = append(msg.Headers, handler.Header{Name: name.ours, Value: []byte(lines[0])})
+		if lines := header[name.canonical]; len(lines) > 0 && len(lines[0]) <= maxHeaderValue {
+			msg.Headers = append(msg.Headers, handler.Header{Name: name.lower, Value: []byte(lines[0])})
 		}
 	}
 	if h.cfg.Key != nil {
@@ -50,8 +50,8 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	return msg
 }
 
-// id puts the endpoint's name before the provider's id. What is no id stays none: with
-// a name before it, it would be one, and all messages without an id copies of one.
+// id prefixes the provider's id with the endpoint's name. A blank id gets no
+// prefix, or all messages without an id would be copies of each other.
 func (h *Handler) id(provider string) string {
 	if strings.TrimSpace(provider) == "" {
 		return provider

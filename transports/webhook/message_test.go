@@ -12,19 +12,19 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// messageOf is what becomes of a signed body.
-func messageOf(t *testing.T, p provider, preset webhook.Preset, cfg webhook.Config, payload string, spoil func(http.Header)) *handler.Message {
+// messageOf returns the message that is stored for a signed body.
+func messageOf(t *testing.T, p provider, preset webhook.Preset, cfg webhook.Config, payload string, modify func(http.Header)) *handler.Message {
 	t.Helper()
 	b := setup(t, preset, cfg)
 	r := p.unsigned(payload)
-	if spoil != nil {
-		spoil(r.Header)
+	if modify != nil {
+		modify(r.Header)
 	}
 	require.NoError(t, preset.Sign(r, signedAt))
 	w := b.serve(r)
 	require.Equal(t, http.StatusOK, w.Code, w.Body.String())
-	require.Len(t, b.shelf.stored(), 1)
-	return b.shelf.stored()[0]
+	require.Len(t, b.store.stored(), 1)
+	return b.store.stored()[0]
 }
 
 func TestMessage_Stripe(t *testing.T) {
@@ -50,7 +50,7 @@ func TestMessage_Stripe(t *testing.T) {
 		{name: "NoID", body: `{"type":"a"}`, id: "", kind: "a"},
 		{name: "EmptyID", body: `{"id":"","type":"a"}`, id: "", kind: "a"},
 		{name: "BlankID", body: `{"id":" \t","type":"a"}`, id: " \t", kind: "a"},
-		{name: "IDThatIsNoText", body: `{"id":{"id":"evt"},"type":"a"}`, id: "", kind: "a"},
+		{name: "ObjectAsID", body: `{"id":{"id":"evt"},"type":"a"}`, id: "", kind: "a"},
 		{name: "NotJSON", body: `id=evt_1`},
 		{name: "Array", body: `[{"id":"evt_1"}]`},
 		{name: "Null", body: `null`},
@@ -92,7 +92,7 @@ func TestMessage_GitHub(t *testing.T) {
 	require.Equal(t, "octo", string(msg.Key))
 
 	msg = messageOf(t, p, preset, webhook.Config{}, payload, func(h http.Header) { h.Del("X-GitHub-Delivery") })
-	require.Empty(t, msg.ID, "the engine buries it: with a name before it, it would be an id")
+	require.Empty(t, msg.ID, "a missing id gets no prefix, so the inbox dead-letters the message")
 
 	const form = "application/x-www-form-urlencoded"
 	encoded := "payload=" + strings.NewReplacer("{", "%7B", `"`, "%22", " ", "+").Replace(payload)
@@ -150,9 +150,9 @@ func TestMessage_HMAC(t *testing.T) {
 		{name: "LongNumber", body: `{"event_id":12345678901234567890123,"data":{"version":1e3}}`, id: "square:12345678901234567890123"}, // never a float
 		{name: "TextVersion", body: `{"event_id":"e1","data":{"version":"12"}}`, id: "square:e1", version: 12},
 		{name: "ExactNames", body: `{"Event_ID":"no","event_id":"e1"}`, id: "square:e1"},
-		{name: "NotThere", body: `{"event_id":null,"a/b":[],"data":{"objects":[{}]}}`},
+		{name: "Missing", body: `{"event_id":null,"a/b":[],"data":{"objects":[{}]}}`},
 		{name: "NotJSON", body: `<xml/>`},
-		{name: "Torn", body: `{"event_id":"e1"`},
+		{name: "Truncated", body: `{"event_id":"e1"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestMessage_HMAC(t *testing.T) {
 	}
 }
 
-// Headers are kept by a list. What authenticates is not on it, whoever asks.
+// Only listed headers are stored, and never authentication headers.
 func TestMessage_Headers(t *testing.T) {
 	t.Parallel()
 
@@ -199,8 +199,8 @@ func TestMessage_Headers(t *testing.T) {
 	})
 }
 
-// An event of Stripe's that is sent again holds another count of endpoints that have
-// not answered. It is the same message; one with another amount is not.
+// A resent Stripe event has a different pending_webhooks count but the same
+// fingerprint. A different amount changes the fingerprint.
 func TestFingerprint_Stripe(t *testing.T) {
 	t.Parallel()
 
@@ -220,13 +220,13 @@ func TestFingerprint_Stripe(t *testing.T) {
 	require.NotEqual(t, first, fingerprint(strings.Replace(event("2", "1"), `"amount":1`, `"amount":2`, 1)))
 	require.NotEqual(t, first, fingerprint(strings.Replace(event("2", "1"), `3]`, `4]`, 1)))
 	require.NotEqual(t, first, fingerprint(strings.Replace(event("2", "1"), `:7`, `:8`, 1)))
-	require.NotEqual(t, first, fingerprint(event(`"2"`, "1")), "a text is no number")
+	require.NotEqual(t, first, fingerprint(event(`"2"`, "1")), "a string value is not removed")
 	for _, payload := range []string{"", "null", "[]", "x", `{"torn`, `{"torn\`, `{"pending_webhooks"`, `{"pending_webhooks":`, `{"pending_webhooks" 1}`, `{"`, `"pending_webhooks":1`} {
 		require.Equal(t, payload, fingerprint(payload))
 	}
 }
 
-func TestFingerprint_IsAllOfTheOthers(t *testing.T) {
+func TestFingerprint_OtherPresets(t *testing.T) {
 	t.Parallel()
 
 	for _, p := range providers()[1:] {
@@ -238,8 +238,8 @@ func TestFingerprint_IsAllOfTheOthers(t *testing.T) {
 	}
 }
 
-// What two objects of a provider have in common may be the key.
-func TestMessage_KeyOfOnesOwn(t *testing.T) {
+// Config.Key replaces the preset's key.
+func TestMessage_CustomKey(t *testing.T) {
 	t.Parallel()
 
 	p := providers()[0]
@@ -250,7 +250,7 @@ func TestMessage_KeyOfOnesOwn(t *testing.T) {
 	require.Nil(t, messageOf(t, p, p.preset(p.secrets[0]), webhook.Config{Key: func(*handler.Message) []byte { return nil }}, body, nil).Key)
 }
 
-// Copies are compared by what the provider does not change.
+// Copies have the same Stable part, although their payloads differ.
 func TestMessage_Stable(t *testing.T) {
 	t.Parallel()
 
@@ -262,8 +262,8 @@ func TestMessage_Stable(t *testing.T) {
 	require.NotEqual(t, string(first.Payload), string(again.Payload))
 }
 
-// What a provider has signed and nobody can read is of no type, so nobody can say that
-// it is of no interest: it is kept for a person, and not answered as if it were.
+// A signed but unreadable body has no type to filter by. It is stored for an
+// operator.
 func TestMessage_UnreadableIsNotIgnored(t *testing.T) {
 	t.Parallel()
 

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// text is a JSON string, or a number as it is written. Anything else is no text.
+// text is a JSON string or the literal text of a number. Other values decode as
+// empty.
 type text string
 
 // UnmarshalJSON implements [json.Unmarshaler].
@@ -25,18 +26,19 @@ func (t *text) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// decode fills into with what it finds in body, and reports whether that is JSON. A
-// member of another kind than expected is left out.
+// decode unmarshals body and reports whether it is valid JSON. It skips members
+// of an unexpected type.
 func decode(body []byte, into any) bool {
 	err := json.Unmarshal(withoutBOM(body), into)
 	var other *json.UnmarshalTypeError
 	return err == nil || errors.As(err, &other)
 }
 
-// withoutBOM is body as a JSON reader takes it. The message keeps the BOM.
+// withoutBOM strips a byte order mark for the JSON parser. The message keeps
+// it.
 func withoutBOM(body []byte) []byte { return bytes.TrimPrefix(body, []byte("\ufeff")) }
 
-// paths are where a body says what it is about.
+// paths locates the fields of an event in a JSON body.
 type paths struct{ id, kind, key, version, occurred pointer }
 
 func parsePaths(c HMACConfig) (p paths, err error) {
@@ -59,7 +61,7 @@ func parsePaths(c HMACConfig) (p paths, err error) {
 }
 
 func (p paths) read(body []byte) event {
-	doc := document{open(withoutBOM(body))}
+	doc := document{children(withoutBOM(body))}
 	found := event{id: doc.text(p.id), kind: doc.text(p.kind), key: doc.text(p.key)}
 	found.version, _ = strconv.ParseInt(doc.text(p.version), 10, 64)
 	at := doc.text(p.occurred)
@@ -71,7 +73,7 @@ func (p paths) read(body []byte) event {
 	return found
 }
 
-// pointer is a JSON pointer, unescaped. Nil points nowhere.
+// pointer is an unescaped JSON pointer. Nil matches nothing.
 type pointer []string
 
 func parsePointer(text string) (pointer, error) {
@@ -79,12 +81,12 @@ func parsePointer(text string) (pointer, error) {
 		return nil, nil
 	}
 	if text[0] != '/' {
-		return nil, errors.New("no JSON pointer")
+		return nil, errors.New("invalid JSON pointer")
 	}
 	tokens := strings.Split(text[1:], "/")
 	for i, token := range tokens {
 		if strings.Contains(strings.NewReplacer("~0", "", "~1", "").Replace(token), "~") {
-			return nil, errors.New("no JSON pointer")
+			return nil, errors.New("invalid JSON pointer")
 		}
 		tokens[i] = strings.ReplaceAll(strings.ReplaceAll(token, "~1", "/"), "~0", "~")
 	}
@@ -103,7 +105,7 @@ func (d document) text(p pointer) string {
 	in := d.root
 	for i, token := range p {
 		if i > 0 {
-			in = open(raw)
+			in = children(raw)
 		}
 		switch in := in.(type) {
 		case map[string]json.RawMessage:
@@ -125,9 +127,9 @@ func (d document) text(p pointer) string {
 	return string(found)
 }
 
-// open returns what is in a JSON object or array, by name or place; nil for anything
-// else.
-func open(raw []byte) any {
+// children returns the members of a JSON object or the elements of an array. It
+// returns nil for other values.
+func children(raw []byte) any {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) == nil {
 		return members
@@ -139,9 +141,9 @@ func open(raw []byte) any {
 	return nil
 }
 
-// withoutNumber returns body without the digits of one member of its outermost object.
-// It reads far enough to know which member that is and no further, since it is called
-// with every message; what is no JSON passes as it is, or nearly.
+// withoutNumber returns body without the digits of one top-level member. It
+// runs for every message, so it stops at that member and does not validate.
+// Invalid JSON is returned unchanged, or without those digits.
 func withoutNumber(body []byte, name string) []byte {
 	depth := 0
 	for i := 0; i < len(body); i++ {
@@ -163,7 +165,8 @@ func withoutNumber(body []byte, name string) []byte {
 	return body
 }
 
-// endOfText is where the string ends that begins at body[from], behind its quote.
+// endOfText returns the index after the closing quote of the string at
+// body[from].
 func endOfText(body []byte, from int) int {
 	for i := from + 1; i < len(body); i++ {
 		switch body[i] {
@@ -176,7 +179,8 @@ func endOfText(body []byte, from int) int {
 	return len(body)
 }
 
-// digits are those of the value behind a member's name; none if it is no name.
+// digits returns the range of the digits that follow a member name and its
+// colon. The range is empty if no colon follows.
 func digits(body []byte, from int) (start, end int) {
 	space := func() {
 		for from < len(body) && strings.IndexByte(" \t\r\n", body[from]) >= 0 {

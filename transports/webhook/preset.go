@@ -11,64 +11,63 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Preset is what one provider signs, with which secrets, and where it puts what.
-// Make one with [Stripe], [Paddle], [GitHub], [StandardWebhooks] or [HMAC]. It is immutable and
-// safe for concurrent use.
+// Preset describes a provider's signature scheme, secrets and message format.
+// Create one with [Stripe], [Paddle], [GitHub], [StandardWebhooks] or [HMAC].
+// It is immutable and safe for concurrent use.
 //
-// A preset whose secrets cannot be right is made all the same: [NewHandler] and
-// [Preset.Sign] say what is wrong with it.
+// These constructors return no error. [NewHandler] and [Preset.Sign] report
+// malformed secrets.
 type Preset struct {
 	scheme scheme
 	traits traits
 	err    error
 }
 
-// traits are what a preset says about its provider.
+// traits are the fixed properties of a provider.
 type traits struct {
 	name      string
-	signature string   // the header that holds it
-	headers   []string // worth keeping, in lower case
-	types     []string // content types of its bodies
+	signature string   // name of the signature header
+	headers   []string // headers to store, in lower case
+	types     []string // accepted content types
 	maxBody   int64
 	tolerance time.Duration // 0: no time is signed
-	live      bool          // its events say whether they are about real money
+	live      bool          // events distinguish live mode from test mode
 }
 
-// scheme is what differs between providers.
+// scheme is the provider-specific behaviour.
 type scheme interface {
-	// verify returns when the request was signed, the zero time if that is not
-	// signed. Every error is a refusal. It must look at nothing in body.
+	// verify returns the signed time, or the zero time if the provider signs none.
+	// Any error rejects the request. It must not parse body.
 	verify(h http.Header, body []byte) (time.Time, error)
 
-	// read finds what a verified request is about. What it cannot find stays
-	// empty.
+	// read extracts the event from a verified request. Missing fields stay empty.
 	read(h http.Header, body []byte) event
 
-	// sign sets on h what verify looks at.
+	// sign sets the headers that verify checks.
 	sign(h http.Header, body []byte, at time.Time) error
 
 	// stable is the part of a payload that is the same in every copy, never nil.
 	stable(payload []byte) []byte
 }
 
-// event is what a provider says about one callback.
+// event is the metadata of one callback.
 type event struct {
 	id, kind string
 	key      string
 	variant  string
 	version  int64
 	occurred time.Time
-	test     bool // it says that it is not about real money
-	greeting bool // it tells of the endpoint itself: nobody's business, unless asked for
+	test     bool // a test-mode event
+	ping     bool // ignored unless Config.Types lists its type
 }
 
-// Name is the provider's, and the default of [Config.Endpoint].
+// Name returns the provider's name, which is the default of [Config.Endpoint].
 func (p Preset) Name() string { return p.traits.name }
 
-// Fingerprint returns the part of a message that is the same in every copy the
-// provider sends of it, which is all of it for all presets but [Stripe] and [Paddle]. A [Handler]
-// gives it to the inbox with each message ([handler.Message.Stable]), so whoever
-// sets inbox.Config.Fingerprint is whoever wants to compare something else.
+// Fingerprint returns the part of the payload that is identical in every copy
+// of a message. That is the whole payload, except for [Stripe] and [Paddle]. A
+// [Handler] passes it to the inbox as [handler.Message.Stable]. Set
+// inbox.Config.Fingerprint only to compare something else.
 func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	if p.scheme == nil {
 		return whole(msg.Payload)
@@ -76,7 +75,7 @@ func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	return p.scheme.stable(msg.Payload)
 }
 
-// whole is a payload all of which is stable. Nil would mean to compare nothing.
+// whole returns payload, but never nil, which would disable the comparison.
 func whole(payload []byte) []byte {
 	if payload == nil {
 		return []byte{}
@@ -84,10 +83,10 @@ func whole(payload []byte) []byte {
 	return payload
 }
 
-// Sign signs r as the provider would at that time, for tests of your own: it sets the
-// headers of signature and time, computed over the body and over the headers that are
-// signed too, which must be set before. Of several secrets it takes the first. The body
-// of r is read and put back.
+// Sign signs r as the provider would at the given time, for use in tests. It
+// sets the signature and timestamp headers, using the first secret. Set all
+// other signed headers before calling it. Sign reads the body of r and restores
+// it.
 func (p Preset) Sign(r *http.Request, at time.Time) error {
 	if err := p.check(); err != nil {
 		return fmt.Errorf("sign a request as %s: %w", p.traits.name, err)
@@ -108,7 +107,6 @@ func (p Preset) Sign(r *http.Request, at time.Time) error {
 	return nil
 }
 
-// check says what is wrong with a preset.
 func (p Preset) check() error {
 	if p.scheme == nil {
 		return errors.New("preset is empty: make one with Stripe, GitHub, StandardWebhooks or HMAC")

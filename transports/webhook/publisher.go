@@ -21,36 +21,37 @@ var _ handler.LimitedPublisher = (*Publisher)(nil)
 // its key in the same call failed. It is not permanent.
 var ErrBehindFailed = errors.New("an earlier message of its key failed")
 
-// Publisher posts messages to one endpoint, signed as Standard Webhooks has it. Make one
-// with [NewPublisher]. It is safe for concurrent use.
+// Publisher posts messages to one endpoint, with Standard Webhooks signatures.
+// Create one with [NewPublisher]. It is safe for concurrent use.
 type Publisher struct {
 	to     address
 	cfg    PublisherConfig
 	signer *standard
 	http   *httpbreaker.Transport
-	slots  chan struct{} // one for each request that is out
+	slots  chan struct{} // one element per request in flight
 	health health
 }
 
-// NewPublisher returns a publisher to url: https, or http to this machine itself. Its
-// secret is at least 24 bytes in base64 (whsec_ is optional), which the receiver has too, or the
-// private key of a pair, whsk_. A user and password in url are sent as Authorization.
-// Nothing that is in url but scheme, host and path is in any error.
+// NewPublisher returns a publisher that posts to url. The URL must use https,
+// unless its host is loopback or [PublisherConfig.AllowPlain] is set. secret is
+// a shared secret of at least 24 bytes in base64 (whsec_ is optional), or a
+// private key (whsk_). A user and password in url are sent as Authorization.
+// Errors show only the scheme, host and path of url.
 func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 	cfg = cfg.withDefaults()
 	signer := &standard{}
 	to, err := parseAddress(url, cfg.AllowPlain)
 	if err = errors.Join(err, signer.addSigning(slices.Concat([]string{secret}, cfg.MoreSecrets)), cfg.validate()); err != nil {
-		return nil, fmt.Errorf("make webhook publisher: %w", err)
+		return nil, fmt.Errorf("create webhook publisher: %w", err)
 	}
 	return &Publisher{
 		to: to, cfg: cfg, signer: signer, slots: make(chan struct{}, cfg.Concurrency),
 		http: httpbreaker.New(httpbreaker.Config{
 			Base:           cfg.Transport,
-			RequestTimeout: -1, // each request has one of its own, see send
-			Name:           func(*http.Request) string { return to.readable },
-			// Only refusals of our signature open it. What else fails is judged by whom it
-			// befalls, see health: one event that always fails must not keep the others.
+			RequestTimeout: -1, // send sets a timeout for each request
+			Name:           func(*http.Request) string { return to.redacted },
+			// Only rejected signatures open the breaker. health tracks other failures by
+			// message, so that one failing event cannot block the rest.
 			Breaker: breaker.Config{Failures: math.MaxUint32},
 			Logger:  cfg.Logger,
 		}),
@@ -60,19 +61,20 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 // AtOnce implements [handler.LimitedPublisher].
 func (p *Publisher) AtOnce() int { return p.cfg.Concurrency }
 
-// AttemptTimeout implements [handler.SlowPublisher]: RequestTimeout and a quarter of it.
+// AttemptTimeout implements [handler.SlowPublisher]. It returns 1.25 times
+// RequestTimeout.
 func (p *Publisher) AttemptTimeout() time.Duration { return p.cfg.RequestTimeout * 5 / 4 }
 
-// CloseIdleConnections closes those that wait for the next request, if Transport can.
+// CloseIdleConnections closes idle connections, if the Transport supports it.
 func (p *Publisher) CloseIdleConnections() { p.http.CloseIdleConnections() }
 
-// Publish implements [handler.Publisher]. Messages of one key are sent one after the
-// other, each when the one before it was confirmed; those behind one that fails are not
-// sent ([ErrBehindFailed]). Others are sent at the same time.
+// Publish implements [handler.Publisher]. It sends each message after the
+// previous one of its key is confirmed. After a failure, the later messages of
+// that key get [ErrBehindFailed]. Different keys are sent concurrently.
 //
-// The package comment says what each answer comes to. An error that
-// [handler.IsUnavailable] recognises says that the endpoint is away, not that it minds
-// the message.
+// The package documentation lists the result of each response. If
+// [handler.IsUnavailable] is true for an error, the endpoint is unavailable and
+// the message is not at fault.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	errs := make([]error, len(msgs))
 	if len(msgs) == 1 {
@@ -80,12 +82,12 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		return errs
 	}
 	var sending sync.WaitGroup
-	for _, line := range linesOf(msgs) {
+	for _, group := range groupByKey(msgs) {
 		sending.Go(func() {
 			failed := false
-			for _, i := range line {
+			for _, i := range group {
 				if failed {
-					errs[i] = about(msgs[i], ErrBehindFailed)
+					errs[i] = publishError(msgs[i], ErrBehindFailed)
 					continue
 				}
 				errs[i] = p.publish(ctx, msgs[i])
@@ -97,25 +99,25 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	return errs
 }
 
-// linesOf are the places of messages that wait for each other. Those without a key wait
-// for none.
-func linesOf(msgs []*handler.Message) [][]int {
-	var lines [][]int
+// groupByKey groups the indexes of msgs by key. Each message without a key
+// forms its own group.
+func groupByKey(msgs []*handler.Message) [][]int {
+	var groups [][]int
 	byKey := map[string]int{}
 	for i, msg := range msgs {
 		if msg == nil || len(msg.Key) == 0 {
-			lines = append(lines, []int{i})
+			groups = append(groups, []int{i})
 			continue
 		}
 		at, known := byKey[string(msg.Key)]
 		if !known {
-			at = len(lines)
+			at = len(groups)
 			byKey[string(msg.Key)] = at
-			lines = append(lines, nil)
+			groups = append(groups, nil)
 		}
-		lines[at] = append(lines[at], i)
+		groups[at] = append(groups[at], i)
 	}
-	return lines
+	return groups
 }
 
 func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
@@ -124,22 +126,22 @@ func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 	}
 	r, err := p.request(msg)
 	if err != nil {
-		return about(msg, handler.Permanent(err))
+		return publishError(msg, handler.Permanent(err))
 	}
-	if err := p.enter(ctx); err != nil {
-		return about(msg, unsent(err))
+	if err := p.acquireSlot(ctx); err != nil {
+		return publishError(msg, unsent(err))
 	}
 	defer func() { <-p.slots }()
-	if wait := p.health.holds(time.Now()); wait > 0 {
-		return about(msg, unsent(handler.RetryAfter(wait,
-			fmt.Errorf("%s asked for a pause, which ends in %s: nothing was sent", p.to.readable, wait.Round(time.Millisecond)))))
+	if wait := p.health.remainingPause(time.Now()); wait > 0 {
+		return publishError(msg, unsent(handler.RetryAfter(wait,
+			fmt.Errorf("%s asked for a pause, which ends in %s: nothing was sent", p.to.redacted, wait.Round(time.Millisecond)))))
 	}
-	return about(msg, p.send(ctx, r, msg))
+	return publishError(msg, p.send(ctx, r, msg))
 }
 
-// enter waits for a slot. It leaves half of the time for the request: one that came
-// with less would tell nothing about the endpoint.
-func (p *Publisher) enter(ctx context.Context) error {
+// acquireSlot waits for at most half of the remaining time. With less time
+// left, a request timeout would be no evidence against the endpoint.
+func (p *Publisher) acquireSlot(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -158,7 +160,7 @@ func (p *Publisher) enter(ctx context.Context) error {
 	case p.slots <- struct{}{}:
 		return nil
 	case <-late:
-		return fmt.Errorf("wait for one of %d requests to end: give it fewer messages at once, or make Concurrency larger", p.cfg.Concurrency)
+		return fmt.Errorf("wait for one of %d requests to end: publish fewer messages at once, or increase Concurrency", p.cfg.Concurrency)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -167,7 +169,7 @@ func (p *Publisher) enter(ctx context.Context) error {
 // errSlow ends a request that takes too long.
 var errSlow = errors.New("request timeout")
 
-// send makes one request, and what its answer means.
+// send makes one request and classifies its result.
 func (p *Publisher) send(ctx context.Context, r *http.Request, msg *handler.Message) error {
 	timeout := p.cfg.RequestTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -180,23 +182,23 @@ func (p *Publisher) send(ctx context.Context, r *http.Request, msg *handler.Mess
 	defer cancel()
 	resp, err := p.http.RoundTrip(r.WithContext(timed))
 	if err == nil {
-		err = read(resp)
+		err = checkResponse(resp)
 	}
-	if lost, ok := lostIn(err); ok {
+	if lost, ok := asRequestError(err); ok {
 		switch {
 		case ctx.Err() != nil:
 			return handler.Unavailable(fmt.Errorf("%s: %w", lost.Target, context.Cause(ctx)))
 		case errors.Is(context.Cause(timed), errSlow):
-			slow := *lost // others may have it too
-			slow.Err = fmt.Errorf("no whole answer in %s", timeout.Round(time.Millisecond))
+			slow := *lost // copy, because the error may be shared
+			slow.Err = fmt.Errorf("no complete response in %s", timeout.Round(time.Millisecond))
 			err = &slow
 		}
 	}
-	return p.judge(msg, err)
+	return p.classify(msg, err)
 }
 
-// about says which message an error is about.
-func about(msg *handler.Message, err error) error {
+// publishError adds the message id to err.
+func publishError(msg *handler.Message, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -13,42 +13,46 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// PublisherConfig holds what is optional. The zero value works.
+// PublisherConfig holds the optional settings of a [Publisher]. The zero value
+// works.
 type PublisherConfig struct {
-	// MoreSecrets sign too, beside the first one: while it is rotated, each request has
-	// a signature of the old secret and one of the new.
+	// MoreSecrets each add a signature to every request. Use them during a
+	// rotation to sign with both the old and the new secret.
 	MoreSecrets []string
 
-	// IdempotencyKey gives the Idempotency-Key of a message: up to 255 printable ASCII
-	// characters, the same for each attempt; empty sends none. Defaults to the id of
-	// the message. It must be safe for concurrent use and must not change the message.
+	// IdempotencyKey returns the Idempotency-Key of a message: up to 255 printable
+	// ASCII characters, the same for each attempt. An empty result omits the
+	// header. It must be safe for concurrent use and must not modify the message.
+	// Defaults to the message id.
 	IdempotencyKey func(msg *handler.Message) string
 
-	// Concurrency is how many requests are out at once. More wait, for half of their
-	// attempt's time at most; a relay gives it no more. Defaults to 100.
+	// Concurrency is the maximum number of requests in flight. Further messages
+	// wait for up to half of their attempt's time. A relay stays within this
+	// limit. Defaults to 100.
 	Concurrency int
 
 	// ConnectTimeout bounds connecting, and the TLS handshake after it, of the default
 	// Transport. Defaults to 3 seconds.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout bounds a request to the end of its answer. Nine tenths of what is
-	// left of an attempt are the most it takes, so that an endpoint that hangs is told
-	// from an attempt that ended. Defaults to 20 seconds.
+	// RequestTimeout bounds a request, including reading the response. A request
+	// also gets at most 90% of the attempt's remaining time. This distinguishes a
+	// hanging endpoint from an expired attempt. Defaults to 20 seconds.
 	RequestTimeout time.Duration
 
-	// AllowPlain allows a URL without TLS to another machine: whoever is between reads
-	// the events, and can answer in place of the endpoint.
+	// AllowPlain allows an http URL for a remote host. An intermediary can then
+	// read the events and forge confirmations.
 	AllowPlain bool
 
-	// Transport sends the requests, for a proxy or certificates of your own. It must
-	// follow no redirect and send nothing twice. Defaults to one with ConnectTimeout.
+	// Transport sends the requests. Set it to use a proxy or custom certificates.
+	// It must not follow redirects or resend requests. Defaults to a transport
+	// that uses ConnectTimeout.
 	Transport http.RoundTripper
 
-	// Clock tells the time that is signed. Defaults to [time.Now].
+	// Clock returns the time to sign. Defaults to [time.Now].
 	Clock func() time.Time
 
-	// Logger is told when our signature is refused again and again. Defaults to
+	// Logger reports repeated rejections of the signature. Defaults to
 	// [slog.Default].
 	Logger *slog.Logger
 }
@@ -85,8 +89,8 @@ func (c PublisherConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// transport keeps a connection for each request that may be out. Answers are asked for
-// as they are: nobody reads more than their status.
+// transport keeps an idle connection for each concurrent request. It disables
+// compression, because response bodies are unused.
 func (c PublisherConfig) transport() *http.Transport {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment}
 	if standard, ok := http.DefaultTransport.(*http.Transport); ok {
@@ -100,29 +104,30 @@ func (c PublisherConfig) transport() *http.Transport {
 	return t
 }
 
-// address is where a publisher sends to.
+// address is the destination of a publisher.
 type address struct {
 	url      *url.URL
-	user     *url.Userinfo // sent as Authorization; nil: none
-	readable string        // without what may be secret
+	user     *url.Userinfo // sent as Authorization unless nil
+	redacted string        // safe for errors and logs
 }
 
-// parseAddress keeps quiet about the text itself, which may hold a password.
+// parseAddress never quotes text in its errors, because it may contain a
+// password.
 func parseAddress(text string, allowPlain bool) (address, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
 		return address{}, errors.New("URL must be like https://host/path")
 	}
 	if u.Scheme == "http" && !allowPlain && !isLoopback(u.Hostname()) {
-		return address{}, fmt.Errorf("URL leads to %s without TLS, where whoever is between reads the events and answers in its place: take https, or allow it", u.Hostname())
+		return address{}, fmt.Errorf("URL uses %s without TLS, so events can be read and confirmations forged: use https, or explicitly allow plain HTTP", u.Hostname())
 	}
 	user := u.User
 	u.User, u.Fragment, u.RawFragment = nil, "", ""
-	return address{url: u, user: user, readable: readable(u)}, nil
+	return address{url: u, user: user, redacted: redacted(u)}, nil
 }
 
-// readable is a URL without user, query and fragment.
-func readable(u *url.URL) string {
+// redacted returns u without user, query and fragment.
+func redacted(u *url.URL) string {
 	const longest = 200
 	text := (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path, RawPath: u.RawPath}).String()
 	return text[:min(len(text), longest)]

@@ -27,7 +27,7 @@ var (
 	otherSecret  = standardSecret("another-secret-another-secret-32")
 )
 
-// endpoint is what a publisher posts to, and what it was sent.
+// endpoint is a test server that records its requests.
 type endpoint struct {
 	*httptest.Server
 
@@ -61,7 +61,7 @@ func (e *endpoint) seen() []*http.Request {
 	return slices.Clone(e.requests)
 }
 
-// status answers each request with one status, and a page that nobody reads.
+// status responds to each request with code and an HTML page.
 func status(code int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
@@ -70,14 +70,14 @@ func status(code int) http.HandlerFunc {
 	}
 }
 
-// sender makes a publisher that has time.
+// sender returns a publisher with generous timeouts.
 func sender(t *testing.T, url string, cfg webhook.PublisherConfig) *webhook.Publisher {
 	t.Helper()
 	if cfg.RequestTimeout == 0 {
-		cfg.RequestTimeout = patience
+		cfg.RequestTimeout = testTimeout
 	}
 	if cfg.ConnectTimeout == 0 {
-		cfg.ConnectTimeout = patience
+		cfg.ConnectTimeout = testTimeout
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -100,8 +100,8 @@ func numbered(n int) *handler.Message {
 	return &handler.Message{ID: fmt.Sprintf("evt_%d", n), Payload: []byte(body)}
 }
 
-// What is sent is what the handler of this package takes, byte for byte; sent again it
-// is known.
+// A Handler receives a published message byte for byte and recognises a resend
+// as a duplicate.
 func TestPublisher_RoundTrip(t *testing.T) {
 	t.Parallel()
 
@@ -117,8 +117,8 @@ func TestPublisher_RoundTrip(t *testing.T) {
 		require.NoError(t, publish(t, p, msg))
 	}
 
-	require.Len(t, hook.shelf.stored(), 1)
-	got := hook.shelf.stored()[0]
+	require.Len(t, hook.store.stored(), 1)
+	got := hook.store.stored()[0]
 	require.Equal(t, "standard:"+msg.ID, got.ID)
 	require.Equal(t, msg.Payload, got.Payload)
 	require.Equal(t, msg.ContentType, got.ContentType)
@@ -131,8 +131,7 @@ func TestPublisher_RoundTrip(t *testing.T) {
 	require.Equal(t, int64(1), hook.Stats().Duplicate)
 }
 
-// While a secret is rotated, whoever has the old one and whoever has the new one both
-// take what is sent.
+// During a rotation, receivers with either secret accept the request.
 func TestPublisher_Rotation(t *testing.T) {
 	t.Parallel()
 
@@ -159,7 +158,7 @@ func TestPublisher_Rotation(t *testing.T) {
 
 			if tt.taken {
 				require.NoError(t, err)
-				require.Len(t, hook.shelf.stored(), 1)
+				require.Len(t, hook.store.stored(), 1)
 				return
 			}
 			require.ErrorContains(t, err, "status 401")
@@ -168,7 +167,7 @@ func TestPublisher_Rotation(t *testing.T) {
 	}
 }
 
-// Of one key one is out at a time, and of different keys many are.
+// Each key has one request in flight, and different keys run concurrently.
 func TestPublisher_OneOfEachKey(t *testing.T) {
 	t.Parallel()
 
@@ -198,7 +197,7 @@ func TestPublisher_OneOfEachKey(t *testing.T) {
 		}
 		order[key] = append(order[key], r.Header.Get("message-id"))
 		mu.Unlock()
-		<-together // one of each key is here
+		<-together // wait for one request of each key
 		mu.Lock()
 		out[key]--
 		all--
@@ -216,7 +215,7 @@ func TestPublisher_OneOfEachKey(t *testing.T) {
 			msgs = append(msgs, msg)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 
 	for _, err := range p.Publish(ctx, msgs) {
@@ -227,7 +226,7 @@ func TestPublisher_OneOfEachKey(t *testing.T) {
 	require.Equal(t, keys, most)
 }
 
-// Behind one that fails nothing of its key is sent. Others, and what has no key, are.
+// A failure stops the later messages of its key, but no other messages.
 func TestPublisher_BehindFailed(t *testing.T) {
 	t.Parallel()
 
@@ -255,8 +254,8 @@ func TestPublisher_BehindFailed(t *testing.T) {
 	require.Len(t, e.seen(), 6)
 }
 
-// No more are out than allowed; who waits for half of the attempt in vain was not sent,
-// and is told what to do.
+// A message that gets no slot within half of its attempt is not sent. Its error
+// suggests a remedy.
 func TestPublisher_Concurrency(t *testing.T) {
 	t.Parallel()
 
@@ -265,27 +264,27 @@ func TestPublisher_Concurrency(t *testing.T) {
 	p := sender(t, e.URL, webhook.PublisherConfig{Concurrency: 1})
 	first := make(chan error, 1)
 	go func() { first <- p.Publish(context.WithoutCancel(t.Context()), []*handler.Message{numbered(1)})[0] }()
-	require.Eventually(t, func() bool { return len(e.seen()) == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(e.seen()) == 1 }, testTimeout, time.Millisecond)
 
-	err := p.Publish(announced{t.Context(), time.Now().Add(time.Second)}, []*handler.Message{numbered(2)})[0]
+	err := p.Publish(fakeDeadline{t.Context(), time.Now().Add(time.Second)}, []*handler.Message{numbered(2)})[0]
 	close(release)
 
 	require.True(t, handler.IsUnavailable(err), "%v", err)
-	require.ErrorContains(t, err, "wait for one of 1 requests to end: give it fewer messages at once, or make Concurrency larger")
+	require.ErrorContains(t, err, "wait for one of 1 requests to end: publish fewer messages at once, or increase Concurrency")
 	require.NoError(t, <-first)
 	require.Len(t, e.seen(), 1)
 	require.NoError(t, publish(t, p, numbered(2)))
 }
 
-// announced is a context that says when it ends, and does not end.
-type announced struct {
+// fakeDeadline is a context that reports a deadline but does not expire.
+type fakeDeadline struct {
 	context.Context
 	deadline time.Time
 }
 
-func (a announced) Deadline() (time.Time, bool) { return a.deadline, true }
+func (a fakeDeadline) Deadline() (time.Time, bool) { return a.deadline, true }
 
-// One that hangs holds up nobody else.
+// A hanging request does not block other requests.
 func TestPublisher_OneHangs(t *testing.T) {
 	t.Parallel()
 
@@ -300,7 +299,7 @@ func TestPublisher_OneHangs(t *testing.T) {
 	go func() {
 		hanging <- p.Publish(context.WithoutCancel(t.Context()), []*handler.Message{numbered(0)})[0]
 	}()
-	require.Eventually(t, func() bool { return len(e.seen()) == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(e.seen()) == 1 }, testTimeout, time.Millisecond)
 
 	for n := 1; n <= 20; n++ {
 		require.NoError(t, publish(t, p, numbered(n)))
@@ -311,7 +310,8 @@ func TestPublisher_OneHangs(t *testing.T) {
 	require.NoError(t, <-hanging)
 }
 
-// The end of the caller's context is no answer, and nothing is sent after it.
+// A cancelled context does not count against the message, and stops further
+// requests.
 func TestPublisher_ContextEnds(t *testing.T) {
 	t.Parallel()
 
@@ -333,8 +333,7 @@ func TestPublisher_ContextEnds(t *testing.T) {
 	require.True(t, handler.IsPermanent(publish(t, p, nil)))
 }
 
-// What a publisher is made of is checked when it is made, without a word of what is
-// secret.
+// NewPublisher validates its arguments without quoting secrets.
 func TestNewPublisher_Refused(t *testing.T) {
 	t.Parallel()
 
@@ -344,13 +343,13 @@ func TestNewPublisher_Refused(t *testing.T) {
 		url    string
 		secret string
 		cfg    webhook.PublisherConfig
-		want   string // empty: it is right
+		want   string // empty if valid
 	}{
 		{name: "HTTPS", url: "https://user:hunter2@example.com/hook?token=hunter2"},
 		{name: "Loopback", url: "http://127.0.0.1:8080"},
 		{name: "LoopbackName", url: "http://LocalHost./hook"},
 		{name: "Loopback6", url: "http://[::1]:1/hook"},
-		{name: "Plain", url: "http://user:hunter2@example.com/hunter2", want: "URL leads to example.com without TLS"},
+		{name: "Plain", url: "http://user:hunter2@example.com/hunter2", want: "URL uses example.com without TLS"},
 		{name: "PlainLookalike", url: "http://localhost.example.com/", want: "without TLS"},
 		{name: "PlainAllowed", url: "http://example.com/", cfg: webhook.PublisherConfig{AllowPlain: true}},
 		{name: "NoURL", want: "URL must be like https://host/path"},
@@ -362,7 +361,7 @@ func TestNewPublisher_Refused(t *testing.T) {
 		{name: "Unreadable", url: "https://user:hunter2@exa mple.com/", want: "URL must be like https://host/path"},
 		{name: "NoSecret", url: "https://example.com", secret: "-", want: "secret 1 is empty"},
 		{name: "SecretOfAnotherKind", url: "https://example.com", secret: secretText, want: "secret 1 must begin with whsec_"},
-		{name: "PublicKey", url: "https://example.com", secret: "whpk_p2GJ3hwFZsw+U4Iwkaek0xR+cfR9wDhmmua8DI+Q1jA=", want: "secret 1 is a public key, which signs nothing: give the private one, whsk_"},
+		{name: "PublicKey", url: "https://example.com", secret: "whpk_p2GJ3hwFZsw+U4Iwkaek0xR+cfR9wDhmmua8DI+Q1jA=", want: "secret 1 is a public key, which cannot sign: use the private key (whsk_)"},
 		{name: "SecondSecret", url: "https://example.com", cfg: webhook.PublisherConfig{MoreSecrets: []string{secretText}}, want: "secret 2 must begin with whsec_"},
 		{name: "Concurrency", url: "https://example.com", cfg: webhook.PublisherConfig{Concurrency: -1}, want: "Concurrency is -1; it must be between 1 and 10000"},
 		{name: "ConnectTimeout", url: "https://example.com", cfg: webhook.PublisherConfig{ConnectTimeout: -1}, want: "ConnectTimeout is -1ns; it must be between 1ms and 5m0s"},
@@ -381,7 +380,7 @@ func TestNewPublisher_Refused(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorContains(t, err, "make webhook publisher: ")
+			require.ErrorContains(t, err, "create webhook publisher: ")
 			require.ErrorContains(t, err, tt.want)
 			require.NotContains(t, err.Error(), secretText)
 		})

@@ -14,31 +14,31 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// notSent are headers of a message that a request has for its own purposes, or that
-// would give somebody's credentials to the endpoint.
-var notSent = [...]string{
+// reservedHeaders belong to the connection or the publisher, so a message
+// cannot set them.
+var reservedHeaders = [...]string{
 	"host", "content-length", "transfer-encoding", "connection", "keep-alive", "proxy-connection", "proxy-authenticate",
 	"te", "trailer", "upgrade", "expect", "accept-encoding", "user-agent",
 	"idempotency-key", "x-idempotency-key", "webhook-id", "webhook-timestamp", "webhook-signature", "svix-id", "svix-timestamp", "svix-signature",
 }
 
-// asTheyAre are headers whose own specifications say how they look in HTTP.
-var asTheyAre = [...]string{handler.HeaderTraceparent, handler.HeaderTracestate, "baggage"}
+// verbatimHeaders have their own HTTP encoding and are not percent-encoded.
+var verbatimHeaders = [...]string{handler.HeaderTraceparent, handler.HeaderTracestate, "baggage"}
 
-// once are headers that say one thing about a message.
-var once = [...]string{
+// singleHeaders may occur only once in a request.
+var singleHeaders = [...]string{
 	handler.HeaderID, handler.HeaderType, handler.HeaderKey, handler.HeaderVersion, handler.HeaderCorrelationID,
 	handler.HeaderCausationID, handler.HeaderSource, handler.HeaderOccurredAt, handler.HeaderTraceparent,
 }
 
-// request is what is sent, but for the signature. Its body can be read again: what was
-// certainly not written may be resent.
+// request builds the unsigned request. It sets GetBody, so that the transport
+// can retry a request that was certainly not written.
 func (p *Publisher) request(msg *handler.Message) (*http.Request, error) {
 	if err := checkID(msg.ID); err != nil {
 		return nil, err
 	}
 	h := headersOf(msg)
-	id := percentEncoded(msg.ID, '.') // a dot would move the boundary of what is signed
+	id := percentEncoded(msg.ID, '.') // the dot separates the signed parts
 	h.Set(standardID, id)
 	h.Set("User-Agent", "semel")
 	key := id
@@ -49,7 +49,7 @@ func (p *Publisher) request(msg *handler.Message) (*http.Request, error) {
 		}
 	}
 	if key != "" {
-		h.Set("Idempotency-Key", item(key))
+		h.Set("Idempotency-Key", quoteKey(key))
 	}
 	r := &http.Request{Method: http.MethodPost, URL: p.to.url, Host: p.to.url.Host, Header: h, Body: http.NoBody}
 	if p.to.user != nil {
@@ -64,13 +64,13 @@ func (p *Publisher) request(msg *handler.Message) (*http.Request, error) {
 	return r, nil
 }
 
-// headersOf are the headers of a message as HTTP can carry them.
+// headersOf converts the headers of a message to valid HTTP headers.
 func headersOf(msg *handler.Message) http.Header {
 	h := make(http.Header)
 	for _, header := range msg.WriteHeaders() {
 		name, value := strings.ToLower(header.Name), string(header.Value)
 		switch {
-		case !isToken(name), slices.Contains(notSent[:], name), slices.Contains(neverKept[:], name):
+		case !isToken(name), slices.Contains(reservedHeaders[:], name), slices.Contains(neverKept[:], name):
 			continue
 		case name == handler.HeaderContentEncoding && strings.EqualFold(value, "utf-8"):
 			continue // AMQP clients put the character set there, which is not an HTTP content coding
@@ -79,13 +79,13 @@ func headersOf(msg *handler.Message) http.Header {
 				h.Set(name, value)
 			}
 			continue
-		case !slices.Contains(asTheyAre[:], name):
+		case !slices.Contains(verbatimHeaders[:], name):
 			value = percentEncoded(value)
 		case !isPlain(value):
 			continue
 		}
-		if slices.Contains(once[:], name) {
-			h.Set(name, value) // what fills a field comes last
+		if slices.Contains(singleHeaders[:], name) {
+			h.Set(name, value) // WriteHeaders puts the fields last, so they win
 		} else {
 			h.Add(name, value)
 		}
@@ -96,7 +96,7 @@ func headersOf(msg *handler.Message) http.Header {
 	return h
 }
 
-// typeOf is the content type of a payload that was given none.
+// typeOf returns the default content type of a payload.
 func typeOf(payload []byte) string {
 	if json.Valid(payload) {
 		return "application/json"
@@ -104,8 +104,9 @@ func typeOf(payload []byte) string {
 	return "application/octet-stream"
 }
 
-// percentEncoded is text as CloudEvents has it in HTTP headers: what is no printable
-// ASCII, the space, the quote and the percent sign are encoded, byte by byte.
+// percentEncoded encodes text as CloudEvents does in HTTP headers. It escapes
+// space, quote, percent sign, bytes outside printable ASCII, and the bytes in
+// more.
 func percentEncoded(text string, more ...byte) string {
 	encode := func(c byte) bool {
 		return c <= ' ' || c > '~' || c == '"' || c == '%' || slices.Contains(more, c)
@@ -131,7 +132,7 @@ func percentEncoded(text string, more ...byte) string {
 	return string(out)
 }
 
-// checkID refuses what no consumer takes for an id.
+// checkID rejects ids that a consumer could not claim.
 func checkID(id string) error {
 	switch {
 	case strings.TrimSpace(id) == "":
@@ -139,12 +140,13 @@ func checkID(id string) error {
 	case len(id) > 255:
 		return fmt.Errorf("its id has %d bytes, at most 255 are allowed", len(id))
 	case !utf8.ValidString(id), strings.Contains(id, "\x00"):
-		return errors.New("its id is no text")
+		return errors.New("its id must be UTF-8 without NUL")
 	}
 	return nil
 }
 
-// checkKey keeps quiet about the key itself: it may be made of a payload.
+// checkKey never quotes key in its errors, because it may derive from the
+// payload.
 func checkKey(key string) error {
 	if len(key) > 255 {
 		return fmt.Errorf("its Idempotency-Key has %d bytes, at most 255 are allowed", len(key))
@@ -157,9 +159,9 @@ func checkKey(key string) error {
 	return nil
 }
 
-// item is a key as most servers read it, bare; quoted where bare it would be something
-// else.
-func item(key string) string {
+// quoteKey quotes key only if it contains a delimiter. Most servers expect a
+// bare key.
+func quoteKey(key string) string {
 	if !strings.ContainsAny(key, " \",;") {
 		return key
 	}
@@ -178,7 +180,7 @@ func isToken(name string) bool {
 	return name != ""
 }
 
-// isPlain reports whether value can be one of a header as it is.
+// isPlain reports whether value is a valid header value without encoding.
 func isPlain(value string) bool {
 	for i := range len(value) {
 		if c := value[i]; c < ' ' || c > '~' {

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// sentAs is the one request that a message becomes.
+// sentAs publishes msg and returns the resulting request.
 func sentAs(t *testing.T, cfg webhook.PublisherConfig, msg *handler.Message) (*http.Request, []byte) {
 	t.Helper()
 	e := listen(t, status(http.StatusOK))
@@ -23,7 +23,6 @@ func sentAs(t *testing.T, cfg webhook.PublisherConfig, msg *handler.Message) (*h
 	return e.requests[0], e.bodies[0]
 }
 
-// What is sent, name by name.
 func TestPublisher_Request(t *testing.T) {
 	t.Parallel()
 
@@ -57,16 +56,16 @@ func TestPublisher_Request(t *testing.T) {
 	}, withoutAccept(r.Header))
 }
 
-// withoutAccept is what we set, not net/http.
+// withoutAccept removes the header that net/http adds.
 func withoutAccept(h http.Header) http.Header {
 	h = h.Clone()
 	h.Del("Accept-Encoding")
 	return h
 }
 
-// What HTTP cannot carry is encoded or left out. Nothing that a message says changes
-// whom it is sent to, how, or by whom it is signed.
-func TestPublisher_HeadersThatAreNone(t *testing.T) {
+// Invalid headers are encoded or omitted. A message cannot change the
+// destination, framing or signature of its request.
+func TestPublisher_UnsafeHeaders(t *testing.T) {
 	t.Parallel()
 
 	text := func(name, value string) handler.Header { return handler.Header{Name: name, Value: []byte(value)} }
@@ -103,15 +102,15 @@ func TestPublisher_ContentType(t *testing.T) {
 	}
 }
 
-// An id of any characters arrives as one that Standard Webhooks can sign; one that no
-// consumer takes is refused for good, and shown in part only.
+// Special characters in an id are encoded for signing. An invalid id fails
+// permanently, and the error truncates it.
 func TestPublisher_IDs(t *testing.T) {
 	t.Parallel()
 
 	for id, want := range map[string]string{"order.42": "order%2E42", "çay 1%": "%C3%A7ay%201%25", `a",;b`: "a%22,;b"} {
 		hook := setup(t, webhook.StandardWebhooks(senderSecret), webhook.Config{Clock: time.Now})
 		require.NoError(t, publish(t, sender(t, listen(t, hook.ServeHTTP).URL, webhook.PublisherConfig{}), &handler.Message{ID: id, Payload: []byte(body)}))
-		require.Equal(t, "standard:"+want, hook.shelf.stored()[0].ID)
+		require.Equal(t, "standard:"+want, hook.store.stored()[0].ID)
 	}
 	e := listen(t, status(http.StatusOK))
 	p := sender(t, e.URL, webhook.PublisherConfig{})
@@ -123,7 +122,6 @@ func TestPublisher_IDs(t *testing.T) {
 	require.Empty(t, e.seen())
 }
 
-// The key of a request is the user's to choose.
 func TestPublisher_IdempotencyKey(t *testing.T) {
 	t.Parallel()
 
@@ -147,7 +145,7 @@ func TestPublisher_IdempotencyKey(t *testing.T) {
 	}
 }
 
-// A user in the URL is sent as HTTP has it.
+// Credentials in the URL are sent with basic authentication.
 func TestPublisher_BasicAuth(t *testing.T) {
 	t.Parallel()
 

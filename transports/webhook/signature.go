@@ -14,15 +14,14 @@ import (
 	"unicode"
 )
 
-// What a sender can make us do is bounded: by the size of a header that is looked at,
-// by the signatures in it, and by the secrets that each is held against.
+// These limits bound the work that an unauthenticated request can cause.
 const (
 	maxHeaderBytes = 4 << 10
 	maxSignatures  = 32
 	maxSecrets     = 8
 )
 
-// The refusals of verify.
+// The errors of verify.
 var (
 	errUnsigned  = errors.New("signature is missing")
 	errRepeated  = errors.New("a signed header came more than once")
@@ -30,10 +29,10 @@ var (
 	errWrong     = errors.New("signature is wrong")
 )
 
-// oneLine returns the value of a header that must be there, once. Two lines are two
-// opinions about what is signed: whoever else reads the request may take the other.
+// oneLine returns the value of a header that must occur exactly once. With two
+// values, another component could use the one that was not verified.
 func oneLine(h http.Header, name string) (string, error) {
-	lines := h[name] // canonical
+	lines := h[name] // name must be canonical
 	switch {
 	case len(lines) > 1:
 		return "", errRepeated
@@ -82,7 +81,8 @@ func (k key) sum(parts ...[]byte) []byte {
 	return mac.Sum(nil)
 }
 
-// anyOf holds every signature against every secret, in constant time for each pair.
+// anyOf compares every signature with that of every key, in constant time for
+// each pair.
 func anyOf(keys []key, signatures [][]byte, signed ...[]byte) error {
 	if len(signatures) == 0 {
 		return errMalformed
@@ -98,8 +98,8 @@ func anyOf(keys []key, signatures [][]byte, signed ...[]byte) error {
 	return errWrong
 }
 
-// unix reads a time in whole units since 1970, in the one way to write it: what is
-// signed is its text, so that a digit that moved out of it or into it is another time.
+// unix parses a Unix time in canonical decimal form only. The text is signed,
+// so moving a digit across its boundary must change the time.
 func unix(text string, unit time.Duration) (time.Time, error) {
 	digits := 10 // of seconds, until the year 2286
 	if unit == time.Millisecond {
@@ -123,7 +123,7 @@ func unix(text string, unit time.Duration) (time.Time, error) {
 	return time.Unix(n, 0), nil
 }
 
-// checkSecrets names what is wrong with secrets by their place, never by their text.
+// checkSecrets reports invalid secrets by position and never quotes them.
 func checkSecrets(secrets []string, check func(secret string) error) error {
 	var errs []error
 	switch n := len(secrets); {
@@ -144,18 +144,19 @@ func checkSecrets(secrets []string, check func(secret string) error) error {
 	return errors.Join(errs...)
 }
 
-// checkText finds what a secret never has and a file or a variable often adds.
+// checkText detects common mistakes in loading a secret from a file or a
+// variable.
 func checkText(secret string) error {
 	if secret == "" {
 		return errors.New("is empty")
 	}
 	if strings.TrimFunc(secret, unicode.IsSpace) != secret {
-		return errors.New("begins or ends with white space: see how it was read")
+		return errors.New("begins or ends with white space: check how it is loaded")
 	}
 	return nil
 }
 
-// fromHex returns nil for what is not hex.
+// fromHex returns nil for invalid input.
 func fromHex(text string) []byte {
 	raw, err := hex.DecodeString(text)
 	if err != nil {
@@ -164,8 +165,7 @@ func fromHex(text string) []byte {
 	return raw
 }
 
-// fromBase64 returns nil for what is not base64. The padding may be missing; nothing
-// else may be otherwise than an encoder writes it.
+// fromBase64 returns nil unless text is canonical base64. Padding is optional.
 func fromBase64(encoding *base64.Encoding, text string) []byte {
 	raw, err := encoding.WithPadding(base64.NoPadding).Strict().DecodeString(strings.TrimRight(text, "="))
 	if err != nil || strings.ContainsAny(text, "\r\n") {

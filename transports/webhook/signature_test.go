@@ -12,10 +12,10 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case H1: a callback was signed an hour ahead and taken, so that it could be replayed
-// for an hour and five minutes (stripe-php#657); one just inside the tolerance came
-// again (camunda connectors#8989). The tolerance holds on both sides, and a replay
-// within it is a duplicate.
+// Case H1: a callback signed an hour ahead was accepted, which allowed replays
+// for 65 minutes (stripe-php#657). Another was replayed just inside the
+// tolerance (camunda connectors#8989). The tolerance applies in both
+// directions, and a replay within it is a duplicate.
 func TestVerify_Tolerance(t *testing.T) {
 	t.Parallel()
 
@@ -29,28 +29,28 @@ func TestVerify_Tolerance(t *testing.T) {
 		tests := []struct {
 			name  string
 			now   time.Time
-			says  string
+			want  string
 			stats webhook.Stats
 		}{
-			{name: "HourAhead", now: signedAt.Add(-time.Hour), says: "signed in the future", stats: webhook.Stats{TooNew: 1}},
-			{name: "JustAhead", now: signedAt.Add(-5*time.Minute - time.Second), says: "signed in the future", stats: webhook.Stats{TooNew: 1}},
+			{name: "HourAhead", now: signedAt.Add(-time.Hour), want: "signed in the future", stats: webhook.Stats{TooNew: 1}},
+			{name: "JustAhead", now: signedAt.Add(-5*time.Minute - time.Second), want: "signed in the future", stats: webhook.Stats{TooNew: 1}},
 			{name: "InsideAhead", now: signedAt.Add(-5 * time.Minute)},
 			{name: "InsideBehind", now: signedAt.Add(5 * time.Minute)},
-			{name: "JustBehind", now: signedAt.Add(5*time.Minute + time.Second), says: "signed too long ago", stats: webhook.Stats{TooOld: 1}},
-			{name: "YearBehind", now: signedAt.AddDate(1, 0, 0), says: "signed too long ago", stats: webhook.Stats{TooOld: 1}},
+			{name: "JustBehind", now: signedAt.Add(5*time.Minute + time.Second), want: "signed too long ago", stats: webhook.Stats{TooOld: 1}},
+			{name: "YearBehind", now: signedAt.AddDate(1, 0, 0), want: "signed too long ago", stats: webhook.Stats{TooOld: 1}},
 		}
 		for _, tt := range tests {
 			b := setup(t, preset, webhook.Config{Clock: at(tt.now)})
 			r := p.request(t, preset, body, signedAt)
-			if tt.says != "" {
-				b.requireRefused(t, http.StatusUnauthorized, tt.says, r)
+			if tt.want != "" {
+				b.requireRefused(t, http.StatusUnauthorized, tt.want, r)
 				require.Equal(t, tt.stats, b.Stats(), tt.name)
 				continue
 			}
 			require.Equal(t, http.StatusOK, b.serve(r).Code, tt.name)
 			again := p.request(t, preset, body, signedAt)
 			require.Equal(t, http.StatusOK, b.serve(again).Code, tt.name)
-			require.Len(t, b.shelf.stored(), 1)
+			require.Len(t, b.store.stored(), 1)
 			require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 1}, b.Stats(), tt.name)
 		}
 
@@ -59,8 +59,8 @@ func TestVerify_Tolerance(t *testing.T) {
 	})
 }
 
-// The age of what nobody signed is nobody's business: who has no secret does not
-// learn what our clock says.
+// The age is checked after the signature, so unauthenticated senders learn
+// nothing about the clock.
 func TestVerify_AgeAfterSignature(t *testing.T) {
 	t.Parallel()
 
@@ -70,9 +70,10 @@ func TestVerify_AgeAfterSignature(t *testing.T) {
 	})
 }
 
-// Case H3: signature headers that are empty, of a megabyte, not hex, of two bytes a
-// letter, with many v1, or there twice. One SDK compared lengths in letters and
-// crashed on multibyte input (workos-ruby#138). Whatever comes: 401, nothing stored.
+// Case H3: a signature header is empty, huge, not hex, multibyte, repeated, or
+// has many signatures. One SDK compared lengths in characters and crashed on
+// multibyte input (workos-ruby#138). Each request gets status 401 and is not
+// stored.
 func TestVerify_BadHeaders(t *testing.T) {
 	t.Parallel()
 
@@ -84,26 +85,26 @@ func TestVerify_BadHeaders(t *testing.T) {
 		tests := []struct {
 			name  string
 			lines []string
-			says  []string
+			want  []string
 		}{
-			{name: "Missing", lines: nil, says: []string{missing}},
-			{name: "Empty", lines: []string{""}, says: []string{missing}},
-			{name: "Blank", lines: []string{"   "}, says: []string{malformed}},
-			{name: "Twice", lines: []string{good, good}, says: []string{twice}},
-			{name: "GoodAndBad", lines: []string{good, "x"}, says: []string{twice}},
-			{name: "BadAndGood", lines: []string{"", good}, says: []string{twice}},
-			{name: "Megabyte", lines: []string{strings.Repeat("v1=00,", 1<<20/6)}, says: []string{malformed}},
-			{name: "GoodAndMegabyte", lines: []string{good + separator + strings.Repeat("0", 1<<20)}, says: []string{malformed}},
-			{name: "ManySignatures", lines: []string{good + strings.Repeat(separator+"v1=00", 100)}, says: []string{malformed, wrong}},
-			{name: "Multibyte", lines: []string{good[:len(good)-5] + "ää" + good[len(good)-1:]}, says: []string{wrong, malformed}},
-			{name: "NotText", lines: []string{"\xff\xfe\x00"}, says: []string{malformed}},
-			{name: "NotHex", lines: []string{good[:len(good)-10] + "zzzzzzzzzz"}, says: []string{wrong}},
-			{name: "Short", lines: []string{good[:len(good)-2]}, says: []string{wrong}},
-			{name: "Long", lines: []string{good + "00"}, says: []string{wrong}},
-			{name: "Separators", lines: []string{",,,,  ==,=,;"}, says: []string{malformed}},
-			{name: "OnlyPrefix", lines: []string{"v1="}, says: []string{wrong, malformed}},
-			{name: "OtherVersion", lines: []string{strings.Replace(strings.Replace(good, "v1", "v0", 1), "sha256", "sha1", 1)}, says: []string{malformed}},
-			{name: "CommaJoined", lines: []string{good + ", " + good}, says: []string{malformed, wrong}},
+			{name: "Missing", lines: nil, want: []string{missing}},
+			{name: "Empty", lines: []string{""}, want: []string{missing}},
+			{name: "Blank", lines: []string{"   "}, want: []string{malformed}},
+			{name: "Twice", lines: []string{good, good}, want: []string{twice}},
+			{name: "GoodAndBad", lines: []string{good, "x"}, want: []string{twice}},
+			{name: "BadAndGood", lines: []string{"", good}, want: []string{twice}},
+			{name: "Megabyte", lines: []string{strings.Repeat("v1=00,", 1<<20/6)}, want: []string{malformed}},
+			{name: "GoodAndMegabyte", lines: []string{good + separator + strings.Repeat("0", 1<<20)}, want: []string{malformed}},
+			{name: "ManySignatures", lines: []string{good + strings.Repeat(separator+"v1=00", 100)}, want: []string{malformed, wrong}},
+			{name: "Multibyte", lines: []string{good[:len(good)-5] + "ää" + good[len(good)-1:]}, want: []string{wrong, malformed}},
+			{name: "NotText", lines: []string{"\xff\xfe\x00"}, want: []string{malformed}},
+			{name: "NotHex", lines: []string{good[:len(good)-10] + "zzzzzzzzzz"}, want: []string{wrong}},
+			{name: "Short", lines: []string{good[:len(good)-2]}, want: []string{wrong}},
+			{name: "Long", lines: []string{good + "00"}, want: []string{wrong}},
+			{name: "Separators", lines: []string{",,,,  ==,=,;"}, want: []string{malformed}},
+			{name: "OnlyPrefix", lines: []string{"v1="}, want: []string{wrong, malformed}},
+			{name: "OtherVersion", lines: []string{strings.Replace(strings.Replace(good, "v1", "v0", 1), "sha256", "sha1", 1)}, want: []string{malformed}},
+			{name: "CommaJoined", lines: []string{good + ", " + good}, want: []string{malformed, wrong}},
 		}
 		for _, tt := range tests {
 			b := setup(t, preset, webhook.Config{})
@@ -113,18 +114,18 @@ func TestVerify_BadHeaders(t *testing.T) {
 				r.Header[http.CanonicalHeaderKey(p.header)] = tt.lines
 			}
 			w := b.serve(r)
-			if w.Code == http.StatusOK && tt.name == "CommaJoined" { // one of them is good, read whichever way
+			if w.Code == http.StatusOK && tt.name == "CommaJoined" { // the header contains a valid signature
 				continue
 			}
 			require.Equal(t, http.StatusUnauthorized, w.Code, tt.name)
-			require.Contains(t, tt.says, strings.TrimSpace(w.Body.String()), tt.name)
-			require.Empty(t, b.shelf.stored(), tt.name)
-			require.LessOrEqual(t, b.log.Len(), 400, "%s: what a stranger wrote is not logged", tt.name)
+			require.Contains(t, tt.want, strings.TrimSpace(w.Body.String()), tt.name)
+			require.Empty(t, b.store.stored(), tt.name)
+			require.LessOrEqual(t, b.log.Len(), 400, "%s: unauthenticated input is not logged", tt.name)
 		}
 	})
 }
 
-// What is signed beside the body is held to the same rules.
+// Signed id and timestamp headers are validated as strictly as the signature.
 func TestVerify_BadSignedHeaders(t *testing.T) {
 	t.Parallel()
 
@@ -168,19 +169,18 @@ func TestVerify_BadSignedHeaders(t *testing.T) {
 			}
 
 			require.Equal(t, http.StatusUnauthorized, b.serve(r).Code)
-			require.Empty(t, b.shelf.stored())
+			require.Empty(t, b.store.stored())
 			require.Equal(t, int64(1), b.Stats().Unsigned+b.Stats().WrongSignature)
 		})
 	}
 }
 
-// A time has one text. With a zero before it, it would have two, of which the same
-// signature could be asked.
-func TestVerify_TimeWithAZeroBefore(t *testing.T) {
+// A leading zero is rejected, so that each time has exactly one signed form.
+func TestVerify_TimeWithLeadingZero(t *testing.T) {
 	t.Parallel()
 
 	const secret = "whsec_example_not_a_real_secret"
-	early := time.Unix(999_999_999, 0) // so early that there is room for a zero
+	early := time.Unix(999_999_999, 0) // nine digits, so a leading zero fits the length limit
 	for text, status := range map[string]int{"999999999": http.StatusOK, "0999999999": http.StatusUnauthorized} {
 		b := setup(t, webhook.Stripe(secret), webhook.Config{Clock: at(early)})
 		r := providers()[0].unsigned(body)
@@ -189,21 +189,22 @@ func TestVerify_TimeWithAZeroBefore(t *testing.T) {
 	}
 }
 
-// Case H4: a callback with a bad signature was answered 200, after it was handled
-// (adyen-salesforce-commerce-cloud#1230). Never 2xx, never stored, never shown.
+// Case H4: a callback with a bad signature was handled and got status 200
+// (adyen-salesforce-commerce-cloud#1230). Such a request must be rejected, and
+// its content neither stored nor logged.
 func TestVerify_BadSignature(t *testing.T) {
 	t.Parallel()
 
 	eachProvider(t, func(t *testing.T, p provider) {
 		preset := p.preset(p.secrets[0])
-		b := setup(t, preset, webhook.Config{Types: []string{"something else"}}) // not ignored either
+		b := setup(t, preset, webhook.Config{Types: []string{"something else"}}) // the type filter must not hide the rejection
 		for i := range 20 {
 			forged := p.request(t, p.preset(p.secrets[1]), `{"id":"evt_forged","card":"4242424242424242"}`, signedAt)
 			b.requireRefused(t, http.StatusUnauthorized, "signature is wrong", forged)
 			require.Equal(t, int64(i+1), b.Stats().WrongSignature)
 		}
 		log := b.log.String()
-		require.Equal(t, 1, strings.Count(log, "\n"), "who sends bad ones for ever does not fill the log: "+log)
+		require.Equal(t, 1, strings.Count(log, "\n"), "repeated bad signatures must not flood the log: "+log)
 		require.Contains(t, log, `msg="webhook refused"`)
 		for _, secret := range append(p.secrets[:], "4242", "evt_forged") {
 			require.NotContains(t, log, secret)
@@ -211,8 +212,8 @@ func TestVerify_BadSignature(t *testing.T) {
 	})
 }
 
-// Two families of headers on one request: the signature of one does not vouch for the
-// id of the other.
+// A request has both standard and Svix headers. The signature of one family
+// does not authenticate the id of the other.
 func TestStandardWebhooks_FamiliesAreNotMixed(t *testing.T) {
 	t.Parallel()
 
@@ -223,7 +224,7 @@ func TestStandardWebhooks_FamiliesAreNotMixed(t *testing.T) {
 	r.Header.Set("svix-id", "forged")
 	r.Header.Set("svix-signature", "v1,AAAA")
 	require.Equal(t, http.StatusOK, b.serve(r).Code)
-	require.Equal(t, p.id, b.shelf.stored()[0].ID)
+	require.Equal(t, p.id, b.store.stored()[0].ID)
 
 	mixed := p.request(t, preset, body, signedAt)
 	mixed.Header.Set("svix-signature", mixed.Header.Get("webhook-signature"))
@@ -231,11 +232,11 @@ func TestStandardWebhooks_FamiliesAreNotMixed(t *testing.T) {
 	mixed.Header.Set("svix-timestamp", "1700000000")
 	mixed.Header.Del("webhook-signature")
 	require.Equal(t, http.StatusUnauthorized, b.serve(mixed).Code)
-	require.Len(t, b.shelf.stored(), 1)
+	require.Len(t, b.store.stored(), 1)
 }
 
-// An id with a point could take a part of what is signed behind it.
-func TestStandardWebhooks_PointInID(t *testing.T) {
+// An id with a dot could absorb part of the signed content that follows it.
+func TestStandardWebhooks_DotInID(t *testing.T) {
 	t.Parallel()
 
 	p := providers()[2]
@@ -247,7 +248,8 @@ func TestStandardWebhooks_PointInID(t *testing.T) {
 	b.requireRefused(t, http.StatusUnauthorized, "signature is malformed", r)
 }
 
-// An asymmetric key verifies what its owner signed, and is never a shared secret.
+// A public key verifies its owner's signatures and never acts as a shared
+// secret.
 func TestStandardWebhooks_Asymmetric(t *testing.T) {
 	t.Parallel()
 
@@ -260,12 +262,12 @@ func TestStandardWebhooks_Asymmetric(t *testing.T) {
 	b := setup(t, webhook.StandardWebhooks(p.secrets[0], public), webhook.Config{})
 	require.Equal(t, http.StatusOK, b.serve(r).Code)
 
-	// Whoever knows the public key signs with it as if it were shared.
+	// An attacker uses the public key as an HMAC secret.
 	confused := p.request(t, webhook.StandardWebhooks("whsec_"+strings.TrimPrefix(public, "whpk_")), `{"forged":true}`, signedAt)
 	require.Equal(t, http.StatusUnauthorized, b.serve(confused).Code)
-	require.Len(t, b.shelf.stored(), 1)
+	require.Len(t, b.store.stored(), 1)
 
-	_, err := webhook.NewHandler(b.shelf, webhook.StandardWebhooks(private), webhook.Config{})
+	_, err := webhook.NewHandler(b.store, webhook.StandardWebhooks(private), webhook.Config{})
 	require.ErrorContains(t, err, "private key")
 	require.Error(t, webhook.StandardWebhooks(public).Sign(p.unsigned(body), signedAt))
 }

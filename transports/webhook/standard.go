@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The headers of Standard Webhooks, and the same by Svix.
+// The headers of Standard Webhooks and their Svix equivalents.
 const (
 	standardID        = "Webhook-Id"
 	standardTimestamp = "Webhook-Timestamp"
@@ -23,18 +23,17 @@ const (
 	svixSignature = "Svix-Signature"
 )
 
-// StandardWebhooks is the preset of all who follow the Standard Webhooks
-// specification, Svix among them. A secret is at least 24 bytes in base64, with or
-// without the prefix whsec_. It may also be
-// the sender's public key, whpk_ and 32 bytes in base64 (ed25519). For
-// [Preset.Sign] it may also be a private key, whsk_; [NewHandler] refuses that,
-// which is not the receiver's to have.
+// StandardWebhooks is the preset of providers that follow the Standard Webhooks
+// specification, including Svix. A secret is at least 24 bytes in base64, with
+// or without the prefix whsec_. It may also be the sender's ed25519 public key:
+// whpk_ and 32 bytes in base64. [Preset.Sign] also accepts a private key
+// (whsk_). [NewHandler] rejects it, because a receiver must not hold it.
 //
 // Signed: the id, the time, and every byte of the body.
 //
-// The message: its id is webhook-id, the same in each retry; its type, time and key
-// are type, timestamp and data.id of a body that has them, as the specification
-// proposes. There is no version.
+// The message: the id is webhook-id, which is the same in each retry. Type,
+// time and key are the body's type, timestamp and data.id, if present, as the
+// specification recommends. There is no version.
 //
 // Stable: all of the body.
 func StandardWebhooks(secrets ...string) Preset {
@@ -57,8 +56,8 @@ type standard struct {
 	private []ed25519.PrivateKey // only for signing
 }
 
-// add takes a secret in. The kind of a key is in its name, so that nobody can make
-// us take a public key for a shared one.
+// add parses a secret. Its prefix determines the kind of key, so an attacker
+// cannot make a public key act as a shared secret.
 func (s *standard) add(secret string) error {
 	kind, encoded, prefixed := strings.Cut(secret, "_")
 	if !prefixed {
@@ -69,7 +68,7 @@ func (s *standard) add(secret string) error {
 	case kind != "whsec" && kind != "whpk" && kind != "whsk", !prefixed && raw == nil:
 		return errors.New("must begin with whsec_, or with whpk_ for a public key, or be base64 without a prefix")
 	case raw == nil:
-		return errors.New("must be base64 behind its prefix")
+		return errors.New("must be base64 after its prefix")
 	case kind == "whsec" && len(raw) >= 24:
 		s.keys = append(s.keys, key{raw, sha256.New})
 	case kind == "whsec":
@@ -79,7 +78,7 @@ func (s *standard) add(secret string) error {
 	case kind == "whsk" && (len(raw) == ed25519.SeedSize || len(raw) == ed25519.PrivateKeySize):
 		s.private = append(s.private, ed25519.NewKeyFromSeed(raw[:ed25519.SeedSize]))
 	default:
-		return errors.New("is no ed25519 key: it has " + strconv.Itoa(len(raw)) + " bytes behind its prefix")
+		return errors.New("is not an ed25519 key: it has " + strconv.Itoa(len(raw)) + " bytes after its prefix")
 	}
 	return nil
 }
@@ -87,7 +86,7 @@ func (s *standard) add(secret string) error {
 // family is the names of the three headers.
 type family struct{ id, timestamp, signature string }
 
-// familyOf returns the one family of headers that counts: they are never mixed.
+// familyOf selects the standard or the Svix headers. The two are never mixed.
 func familyOf(h http.Header) family {
 	if len(h[standardSignature]) == 0 && len(h[svixSignature]) > 0 {
 		return family{svixID, svixTimestamp, svixSignature}
@@ -113,12 +112,12 @@ func (s *standard) verify(h http.Header, body []byte) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	return signed, s.holds(signatures, []byte(id+"."+at+"."), body)
+	return signed, s.checkSignatures(signatures, []byte(id+"."+at+"."), body)
 }
 
-// holds reports whether one of the signatures is right. Versions that nobody knows
-// yet are skipped.
-func (s *standard) holds(signatures []string, prefix, body []byte) error {
+// checkSignatures returns nil if one of the signatures is valid. It skips
+// unknown versions.
+func (s *standard) checkSignatures(signatures []string, prefix, body []byte) error {
 	var shared, asymmetric [][]byte
 	for _, signature := range signatures {
 		version, encoded, _ := strings.Cut(signature, ",")
@@ -146,20 +145,20 @@ func (s *standard) holds(signatures []string, prefix, body []byte) error {
 	return errWrong
 }
 
-// addSigning takes secrets in that sign, each of them.
+// addSigning adds secrets and requires that each of them can sign.
 func (s *standard) addSigning(secrets []string) error {
 	return checkSecrets(secrets, func(secret string) error {
 		if strings.HasPrefix(secret, "whpk_") {
-			return errors.New("is a public key, which signs nothing: give the private one, whsk_")
+			return errors.New("is a public key, which cannot sign: use the private key (whsk_)")
 		}
 		return s.add(secret)
 	})
 }
 
-// sign takes the private key if there is one, else the first secret.
+// sign uses the first private key, or else the first shared secret.
 func (s *standard) sign(h http.Header, body []byte, at time.Time) error {
 	if len(s.private)+len(s.keys) == 0 {
-		return errors.New("a public key signs nothing: give the private one, whsk_")
+		return errors.New("a public key cannot sign: use the private key (whsk_)")
 	}
 	one := standard{private: s.private[:min(len(s.private), 1)]}
 	if len(one.private) == 0 {
@@ -172,7 +171,7 @@ func (s *standard) sign(h http.Header, body []byte, at time.Time) error {
 func (s *standard) signAll(h http.Header, body []byte, at time.Time) error {
 	id, err := oneLine(h, standardID)
 	if err != nil {
-		return errors.New("set its webhook-id first, once")
+		return errors.New("set exactly one webhook-id header before signing")
 	}
 	t := strconv.FormatInt(at.Unix(), 10)
 	prefix := []byte(id + "." + t + ".")

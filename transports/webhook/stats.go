@@ -6,42 +6,43 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Stats is how many requests ended how since the handler was made.
+// Stats counts requests by result since the handler was created.
 type Stats struct {
-	// Settled and answered 200, by what became of them.
+	// Settled messages by outcome (status 200).
 	Stored, Processed, Duplicate, Superseded, Skipped, Dead, Mismatch int64
 
-	// Ignored were answered 200 and not stored, as Config.Types has it, and NotLive,
-	// as Config.RequireLive has it.
+	// Ignored counts messages dropped by Config.Types, and NotLive those dropped
+	// by Config.RequireLive (status 200).
 	Ignored, NotLive int64
 
-	// Failed could not be stored, and Late not in time: they were answered 503.
+	// Failed counts storage errors, and Late storage timeouts (status 503).
 	Failed, Late int64
 
-	// WrongSignature did not hold against any secret, and Unsigned had no signature
-	// or one that cannot be read: they were answered 401. Many of them mean a wrong
-	// secret, or somebody at the door.
+	// WrongSignature counts signatures that matched no secret, and Unsigned
+	// missing or malformed ones (status 401). High counts indicate a wrong secret
+	// or an attack.
 	WrongSignature, Unsigned int64
 
-	// TooOld and TooNew were signed outside the tolerance and answered 401. Many of
-	// them mean a wrong clock, ours or the provider's.
+	// TooOld and TooNew count requests signed outside the tolerance (status 401).
+	// High counts indicate a wrong clock on this host or at the provider.
 	TooOld, TooNew int64
 
-	// Refused for their form: 405, 413, 415 (content type or encoding), 408, 400.
+	// Invalid requests, in field order: status 405, 413, 415 (content type or
+	// encoding), 408 and 400 (unreadable body).
 	WrongMethod, TooLarge, WrongType, Slow, Torn int64
 }
 
-type counters [lastEnding + 1]atomic.Int64
+type counters [lastDisposition + 1]atomic.Int64
 
 // Stats returns a snapshot.
 func (h *Handler) Stats() Stats {
-	n := func(ends ...ending) (sum int64) {
+	n := func(ends ...disposition) (sum int64) {
 		for _, end := range ends {
 			sum += h.counts[end].Load()
 		}
 		return sum
 	}
-	of := func(o handler.Outcome) int64 { return n(settled + ending(o)) }
+	of := func(o handler.Outcome) int64 { return n(settled + disposition(o)) }
 	return Stats{
 		Stored: of(handler.Stored), Processed: of(handler.Processed), Duplicate: of(handler.Duplicate), Superseded: of(handler.Superseded),
 		Skipped: of(handler.Skipped), Dead: of(handler.Dead), Mismatch: of(handler.Mismatch),
@@ -49,6 +50,6 @@ func (h *Handler) Stats() Stats {
 		Failed: n(failed), Late: n(late),
 		WrongSignature: n(wrong), Unsigned: n(unsigned, repeated, malformed),
 		TooOld: n(tooOld), TooNew: n(tooNew),
-		WrongMethod: n(wrongMethod), TooLarge: n(tooLarge), WrongType: n(wrongType, encoded), Slow: n(slow), Torn: n(torn),
+		WrongMethod: n(wrongMethod), TooLarge: n(tooLarge), WrongType: n(wrongType, encoded), Slow: n(slow), Torn: n(unreadable),
 	}
 }

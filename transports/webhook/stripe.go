@@ -14,30 +14,29 @@ import (
 const stripeHeader = "Stripe-Signature"
 
 // Stripe is the preset of Stripe's events. A secret is the signing secret of an
-// endpoint, whsec_ and all.
+// endpoint, including the prefix whsec_.
 //
 // Signed: the time, and every byte of the body. So id, type and everything else
 // that the message takes from the body can be trusted; no other header can.
 //
-// The message: its id is the event's id; its type the event's type; its key the id of
-// the object the event is about (data.object.id, of thin events related_object.id);
-// OccurredAt is created. That has whole seconds and is only a hint about the order, so
-// Version stays 0.
+// The message: id and type are those of the event. The key is the id of the
+// event's object: data.object.id, or related_object.id for thin events.
+// OccurredAt is the field created. Its whole seconds cannot order events
+// reliably, so Version stays 0.
 //
 // Stable: everything but pending_webhooks, which counts the endpoints that have not
 // answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
 // each event in two shapes. The first to arrive is handled, and the copy with another
 // api_version is a duplicate ([handler.Message.Variant]).
 //
-// Stripe sends an event again for 3 days, and when a person asks for it for 30: keep
-// records for longer than that (inbox.Config.Retention).
+// Stripe retries an event for 3 days and allows manual resends for 30 days. Set
+// inbox.Config.Retention to more than that.
 //
-// Stripe may make two events, with two ids, for one change. Where that matters, and
-// only for types that happen once in the life of an object, let the inbox take its
-// id from key and type (inbox.Config.ID).
+// Stripe may create two events with different ids for one change. To
+// deduplicate them, derive the id from key and type (inbox.Config.ID). Do this
+// only for types that occur once in the life of an object.
 //
-// An event that is wrapped by somebody else (EventBridge, Event Grid) has no
-// signature.
+// Events delivered through EventBridge or Event Grid have no signature.
 func Stripe(secrets ...string) Preset {
 	s := stripe{}
 	for _, secret := range secrets {
@@ -51,10 +50,10 @@ func Stripe(secrets ...string) Preset {
 		},
 		err: checkSecrets(secrets, func(secret string) error {
 			if !strings.HasPrefix(secret, "whsec_") {
-				return errors.New("is no signing secret of an endpoint: it must begin with whsec_")
+				return errors.New("is not an endpoint signing secret: it must begin with whsec_")
 			}
 			if n := len(secret) - len("whsec_"); n < 8 {
-				return fmt.Errorf("is no signing secret: it is too short, with %d of at least 8 characters after its prefix", n)
+				return fmt.Errorf("is not a signing secret: it is too short, with %d of at least 8 characters after its prefix", n)
 			}
 			return nil
 		}),
@@ -63,8 +62,8 @@ func Stripe(secrets ...string) Preset {
 
 type stripe struct{ keys []key }
 
-// verify reads t=<seconds>,v1=<hex>, with v1 repeated while secrets are rotated. What
-// begins otherwise is skipped: v0 is for tests of the provider's own.
+// verify reads t=<seconds>,v1=<hex>, with v1 repeated during a secret rotation.
+// It skips other parts, such as Stripe's test scheme v0.
 func (s stripe) verify(h http.Header, body []byte) (time.Time, error) {
 	line, err := oneLine(h, stripeHeader)
 	if err != nil {

@@ -6,18 +6,17 @@ import (
 	"strings"
 )
 
-// part is a piece of what is signed: a placeholder or text.
+// part is a placeholder or literal text in a template.
 type part struct {
-	name string // "id", "timestamp", "url" or "body"; empty: it is text
+	name string // "id", "timestamp", "url" or "body"; empty for literal text
 	text string
 
-	// not are the bytes that must not be in an id: those at which the text around it
-	// begins and ends. With one of them in it, what is signed could be cut in
-	// another place, and a part of the body be taken for the id.
-	not string
+	// delimiters are the bytes adjacent to {id}. An id must not contain them, or
+	// part of the body could move into the id without changing the signature.
+	delimiters string
 }
 
-// parseTemplate refuses what could be cut in two ways.
+// parseTemplate rejects templates whose signed content would be ambiguous.
 func parseTemplate(template string) ([]part, error) {
 	refuse := func(why string) ([]part, error) {
 		return nil, fmt.Errorf("%s is %q; %s", "Template", template, why)
@@ -35,16 +34,16 @@ func parseTemplate(template string) ([]part, error) {
 		name, after, closed := strings.Cut(after, "}")
 		switch {
 		case !closed || name != "id" && name != "timestamp" && name != "url" && name != "body":
-			return refuse("what stands in braces must be id, timestamp, url or body")
+			return refuse("a placeholder must be id, timestamp, url or body")
 		case seen[name]:
-			return refuse("{" + name + "} is in it twice")
+			return refuse("{" + name + "} occurs twice")
 		}
 		seen[name] = true
 		parts = append(parts, part{name: name})
 		rest = after
 	}
 	if !seen["body"] {
-		return refuse("without {body} anybody could change the body")
+		return refuse("{body} is required, or the body would be unsigned")
 	}
 	for i := range parts {
 		if parts[i].name != "id" {
@@ -52,21 +51,21 @@ func parseTemplate(template string) ([]part, error) {
 		}
 		if i > 0 {
 			if parts[i-1].text == "" {
-				return refuse("text must stand before {id}: else it could be cut in another place")
+				return refuse("a separator must precede {id}, or the signed content is ambiguous")
 			}
-			parts[i].not += parts[i-1].text[len(parts[i-1].text)-1:]
+			parts[i].delimiters += parts[i-1].text[len(parts[i-1].text)-1:]
 		}
 		if i < len(parts)-1 {
 			if parts[i+1].text == "" {
-				return refuse("text must stand behind {id}: else it could be cut in another place")
+				return refuse("a separator must follow {id}, or the signed content is ambiguous")
 			}
-			parts[i].not += parts[i+1].text[:1]
+			parts[i].delimiters += parts[i+1].text[:1]
 		}
 	}
 	return parts, nil
 }
 
-// fill returns what is signed, piece by piece.
+// fill returns the parts of the signed content.
 func (s *generic) fill(h http.Header, timestamp string, body []byte) ([][]byte, error) {
 	filled := make([][]byte, 0, len(s.parts))
 	for _, p := range s.parts {
@@ -82,7 +81,7 @@ func (s *generic) fill(h http.Header, timestamp string, body []byte) ([][]byte, 
 			if err != nil {
 				return nil, err
 			}
-			if strings.ContainsAny(id, p.not) {
+			if strings.ContainsAny(id, p.delimiters) {
 				return nil, errMalformed
 			}
 			filled = append(filled, []byte(id))

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// What providers have published, or their SDKs have accepted: as literals, so that a
-// preset that verifies only what it has signed itself is caught.
+// Providers published these vectors, or their SDKs accepted them. Fixed values
+// catch a preset that can verify only its own signatures.
 func TestVector(t *testing.T) {
 	t.Parallel()
 
@@ -27,10 +28,14 @@ func TestVector(t *testing.T) {
 	require.Equal(t, "3504db76051a00e37ad87844b7356697ec907e881f4966f989a020952c46e8a9", hex.EncodeToString(sum[:]))
 	require.Len(t, body, 50)
 
+	// The example secret from GitHub's documentation.
+	githubSecret, err := os.ReadFile("testdata/github_example_secret.txt")
+	require.NoError(t, err)
+
 	type vector struct {
 		preset  webhook.Preset
 		body    string
-		headers map[string]string // signature and what is signed
+		headers map[string]string // the signature and the signed headers
 	}
 	standard := func(signature string) map[string]string {
 		return map[string]string{"webhook-id": "msg_example_1", "webhook-timestamp": "1700000000", "webhook-signature": signature}
@@ -69,7 +74,7 @@ func TestVector(t *testing.T) {
 				headers: github("sha256=7a8d732a7537cb86f27942bc6baf1add8f0dea78e1cbefbdbb5f0ccb637dda3c"),
 			},
 			{
-				preset: webhook.GitHub("It's a Secret to Everybody"), body: "Hello, World!",
+				preset: webhook.GitHub(strings.TrimSpace(string(githubSecret))), body: "Hello, World!",
 				headers: github("sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"),
 			},
 		}},
@@ -94,14 +99,14 @@ func TestVector(t *testing.T) {
 				w := b.serve(r)
 
 				require.Equal(t, http.StatusOK, w.Code, w.Body.String())
-				require.Len(t, b.shelf.stored(), 1)
-				require.Equal(t, v.body, string(b.shelf.stored()[0].Payload))
+				require.Len(t, b.store.stored(), 1)
+				require.Equal(t, v.body, string(b.store.stored()[0].Payload))
 			}
 		})
 	}
 }
 
-// More vectors for the HMAC preset, each computed apart from it:
+// More vectors for the HMAC preset, computed independently:
 // printf '...' | openssl dgst -sha512 -hmac 'example-generic-secret'.
 func TestHMAC_Forms(t *testing.T) {
 	t.Parallel()
@@ -168,22 +173,22 @@ func TestHMAC_Forms(t *testing.T) {
 			w := b.serve(r)
 
 			require.Equal(t, http.StatusOK, w.Code, w.Body.String())
-			require.Len(t, b.shelf.stored(), 1)
+			require.Len(t, b.store.stored(), 1)
 
 			signed := httptest.NewRequest(http.MethodPost, "/hook", strings.NewReader(body))
 			signed.Header = r.Header.Clone()
 			signed.Header.Del(tt.cfg.Header)
 			require.NoError(t, preset.Sign(signed, signedAt))
 			w = b.serve(signed)
-			require.Equal(t, http.StatusOK, w.Code, "what it signs, it takes: "+w.Body.String())
+			require.Equal(t, http.StatusOK, w.Code, "the preset must accept its own signature: "+w.Body.String())
 		})
 	}
 }
 
-// Case H2: bodies that somebody on the way or in the framework touched: CRLF, a BOM,
-// unicode escapes, gzip. SDKs that parsed and wrote them again before they verified
-// refused what was right (stripe-node#341; smee-client#325). Here a byte more or less is
-// a wrong signature, and what was signed with it arrives with it.
+// Case H2: a proxy or framework alters the body with CRLF, a BOM or Unicode
+// escapes. SDKs that re-encoded the body before verifying rejected valid
+// requests (stripe-node#341; smee-client#325). Here any changed byte
+// invalidates the signature, and signed bytes are stored unchanged.
 func TestVerify_RawBytes(t *testing.T) {
 	t.Parallel()
 
@@ -206,22 +211,23 @@ func TestVerify_RawBytes(t *testing.T) {
 			w := b.serve(r)
 			require.Equal(t, http.StatusUnauthorized, w.Code, name)
 			require.Equal(t, "signature is wrong\n", w.Body.String(), name)
-			require.Empty(t, b.shelf.stored(), name)
+			require.Empty(t, b.store.stored(), name)
 
 			w = b.serve(p.request(t, preset, changed, signedAt))
 			require.Equal(t, http.StatusOK, w.Code, "%s: %s", name, w.Body)
-			require.Equal(t, changed, string(b.shelf.stored()[0].Payload), name)
+			require.Equal(t, changed, string(b.store.stored()[0].Payload), name)
 		}
 
 		for _, name := range []string{"BOM", "Newline", "Escapes"} { // whitespace and BOM do not hide the id
 			b := setup(t, preset, webhook.Config{})
 			b.serve(p.request(t, preset, touched[name], signedAt))
-			require.Equal(t, p.id, b.shelf.stored()[0].ID, name)
+			require.Equal(t, p.id, b.store.stored()[0].ID, name)
 		}
 	})
 }
 
-// Case H2: gzip. Nobody says whether the bytes before or after were signed.
+// Case H2: the body is compressed with gzip. It is rejected, because providers
+// do not specify which form they sign.
 func TestVerify_Gzip(t *testing.T) {
 	t.Parallel()
 
@@ -244,8 +250,8 @@ func TestVerify_Gzip(t *testing.T) {
 	})
 }
 
-// Case H12: a secret is rotated. For a time the provider signs with the old one, the
-// new one, or both; a receiver that knew only one of them lost what came meanwhile.
+// Case H12: during a rotation, the provider signs with the old secret, the new
+// one, or both. The receiver accepts both secrets, so it loses no callback.
 func TestVerify_Rotation(t *testing.T) {
 	t.Parallel()
 
@@ -254,7 +260,7 @@ func TestVerify_Rotation(t *testing.T) {
 		b := setup(t, p.preset(p.secrets[1], p.secrets[0]), webhook.Config{})
 		require.Equal(t, http.StatusOK, b.serve(p.request(t, older, body, signedAt)).Code)
 		require.Equal(t, http.StatusOK, b.serve(p.request(t, newer, body, signedAt)).Code)
-		require.Len(t, b.shelf.stored(), 1, "signed anew, it is the same message")
+		require.Len(t, b.store.stored(), 1, "a new signature does not make a new message")
 		require.Equal(t, int64(1), b.Stats().Duplicate)
 
 		done := setup(t, newer, webhook.Config{})
@@ -283,7 +289,7 @@ func TestVerify_SignedTwice(t *testing.T) {
 			again := r.Clone(t.Context())
 			setBody(again, body)
 			require.Equal(t, http.StatusOK, b.serve(again).Code, p.name)
-			require.Equal(t, handler.Origin{Transport: "webhook", Topic: strings.TrimSuffix(p.id, p.id[strings.Index(p.id, ":"):]), Time: signedAt.UTC()}, b.shelf.stored()[0].Origin)
+			require.Equal(t, handler.Origin{Transport: "webhook", Topic: strings.TrimSuffix(p.id, p.id[strings.Index(p.id, ":"):]), Time: signedAt.UTC()}, b.store.stored()[0].Origin)
 		}
 	}
 }

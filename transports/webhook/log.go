@@ -1,0 +1,60 @@
+package webhook
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// logInterval is the minimum time between two warnings of one kind. Without it,
+// unauthenticated clients could flood the log.
+const logInterval = time.Minute
+
+// logLimiter allows one log line per logInterval and counts the suppressed
+// lines.
+type logLimiter struct {
+	mu         sync.Mutex // guards the fields below
+	next       time.Time
+	suppressed int
+}
+
+// allow reports whether a line may be logged, and how many were suppressed
+// since the last one.
+func (m *logLimiter) allow(now time.Time) (suppressed int, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Before(m.next) {
+		m.suppressed++
+		return 0, false
+	}
+	suppressed, m.suppressed, m.next = m.suppressed, 0, now.Add(logInterval)
+	return suppressed, true
+}
+
+func (h *Handler) logRefused(ctx context.Context, end disposition) {
+	if suppressed, ok := h.refused.allow(time.Now()); ok {
+		h.cfg.Logger.WarnContext(ctx, "webhook refused", slog.String("endpoint", h.cfg.Endpoint),
+			slog.String("reason", answers[end].text), slog.Int("more_since_last", suppressed))
+	}
+}
+
+func (h *Handler) logNotStored(ctx context.Context, id, kind string, err error) {
+	if suppressed, ok := h.failed.allow(time.Now()); ok {
+		h.cfg.Logger.WarnContext(ctx, "webhook not stored: retry requested", slog.String("endpoint", h.cfg.Endpoint),
+			slog.String("message_id", truncate(id)), slog.String("message_type", truncate(kind)),
+			slog.Any("error", err), slog.Int("more_since_last", suppressed))
+	}
+}
+
+func (h *Handler) logSettled(ctx context.Context, id, kind string, outcome handler.Outcome, took time.Duration) {
+	if h.cfg.Logger.Enabled(ctx, slog.LevelDebug) {
+		h.cfg.Logger.DebugContext(ctx, "webhook settled", slog.String("endpoint", h.cfg.Endpoint), slog.String("message_id", truncate(id)),
+			slog.String("message_type", truncate(kind)), slog.String("outcome", outcome.String()), slog.Duration("took", took))
+	}
+}
+
+// truncate shortens untrusted text for a log line.
+func truncate(text string) string { return text[:min(len(text), 255)] }

@@ -1,0 +1,119 @@
+package webhook
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/evidence"
+)
+
+// longestDelay caps the Retry-After of one message, because later messages of
+// its key wait too.
+const longestDelay = time.Hour
+
+// checkResponse returns nil for any 2xx status. It drains a small body so that
+// the connection can be reused.
+func checkResponse(resp *http.Response) error {
+	switch {
+	case resp.StatusCode/100 == 2:
+		const most = 64 << 10
+		_, _ = io.CopyN(io.Discard, resp.Body, most)
+		_ = resp.Body.Close()
+		return nil
+	case resp.StatusCode == http.StatusSwitchingProtocols:
+		_ = resp.Body.Close()
+		return handler.Permanent(errors.New("status 101 Switching Protocols: check the URL"))
+	}
+	err := httpbreaker.Check(resp)
+	if statusErr := (*httpbreaker.StatusError)(nil); isUnrouted(resp.StatusCode) && errors.As(err, &statusErr) {
+		err = statusErr // without the mark "permanent"
+	}
+	if resp.StatusCode/100 != 3 {
+		return err
+	}
+	if to, errURL := resp.Location(); errURL == nil { // resolved against the request URL
+		return fmt.Errorf("%w: the location is %q, and redirects are not followed: configure that URL if it is correct", err, redacted(to))
+	}
+	return fmt.Errorf("%w: redirects are not followed", err)
+}
+
+// isUnrouted reports whether a proxy or a maintenance page may answer with status
+// while the endpoint is deployed.
+func isUnrouted(status int) bool {
+	return status == http.StatusNotFound || status == http.StatusMethodNotAllowed || status == http.StatusMisdirectedRequest
+}
+
+// classify marks err as a permanent failure, a failed attempt, or an
+// unavailable endpoint.
+func (p *Publisher) classify(msg *handler.Message, err error) error {
+	if err == nil {
+		p.health.answered()
+		return nil
+	}
+	var open *breaker.OpenError
+	if errors.Is(err, breaker.ErrBudget) {
+		return unsent(err)
+	}
+	if errors.As(err, &open) {
+		return unsent(fmt.Errorf("%w (%w): check that the secret matches the endpoint's", err, open.Breaker.Cause()))
+	}
+	if lost, ok := asRequestError(err); ok {
+		err = evidence.WithSymptom(evidence.NoAnswer, withoutContextError(lost))
+		switch unavailable := p.health.failed(msg.ID, 0, time.Now()); {
+		case lost.NotSent():
+			return unsent(err)
+		case unavailable:
+			return handler.Unavailable(err)
+		}
+		return err
+	}
+	var statusErr *httpbreaker.StatusError
+	if handler.IsPermanent(err) || !errors.As(err, &statusErr) {
+		p.health.answered()
+		return err
+	}
+	if status := statusErr.StatusCode; status == http.StatusUnauthorized || status == http.StatusForbidden {
+		return err // it keeps the breaker open
+	}
+	delay, asked := handler.RetryDelay(err)
+	delay = min(delay, longestDelay)
+	unavailable := false
+	if breaker.Of(err) == nil && !isUnrouted(statusErr.StatusCode) { // the endpoint is available and asks for a retry
+		p.health.answered()
+	} else {
+		unavailable = p.health.failed(msg.ID, delay, time.Now())
+	}
+	err = evidence.WithSymptom(statusErr.StatusCode, statusErr)
+	if asked {
+		err = handler.RetryAfter(delay, err)
+	}
+	if unavailable {
+		err = handler.Unavailable(err)
+	}
+	return err
+}
+
+// unsent marks the error of a message that never reached the endpoint.
+func unsent(err error) error { return handler.Unavailable(evidence.Outage(err)) }
+
+// asRequestError finds the error of a request that got no response.
+func asRequestError(err error) (lost *httpbreaker.RequestError, ok bool) {
+	ok = errors.As(err, &lost)
+	return lost, ok
+}
+
+// withoutContextError hides a wrapped context error. The caller would mistake
+// it for the end of its own attempt, and not count it against the message.
+func withoutContextError(lost *httpbreaker.RequestError) error {
+	if errors.Is(lost, context.DeadlineExceeded) || errors.Is(lost, context.Canceled) {
+		return errors.New(lost.Error())
+	}
+	return lost
+}

@@ -1,0 +1,162 @@
+package webhook_test
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/transports/webhook"
+)
+
+// The status and Retry-After determine the result. The body is ignored.
+func TestPublisher_Status(t *testing.T) {
+	t.Parallel()
+
+	const (
+		success = iota
+		retryable
+		unrouted
+		permanent
+	)
+	tests := map[int]int{
+		200: success, 201: success, 202: success, 204: success, 299: success,
+		408: retryable, 409: retryable, 425: retryable, 429: retryable,
+		500: retryable, 501: retryable, 502: retryable, 503: retryable, 504: retryable, 505: retryable, 599: retryable,
+		300: permanent, 301: permanent, 302: permanent, 303: permanent, 304: permanent, 307: permanent, 308: permanent,
+		400: permanent, 401: permanent, 403: permanent, 404: unrouted, 405: unrouted, 410: permanent, 413: permanent, 415: permanent, 422: permanent, 431: permanent, 499: permanent,
+	}
+	for code, want := range tests {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			t.Parallel()
+
+			e := listen(t, func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Retry-After", "77")
+				status(code)(w, r)
+			})
+			address, err := url.Parse(e.URL + "/hook?token=hunter2")
+			require.NoError(t, err)
+			address.User = url.UserPassword("user", "hunter2")
+			p := sender(t, address.String(), webhook.PublisherConfig{})
+
+			err = publish(t, p, numbered(1))
+
+			require.Len(t, e.seen(), 1)
+			if want == success {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, fmt.Sprintf(`publish message "evt_1": POST %s/hook: status %d`, address.Host, code))
+			for _, secret := range []string{"hunter2", "1999", senderSecret, "hello"} {
+				require.NotContains(t, strings.ReplaceAll(err.Error(), address.Host, ""), secret)
+			}
+			require.Equal(t, want == permanent, handler.IsPermanent(err))
+			require.False(t, handler.IsUnavailable(err), "one message says nothing about the endpoint")
+			delay, asked := handler.RetryDelay(err)
+			require.Equal(t, want == retryable, asked)
+			if asked {
+				require.Equal(t, 77*time.Second, delay)
+			}
+		})
+	}
+}
+
+// Retry-After is in seconds or a date, and is capped at one hour. Invalid
+// values are ignored.
+func TestPublisher_RetryAfter(t *testing.T) {
+	t.Parallel()
+
+	for text, want := range map[string]time.Duration{
+		"0": 0, "3": 3 * time.Second, "86400": time.Hour, "99999999999999999999999": time.Hour, "-1": -1, "soon": -1, "": -1,
+		"Mon, 30 Nov 2026 10:00:07 GMT": 7 * time.Second, "Mon, 30 Nov 2026 09:00:00 GMT": 0, "Mon, 30 Nov 2099 09:00:00 GMT": time.Hour,
+	} {
+		t.Run(text, func(t *testing.T) {
+			t.Parallel()
+
+			e := listen(t, func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Date", "Mon, 30 Nov 2026 10:00:00 GMT")
+				w.Header().Set("Retry-After", text)
+				w.WriteHeader(http.StatusServiceUnavailable)
+			})
+
+			err := publish(t, sender(t, e.URL, webhook.PublisherConfig{}), numbered(1))
+
+			delay, asked := handler.RetryDelay(err)
+			require.Equal(t, want >= 0, asked)
+			require.Equal(t, max(want, 0), delay)
+		})
+	}
+}
+
+// A redirect is not followed: the other host gets neither payload nor
+// signature. The error shows the redacted location.
+func TestPublisher_Redirect(t *testing.T) {
+	t.Parallel()
+
+	for _, code := range []int{301, 302, 303, 307, 308} {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			t.Parallel()
+
+			elsewhere := listen(t, status(http.StatusOK))
+			other := strings.TrimPrefix(elsewhere.URL, "http://")
+			e := listen(t, func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Location", "http://user:hunter2@"+other+"/login?next=hunter2#hunter2")
+				w.WriteHeader(code)
+			})
+
+			err := publish(t, sender(t, e.URL, webhook.PublisherConfig{}), numbered(1))
+
+			require.True(t, handler.IsPermanent(err))
+			require.ErrorContains(t, err, `the location is "`+elsewhere.URL+`/login", and redirects are not followed`)
+			require.NotContains(t, err.Error(), "hunter2")
+			require.Empty(t, elsewhere.seen())
+			require.Len(t, e.seen(), 1)
+		})
+	}
+	t.Run("Relative", func(t *testing.T) {
+		t.Parallel()
+
+		e := listen(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Location", "/hook/")
+			w.WriteHeader(http.StatusMovedPermanently)
+		})
+		err := publish(t, sender(t, e.URL+"/hook", webhook.PublisherConfig{}), numbered(1))
+		require.ErrorContains(t, err, `the location is "`+e.URL+`/hook/"`)
+	})
+	t.Run("NoLocation", func(t *testing.T) {
+		t.Parallel()
+
+		err := publish(t, sender(t, listen(t, status(http.StatusFound)).URL, webhook.PublisherConfig{}), numbered(1))
+		require.True(t, handler.IsPermanent(err))
+		require.ErrorContains(t, err, "status 302 Found: redirects are not followed")
+	})
+}
+
+// An endless response body does not block the publisher.
+func TestPublisher_LargeAnswer(t *testing.T) {
+	t.Parallel()
+
+	for _, code := range []int{http.StatusOK, http.StatusBadRequest} {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			t.Parallel()
+
+			e := listen(t, func(w http.ResponseWriter, r *http.Request) {
+				w.WriteHeader(code)
+				page := bytes.Repeat([]byte("x"), 1<<16)
+				for {
+					if _, err := w.Write(page); err != nil {
+						return
+					}
+				}
+			})
+			err := publish(t, sender(t, e.URL, webhook.PublisherConfig{}), numbered(1))
+			require.Equal(t, code == http.StatusOK, err == nil)
+		})
+	}
+}
