@@ -14,46 +14,45 @@ import (
 	"github.com/semel-go/semel/internal/jitter"
 )
 
-// Pauses before what was returned, or refused by the sink, is delivered again.
+// Bounds of the delay before a returned or refused record is redelivered.
 const (
-	againBase = 50 * time.Millisecond
-	againMax  = time.Second
+	redeliveryBase = 50 * time.Millisecond
+	redeliveryMax  = time.Second
 )
 
-// partition names a partition.
 type partition struct {
 	topic string
 	id    int32
 }
 
-// assignment is one partition from the moment the group gave it to this
-// member until it took it away. A partition that comes back is a new
-// assignment; deliveries of the old one end without effect.
+// assignment is one period in which this member owns a partition. If the
+// partition is assigned again, it gets a new assignment, and deliveries of the
+// old one end without effect.
 //
-// A worker delivers its records one after the other, so that a sink that
-// blocks holds up this partition and nothing else: not the poll loop, not a
-// rebalance, no other partition.
+// Each assignment has a worker that delivers its records sequentially. A
+// blocked sink therefore delays only this partition, never the poll loop or a
+// rebalance.
 type assignment struct {
 	partition partition
 	member    *member
 	revoked   chan struct{} // closed when the assignment ends
-	idle      chan struct{} // closed when it has ended and nothing of it is out
-	wake      chan struct{} // tells the worker to look again; one pending signal is enough
+	idle      chan struct{} // closed when it has ended and no delivery is in flight
+	wake      chan struct{} // wakes the worker; one pending signal is enough
 	stop      context.CancelFunc
 
-	mu       sync.Mutex // guards the fields below
-	tracker  tracker
-	suspects suspicion
-	told     string // what the commit that the broker has says about its owner; see ownerRunning
-	topicID  topicID
-	queue    []*entry // fetched, not handed out yet
-	again    []*entry // to be handed out again, by offset; before queue
-	notYet   time.Time
-	backoff  *backoff.ExponentialBackOff
-	out      int  // handed out, neither settled nor returned
-	back     bool // one came back, and not all that were out with it have ended
-	held     bool // not fetched because the window is full
-	ended    bool
+	mu           sync.Mutex // guards the fields below
+	tracker      tracker
+	suspects     suspectRange
+	ownerState   string // owner state in the last commit; see ownerRunning
+	topicID      topicID
+	queue        []*entry // fetched, not delivered yet
+	redeliveries []*entry // sorted by offset; delivered before queue
+	redeliverAt  time.Time
+	backoff      *backoff.ExponentialBackOff
+	inFlight     int  // deliveries neither settled nor returned
+	returning    bool // set from a return until inFlight reaches zero
+	held         bool // not fetched because the window is full
+	ended        bool
 }
 
 func newAssignment(m *member, p partition, stop context.CancelFunc) *assignment {
@@ -65,7 +64,7 @@ func newAssignment(m *member, p partition, stop context.CancelFunc) *assignment 
 		wake:      make(chan struct{}, 1),
 		stop:      stop,
 		tracker:   tracker{next: unknown},
-		backoff:   jitter.New(againBase, againMax),
+		backoff:   jitter.New(redeliveryBase, redeliveryMax),
 	}
 }
 
@@ -90,63 +89,63 @@ func (a *assignment) work(ctx context.Context) {
 	}
 }
 
-// next takes the next record to hand out, or says how long there is none for
-// sure unless the worker is woken. While one that came back waits, the newer
-// ones wait behind it: they may be of its key. It waits itself until what was
-// out with it has ended: of that, something before it may come back too. And all
-// wait until the broker knows that records are handed out, or a crash before the
-// next commit would go unseen.
+// next returns the next delivery, or how long the worker may sleep.
+//
+// Newer records wait for a returned record, because they may have its key. The
+// returned record waits for all deliveries in flight, because an earlier one
+// may be returned too. All records wait for a commit with ownerRunning, so that
+// the next owner can detect a crash.
 func (a *assignment) next() (d *delivery, wait time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	const untilWoken = time.Hour
-	if a.ended || a.back || a.told != ownerRunning || a.member.source.paused.Load() {
+	if a.ended || a.returning || a.ownerState != ownerRunning || a.member.source.paused.Load() {
 		return nil, untilWoken
 	}
 	from := &a.queue
-	if len(a.again) > 0 {
-		if wait := time.Until(a.notYet); wait > 0 {
+	if len(a.redeliveries) > 0 {
+		if wait := time.Until(a.redeliverAt); wait > 0 {
 			return nil, wait
 		}
-		from = &a.again
+		from = &a.redeliveries
 	}
 	if len(*from) == 0 {
 		return nil, untilWoken
 	}
 	e := (*from)[0]
-	(*from)[0] = nil // or the array behind the slice keeps it alive
+	(*from)[0] = nil // release the entry for garbage collection
 	*from = (*from)[1:]
-	a.out++
-	a.member.out.Add(1)
+	a.inFlight++
+	a.member.inFlight.Add(1)
 	return &delivery{assignment: a, entry: e, topicID: a.topicID}, 0
 }
 
-// startAt says which offset the group has committed, and what its owner said of
-// itself. It reports whether that one may have died.
-func (a *assignment) startAt(committed int64, told string) (suspected bool) {
+// startAt records the group's committed offset and its owner state. It reports
+// whether the previous owner may have crashed.
+func (a *assignment) startAt(committed int64, ownerState string) (suspected bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.tracker.next != unknown {
 		return false
 	}
-	a.tracker.next, a.told = committed, told
-	if told != ownerRunning {
+	a.tracker.next, a.ownerState = committed, ownerState
+	if ownerState != ownerRunning {
 		return false
 	}
-	a.suspects = suspect(a.member.reach())
+	a.suspects = suspect(a.member.maxSuspects())
 	return true
 }
 
-// add takes what was fetched, at least one record. It never blocks. It returns
-// the offset it expected, how many records were deleted before they could be
-// fetched, and false if the log was rewound: then it took nothing, and the
-// assignment must be replaced.
+// add queues the records of a non-empty fetch without blocking. It returns the
+// expected offset and the number of records that were deleted before the fetch.
+// If the log was rewound, add queues nothing and returns false. The caller must
+// then replace the assignment.
 func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	first, expected := f.Records[0].Offset, a.tracker.next
 	if a.ended {
-		return expected, 0, true // fetched before it was revoked: whoever has the partition now fetches it
+		return expected, 0, true // revoked: the new owner fetches these records
 	}
 	if !a.tracker.follows(first) {
 		return expected, 0, false
@@ -160,7 +159,7 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int6
 		e := a.tracker.take(r)
 		e.delivered = a.suspects.covers(r.Offset)
 		if r.Attrs.IsControl() {
-			a.tracker.settle(e) // taken only so that the commit gets past the end of a transaction
+			a.tracker.settle(e) // lets the commit pass the end of a transaction
 			continue
 		}
 		a.queue = append(a.queue, e)
@@ -170,28 +169,28 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int6
 		a.held = true
 		a.member.client.PauseFetchPartitions(a.partition.set())
 	}
-	if a.told != ownerRunning {
-		a.member.commits.hurry()
+	if a.ownerState != ownerRunning {
+		a.member.commits.commitSoon()
 	}
 	a.signal()
 	return expected, lost, true
 }
 
-// comeBack keeps an entry to be handed out again, if the partition is still ours.
-func (a *assignment) comeBack(e *entry) {
+// requeue schedules e for redelivery, unless the assignment has ended.
+func (a *assignment) requeue(e *entry) {
 	if a.ended {
 		return
 	}
-	e.delivered, a.back = true, true
-	i, _ := slices.BinarySearchFunc(a.again, e, func(a, b *entry) int { return cmp.Compare(a.offset, b.offset) })
-	a.again = slices.Insert(a.again, i, e)
-	// Half of it fixed: those that come back together have time to arrive and
-	// to be put in order.
-	a.notYet = time.Now().Add(againBase/2 + a.backoff.NextBackOff())
+	e.delivered, a.returning = true, true
+	i, _ := slices.BinarySearchFunc(a.redeliveries, e, func(a, b *entry) int { return cmp.Compare(a.offset, b.offset) })
+	a.redeliveries = slices.Insert(a.redeliveries, i, e)
+	// The fixed part of the delay lets records that are returned together arrive
+	// and be sorted.
+	a.redeliverAt = time.Now().Add(redeliveryBase/2 + a.backoff.NextBackOff())
 	a.signal()
 }
 
-// end stops the assignment: its worker ends, what is out may finish.
+// end stops the assignment and its worker. Deliveries in flight may finish.
 func (a *assignment) end() {
 	a.stop()
 	a.mu.Lock()
@@ -200,45 +199,44 @@ func (a *assignment) end() {
 		return
 	}
 	a.ended = true
-	a.queue, a.again = nil, nil
+	a.queue, a.redeliveries = nil, nil
 	close(a.revoked)
-	if a.out == 0 {
+	if a.inFlight == 0 {
 		close(a.idle)
 	}
-	a.unhold() // a pause outlives the assignment in the client
+	a.resumeFetching() // the client would keep the pause for the next assignment
 }
 
-// position returns what may be committed. Unless all is true, it is silent
-// about what the broker has already.
+// position returns the mark to commit. If the broker already has that mark, ok
+// is false unless all is true.
 func (a *assignment) position(all bool) (m mark, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	m, ok = a.tracker.position()
 	m.owner = ownerRunning
-	if a.ended && a.out == 0 && a.suspects.over(m.offset.Offset) {
+	if a.ended && a.inFlight == 0 && a.suspects.over(m.offset.Offset) {
 		m.owner = ownerDrained
 	}
-	return m, ok && (all || m.owner != a.told || a.tracker.uncommitted().records > 0)
+	return m, ok && (all || m.owner != a.ownerState || a.tracker.uncommitted().records > 0)
 }
 
-// committed notes that the broker has m, lets records be handed out if it was
-// the first commit, and lets the partition be fetched again when half of its
-// window is free.
+// committed records a successful commit of m. The first commit starts
+// deliveries. Fetching resumes when half of the partition's window is free.
 func (a *assignment) committed(m mark) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tracker.commit(m)
-	if a.told != m.owner {
-		a.told = m.owner
+	if a.ownerState != m.owner {
+		a.ownerState = m.owner
 		a.signal()
 	}
 	limit := a.member.share()
 	if w := a.tracker.window(); w.records <= limit.records/2 && w.bytes <= limit.bytes/2 {
-		a.unhold()
+		a.resumeFetching()
 	}
 }
 
-func (a *assignment) unhold() {
+func (a *assignment) resumeFetching() {
 	if a.held {
 		a.held = false
 		a.member.client.ResumeFetchPartitions(a.partition.set())
@@ -255,7 +253,7 @@ func (a *assignment) signal() {
 
 func (p partition) set() map[string][]int32 { return map[string][]int32{p.topic: {p.id}} }
 
-// delivery is one hand-out of an entry.
+// delivery tracks one call of the sink for an entry.
 type delivery struct {
 	assignment *assignment
 	entry      *entry
@@ -279,26 +277,26 @@ func (d *delivery) settled() {
 		a.backoff.Reset()
 		u, limit := a.tracker.uncommitted(), a.member.share()
 		if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
-			a.member.commits.hurry()
+			a.member.commits.commitSoon()
 		}
 	})
 }
 
 func (d *delivery) returned(error) {
-	d.finish(func(a *assignment) { a.comeBack(d.entry) })
+	d.finish(func(a *assignment) { a.requeue(d.entry) })
 }
 
 // refused ends a delivery that the sink did not take.
 func (d *delivery) refused(error) {
 	d.finish(func(a *assignment) {
-		again := d.entry.delivered
-		a.comeBack(d.entry)
-		d.entry.delivered = again
+		delivered := d.entry.delivered
+		a.requeue(d.entry)
+		d.entry.delivered = delivered
 	})
 }
 
-// finish ends d, once, with what became of it.
-func (d *delivery) finish(became func(*assignment)) {
+// finish ends d and applies its result. Only the first call has an effect.
+func (d *delivery) finish(apply func(*assignment)) {
 	a := d.assignment
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -306,13 +304,13 @@ func (d *delivery) finish(became func(*assignment)) {
 		return
 	}
 	d.ended = true
-	became(a)
-	if a.out--; a.out == 0 {
-		a.back = false
+	apply(a)
+	if a.inFlight--; a.inFlight == 0 {
+		a.returning = false
 		a.signal()
 		if a.ended {
 			close(a.idle)
 		}
 	}
-	a.member.out.Done()
+	a.member.inFlight.Done()
 }

@@ -6,16 +6,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// minDeliveryTimeout is the least that the client takes.
+// minDeliveryTimeout is the lowest value that the client accepts.
 const minDeliveryTimeout = time.Second
 
-// WithinAttempt returns client options for a publisher whose attempts take no
-// longer than this, such as a relay's AttemptTimeout (5 s). The client's own
-// retries then end within the attempt: what it still holds afterwards would be
-// written later, beside the next attempt at the same message. And a broker that
-// is back is found within one; with the client's defaults that takes longer than
-// an attempt, which fails and leaves a copy again. And nothing lingers: who
-// publishes hands over what there is, and waits.
+// WithinAttempt returns client options for a publisher whose attempts have the
+// given timeout, such as a relay's AttemptTimeout (5 s). With these options:
+//
+//   - The client's retries end within the attempt. Otherwise it could write a
+//     record later, in addition to the next attempt's copy.
+//   - The client finds a recovered broker within one attempt. With its
+//     defaults, another attempt fails and leaves a copy.
+//   - The client does not linger, because the caller sends a whole batch and
+//     waits.
 func WithinAttempt(attempt time.Duration) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.RecordDeliveryTimeout(max(attempt*4/5, minDeliveryTimeout)),

@@ -30,9 +30,9 @@ const (
 	tick     = 10 * time.Millisecond
 )
 
-var errOnceMore = errors.New("once more")
+var errRetry = errors.New("retry")
 
-// testBundle is a broker, a topic of its own on it, and a group.
+// testBundle holds a broker and a topic and group for one test.
 type testBundle struct {
 	brokers []string
 	cluster *kfake.Cluster // nil on a real broker
@@ -74,7 +74,7 @@ func setupOn(t *testing.T, cluster *kfake.Cluster, brokers []string, partitions 
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), deadline)
 		defer cancel()
-		_, _ = b.admin.DeleteGroups(ctx, b.group) // a group that never was is no failure
+		_, _ = b.admin.DeleteGroups(ctx, b.group) // the group may not exist
 	})
 	return b
 }
@@ -106,13 +106,13 @@ func (b *testBundle) produce(t *testing.T, partition int32, values ...string) {
 	require.NoError(t, b.client.ProduceSync(t.Context(), records...).FirstErr())
 }
 
-// config is a source's for the bundle's topic and group.
+// config returns a source configuration for the bundle's topic and group.
 func (b *testBundle) config() kafka.SourceConfig {
 	return kafka.SourceConfig{Group: b.group, Topics: []string{b.topic}, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// source makes a source of the bundle's topic and group. Its session is the
-// shortest a broker takes as it comes.
+// source returns a source for the bundle's topic and group. It uses the
+// shortest session that a broker allows by default.
 func (b *testBundle) source(opts ...kgo.Opt) *kafka.Source {
 	return b.sourceOf(b.config(), opts...)
 }
@@ -135,12 +135,12 @@ func (b *testBundle) sourceOf(config kafka.SourceConfig, opts ...kgo.Opt) *kafka
 // committed returns the group's offset in a partition, -1 for none.
 func (b *testBundle) committed(t *testing.T, partition int32) int64 {
 	t.Helper()
-	offset, err := b.askCommitted(t.Context(), partition)
+	offset, err := b.fetchCommitted(t.Context(), partition)
 	require.NoError(t, err)
 	return offset
 }
 
-func (b *testBundle) askCommitted(ctx context.Context, partition int32) (int64, error) {
+func (b *testBundle) fetchCommitted(ctx context.Context, partition int32) (int64, error) {
 	offsets, err := b.admin.FetchOffsets(ctx, b.group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return -1, nil
@@ -154,7 +154,7 @@ func (b *testBundle) askCommitted(ctx context.Context, partition int32) (int64, 
 func (b *testBundle) awaitCommitted(t *testing.T, partition int32, want int64) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		got, err := b.askCommitted(t.Context(), partition)
+		got, err := b.fetchCommitted(t.Context(), partition)
 		return err == nil && got == want
 	}, deadline, tick, "the committed offset of partition %d should become %d", partition, want)
 }
@@ -166,7 +166,7 @@ func (b *testBundle) commit(t *testing.T, partition int32, offset int64) {
 	require.NoError(t, b.admin.CommitAllOffsets(t.Context(), b.group, offsets))
 }
 
-// running is a source while it runs.
+// running is a source whose Run has started.
 type running struct {
 	source *kafka.Source
 	sink   *transporttest.Sink
@@ -175,7 +175,7 @@ type running struct {
 	err    error // once ended is closed
 }
 
-// start runs a source. Whatever becomes of the test, it has ended after it.
+// start runs a source and stops it during test cleanup.
 func start(t *testing.T, source *kafka.Source, config transporttest.SinkConfig) *running {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context())) // the test decides when it ends
@@ -186,10 +186,10 @@ func start(t *testing.T, source *kafka.Source, config transporttest.SinkConfig) 
 		r.sink.RunReturned()
 	}()
 	t.Cleanup(func() {
-		r.sink.Refuse(errOnceMore)
+		r.sink.Refuse(errRetry)
 		cancel()
-		r.sink.ReturnAll(errOnceMore)
-		_ = r.await(t) // what a test expects of the error it says itself
+		r.sink.ReturnAll(errRetry)
+		_ = r.await(t) // tests check this error themselves
 		r.sink.RequireNoFault(t)
 	})
 	return r
@@ -207,14 +207,14 @@ func (r *running) await(t *testing.T) error {
 	}
 }
 
-// stop ends Run and requires that it ended well.
+// stop ends Run and requires that it returns nil.
 func (r *running) stop(t *testing.T) {
 	t.Helper()
 	r.cancel()
 	require.NoError(t, r.await(t))
 }
 
-// take takes n deliveries and leaves them out.
+// take receives n deliveries and leaves them in flight.
 func (r *running) take(t *testing.T, n int) []*handler.Delivery {
 	t.Helper()
 	all := make([]*handler.Delivery, n)
@@ -224,7 +224,7 @@ func (r *running) take(t *testing.T, n int) []*handler.Delivery {
 	return all
 }
 
-// awaitStats waits until the source is as ok says.
+// awaitStats waits until the source's stats satisfy ok.
 func (r *running) awaitStats(t *testing.T, ok func(kafka.SourceStats) bool, what string) {
 	t.Helper()
 	require.Eventually(t, func() bool { return ok(r.source.Stats()) }, deadline, tick, "%s: %+v", what, r.source.Stats())
@@ -244,7 +244,7 @@ func payloads(deliveries []*handler.Delivery) []string {
 	return all
 }
 
-// numbered returns the texts of from up to but not to.
+// numbered returns a payload for each number in [from, to).
 func numbered(from, to int) []string {
 	var all []string
 	for i := from; i < to; i++ {
@@ -262,7 +262,7 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// network is the way of one client to the brokers, and can be cut.
+// network dials the brokers for one client and can simulate an outage.
 type network struct {
 	mu    sync.Mutex // guards the fields below
 	down  bool
@@ -287,8 +287,8 @@ func (n *network) dial(ctx context.Context, kind, address string) (net.Conn, err
 	return conn, nil
 }
 
-// cut ends all connections and lets no new one through: to the broker, the
-// client is dead.
+// cut closes all connections and refuses new ones, as if the client had
+// crashed.
 func (n *network) cut() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -298,13 +298,13 @@ func (n *network) cut() {
 	}
 }
 
-func (n *network) mend() {
+func (n *network) restore() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.down = false
 }
 
-// log collects what is logged.
+// log collects log output.
 type log struct {
 	mu  sync.Mutex // guards buf
 	buf bytes.Buffer
@@ -339,7 +339,7 @@ func (f sinkFunc) Deliver(_ context.Context, d *handler.Delivery) error {
 	return nil
 }
 
-// startSink runs a source with a sink of the test's own until stop is called.
+// startSink runs a source with a custom sink until stop is called.
 func startSink(t *testing.T, source *kafka.Source, sink handler.Sink) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))

@@ -12,16 +12,16 @@ import (
 
 const (
 	connectTimeout = 10 * time.Second
-	requestTimeout = 10 * time.Second // on top of what a request itself may take
+	requestTimeout = 10 * time.Second // added to the request's own timeout
 	fetchBytes     = 16 << 20         // per broker
-	partitionBytes = 256 << 10        // how far a window overshoots; a larger record still comes, alone
-	// A fetch that waits for records holds up partitions that were assigned, or
-	// let go on, since it was sent: beside idle partitions a busy one would stand
-	// still for so long whenever its window was full.
+	partitionBytes = 256 << 10        // bounds a window's overshoot; a larger record is fetched alone
+	// A pending fetch delays partitions that were assigned or resumed after it
+	// was sent. If the other partitions are idle, a busy one stalls this long
+	// after each full window.
 	fetchWait = 100 * time.Millisecond
 )
 
-// newClient makes the client of m. It has no topics yet and so stays out of
+// newClient creates the client of m. It has no topics yet, so it does not join
 // the group.
 func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, error) {
 	all := slices.Concat(defaults(), opts, []kgo.Opt{
@@ -29,18 +29,18 @@ func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, err
 		kgo.ConsumerGroup(m.source.config.Group),
 		kgo.ConsumeTopics(),
 		kgo.DisableAutoCommit(),
-		kgo.KeepControlRecords(), // or a commit sticks right before the end of a transaction
+		kgo.KeepControlRecords(), // otherwise commits stop before the end of a transaction
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.assigned(ctx, p) }),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.revoked(p) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.lost(p) }),
 		kgo.OnOffsetsFetched(m.offsetsFetched),
-		kgo.AdjustFetchOffsetsFn(nil), // a group goes on where it has committed
+		kgo.AdjustFetchOffsetsFn(nil), // always resume at the committed offset
 	})
 	client, err := kgo.NewClient(all...)
 	if err != nil {
 		return nil, fmt.Errorf("build the Kafka client from its options: %w", err)
 	}
-	if err := refuse(client); err != nil {
+	if err := checkOptions(client); err != nil {
 		client.Close()
 		return nil, err
 	}
@@ -55,22 +55,21 @@ func defaults() []kgo.Opt {
 		kgo.FetchMaxWait(fetchWait),
 		kgo.FetchMaxBytes(fetchBytes),
 		kgo.FetchMaxPartitionBytes(partitionBytes),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // what was aborted never happened
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // skip aborted records
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // never skips; see the package comment
 	}
 }
 
-// refuse returns an error for options under which the source could not keep
-// its promises.
-func refuse(client *kgo.Client) error {
+// checkOptions rejects options that would break the source's guarantees.
+func checkOptions(client *kgo.Client) error {
 	var errs []error
 	if client.OptValue(kgo.BlockRebalanceOnPoll) == true {
-		errs = append(errs, errors.New("kgo.BlockRebalanceOnPoll is set: leave it out, the source keeps its own order between polls and rebalances"))
+		errs = append(errs, errors.New("kgo.BlockRebalanceOnPoll is set: remove it, the source synchronizes polls and rebalances"))
 	}
 	if client.OptValue(kgo.ConsumeRegex) == true {
-		errs = append(errs, errors.New("kgo.ConsumeRegex is set: leave it out and name every topic in SourceConfig.Topics"))
+		errs = append(errs, errors.New("kgo.ConsumeRegex is set: remove it and list every topic in SourceConfig.Topics"))
 	}
 	if client.OptValue(kgo.ConsumeResetOffset) == kgo.NewOffset().AtEnd() {
 		errs = append(errs, errors.New("kgo.ConsumeResetOffset is the end of the log, which would skip messages: use the start or kgo.NoResetOffset"))

@@ -16,42 +16,42 @@ import (
 
 const (
 	commitInterval = 500 * time.Millisecond
-	// commitTimeout is long on purpose: a commit that was given up may still
-	// arrive, after a later one.
+	// commitTimeout is long because a commit that timed out may still reach the
+	// broker after a later one.
 	commitTimeout = time.Minute
-	// doubtTime is how long after a commit without an answer it may still
-	// arrive and set the offset back. All offsets are committed once more then.
-	doubtTime = 30 * time.Second
+	// recommitDelay is how long an unanswered commit may still arrive and move
+	// the offset back. After this delay all offsets are committed again.
+	recommitDelay = 30 * time.Second
 )
 
-// committer commits what is settled: now and then, and on demand. There is one
-// goroutine for it, so commits never overtake each other.
+// committer commits settled offsets periodically and on demand. It uses one
+// goroutine, so commits stay in order.
 type committer struct {
-	member   *member
-	doubt    time.Duration // doubtTime, but for tests
-	soon     chan struct{} // much waits to be committed
-	flushes  chan flush
-	done     chan struct{} // closed when run has returned
-	recommit time.Time     // when all offsets must be committed again; zero: no doubt
+	member        *member
+	recommitAfter time.Duration // recommitDelay, except in tests
+	soon          chan struct{} // requests an early commit
+	flushes       chan flush
+	done          chan struct{} // closed when run has returned
+	recommit      time.Time     // when to commit all offsets again; zero if not needed
 }
 
-// flush asks for everything to be committed.
+// flush is a request to commit all settled offsets.
 type flush struct {
-	ctx  context.Context //nolint:containedctx // a request on its way to the committer's goroutine
+	ctx  context.Context //nolint:containedctx // passed to the committer's goroutine
 	done chan struct{}
 }
 
 func newCommitter(m *member) *committer {
 	return &committer{
-		member:  m,
-		doubt:   m.source.doubt,
-		soon:    make(chan struct{}, 1), // one pending signal is enough
-		flushes: make(chan flush),
-		done:    make(chan struct{}),
+		member:        m,
+		recommitAfter: m.source.recommitAfter,
+		soon:          make(chan struct{}, 1), // one pending signal is enough
+		flushes:       make(chan flush),
+		done:          make(chan struct{}),
 	}
 }
 
-// run commits until ctx ends. What is uncommitted then stays so.
+// run commits until ctx ends. It makes no final commit.
 func (c *committer) run(ctx context.Context) {
 	defer close(c.done)
 	ticker := time.NewTicker(c.member.source.commitEvery)
@@ -71,7 +71,7 @@ func (c *committer) run(ctx context.Context) {
 	}
 }
 
-// flush commits everything that is settled, and waits for it until ctx ends.
+// flush commits all settled offsets. It waits for the commit or the end of ctx.
 func (c *committer) flush(ctx context.Context) {
 	f := flush{ctx, make(chan struct{})}
 	select {
@@ -88,15 +88,15 @@ func (c *committer) flush(ctx context.Context) {
 	}
 }
 
-// hurry asks for a commit before the interval is over.
-func (c *committer) hurry() {
+// commitSoon asks for a commit before the interval is over.
+func (c *committer) commitSoon() {
 	select {
 	case c.soon <- struct{}{}:
 	default:
 	}
 }
 
-// commitAll tries until nothing is uncommitted, or until either context ends.
+// commitAll retries the commit until it succeeds or either context ends.
 func (c *committer) commitAll(ctx, until context.Context) {
 	pause := jitter.New(100*time.Millisecond, time.Second)
 	for !c.commit(ctx) {
@@ -110,9 +110,9 @@ func (c *committer) commitAll(ctx, until context.Context) {
 	}
 }
 
-// commit commits what changed since the last time. What the broker refuses (a
-// rebalance goes on, a coordinator moves) is kept for the next time. It
-// reports whether nothing was refused.
+// commit commits the changed offsets and reports whether the broker accepted
+// all of them. The next call retries offsets that were refused, for example
+// during a rebalance or a coordinator change.
 func (c *committer) commit(ctx context.Context) (ok bool) {
 	all := !c.recommit.IsZero() && time.Now().After(c.recommit)
 	marks := map[partition]mark{}
@@ -140,13 +140,13 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	ctx = kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
-		nameOwners(req, marks, c.member.consumer)
+		setMetadata(req, marks, c.member.consumer)
 		return nil
 	})
 	var refused error
 	c.member.client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 		if err != nil {
-			c.recommit = time.Now().Add(c.doubt)
+			c.recommit = time.Now().Add(c.recommitAfter)
 			refused = err
 			return
 		}
@@ -158,13 +158,13 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	})
 	if refused != nil {
 		c.member.source.health.commitFailed()
-		c.member.report.warn("offsets could not be committed; trying again", refused)
+		c.member.report.warn("offset commit failed; retrying", refused)
 	}
 	return refused == nil
 }
 
-// nameOwners makes the metadata of a commit.
-func nameOwners(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consumer string) {
+// setMetadata writes the owner state and the consumer's name into req.
+func setMetadata(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consumer string) {
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		for j := range topic.Partitions {
@@ -175,9 +175,8 @@ func nameOwners(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consume
 	}
 }
 
-// eachCommitted calls done for each partition the broker has committed, and
-// returns what it says about the others. An answer names topics either by name
-// or by id.
+// eachCommitted calls done for each committed partition and returns the errors
+// of the others. A response identifies topics either by name or by id.
 func eachCommitted(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, done func(partition)) error {
 	names := make(map[[16]byte]string, len(req.Topics))
 	for i := range req.Topics {

@@ -20,8 +20,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K2: record 77 was done while 50 still failed, the offset of 77 was
-// committed, and 50 was lost at the next restart (franz-go#128, #1055).
+// Case K2: record 77 finished while record 50 was still failing. Its offset was
+// committed, and a restart lost record 50 (franz-go#128, #1055).
 func TestSource_CommitsTheLowestInFlight(t *testing.T) {
 	t.Parallel()
 
@@ -36,7 +36,7 @@ func TestSource_CommitsTheLowestInFlight(t *testing.T) {
 		settle(all[51:77])
 		settle(all[78:])
 		r.cancel() // the last commit is made with all but one settled
-		all[50].Returned(errOnceMore)
+		all[50].Returned(errRetry)
 		require.NoError(t, r.await(t))
 
 		require.EqualValues(t, 50, b.committed(t, 0))
@@ -46,7 +46,7 @@ func TestSource_CommitsTheLowestInFlight(t *testing.T) {
 }
 
 // Offsets are committed while the source runs, not only when it stops.
-func TestSource_CommitsNowAndThen(t *testing.T) {
+func TestSource_CommitsPeriodically(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 2)
@@ -58,8 +58,7 @@ func TestSource_CommitsNowAndThen(t *testing.T) {
 	require.Zero(t, r.source.Stats().CommitFailures)
 }
 
-// A commit that the group refuses (it rebalances, its coordinator moves) is
-// made again.
+// A commit that is refused during a rebalance or coordinator change is retried.
 func TestSource_CommitRefused(t *testing.T) {
 	t.Parallel()
 
@@ -77,8 +76,8 @@ func TestSource_CommitRefused(t *testing.T) {
 	require.ErrorIs(t, stats.LastError, kerr.RebalanceInProgress)
 }
 
-// A commit that is refused at the very end is made again too, or work that is
-// finished would come again.
+// A refused final commit is retried too, or settled records would be
+// redelivered.
 func TestSource_LastCommitRefused(t *testing.T) {
 	t.Parallel()
 
@@ -94,8 +93,8 @@ func TestSource_LastCommitRefused(t *testing.T) {
 	require.EqualValues(t, 10, b.committed(t, 0))
 }
 
-// Case K15: a commit went unanswered, was repeated, and then landed after all
-// and set the offset back (franz-go#689).
+// Case K15: an unanswered commit arrived after its retry and moved the offset
+// back (franz-go#689).
 func TestSource_CommitLandsLate(t *testing.T) {
 	t.Parallel()
 
@@ -104,7 +103,7 @@ func TestSource_CommitLandsLate(t *testing.T) {
 	var sent, landed atomic.Bool
 	release := make(chan struct{})
 	b.cluster.ControlKey(int16(kmsg.OffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		if req.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset == 0 { // where the group begins
+		if req.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset == 0 { // the initial commit
 			b.cluster.KeepControl()
 			return nil, nil, false
 		}
@@ -120,7 +119,7 @@ func TestSource_CommitLandsLate(t *testing.T) {
 		}
 		return deadline
 	}))
-	source.SetDoubt(2 * time.Second)
+	source.SetRecommitDelay(2 * time.Second)
 	r := start(t, source, transporttest.SinkConfig{})
 	out := r.take(t, 2)
 	out[0].Settled()
@@ -130,12 +129,12 @@ func TestSource_CommitLandsLate(t *testing.T) {
 
 	close(release)
 	require.Eventually(t, landed.Load, deadline, tick)
-	b.awaitCommitted(t, 0, 1) // the old one landed: the offset went back
-	b.awaitCommitted(t, 0, 2) // and does not stay there, although nothing happens any more
+	b.awaitCommitted(t, 0, 1) // the late commit moved the offset back
+	b.awaitCommitted(t, 0, 2) // the idle source corrects it
 }
 
-// Case K15 again, without help from the broker: the offsets sent never go back and never pass what is not settled, whatever the
-// order in which work ends, and whatever comes back.
+// Case K15, without broker faults: deliveries are settled or returned in random
+// order. Committed offsets never decrease or pass an unsettled record.
 func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	t.Parallel()
 
@@ -144,12 +143,12 @@ func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	for p := range int32(partitions) {
 		b.produce(t, p, numbered(0, each)...)
 	}
-	w := newWitness(b.cluster)
+	w := newCommitChecker(b.cluster)
 	config := b.config()
 	config.WindowRecords = 50
 	ctx, cancel := context.WithCancel(t.Context())
 	source := b.sourceOf(config)
-	sink := &shuffler{witness: w}
+	sink := &shuffler{commitChecker: w}
 	ended := make(chan error)
 	go func() { ended <- source.Run(ctx, sink) }()
 	require.Eventually(t, func() bool { sink.finishOne(); return w.count() == partitions*each }, deadline, time.Millisecond)
@@ -163,25 +162,25 @@ func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	require.Zero(t, source.Stats().CommitFailures)
 }
 
-// witness sees every commit that is sent, and knows what is settled.
-type witness struct {
+// commitChecker checks every commit against the settled records.
+type commitChecker struct {
 	mu      sync.Mutex // guards the fields below
 	settled map[string]bool
 	sent    map[string]int64
 	wrong   []string
 }
 
-func newWitness(c *kfake.Cluster) *witness {
-	w := &witness{settled: map[string]bool{}, sent: map[string]int64{}}
+func newCommitChecker(c *kfake.Cluster) *commitChecker {
+	w := &commitChecker{settled: map[string]bool{}, sent: map[string]int64{}}
 	c.ControlKey(int16(kmsg.OffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		w.see(req.(*kmsg.OffsetCommitRequest))
+		w.check(req.(*kmsg.OffsetCommitRequest))
 		return nil, nil, false
 	})
 	return w
 }
 
-func (w *witness) see(req *kmsg.OffsetCommitRequest) {
+func (w *commitChecker) check(req *kmsg.OffsetCommitRequest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, topic := range req.Topics {
@@ -200,20 +199,20 @@ func (w *witness) see(req *kmsg.OffsetCommitRequest) {
 	}
 }
 
-func (w *witness) settle(d *handler.Delivery) {
+func (w *commitChecker) settle(d *handler.Delivery) {
 	w.mu.Lock()
 	w.settled[fmt.Sprintf("%d/%d", d.Message.Origin.Partition, d.Message.Origin.Offset)] = true
 	w.mu.Unlock()
 	d.Settled()
 }
 
-func (w *witness) count() int {
+func (w *commitChecker) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.settled)
 }
 
-func (w *witness) faults() []string {
+func (w *commitChecker) faults() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.wrong
@@ -221,7 +220,7 @@ func (w *witness) faults() []string {
 
 // shuffler is a sink that ends deliveries in any order, some by returning them.
 type shuffler struct {
-	witness *witness
+	commitChecker *commitChecker
 
 	mu  sync.Mutex // guards out
 	out []*handler.Delivery
@@ -250,8 +249,8 @@ func (s *shuffler) finishOne() {
 	s.out = s.out[:last]
 	s.mu.Unlock()
 	if rand.IntN(10) == 0 {
-		d.Returned(errOnceMore)
+		d.Returned(errRetry)
 	} else {
-		s.witness.settle(d)
+		s.commitChecker.settle(d)
 	}
 }

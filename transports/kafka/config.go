@@ -15,8 +15,7 @@ const (
 	defaultWindowBytes   = 64 << 20
 )
 
-// SourceConfig is what a [Source] needs to know. Group and Topics are
-// required.
+// SourceConfig configures a [Source]. Group and Topics are required.
 type SourceConfig struct {
 	// Group is the consumer group. All processes of one consumer share it.
 	Group string
@@ -24,19 +23,19 @@ type SourceConfig struct {
 	// Topics are the topics to consume.
 	Topics []string
 
-	// DrainTimeout is how long the deliveries of a revoked partition may take
-	// to finish before the partition is let go without them. It must be at
-	// most three quarters of the group's rebalance timeout, or the group would
-	// give the member up. Defaults to 30 seconds, or to those three quarters if
-	// they are less.
+	// DrainTimeout is how long the source waits for the deliveries of a revoked
+	// partition before it releases the partition. It must be at most three
+	// quarters of the rebalance timeout, or the group would remove the member.
+	// Defaults to 30 seconds or that limit, whichever is less.
 	DrainTimeout time.Duration
 
-	// WindowRecords and WindowBytes bound what was fetched and not committed
-	// yet, of all partitions that this source has together: each has an equal
-	// share. Above either a partition is not fetched; it is again below half of
-	// both. WindowRecords is also how much may have been in flight when a
-	// process died, so let all processes of a group have the same. Default to
-	// 10,000 records and 64 MB.
+	// WindowRecords and WindowBytes limit the fetched, uncommitted records of
+	// this source. Each partition has an equal share. Fetching of a partition
+	// stops at either limit and resumes at half of both. They default to 10,000
+	// records and 64 MB.
+	//
+	// WindowRecords also determines how many records count as redelivered after a
+	// crash. Use the same value in all processes of a group.
 	WindowRecords int
 	WindowBytes   int64
 
@@ -44,7 +43,7 @@ type SourceConfig struct {
 	Logger *slog.Logger
 }
 
-// validate joins everything that is wrong with c.
+// validate returns the joined errors of all invalid fields.
 func (c SourceConfig) validate() error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -69,9 +68,8 @@ func (c SourceConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// withDefaults returns c with its empty fields filled. A revoked partition
-// must be given back well before the group gives its member up: the commit and
-// the way back into the group need the rest of rebalanceTimeout.
+// withDefaults returns c with defaults applied. It reserves a quarter of
+// rebalanceTimeout for committing and rejoining the group after a drain.
 func (c SourceConfig) withDefaults(rebalanceTimeout time.Duration) (SourceConfig, error) {
 	longest := rebalanceTimeout / 4 * 3
 	if c.DrainTimeout > longest {

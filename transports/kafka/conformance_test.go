@@ -41,7 +41,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// member makes a member whose process can die and that the group can expel.
+// member returns a member that the test can crash or remove from the group.
 func (b *testBundle) member(t testing.TB) transporttest.Member {
 	var n network
 	name := rand.Text()
@@ -52,7 +52,7 @@ func (b *testBundle) member(t testing.TB) transporttest.Member {
 	}
 }
 
-// expel makes the group forget the member with this client id.
+// expel removes the member with this client id from the group.
 func (b *testBundle) expel(t testing.TB, clientID string) {
 	t.Helper()
 	described, err := b.admin.DescribeGroups(t.Context(), b.group)

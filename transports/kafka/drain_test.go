@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K6: SIGTERM with 1000 in flight made finished work come again
-// (watermill#446; parallel-consumer#826).
+// Case K6: after SIGTERM with 1000 records in flight, finished records were
+// redelivered (watermill#446; parallel-consumer#826).
 func TestSource_DrainFinishes(t *testing.T) {
 	t.Parallel()
 
@@ -41,14 +41,14 @@ func TestSource_DrainFinishes(t *testing.T) {
 			finished[d.Message.Origin.Position] = true
 		}
 		for _, d := range rest {
-			require.NotContains(t, finished, d.Message.Origin.Position, "it was finished before")
+			require.NotContains(t, finished, d.Message.Origin.Position, "a settled record was redelivered")
 		}
 	})
 }
 
-// Case K6: a process that dies loses nothing: what was not committed comes
-// again, to whoever has the partition next.
-func TestSource_DeathLosesNothing(t *testing.T) {
+// Case K6: a crash loses nothing. The partition's next owner receives the
+// uncommitted records.
+func TestSource_CrashLosesNothing(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 2, func(t *testing.T, b *testBundle) {
@@ -68,10 +68,10 @@ func TestSource_DeathLosesNothing(t *testing.T) {
 		}
 		n.cut()
 
-		heir := start(t, b.source(), transporttest.SinkConfig{Settle: true})
+		successor := start(t, b.source(), transporttest.SinkConfig{Settle: true})
 		require.Eventually(t, func() bool {
 			got := map[string]bool{}
-			for _, m := range heir.sink.Arrived() {
+			for _, m := range successor.sink.Arrived() {
 				got[m.Origin.Position] = true
 			}
 			return !slices.ContainsFunc(unsettled, func(p string) bool { return !got[p] })
@@ -79,11 +79,11 @@ func TestSource_DeathLosesNothing(t *testing.T) {
 		for p := range int32(2) {
 			b.awaitCommitted(t, p, 100)
 		}
-		heir.stop(t)
+		successor.stop(t)
 	})
 }
 
-// Run returns soon although the broker is gone for good.
+// Run returns promptly even if the broker stays unavailable.
 func TestSource_StopWithoutBroker(t *testing.T) {
 	t.Parallel()
 
@@ -98,8 +98,7 @@ func TestSource_StopWithoutBroker(t *testing.T) {
 	require.NoError(t, r.await(t))
 }
 
-// The group outlives what happens while a source drains: a rebalance then
-// gives it nothing to do any more.
+// A rebalance during shutdown gives the draining source no new work.
 func TestSource_RebalanceWhileDraining(t *testing.T) {
 	t.Parallel()
 
@@ -114,11 +113,11 @@ func TestSource_RebalanceWhileDraining(t *testing.T) {
 	awaitRevoked(t, byPartition(out))
 	settle(out)
 	require.NoError(t, one.await(t))
-	two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 4 }, "the other gets all")
+	two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 4 }, "the second source gets all partitions")
 	for p := range int32(4) {
 		b.produce(t, p, "later")
 	}
 	require.Eventually(t, func() bool { return len(two.sink.Arrived()) == 4 }, deadline, tick)
 	two.stop(t)
-	require.Len(t, two.sink.Arrived(), 4, "finished work does not come again")
+	require.Len(t, two.sink.Arrived(), 4, "settled records must not be redelivered")
 }

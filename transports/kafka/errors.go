@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// fatal is what no waiting mends, and what to do about it. Everything else is
-// waited out.
+// fatal lists the errors that end Run, with advice for the operator. All other
+// errors are retried.
 var fatal = [...]struct {
 	err  *kerr.Error
 	todo string
@@ -24,16 +24,17 @@ var fatal = [...]struct {
 	{kerr.InvalidTopicException, "correct the name in SourceConfig.Topics"},
 	{kerr.InvalidGroupID, "correct SourceConfig.Group"},
 	{kerr.InvalidSessionTimeout, "choose a kgo.SessionTimeout between the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms"},
-	{kerr.InconsistentGroupProtocol, "give all members of the group the same balancers, and let no other kind of client join it"},
+	{kerr.InconsistentGroupProtocol, "give all members of the group the same balancers, and use the group only for consumers"},
 	{kerr.FencedInstanceID, "another process runs with the same kgo.InstanceID: give every process its own"},
 	// Only with kgo.NoResetOffset.
-	{kerr.OffsetOutOfRange, "the committed offset is not in the log any more: set the group's offset to where it shall go on, or leave out kgo.NoResetOffset"},
-	// The client tried long enough to exclude a topic that is just being made.
-	{kerr.UnknownTopicID, "the topic was deleted or made anew: start again to consume the new one"},
+	{kerr.OffsetOutOfRange, "the committed offset is no longer in the log: set the group's offset, or remove kgo.NoResetOffset"},
+	// The client has retried long enough to rule out a topic that is being
+	// created.
+	{kerr.UnknownTopicID, "the topic was deleted or recreated: restart to consume the new one"},
 }
 
-// verdict says whether waiting can mend err, and if not, what can.
-func verdict(err error) (todo string, isFatal bool) {
+// classify reports whether err is fatal and, if so, returns the advice for it.
+func classify(err error) (todo string, isFatal bool) {
 	for _, f := range fatal {
 		if errors.Is(err, f.err) {
 			return f.todo, true
@@ -46,7 +47,7 @@ func verdict(err error) (todo string, isFatal bool) {
 func (m *member) fetchFailed(p partition, err error) {
 	var loss *kgo.ErrDataLoss
 	var session *kgo.ErrGroupSession
-	todo, isFatal := verdict(err)
+	todo, isFatal := classify(err)
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, kgo.ErrClientClosed):
 		// a poll that was interrupted
@@ -57,14 +58,14 @@ func (m *member) fetchFailed(p partition, err error) {
 	case errors.As(err, &session) && isFatal:
 		m.fail(fmt.Errorf("join the group: %w: %s", session.Err, todo))
 	case errors.As(err, &session):
-		m.report.problem("the group could not be joined or was lost; joining again", session.Err,
-			"see whether the brokers are well and whether handlers keep rebalances waiting")
+		m.report.problem("consumer group session failed; rejoining", session.Err,
+			"check the brokers' health and whether handlers delay rebalances")
 	case errors.As(err, &loss):
 		m.report.problem("the brokers lost records", err, "see the brokers' logs: an unclean leader election loses records")
 	case isFatal:
 		m.fail(fmt.Errorf("fetch %s/%d: %w: %s", p.topic, p.id, err, todo))
 	default:
-		m.report.problem("a partition could not be fetched; trying again", err, "see whether the brokers are well",
+		m.report.problem("partition fetch failed; retrying", err, "check the brokers' health",
 			slog.String("topic", p.topic), slog.Int("partition", int(p.id)))
 	}
 }

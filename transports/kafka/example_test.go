@@ -11,9 +11,9 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The client is the source's own, the options are franz-go's: here a static
-// member, which takes a restart without a rebalance. The broker is one in this
-// process, and where this sink prints, a real program has inbox.Inbox.Run.
+// The source builds its client from franz-go options. This one is a static
+// member, which restarts without a rebalance. The example uses an in-process
+// broker and a printing sink. A real program calls inbox.Inbox.Run.
 func ExampleNewSource() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -2,14 +2,13 @@ package kafka
 
 import "time"
 
-// WithDefaults is for the test of the defaults.
+// WithDefaults exports withDefaults for tests.
 func WithDefaults(c SourceConfig, rebalanceTimeout time.Duration) (SourceConfig, error) {
 	return c.withDefaults(rebalanceTimeout)
 }
 
-// SetDoubt shortens how long a commit without an answer may still arrive. It
-// must be called before Run.
-func (s *Source) SetDoubt(d time.Duration) { s.doubt = d }
+// SetRecommitDelay overrides recommitDelay. It must be called before Run.
+func (s *Source) SetRecommitDelay(d time.Duration) { s.recommitAfter = d }
 
 // SetCommitInterval sets the time between periodic commits. It must be called
 // before Run.

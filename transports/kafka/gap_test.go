@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Cases K10 and K15: gaps that aborted transactions and control records leave
-// made consumers wait for offsets that never come, and a commit stuck one short
+// Cases K10 and K15: aborted transactions and control records leave offset
+// gaps. Consumers waited for the missing offsets, and commits stopped one short
 // of the end (parallel-consumer#329, #409; franz-go#1042).
 func TestSource_Transactions(t *testing.T) {
 	t.Parallel()
@@ -76,5 +76,5 @@ func TestSource_CompactedTopic(t *testing.T) {
 	}
 	b.awaitCommitted(t, 0, 50)
 	require.Less(t, len(r.sink.Arrived()), 50)
-	require.Zero(t, r.source.Stats().RecordsLost, "a gap is no loss")
+	require.Zero(t, r.source.Stats().RecordsLost, "a gap must not count as a loss")
 }

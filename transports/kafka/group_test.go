@@ -31,8 +31,8 @@ func eachProtocol(t *testing.T, partitions int32, test func(t *testing.T, b *tes
 	}
 }
 
-// watchful returns a source that checks the brokers often, and its log.
-func (b *testBundle) watchful(opts ...kgo.Opt) (*kafka.Source, *log) {
+// frequentSource returns a source that checks the brokers often, and its log.
+func (b *testBundle) frequentSource(opts ...kgo.Opt) (*kafka.Source, *log) {
 	logged, config := &log{}, b.config()
 	config.Logger = logged.logger()
 	source := b.sourceOf(config, opts...)
@@ -47,7 +47,7 @@ func TestSource_PartitionsAdded(t *testing.T) {
 
 	eachProtocol(t, 1, func(t *testing.T, b *testBundle, protocol kgo.Opt) {
 		b.produce(t, 0, "old")
-		source, logged := b.watchful(protocol, kgo.MetadataMaxAge(time.Hour))
+		source, logged := b.frequentSource(protocol, kgo.MetadataMaxAge(time.Hour))
 		start(t, source, transporttest.SinkConfig{Settle: true})
 		b.awaitCommitted(t, 0, 1)
 
@@ -77,8 +77,8 @@ func TestSource_SharedGroup(t *testing.T) {
 	t.Parallel()
 
 	eachProtocol(t, 2, func(t *testing.T, b *testBundle, protocol kgo.Opt) {
-		one, oneLog := b.watchful(protocol)
-		two, twoLog := b.watchful(protocol, kgo.ClientID("custom"))
+		one, oneLog := b.frequentSource(protocol)
+		two, twoLog := b.frequentSource(protocol, kgo.ClientID("custom"))
 		accept := func(d *handler.Delivery) { d.Settled() }
 		startSink(t, one, namedSink{accept, "shipping"})
 		startSink(t, two, namedSink{accept, "billing eu"})
@@ -100,16 +100,16 @@ func TestSource_SuspectsAfterNamedOwner(t *testing.T) {
 
 	b := setup(t, 1)
 	b.produce(t, 0, "record")
-	var way network
+	var link network
 	static, out := kgo.InstanceID("shipping-1"), make(chan *handler.Delivery, 1)
-	startSink(t, b.source(static, way.opt()), namedSink{func(d *handler.Delivery) { out <- d }, "shipping"})
+	startSink(t, b.source(static, link.opt()), namedSink{func(d *handler.Delivery) { out <- d }, "shipping"})
 	d := <-out
 	defer d.Settled()
-	require.Equal(t, saysRunning+" consumer=shipping", b.owner(t, 0))
-	way.cut()
+	require.Equal(t, stateRunning+" consumer=shipping", b.owner(t, 0))
+	link.cut()
 
-	heir := start(t, b.source(static), transporttest.SinkConfig{})
-	require.True(t, heir.sink.Next(t).Message.Origin.Redelivered)
+	successor := start(t, b.source(static), transporttest.SinkConfig{})
+	require.True(t, successor.sink.Next(t).Message.Origin.Redelivered)
 }
 
 // Case B18: with KIP-848, a static member that was killed could not start until its
@@ -120,17 +120,17 @@ func TestSource_InstanceIDStillHeld(t *testing.T) {
 	restart := func(t *testing.T, b *testBundle) {
 		t.Helper()
 		b.produce(t, 0, "record")
-		var way network
+		var link network
 		static := kgo.InstanceID("shipping-1")
-		start(t, b.source(kgo.ServerSideBalancer(), static, way.opt()), transporttest.SinkConfig{}).take(t, 1)
-		source, logged := b.watchful(kgo.ServerSideBalancer(), static, kgo.RetryBackoffFn(func(int) time.Duration { return 5 * tick }))
+		start(t, b.source(kgo.ServerSideBalancer(), static, link.opt()), transporttest.SinkConfig{}).take(t, 1)
+		source, logged := b.frequentSource(kgo.ServerSideBalancer(), static, kgo.RetryBackoffFn(func(int) time.Duration { return 5 * tick }))
 		next := start(t, source, transporttest.SinkConfig{Settle: true})
 		logged.await(t, "instance id is in use")
 
-		way.cut()
+		link.cut()
 		b.awaitCommitted(t, 0, 1)
 		next.stop(t)
-		way.mend() // lets the first source shut down quickly
+		link.restore() // lets the first source shut down quickly
 	}
 	t.Run("Kfake", func(t *testing.T) {
 		t.Parallel()

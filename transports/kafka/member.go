@@ -11,17 +11,17 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// How long a Run that ends tries to commit and to leave the group, each. A
-// broker that is away must not keep the process from ending.
-const farewell = 5 * time.Second
+// shutdownTimeout bounds the last commit and, separately, leaving the group. An
+// unavailable broker must not block shutdown.
+const shutdownTimeout = 5 * time.Second
 
-// member is one Run of a source: its client, and what the group assigned to it.
+// member holds the client and the assignments of one Run.
 type member struct {
 	source *Source
 	sink   handler.Sink
 	client *kgo.Client
 	report *report
-	window amount                  // the most that may be fetched and not committed, see share
+	window amount                  // limit on fetched, uncommitted records; see share
 	fail   context.CancelCauseFunc // ends the Run with an error
 
 	consumer string // empty unless the sink is a [handler.NamedSink]
@@ -31,21 +31,22 @@ type member struct {
 	otherConsumers  map[string]bool // already logged
 
 	drain        time.Duration // how long the deliveries of a revoked partition may take
-	revokeCommit time.Duration // and then its commit
+	revokeCommit time.Duration // timeout of the commit after the drain
 
-	out     sync.WaitGroup // deliveries neither settled nor returned
-	workers sync.WaitGroup
-	commits *committer
-	polls   turnstile
+	inFlight sync.WaitGroup // deliveries neither settled nor returned
+	workers  sync.WaitGroup
+	commits  *committer
+	polls    pollBarrier
 
-	shares atomic.Int64 // how many assignments there are; written with mu held
+	shares atomic.Int64 // number of assignments; written with mu held
 
 	mu          sync.Mutex // guards the fields below
 	assignments map[partition]*assignment
-	ending      bool // no worker is started any more
+	ending      bool // prevents new workers
 }
 
-// newMember checks the options and makes a member that is not in the group yet.
+// newMember checks the options and returns a member that has not joined the
+// group.
 func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.CancelCauseFunc) (*member, error) {
 	m := &member{source: s, sink: sink, assignments: map[partition]*assignment{}}
 	m.partitionCounts, m.otherConsumers = map[string]int{}, map[string]bool{}
@@ -53,7 +54,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 		m.consumer = named.Consumer()
 	}
 	m.fail = func(err error) {
-		s.health.failed(err) // at once: the deliveries that are out may take their time
+		s.health.failed(err) // report it before the drain, which may be slow
 		fail(err)
 	}
 	client, err := newClient(ctx, m, s.opts)
@@ -93,37 +94,36 @@ func (m *member) run(ctx context.Context) {
 	m.ending = true
 	m.mu.Unlock()
 	m.workers.Wait()
-	m.out.Wait()
+	m.inFlight.Wait()
 	for _, a := range m.all() {
-		a.end() // so that the last commit says: drained
+		a.end() // the last commit then has ownerDrained
 	}
 	m.leave(ctx, stopCommitting)
 }
 
-// leave commits and leaves the group. Whoever has the partitions next starts
-// where we stopped.
+// leave commits the settled offsets and leaves the group.
 func (m *member) leave(ctx context.Context, stopCommitting func()) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	m.commits.flush(ctx)
-	stopCommitting() // what is revoked by leaving waits for no further commit
+	stopCommitting() // leaving revokes the partitions, which must not wait for another commit
 
-	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), farewell)
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if err := m.client.LeaveGroupContext(ctx); err != nil {
-		m.report.warn("could not leave the consumer group; it will notice by the session timeout", err)
+		m.report.warn("leaving the consumer group failed; membership ends with the session timeout", err)
 	}
 	m.client.Close()
 }
 
-// share is the part of the window that each partition has. A full one is let
-// go on by its next commit, also if the shares have changed meanwhile.
+// share returns each partition's part of the window. The next commit resumes a
+// full partition, even if the shares have changed.
 func (m *member) share() amount {
 	n := max(m.shares.Load(), 1)
 	return amount{max(m.window.records/int(n), 1), max(m.window.bytes/n, 1)}
 }
 
-// all returns the assignments as they are now.
+// all returns a snapshot of the assignments.
 func (m *member) all() []*assignment {
 	m.mu.Lock()
 	defer m.mu.Unlock()

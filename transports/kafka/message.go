@@ -10,11 +10,11 @@ import (
 	"github.com/semel-go/semel/internal/brokertime"
 )
 
-// topicID is how the broker tells a topic from one of the same name made later.
+// topicID distinguishes a topic from a later one with the same name.
 type topicID [16]byte
 
-// message makes a message of a record. Every record makes one: a tombstone, a
-// record without key, headers without value.
+// message converts any record to a message, including tombstones, records
+// without a key and headers without a value.
 func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 	m := &handler.Message{
 		Key:     r.Key,
@@ -43,8 +43,8 @@ func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 	return m
 }
 
-// position names a record's place. The topic id stands as Kafka's own tools
-// print it.
+// position returns a record's Origin.Position. It formats the topic id as
+// Kafka's tools do.
 func position(id topicID, partition int32, offset int64) string {
 	if id == (topicID{}) {
 		return ""

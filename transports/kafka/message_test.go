@@ -12,9 +12,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K7: consumers died of records that other producers think normal: a
-// tombstone, no key, no headers, a header without value, a header that repeats
-// (spring-kafka#1494; kafka-go#659).
+// Case K7: consumers crashed on valid records: a tombstone, no key, no headers,
+// a nil header, a repeated header (spring-kafka#1494; kafka-go#659).
 func TestSource_UnusualRecords(t *testing.T) {
 	t.Parallel()
 
@@ -68,12 +67,12 @@ func TestSource_UnusualRecords(t *testing.T) {
 		require.True(t, at.Equal(got[1].Message.Origin.Time), "the record's own time: %s", got[1].Message.Origin.Time)
 		require.Zero(t, got[2].Message.Origin.Time, "a record without a time")
 		require.Equal(t, "evt_1", got[3].Message.ID, "the first message-id that has a value")
-		require.Zero(t, got[3].Message.Version, "what cannot be read is left empty")
+		require.Zero(t, got[3].Message.Version, "an invalid version is left empty")
 	})
 }
 
-// A position is the same whenever a record comes, and never used again, also
-// by a topic of the same name.
+// A position is stable across redeliveries. It is never reused, even by a
+// recreated topic.
 func TestSource_Position(t *testing.T) {
 	t.Parallel()
 
@@ -82,11 +81,11 @@ func TestSource_Position(t *testing.T) {
 			t.Helper()
 			r := start(t, b.source(), transporttest.SinkConfig{})
 			d := r.sink.Next(t)
-			d.Returned(errOnceMore)
+			d.Returned(errRetry)
 			again := r.sink.Next(t)
 			require.Equal(t, d.Message.Origin.Position, again.Message.Origin.Position)
-			r.sink.Refuse(errOnceMore)
-			again.Returned(errOnceMore)
+			r.sink.Refuse(errRetry)
+			again.Returned(errRetry)
 			r.stop(t)
 			return d.Message.Origin.Position
 		}
@@ -101,7 +100,7 @@ func TestSource_Position(t *testing.T) {
 			_, err := b.admin.CreateTopic(t.Context(), 1, 1, nil, b.topic)
 			return err == nil
 		}, deadline, tick)
-		require.Eventually(t, func() bool { // a broker may know the old topic for a while: what went there is gone with it
+		require.Eventually(t, func() bool { // a broker may briefly keep the old topic, whose records are lost
 			b.client.PurgeTopicsFromClient(b.topic)
 			return b.client.ProduceSync(t.Context(), &kgo.Record{Topic: b.topic, Value: []byte("record")}).FirstErr() == nil
 		}, deadline, tick)

@@ -29,14 +29,14 @@ func TestSource_StartOffset(t *testing.T) {
 		b.deleteBefore(t, 0, 2)
 		r := start(t, b.source(), transporttest.SinkConfig{})
 		require.Equal(t, numbered(2, 5), payloads(r.take(t, 3)))
-		require.Zero(t, r.source.Stats().RecordsLost, "what was deleted before the group was there is not lost to it")
+		require.Zero(t, r.source.Stats().RecordsLost, "records deleted before the group existed are not lost")
 	})
 	t.Run("AtEnd", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t, 1)
 		b.produce(t, 0, "old")
 		r := start(t, b.source(kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())), transporttest.SinkConfig{})
-		require.Eventually(t, func() bool { // nobody tells when it has found the end
+		require.Eventually(t, func() bool { // the client does not signal that it has found the end
 			b.produce(t, 0, "new")
 			return len(r.sink.Arrived()) > 0
 		}, deadline, tick)
@@ -44,8 +44,8 @@ func TestSource_StartOffset(t *testing.T) {
 	})
 }
 
-// Case K11: the committed offset fell off retention, and the consumer jumped
-// to the end in silence (franz-go#309, #1416).
+// Case K11: retention deleted the committed offset, and the consumer silently
+// skipped to the end (franz-go#309, #1416).
 func TestSource_FellOffRetention(t *testing.T) {
 	t.Parallel()
 
@@ -67,7 +67,7 @@ func TestSource_FellOffRetention(t *testing.T) {
 	})
 }
 
-// Case K11, while it runs: retention overtook a consumer that had fallen behind.
+// Case K11, during Run: retention deleted records ahead of a lagging consumer.
 func TestSource_OvertakenByRetention(t *testing.T) {
 	t.Parallel()
 
@@ -86,9 +86,8 @@ func TestSource_OvertakenByRetention(t *testing.T) {
 	require.EqualValues(t, 5, r.source.Stats().RecordsLost)
 }
 
-// Case K11, the other side: the log ends before the committed offset, since
-// the brokers lost its end or the topic was made anew. Only reading it again
-// skips nothing.
+// Case K11, reversed: the log was truncated or recreated and ends before the
+// committed offset. The source rereads it, so that no record is skipped.
 func TestSource_CommittedPastTheEnd(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +107,7 @@ func TestSource_CommittedPastTheEnd(t *testing.T) {
 	})
 }
 
-// Case K11 for those who want to decide themselves.
+// Case K11, with kgo.NoResetOffset: Run returns an error.
 func TestSource_NoResetOffset(t *testing.T) {
 	t.Parallel()
 

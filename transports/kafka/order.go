@@ -4,7 +4,7 @@ import "github.com/semel-go/semel/handler"
 
 var _ handler.OrderedSource = (*Source)(nil)
 
-// KeepsOrder implements [handler.OrderedSource]: a partition, and with it the
-// key, has one owner at a time, and every owner is given its records in the
-// order of their offsets, from the lowest that is not settled.
+// KeepsOrder implements [handler.OrderedSource] and returns nil. A partition,
+// and therefore a key, has one owner at a time. Each owner receives records in
+// offset order, starting at the lowest unsettled one.
 func (s *Source) KeepsOrder() error { return nil }

@@ -11,8 +11,8 @@ import (
 // pollRecords bounds one poll, and with it how far a window overshoots.
 const pollRecords = 1000
 
-// poll hands what the client fetched to the assignments until ctx ends. It
-// waits for nothing but the client: a sink that blocks does not reach it.
+// poll passes fetched records to the assignments until ctx ends. A blocked sink
+// does not delay it.
 func (m *member) poll(ctx context.Context) {
 	defer m.polls.close()
 	for ctx.Err() == nil {
@@ -40,15 +40,15 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 	}
 	a := m.assignment(p)
 	if a == nil {
-		return // lost meanwhile: whoever has the partition now fetches it
+		return // partition lost: the new owner fetches these records
 	}
 	expected, lost, ok := a.add(f, topic.TopicID)
 	if !ok {
 		m.source.health.rewound()
-		m.report.partition(p, "the log was rewound: it ended before what was consumed or committed; reading it again from where it begins now",
+		m.report.partition(p, "the log was rewound; reading the partition from its start",
 			slog.Int64("expected_offset", expected), slog.Int64("first_offset", f.Records[0].Offset))
-		// What is there now are other records: the old assignment must commit
-		// nothing any more.
+		// The offsets refer to different records, so the old assignment must not
+		// commit.
 		if a = m.replace(ctx, a); a == nil {
 			return
 		}
@@ -56,46 +56,46 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 	}
 	if lost > 0 {
 		m.source.health.lost(lost)
-		m.report.partition(p, "records were deleted by the topic's retention before they were consumed; going on with the oldest one left",
+		m.report.partition(p, "records were deleted by the topic's retention before they were consumed; continuing at the oldest record",
 			slog.Int64("expected_offset", expected), slog.Int64("log_start_offset", f.LogStartOffset), slog.Int64("records_lost", lost))
 	}
 }
 
-// turnstile lets a rebalance wait until whatever a poll has returned is handed
-// over. Without it, records polled before a partition was revoked could be
-// taken for those of its next assignment.
-type turnstile struct {
+// pollBarrier lets a rebalance wait until the records of the current poll are
+// queued. Otherwise, records polled before a revocation could reach the
+// partition's next assignment.
+type pollBarrier struct {
 	mu        sync.Mutex // guards the fields below
-	turn      chan struct{}
+	done      chan struct{}
 	interrupt context.CancelFunc
 	closed    bool
 }
 
-// begin starts a turn: a poll under the returned context, then the hand-over,
-// then end.
-func (t *turnstile) begin(ctx context.Context) (polling context.Context, end func()) {
+// begin returns the context for a poll. The caller calls end after it has
+// queued the polled records.
+func (t *pollBarrier) begin(ctx context.Context) (polling context.Context, end func()) {
 	polling, cancel := context.WithCancel(ctx)
-	turn := make(chan struct{})
+	done := make(chan struct{})
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.turn, t.interrupt = turn, cancel
-	return polling, func() { cancel(); close(turn) }
+	t.done, t.interrupt = done, cancel
+	return polling, func() { cancel(); close(done) }
 }
 
-// wait interrupts the poll and waits for the end of its turn.
-func (t *turnstile) wait() {
+// wait interrupts the current poll and waits until its records are queued.
+func (t *pollBarrier) wait() {
 	t.mu.Lock()
-	turn, interrupt, closed := t.turn, t.interrupt, t.closed
+	done, interrupt, closed := t.done, t.interrupt, t.closed
 	t.mu.Unlock()
-	if turn == nil || closed {
+	if done == nil || closed {
 		return
 	}
 	interrupt()
-	<-turn
+	<-done
 }
 
-// close ends the last turn.
-func (t *turnstile) close() {
+// close marks the end of polling.
+func (t *pollBarrier) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closed = true

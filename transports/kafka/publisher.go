@@ -17,39 +17,40 @@ var _ handler.OrderedPublisher = (*Publisher)(nil)
 
 // Errors of [Publisher.Publish]. All are [handler.Permanent].
 var (
-	// ErrNoTopic: neither the publisher nor the client names a topic.
+	// ErrNoTopic is returned when neither the publisher nor the client names a
+	// topic.
 	ErrNoTopic = errors.New("no topic: name one with Publisher.To, Publisher.Route or kgo.DefaultProduceTopic")
 
-	// ErrUnsafeClient: the client would take a record for sent that the
-	// brokers can still lose, or write one twice.
+	// ErrUnsafeClient is returned when the client's options allow a confirmed
+	// record to be lost or written twice.
 	ErrUnsafeClient = errors.New("the client is not safe: build it without kgo.DisableIdempotentWrite and with kgo.AllISRAcks, as is the default")
 
-	// ErrNoMessage: one of the messages is nil.
+	// ErrNoMessage is returned for a nil message.
 	ErrNoMessage = errors.New("message is nil")
 )
 
-// ErrBehindFailed is the error of a message that was not sent because an
-// earlier one of its key and topic in the same call failed. It is not
-// permanent.
+// ErrBehindFailed is returned for a message that was not sent because an
+// earlier message in the call failed. Both have the same key and topic. The
+// error is not permanent.
 var ErrBehindFailed = errors.New("an earlier message of its key failed")
 
-// Publisher publishes messages with a client that the user built, owns and
-// closes. Make one with [NewPublisher]. It is safe for concurrent use.
+// Publisher publishes messages with a client that the caller owns and closes.
+// Create one with [NewPublisher]. It is safe for concurrent use.
 //
-// A message becomes a record with its key, its payload as the value (nil is a
-// tombstone) and its headers as [handler.Message.WriteHeaders] gives them.
+// Each record has the message's key, its payload as the value (nil is a
+// tombstone), and the headers from [handler.Message.WriteHeaders].
 type Publisher struct {
 	client   *kgo.Client
 	route    func(*handler.Message) string
 	unsafe   bool
-	safeSize int // bytes of a record that no client refuses
+	safeSize int // the client accepts every record up to this size in bytes
 	locks    *topicLocks
 }
 
 // NewPublisher returns a publisher to the client's kgo.DefaultProduceTopic. Use
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
 // idempotently with the acknowledgement of all in-sync replicas, as it does by
-// default. For a relay make it with [WithinAttempt] too.
+// default. For a relay, build it with [WithinAttempt] too.
 func NewPublisher(client *kgo.Client) *Publisher {
 	topic, _ := client.OptValue(kgo.DefaultProduceTopic).(string)
 	unsafe := client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()
@@ -73,17 +74,17 @@ func (p *Publisher) Route(route func(*handler.Message) string) *Publisher {
 func (p *Publisher) KeepsOrder() bool { return true }
 
 // Publish sends msgs and waits for the brokers' confirmations until ctx ends.
-// Messages of one key and topic are written in the order of msgs; those behind
-// one that fails fail too ([ErrBehindFailed]).
+// Messages with the same key and topic are written in the order of msgs. If one
+// fails, the later ones fail with [ErrBehindFailed].
 //
-// A message that is too large or that the brokers refuse has a permanent error. If
-// its topic is missing or forbidden, the error is an ordinary one, so a relay
-// retries the message until its MaxAge. Every other error is one that
-// [handler.IsUnavailable] recognises: the brokers are away, or the topic was
-// deleted and made anew and the next attempt goes to the new one. When ctx ends
-// first, the message may still be written.
+// A message that is too large or that the brokers refuse has a permanent error.
+// If its topic is missing or forbidden, the error is an ordinary one, so a
+// relay retries the message until its MaxAge. Every other error satisfies
+// [handler.IsUnavailable]: the brokers are unavailable, or the topic was
+// recreated and the next attempt uses the new one. If ctx ends first, the
+// message may still be written.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
-	c := &publishing{Publisher: p, msgs: msgs, errs: make([]error, len(msgs)), failed: make(map[place]bool)}
+	c := &publishing{Publisher: p, msgs: msgs, errs: make([]error, len(msgs)), failed: make(map[orderKey]bool)}
 	c.topics = make([]string, len(msgs))
 	for i, msg := range msgs {
 		if msg != nil {
@@ -91,14 +92,14 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		}
 	}
 	for next := 0; next < len(msgs); {
-		var doubted []int
-		next, doubted = c.round(ctx, next, len(msgs), shared)
-		for _, i := range doubted {
+		var retryAlone []int
+		next, retryAlone = c.round(ctx, next, len(msgs), shared)
+		for _, i := range retryAlone {
 			c.round(ctx, i, i+1, exclusive)
 		}
 	}
-	if len(c.anew) > 0 { // the client holds on to the id it saw first, for ever
-		p.client.PurgeTopicsFromProducing(c.anew...)
+	if len(c.recreated) > 0 { // the client caches a topic's id until it is purged
+		p.client.PurgeTopicsFromProducing(c.recreated...)
 	}
 	return c.errs
 }
@@ -106,21 +107,21 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 // publishing is one call of Publish.
 type publishing struct {
 	*Publisher
-	msgs   []*handler.Message
-	topics []string // of msgs
-	errs   []error
-	failed map[place]bool
-	anew   []string // topics
+	msgs      []*handler.Message
+	topics    []string // of msgs
+	errs      []error
+	failed    map[orderKey]bool
+	recreated []string // topics
 }
 
-// place is what keeps its order.
-type place struct{ topic, key string }
+// orderKey identifies the records that must stay in order.
+type orderKey struct{ topic, key string }
 
-// round sends those from next to end that can be sent together, and returns where
-// to go on: behind a message that may turn out to be too large, since what follows
-// must not pass it. The client makes batches, and brokers refuse a whole batch for
-// the sake of one record: the messages of such a batch are returned as doubted.
-func (c *publishing) round(ctx context.Context, next, end int, mode lockMode) (_ int, doubted []int) {
+// round sends the messages from next up to end and returns the index at which
+// to continue. It stops after a message that may be too large, so that later
+// messages cannot overtake it. Brokers refuse a whole batch for one bad record.
+// retryAlone lists the messages of such batches.
+func (c *publishing) round(ctx context.Context, next, end int, mode lockMode) (_ int, retryAlone []int) {
 	defer c.locks.lock(ctx, c.topics[next:end], mode)()
 	type result struct {
 		i   int
@@ -133,10 +134,10 @@ func (c *publishing) round(ctx context.Context, next, end int, mode lockMode) (_
 		i, msg := next, c.msgs[next]
 		r, err := c.record(msg, c.topics[i])
 		switch {
-		case r != nil && len(r.Key) > 0 && c.failed[placeOf(r)]:
-			err = published(msg, ErrBehindFailed)
-		case err == nil && ctx.Err() != nil: // the client would fail the records of others with it
-			err = published(msg, context.Cause(ctx))
+		case r != nil && len(r.Key) > 0 && c.failed[orderKeyOf(r)]:
+			err = publishError(msg, ErrBehindFailed)
+		case err == nil && ctx.Err() != nil: // the client would also fail other callers' records
+			err = publishError(msg, context.Cause(ctx))
 		}
 		if err != nil {
 			c.fail(i, r, err)
@@ -150,46 +151,46 @@ func (c *publishing) round(ctx context.Context, next, end int, mode lockMode) (_
 	for range sent {
 		select {
 		case got := <-results:
-			if mode == shared && isOfOne(got.err) {
-				doubted = append(doubted, got.i)
+			if mode == shared && isBatchError(got.err) {
+				retryAlone = append(retryAlone, got.i)
 				continue
 			}
 			if errors.Is(got.err, kerr.UnknownTopicID) {
-				c.anew = append(c.anew, got.r.Topic)
+				c.recreated = append(c.recreated, got.r.Topic)
 			}
 			if c.errs[got.i] = nil; got.err != nil {
-				c.fail(got.i, got.r, published(c.msgs[got.i], got.err))
+				c.fail(got.i, got.r, publishError(c.msgs[got.i], got.err))
 			}
 		case <-ctx.Done():
 			for i, err := range c.errs {
-				if err == errUnanswered { //nolint:errorlint // a mark of our own
-					c.errs[i] = published(c.msgs[i], context.Cause(ctx))
+				if err == errUnanswered { //nolint:errorlint // never wrapped
+					c.errs[i] = publishError(c.msgs[i], context.Cause(ctx))
 				}
 			}
 			return next, nil
 		}
 	}
-	slices.Sort(doubted)
-	return next, doubted
+	slices.Sort(retryAlone)
+	return next, retryAlone
 }
 
 func (c *publishing) fail(i int, r *kgo.Record, err error) {
 	c.errs[i] = err
 	if r != nil {
-		c.failed[placeOf(r)] = true
+		c.failed[orderKeyOf(r)] = true
 	}
 }
 
-func placeOf(r *kgo.Record) place { return place{r.Topic, string(r.Key)} }
+func orderKeyOf(r *kgo.Record) orderKey { return orderKey{r.Topic, string(r.Key)} }
 
-// overhead is more than a record, and a batch with one record, add to the bytes
-// of key, value and headers; headerOverhead is what each header adds.
+// Upper bounds of the encoding overhead in bytes: for a batch with one record,
+// and for each header.
 const (
 	overhead       = 128
 	headerOverhead = 10
 )
 
-// sizeOf is how many bytes a batch with one record takes at most.
+// sizeOf returns the maximum size in bytes of a batch that contains only r.
 func sizeOf(r *kgo.Record) int {
 	size := overhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
@@ -198,7 +199,7 @@ func sizeOf(r *kgo.Record) int {
 	return size
 }
 
-// errUnanswered marks a message whose confirmation is still to come.
+// errUnanswered marks a message whose confirmation is pending.
 var errUnanswered = errors.New("unanswered")
 
 func (p *Publisher) record(msg *handler.Message, topic string) (*kgo.Record, error) {
@@ -227,8 +228,8 @@ func (p *Publisher) record(msg *handler.Message, topic string) (*kgo.Record, err
 	return r, nil
 }
 
-// published makes the result of one message of the client's error.
-func published(msg *handler.Message, err error) error {
+// publishError wraps and classifies the client's error for msg.
+func publishError(msg *handler.Message, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -244,12 +245,13 @@ func published(msg *handler.Message, err error) error {
 	if answer, ok := errors.AsType[*kerr.Error](err); ok && (!answer.Retriable || errors.Is(err, kerr.CorruptMessage)) {
 		return handler.Unavailable(err) // the record may be the cause
 	}
-	// A partition without a leader is an outage, however long the others work.
+	// A partition without a leader is an outage, even while other partitions
+	// work.
 	return handler.Unavailable(evidence.Outage(err))
 }
 
-// isOfOne reports whether err may be about another record of the same batch.
-func isOfOne(err error) bool {
+// isBatchError reports whether another record in the batch may have caused err.
+func isBatchError(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
 		errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// producer makes a user's client.
+// producer returns a client as an application would build it.
 func (b *testBundle) producer(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.brokers...), kgo.MetadataMinAge(100 * time.Millisecond)}, opts...)...)
@@ -70,7 +70,7 @@ func TestPublisher_Record(t *testing.T) {
 			{Key: "message-version", Value: []byte("7")},
 			{Key: "correlation-id", Value: []byte("corr")},
 		}, records[0].Headers)
-		require.Nil(t, records[1].Key, "an empty key is none: it would put all such messages into one partition")
+		require.Nil(t, records[1].Key, "an empty key must be nil, or all such messages share one partition")
 		require.Nil(t, records[1].Value, "a tombstone")
 	})
 }
@@ -92,8 +92,7 @@ func TestPublisher_Topic(t *testing.T) {
 	require.Len(t, b.consume(t, other, 2), 2)
 }
 
-// What no further try mends is told apart from what one may, and does not
-// touch its neighbours.
+// Permanent errors differ from retryable ones and do not affect other messages.
 func TestPublisher_Permanent(t *testing.T) {
 	t.Parallel()
 
@@ -122,9 +121,9 @@ func TestPublisher_Permanent(t *testing.T) {
 	require.Len(t, b.consume(t, b.topic, 2), 2)
 }
 
-// A client holds on to the topic it saw first: without help, nothing would reach
-// the one that an operator made anew until the process starts again.
-func TestPublisher_TopicMadeAnew(t *testing.T) {
+// The client caches topic ids. Without a purge, it cannot publish to a
+// recreated topic until the process restarts.
+func TestPublisher_TopicRecreated(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
@@ -159,8 +158,8 @@ func TestPublisher_Forbidden(t *testing.T) {
 	require.False(t, handler.IsPermanent(errs[0]) || handler.IsUnavailable(errs[0]), "a forbidden topic is a failed attempt")
 }
 
-// Case "published" is not "confirmed": a client that does not wait for all
-// replicas, or that may write twice, is refused.
+// The publisher refuses a client that does not wait for all replicas or that
+// may write twice.
 func TestPublisher_UnsafeClient(t *testing.T) {
 	t.Parallel()
 
@@ -183,8 +182,8 @@ func TestPublisher_UnsafeClient(t *testing.T) {
 	}
 }
 
-// A broker that does not answer holds Publish no longer than its context, and
-// its silence is no verdict about the message.
+// If the broker does not respond, Publish returns when its context ends. The
+// error is not permanent.
 func TestPublisher_EndsWithContext(t *testing.T) {
 	t.Parallel()
 
@@ -207,7 +206,7 @@ func TestPublisher_EndsWithContext(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		return p.Publish(t.Context(), []*handler.Message{{ID: "one"}})[0] == nil
-	}, deadline, tick, "a later try arrives")
+	}, deadline, tick, "a retry succeeds")
 }
 
 func TestPublisher_KeepsOrderOfKey(t *testing.T) {
@@ -237,7 +236,7 @@ func TestPublisher_KeepsOrderOfKey(t *testing.T) {
 	}
 }
 
-// What follows a refused message of its key is not sent: it would pass it.
+// After a refused message, later messages with its key are not sent.
 func TestPublisher_BehindFailed(t *testing.T) {
 	t.Parallel()
 
@@ -266,9 +265,9 @@ func TestPublisher_BehindFailed(t *testing.T) {
 	})
 }
 
-// The topic takes less than the client does. Brokers refuse the whole batch in
-// which a large record is: the others of it are not taken for too large.
-func TestPublisher_TopicTakesLess(t *testing.T) {
+// The topic's size limit is below the client's, so the broker refuses a whole
+// batch. Only the large message fails permanently.
+func TestPublisher_TopicSizeLimit(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {

@@ -11,15 +11,14 @@ import (
 	"github.com/semel-go/semel/internal/groupowner"
 )
 
-// The client calls the methods below one after the other, from the goroutine
-// that manages the group. Heartbeats go on meanwhile; so do polls, since the
-// client was not told to block them.
+// The client calls the methods below sequentially, from the goroutine that
+// manages the group. Heartbeats and polls continue meanwhile.
 
-// assigned starts the new partitions. The client has dropped whatever it had
-// fetched of earlier assignments and fetches nothing of the new ones before
-// this returns.
+// assigned starts the new partitions. The client has dropped the buffered
+// records of earlier assignments. It fetches the new partitions only after
+// assigned returns.
 func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
-	m.note("assigned", partitions)
+	m.logRebalance("assigned", partitions)
 	m.polls.wait()
 	for topic, ids := range partitions {
 		for _, id := range ids {
@@ -28,9 +27,9 @@ func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 	}
 }
 
-// offsetsFetched learns where the group stands in the new partitions, to notice
-// when the log is not there any more, and whether their last owners drained.
-// The client fetches nothing of them before this returns.
+// offsetsFetched records the committed offsets and owner states of the new
+// partitions. They reveal lost records and crashed owners. The client fetches
+// these partitions only after offsetsFetched returns.
 func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kmsg.OffsetFetchResponse) error {
 	suspected := 0
 	for i := range fetched.Groups {
@@ -42,29 +41,30 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 				if a == nil || p.ErrorCode != 0 || p.Offset < 0 { // -1: nothing is committed
 					continue
 				}
-				told := ""
+				ownerState := ""
 				if p.Metadata != nil {
-					told, _ = groupowner.Parse(*p.Metadata)
+					ownerState, _ = groupowner.Parse(*p.Metadata)
 				}
-				if a.startAt(p.Offset, told) {
+				if a.startAt(p.Offset, ownerState) {
 					suspected++
 				}
 			}
 		}
 	}
 	if suspected > 0 {
-		m.report.logger.InfoContext(ctx, "the last owners of partitions did not drain them; records that may have been in flight are delivered as redelivered",
-			slog.Int("partitions", suspected), slog.Int("records_each_at_most", m.reach()))
+		m.report.logger.InfoContext(ctx, "previous owner did not drain partitions; marking records as redelivered",
+			slog.Int("partitions", suspected), slog.Int("records_each_at_most", m.maxSuspects()))
 	}
 	return nil
 }
 
-// revoked gives partitions back: stop, let what is out finish, commit, let go.
+// revoked stops the partitions, waits for their deliveries, commits, and
+// releases them.
 func (m *member) revoked(partitions map[string][]int32) {
-	m.note("revoked", partitions)
-	ended := m.those(partitions)
+	m.logRebalance("revoked", partitions)
+	ended := m.assignmentsOf(partitions)
 	for _, a := range ended {
-		a.end() // it stays among those that are committed
+		a.end() // the committer still sees it
 	}
 	deadline := time.NewTimer(m.drain)
 	defer deadline.Stop()
@@ -73,12 +73,12 @@ func (m *member) revoked(partitions map[string][]int32) {
 		select {
 		case <-a.idle:
 		case <-deadline.C:
-			deadline.Reset(0) // and so do the rest
+			deadline.Reset(0) // the deadline has passed for the remaining partitions too
 			abandoned++
 		}
 	}
 	if abandoned > 0 {
-		m.report.logger.Warn("revoked partitions were let go with deliveries still running; these records come again",
+		m.report.logger.Warn("revoked partitions released with deliveries in flight; their records will be redelivered",
 			slog.Int("partitions", abandoned), slog.Duration("drain_timeout", m.drain))
 	}
 	if len(ended) > 0 {
@@ -86,28 +86,28 @@ func (m *member) revoked(partitions map[string][]int32) {
 		defer cancel()
 		m.commits.flush(ctx)
 	}
-	m.forget(ended)
+	m.remove(ended)
 }
 
-// lost drops partitions that belong to another member already: it waits for
-// nothing, and what it could commit would be refused. They are forgotten before
-// they end, or a commit might call them drained.
+// lost drops partitions that another member already owns. It does not wait or
+// commit, because the broker would refuse the commit. It removes the
+// assignments before it ends them, so that no commit marks them as drained.
 func (m *member) lost(partitions map[string][]int32) {
-	m.note("lost", partitions)
-	lost := m.those(partitions)
-	m.forget(lost)
+	m.logRebalance("lost", partitions)
+	lost := m.assignmentsOf(partitions)
+	m.remove(lost)
 	for _, a := range lost {
 		a.end()
 	}
 }
 
-func (m *member) note(what string, partitions map[string][]int32) {
+func (m *member) logRebalance(change string, partitions map[string][]int32) {
 	n := 0
 	for _, ids := range partitions {
 		n += len(ids)
 	}
-	if n > 0 { // a rebalance that changes nothing is told as well
-		m.report.logger.Info("the group has rebalanced", slog.String("partitions", what), slog.Int("count", n))
+	if n > 0 { // the client also reports rebalances that change nothing
+		m.report.logger.Info("the group has rebalanced", slog.String("partitions", change), slog.Int("count", n))
 	}
 }
 
@@ -131,29 +131,29 @@ func (m *member) assign(ctx context.Context, p partition) *assignment {
 // replace ends an assignment without a commit and starts another of the same
 // partition, unless the partition was taken away meanwhile.
 func (m *member) replace(ctx context.Context, a *assignment) *assignment {
-	if !m.forget([]*assignment{a}) {
+	if !m.remove([]*assignment{a}) {
 		return nil
 	}
 	a.end()
 	return m.assign(ctx, a.partition)
 }
 
-// those returns the assignments of partitions.
-func (m *member) those(partitions map[string][]int32) []*assignment {
-	var those []*assignment
+// assignmentsOf returns the current assignments of partitions.
+func (m *member) assignmentsOf(partitions map[string][]int32) []*assignment {
+	var found []*assignment
 	for topic, ids := range partitions {
 		for _, id := range ids {
 			if a := m.assignment(partition{topic, id}); a != nil {
-				those = append(those, a)
+				found = append(found, a)
 			}
 		}
 	}
-	return those
+	return found
 }
 
-// forget removes assignments, if they are still the current ones, and reports
+// remove removes assignments, if they are still the current ones, and reports
 // whether all were.
-func (m *member) forget(assignments []*assignment) (all bool) {
+func (m *member) remove(assignments []*assignment) (all bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all = true

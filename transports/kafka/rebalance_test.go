@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// byPartition sorts deliveries.
+// byPartition groups deliveries by partition.
 func byPartition(deliveries []*handler.Delivery) map[int32][]*handler.Delivery {
 	sorted := map[int32][]*handler.Delivery{}
 	for _, d := range deliveries {
@@ -22,17 +22,17 @@ func byPartition(deliveries []*handler.Delivery) map[int32][]*handler.Delivery {
 	return sorted
 }
 
-// newcomer makes a member that takes exactly one of four partitions: the two
-// of another topic are its own, so that three for each is fair.
-func (b *testBundle) newcomer(t *testing.T, opts ...kgo.Opt) *kafka.Source {
+// joiningSource returns a member that gets exactly one of four partitions. It
+// also consumes two partitions of another topic, so each member has three.
+func (b *testBundle) joiningSource(t *testing.T, opts ...kgo.Opt) *kafka.Source {
 	t.Helper()
 	config := b.config()
 	config.Topics = append(config.Topics, b.newTopic(t, 2, nil))
 	return b.sourceOf(config, opts...)
 }
 
-// Case K4: one of four partitions was revoked with work in flight, and the
-// work of the other three was lost with it (PostHog#80897; franz-go#320).
+// Case K4: one of four partitions was revoked with work in flight. The work of
+// the other three was lost too (PostHog#80897; franz-go#320).
 func TestSource_OnePartitionRevoked(t *testing.T) {
 	t.Parallel()
 
@@ -42,7 +42,7 @@ func TestSource_OnePartitionRevoked(t *testing.T) {
 		}
 		one := start(t, b.source(), transporttest.SinkConfig{})
 		out := byPartition(one.take(t, 40))
-		two := start(t, b.newcomer(t), transporttest.SinkConfig{Settle: true})
+		two := start(t, b.joiningSource(t), transporttest.SinkConfig{Settle: true})
 
 		gone := awaitRevoked(t, out)
 		require.Len(t, gone, 1, "one partition moves")
@@ -50,21 +50,21 @@ func TestSource_OnePartitionRevoked(t *testing.T) {
 		for other := range int32(4) {
 			b.produce(t, other, "meanwhile")
 		}
-		for range 3 { // the others go on while one drains
+		for range 3 { // the other partitions continue during the drain
 			d := one.sink.Next(t)
 			require.NotEqual(t, p, d.Message.Origin.Partition)
 			out[d.Message.Origin.Partition] = append(out[d.Message.Origin.Partition], d)
 		}
-		require.Empty(t, two.sink.Arrived(), "the partition is drained before it goes")
+		require.Empty(t, two.sink.Arrived(), "the partition is drained before it is released")
 
-		settle(out[p][:7]) // not in order, and one of them is given back
+		settle(out[p][:7]) // out of order, and one is returned
 		settle(out[p][8:])
-		out[p][7].Returned(errOnceMore)
+		out[p][7].Returned(errRetry)
 
 		require.Eventually(t, func() bool { return len(two.sink.Arrived()) == 4 }, deadline, tick)
 		for i, m := range two.sink.Arrived() {
 			require.Equal(t, p, m.Origin.Partition)
-			require.EqualValues(t, 7+i, m.Origin.Offset, "it goes on where the work in flight began")
+			require.EqualValues(t, 7+i, m.Origin.Offset, "the new owner starts at the lowest unsettled record")
 		}
 		for other, deliveries := range out {
 			if other != p {
@@ -77,7 +77,7 @@ func TestSource_OnePartitionRevoked(t *testing.T) {
 		for other := range int32(4) {
 			require.EqualValues(t, 11, b.committed(t, other), "partition %d", other)
 		}
-		require.Len(t, one.sink.Arrived(), 43, "nothing came twice")
+		require.Len(t, one.sink.Arrived(), 43, "no record is delivered twice")
 	})
 }
 
@@ -97,8 +97,9 @@ func awaitRevoked(t *testing.T, out map[int32][]*handler.Delivery) []int32 {
 	return gone
 }
 
-// Deliveries that do not end in time are abandoned: the partition goes, their
-// records come again there, and what becomes of them here changes nothing.
+// After the drain timeout, the source releases the partition and the new owner
+// receives the unfinished records. Settling or returning the old deliveries has
+// no effect.
 func TestSource_RevokedAndAbandoned(t *testing.T) {
 	t.Parallel()
 
@@ -115,15 +116,15 @@ func TestSource_RevokedAndAbandoned(t *testing.T) {
 	for _, deliveries := range out {
 		settle(deliveries[:5])
 	}
-	two := start(t, b.newcomer(t), transporttest.SinkConfig{Settle: true})
+	two := start(t, b.joiningSource(t), transporttest.SinkConfig{Settle: true})
 	p := awaitRevoked(t, out)[0]
 	require.Eventually(t, func() bool { return len(two.sink.Arrived()) == 5 }, deadline, tick)
-	logged.await(t, "let go with deliveries still running")
+	logged.await(t, "released with deliveries in flight")
 	require.Len(t, flagged(two.sink.Arrived()), 5, "they may still be running")
 	b.awaitCommitted(t, p, 10)
 
 	settle(out[p][5:9]) // late, and out of order
-	out[p][9].Returned(errOnceMore)
+	out[p][9].Returned(errRetry)
 	for other, deliveries := range out {
 		if other != p {
 			settle(deliveries[5:])
@@ -131,12 +132,12 @@ func TestSource_RevokedAndAbandoned(t *testing.T) {
 	}
 	one.stop(t)
 	two.stop(t)
-	require.Len(t, one.sink.Arrived(), 40, "what came back after the partition went is not ours any more")
+	require.Len(t, one.sink.Arrived(), 40, "the old owner must not redeliver a record of a released partition")
 	require.EqualValues(t, 10, b.committed(t, p))
 }
 
-// A sink that blocks for long must not hold a rebalance up, nor cost the
-// membership (spring-kafka#2128).
+// A blocked sink must not delay a rebalance or end the membership
+// (spring-kafka#2128).
 func TestSource_RebalanceWhileDeliverBlocks(t *testing.T) {
 	t.Parallel()
 
@@ -151,21 +152,21 @@ func TestSource_RebalanceWhileDeliverBlocks(t *testing.T) {
 
 	require.Eventually(t, func() bool {
 		if isClosed(first.Revoked) {
-			first.Settled() // what runs finishes; what waits in Deliver does not start
+			first.Settled() // the accepted delivery finishes; blocked ones do not start
 		}
 		return len(two.sink.Arrived()) >= 19
 	}, deadline, tick)
-	one.sink.AwaitBlocked(t) // still, with one of those that stayed
+	one.sink.AwaitBlocked(t) // on a partition that was not revoked
 	require.Equal(t, 2, one.source.Stats().Partitions)
 	require.NoError(t, one.source.Stats().LastError)
 	first.Settled()
-	for range 2 { // and these go on
+	for range 2 { // the remaining partitions continue
 		one.sink.Next(t).Settled()
 	}
 }
 
-// A member that the group expelled drops its partitions, joins again, and gets
-// what it had not finished.
+// An expelled member drops its partitions, rejoins, and receives its unfinished
+// records.
 func TestSource_Lost(t *testing.T) {
 	t.Parallel()
 
@@ -180,20 +181,20 @@ func TestSource_Lost(t *testing.T) {
 
 		again := r.take(t, 5)
 		require.Equal(t, numbered(5, 10), payloads(again))
-		require.Equal(t, offsets(5, 10), flagged(r.sink.Arrived()), "the group cannot tell it from one that died")
-		settle(out[5:]) // of an assignment that is over
+		require.Equal(t, offsets(5, 10), flagged(r.sink.Arrived()), "an expelled member counts as crashed")
+		settle(out[5:]) // their assignment has ended
 		settle(again[:2])
 		r.cancel()
 		for _, d := range again[2:] {
-			d.Returned(errOnceMore)
+			d.Returned(errRetry)
 		}
 		require.NoError(t, r.await(t))
 		require.EqualValues(t, 7, b.committed(t, 0))
 	})
 }
 
-// Two partitions come and go again and again while work is in flight; nothing
-// is lost, and no pause sticks.
+// Partitions move repeatedly while records are in flight. No record is lost,
+// and no partition stays paused.
 func TestSource_Churn(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -201,7 +202,7 @@ func TestSource_Churn(t *testing.T) {
 	const partitions, each = 6, 300
 	b := setup(t, partitions)
 	config := b.config()
-	config.WindowRecords = 20 // pauses come and go as well
+	config.WindowRecords = 20 // forces frequent pauses
 	one := start(t, b.sourceOf(config), transporttest.SinkConfig{Settle: true})
 	seen := map[string]bool{}
 	note := func(sinks ...*transporttest.Sink) {
@@ -216,13 +217,13 @@ func TestSource_Churn(t *testing.T) {
 			b.produce(t, p, numbered(round*each/10, (round+1)*each/10)...)
 		}
 		two := start(t, b.sourceOf(config), transporttest.SinkConfig{Settle: true})
-		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == partitions/2 }, "the newcomer gets its share")
+		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == partitions/2 }, "the new member gets its share")
 		for p := range int32(partitions) {
 			b.produce(t, p, numbered(0, each/10)...)
 		}
 		two.stop(t)
 		note(two.sink)
-		one.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == partitions }, "the other gets all back")
+		one.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == partitions }, "the first source regains all partitions")
 	}
 	const total = partitions * 5 * 2 * each / 10
 	require.Eventually(t, func() bool { note(one.sink); return len(seen) == total }, deadline, tick)
@@ -248,14 +249,14 @@ func TestSource_EagerBalancer(t *testing.T) {
 		require.Eventually(t, func() bool { return isClosed(d.Revoked) }, deadline, tick)
 	}
 	settle(out)
-	two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the newcomer gets its share")
-	one.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the other keeps its own")
+	two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the new member gets its share")
+	one.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the first source keeps its share")
 	for p := range int32(4) {
 		b.produce(t, p, "later")
 	}
 	settle(one.take(t, 2))
 	require.Eventually(t, func() bool { return len(two.sink.Arrived()) == 2 }, deadline, tick)
-	require.Len(t, one.sink.Arrived(), 42, "nothing came twice")
+	require.Len(t, one.sink.Arrived(), 42, "no record is delivered twice")
 }
 
 // The group protocol in which the broker assigns (KIP-848).
@@ -272,7 +273,7 @@ func TestSource_ServerSideBalancer(t *testing.T) {
 		for _, p := range awaitRevoked(t, out) {
 			settle(out[p])
 		}
-		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the newcomer gets its share")
+		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the new member gets its share")
 		for p := range int32(4) {
 			b.produce(t, p, "later")
 		}
@@ -283,7 +284,7 @@ func TestSource_ServerSideBalancer(t *testing.T) {
 		settle(one.take(t, 2))
 		one.stop(t)
 		two.stop(t)
-		require.Len(t, one.sink.Arrived(), 42, "nothing came twice")
+		require.Len(t, one.sink.Arrived(), 42, "no record is delivered twice")
 		for p := range int32(4) {
 			require.EqualValues(t, 11, b.committed(t, p))
 		}

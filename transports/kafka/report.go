@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// repeatAfter is how often a problem that goes on is logged.
+// repeatAfter is the interval at which a persistent problem is logged.
 const repeatAfter = 30 * time.Second
 
 // report logs problems: each at once, and again every repeatAfter for as long
@@ -24,28 +24,28 @@ func newReport(logger *slog.Logger, group string, h *health) *report {
 	return &report{logger: logger.With(slog.String("group", group)), health: h, logged: map[string]time.Time{}}
 }
 
-// warn is for what we cope with.
+// warn logs an error from which the source recovers.
 func (r *report) warn(msg string, err error) { r.log(slog.LevelWarn, msg, err) }
 
-// problem is for what someone must act on; todo says how.
+// problem logs an error that needs an operator, with advice in todo.
 func (r *report) problem(msg string, err error, todo string, attrs ...slog.Attr) {
 	r.log(slog.LevelError, msg, err, append(attrs, slog.String("todo", todo))...)
 }
 
-// partition is for what cannot be undone. It is logged every time.
+// partition logs an irreversible event in p, without a rate limit.
 func (r *report) partition(p partition, msg string, attrs ...slog.Attr) {
 	attrs = append(attrs, slog.String("topic", p.topic), slog.Int("partition", int(p.id)))
-	r.logger.LogAttrs(context.Background(), slog.LevelError, msg, attrs...) //nolint:sloglint // the callers' are constants
+	r.logger.LogAttrs(context.Background(), slog.LevelError, msg, attrs...) //nolint:sloglint // callers pass constants
 }
 
 func (r *report) log(level slog.Level, msg string, err error, attrs ...slog.Attr) {
 	r.health.failed(err)
 	if r.due(msg + "\n" + err.Error()) {
-		r.logger.LogAttrs(context.Background(), level, msg, append(attrs, slog.Any("error", err))...) //nolint:sloglint // the callers' are constants
+		r.logger.LogAttrs(context.Background(), level, msg, append(attrs, slog.Any("error", err))...) //nolint:sloglint // callers pass constants
 	}
 }
 
-// due notes that a problem is logged now, unless it was a short while ago.
+// due reports whether problem should be logged, and records the time if so.
 func (r *report) due(problem string) bool {
 	now := time.Now()
 	r.mu.Lock()
@@ -53,7 +53,7 @@ func (r *report) due(problem string) bool {
 	if last, ok := r.logged[problem]; ok && now.Sub(last) < repeatAfter {
 		return false
 	}
-	if len(r.logged) > 1000 { // texts that never repeat must not fill the memory
+	if len(r.logged) > 1000 { // bound the memory for texts that never repeat
 		clear(r.logged)
 	}
 	r.logged[problem] = now

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// rightsBundle is a broker that knows users and what they may do.
+// rightsBundle is a broker with users and ACLs.
 type rightsBundle struct {
 	*testBundle
 	protocol kgo.Opt
@@ -39,7 +39,8 @@ func (b *rightsBundle) start(t *testing.T, config transporttest.SinkConfig) *run
 	return start(t, b.source(b.protocol, as("shipping")), config)
 }
 
-// right is one of the two that a source needs; Describe comes with Read.
+// right is one of the two permissions that a source needs. Read implies
+// Describe.
 type right struct {
 	name string
 	of   func(b *rightsBundle) (acl *kadm.ACLBuilder, resource string)
@@ -79,7 +80,7 @@ func (b *rightsBundle) revoke(t *testing.T, r right) {
 	require.Len(t, results[0].Deleted, 1)
 }
 
-// requireRefused requires that err says what is missing and what to do.
+// requireRefused requires that err names the resource and the remedy.
 func (b *rightsBundle) requireRefused(t *testing.T, err error, r right) {
 	t.Helper()
 	_, resource := r.of(b)
@@ -88,9 +89,8 @@ func (b *rightsBundle) requireRefused(t *testing.T, err error, r right) {
 	require.ErrorContains(t, err, r.todo)
 }
 
-// A right that the source's user does not have ends Run, and so does one that
-// is taken away while it consumes. What was out comes again to whoever has the
-// right next.
+// A missing or revoked permission ends Run. The next authorized source receives
+// the records that were in flight.
 func TestSource_Rights(t *testing.T) {
 	t.Parallel()
 

@@ -19,49 +19,53 @@ var (
 	_ handler.Pauser = (*Source)(nil)
 )
 
-// errRunsAlready is returned by [Source.Run] when another Run has not ended.
-var errRunsAlready = errors.New("it runs already: make one source for each Run")
+// errAlreadyRunning is returned by [Source.Run] when another Run has not ended.
+var errAlreadyRunning = errors.New("source is already running: create one source for each Run")
 
-// Source takes messages from Kafka topics as one member of a consumer group.
-// Make one with [NewSource]. It is safe for concurrent use.
+// Source consumes Kafka topics as one member of a consumer group. Create one
+// with [NewSource]. It is safe for concurrent use.
 type Source struct {
-	config SourceConfig
-	opts   []kgo.Opt
-	paused atomic.Bool
-	health health
-	doubt  time.Duration // see committer
+	config        SourceConfig
+	opts          []kgo.Opt
+	paused        atomic.Bool
+	health        health
+	recommitAfter time.Duration // see committer
 
 	commitEvery time.Duration // commitInterval, except in tests
-	watchEvery  time.Duration // watchCalm, except in tests
+	watchEvery  time.Duration // watchInterval, except in tests
 
 	mu     sync.Mutex // guards member
-	member *member    // of the Run that is going on, or nil
+	member *member    // nil unless Run is in progress
 }
 
-// NewSource returns a source. It does no I/O: what is wrong with config or
-// opts is returned by [Source.Run].
+// NewSource returns a source. It does no I/O. [Source.Run] reports errors in
+// config and opts.
 //
-// The client is the source's own and is built from opts: seed brokers, TLS,
-// SASL, timeouts, balancers, a static member id. They may change the source's
-// defaults: the cooperative-sticky balancer, records of committed transactions
-// only, starting a new group at the oldest record, fetches of at most 16 MB,
-// and 10 seconds for a connection. The source itself sets the group and the
-// topics, commits offsets, and listens to rebalances; options for these are
-// replaced. Options that cannot work with it (committing automatically,
-// BlockRebalanceOnPoll, ConsumeRegex, resetting to the end) are refused.
+// The source builds its own client from opts: seed brokers, TLS, SASL,
+// timeouts, balancers, a static member id. The options may override these
+// defaults:
+//
+//   - the cooperative-sticky balancer
+//   - records of committed transactions only
+//   - a new group starts at the oldest record
+//   - fetches of at most 16 MB
+//   - a connection timeout of 10 seconds
+//
+// The source overrides options for the group, topics, commits and rebalance
+// callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex
+// and resetting to the end.
 func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	config.Topics = slices.Clone(config.Topics)
-	return &Source{config: config, opts: slices.Clone(opts), doubt: doubtTime, commitEvery: commitInterval, watchEvery: watchCalm}
+	return &Source{config: config, opts: slices.Clone(opts), recommitAfter: recommitDelay, commitEvery: commitInterval, watchEvery: watchInterval}
 }
 
-// Run joins the group and delivers messages to sink until ctx ends. Then it
-// takes no more, waits until all that it handed out are settled or returned,
-// commits, leaves the group, and returns nil. It may be called again after
-// that, but not twice at once.
+// Run joins the group and delivers messages to sink until ctx ends. It then
+// waits until all deliveries are settled or returned, commits, leaves the
+// group, and returns nil. Run may be called again after it returns, but not
+// concurrently.
 //
-// It waits for a broker that is away and for a topic that does not exist yet,
-// and says so in the log. It returns an error when waiting does not help; see
-// the package comment.
+// If a broker is unavailable or a topic is missing, Run logs the problem and
+// waits. It returns an error when waiting cannot help; see the package comment.
 func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	if err := s.config.validate(); err != nil {
 		return fmt.Errorf("consume from Kafka: %w", err)
@@ -82,7 +86,7 @@ func (s *Source) run(ctx context.Context, sink handler.Sink) error {
 	}
 	defer s.stop()
 	m.run(run)
-	if cause := context.Cause(run); cause != context.Cause(ctx) { //nolint:errorlint // ours, or the caller's: the same value or not
+	if cause := context.Cause(run); cause != context.Cause(ctx) { //nolint:errorlint // identity distinguishes the source's cause from the caller's
 		return cause
 	}
 	return nil
@@ -100,8 +104,8 @@ func (s *Source) Pause() {
 	}
 }
 
-// Resume ends a [Source.Pause]. A partition whose window is full goes on
-// waiting for that.
+// Resume ends a [Source.Pause]. A partition with a full window is fetched only
+// when the window has room.
 func (s *Source) Resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,7 +120,7 @@ func (s *Source) start(ctx context.Context, stop context.CancelCauseFunc, sink h
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.member != nil {
-		return nil, errRunsAlready
+		return nil, errAlreadyRunning
 	}
 	m, err := newMember(ctx, s, sink, stop)
 	if err != nil {

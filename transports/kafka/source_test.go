@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// What is returned comes again before what was not handed out yet, in order:
-// the newer ones may be of its key.
+// Returned records are redelivered in order and before newer records, which may
+// have the same key.
 func TestSource_ReturnedKeepsOrder(t *testing.T) {
 	t.Parallel()
 
@@ -20,9 +20,9 @@ func TestSource_ReturnedKeepsOrder(t *testing.T) {
 	b.produce(t, 0, numbered(0, 30)...)
 	r := start(t, b.source(), transporttest.SinkConfig{Limit: 10})
 	out := r.take(t, 10)
-	r.sink.AwaitBlocked(t) // the eleventh is on its way
+	r.sink.AwaitBlocked(t) // the eleventh record is blocked in Deliver
 	for i := range out {
-		out[(i*7)%10].Returned(errOnceMore)
+		out[(i*7)%10].Returned(errRetry)
 	}
 
 	var got []string
@@ -31,13 +31,13 @@ func TestSource_ReturnedKeepsOrder(t *testing.T) {
 		got = append(got, string(d.Message.Payload))
 		d.Settled()
 	}
-	require.Equal(t, "record 0010", got[0], "the one that was on its way")
+	require.Equal(t, "record 0010", got[0], "the record that was blocked in Deliver")
 	rest := append(numbered(0, 10), numbered(11, 30)...)
 	require.Equal(t, rest, got[1:])
 	b.awaitCommitted(t, 0, 30)
 }
 
-func TestSource_ReturnedAgainAndAgain(t *testing.T) {
+func TestSource_ReturnedRepeatedly(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1)
@@ -46,14 +46,13 @@ func TestSource_ReturnedAgainAndAgain(t *testing.T) {
 	for i := range 5 {
 		d := r.sink.Next(t)
 		require.Equal(t, i > 0, d.Message.Origin.Redelivered)
-		d.Returned(errOnceMore)
+		d.Returned(errRetry)
 	}
 	r.sink.Next(t).Settled()
 	b.awaitCommitted(t, 0, 1)
 }
 
-// A sink may call a function of a delivery twice by mistake; the second call
-// must not acknowledge or return anything else.
+// If a sink ends a delivery twice, the second call has no effect.
 func TestSource_EndedTwice(t *testing.T) {
 	t.Parallel()
 
@@ -63,7 +62,7 @@ func TestSource_EndedTwice(t *testing.T) {
 	r := startSink(t, b.source(), sinkFunc(func(d *handler.Delivery) {
 		d.Settled()
 		d.Settled()
-		d.Returned(errOnceMore)
+		d.Returned(errRetry)
 		again = append(again, d.Settled)
 	}))
 	b.awaitCommitted(t, 0, 2)
@@ -74,8 +73,8 @@ func TestSource_EndedTwice(t *testing.T) {
 	}
 }
 
-// Pausing keeps the partitions, stops deliveries and fetches, and is no
-// business of the window.
+// Pause keeps the partitions and stops deliveries and fetches, independently of
+// the window.
 func TestSource_Pause(t *testing.T) {
 	t.Parallel()
 
@@ -96,7 +95,7 @@ func TestSource_Pause(t *testing.T) {
 		b.produce(t, 1, "not yet")
 		r.sink.RequireQuiet(t)
 		require.Equal(t, waiting, source.Stats().Waiting, "nothing more was fetched")
-		b.awaitCommitted(t, 0, 2) // acknowledging goes on
+		b.awaitCommitted(t, 0, 2) // commits continue
 		require.Equal(t, 2, source.Stats().Partitions)
 		require.True(t, source.Stats().Paused)
 
@@ -106,7 +105,7 @@ func TestSource_Pause(t *testing.T) {
 		}
 		b.awaitCommitted(t, 0, 10)
 		b.awaitCommitted(t, 1, 1)
-		r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Held == 0 && !s.Paused }, "all is open again")
+		r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Held == 0 && !s.Paused }, "fetching has resumed")
 	})
 }
 
@@ -142,10 +141,10 @@ func TestSource_RunTwice(t *testing.T) {
 	source := b.source()
 	r := start(t, source, transporttest.SinkConfig{})
 	settle(r.take(t, 1))
-	require.ErrorContains(t, source.Run(t.Context(), r.sink), "it runs already")
+	require.ErrorContains(t, source.Run(t.Context(), r.sink), "source is already running")
 	r.stop(t)
 
 	b.produce(t, 0, "two")
 	again := start(t, source, transporttest.SinkConfig{})
-	require.Equal(t, []string{"two"}, payloads(again.take(t, 1)), "one after the other is fine")
+	require.Equal(t, []string{"two"}, payloads(again.take(t, 1)), "sequential runs are allowed")
 }

@@ -67,7 +67,7 @@ func TestSource_WrongConfig(t *testing.T) {
 	}
 }
 
-// The defaults are part of the promise.
+// The defaults are part of the public API.
 func TestSource_Defaults(t *testing.T) {
 	t.Parallel()
 
@@ -83,9 +83,9 @@ func TestSource_Defaults(t *testing.T) {
 	require.Equal(t, 15*time.Second, config.DrainTimeout, "below a short rebalance timeout")
 }
 
-// A broker that is not there is waited for, aloud: the client alone would wait
-// in silence.
-func TestSource_BrokerAwayAtStart(t *testing.T) {
+// The source waits for an unavailable broker and logs it. The client itself
+// would wait silently.
+func TestSource_BrokerUnavailableAtStart(t *testing.T) {
 	t.Parallel()
 
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -96,17 +96,17 @@ func TestSource_BrokerAwayAtStart(t *testing.T) {
 	r := start(t, kafka.NewSource(kafka.SourceConfig{Group: "g", Topics: []string{"t"}, Logger: logged.logger()}, kgo.SeedBrokers(address)),
 		transporttest.SinkConfig{})
 
-	logged.await(t, "Kafka cannot be reached; trying again")
+	logged.await(t, "Kafka cannot be reached; retrying")
 	require.Contains(t, logged.String(), address)
 	require.Contains(t, logged.String(), "connection refused")
-	require.Contains(t, logged.String(), "see whether the brokers run")
+	require.Contains(t, logged.String(), "check that the brokers run")
 	require.Error(t, r.source.Stats().LastError)
-	require.Equal(t, 1, strings.Count(logged.String(), "cannot be reached"), "not once for every try")
+	require.Equal(t, 1, strings.Count(logged.String(), "cannot be reached"), "retries must not repeat the log line")
 	r.stop(t)
 }
 
-// A broker that goes away and comes back is waited for too, and told apart
-// from a handler's failure: nothing is returned, nothing is lost.
+// A temporary broker outage is not a handler failure. No record is returned or
+// lost.
 func TestSource_NetworkComesBack(t *testing.T) {
 	t.Parallel()
 
@@ -118,7 +118,7 @@ func TestSource_NetworkComesBack(t *testing.T) {
 	n.cut()
 	d.Settled()
 	b.produce(t, 0, "meanwhile")
-	n.mend()
+	n.restore()
 
 	require.Eventually(t, func() bool { return len(r.sink.Arrived()) >= 2 }, deadline, tick)
 	for _, d := range r.take(t, 1) {
@@ -128,7 +128,7 @@ func TestSource_NetworkComesBack(t *testing.T) {
 	b.awaitCommitted(t, 0, 2)
 }
 
-// A topic that does not exist yet is waited for, aloud.
+// The source logs a missing topic and waits for it.
 func TestSource_MissingTopic(t *testing.T) {
 	t.Parallel()
 
@@ -143,7 +143,7 @@ func TestSource_MissingTopic(t *testing.T) {
 		require.Equal(t, []string{"here"}, payloads(r.take(t, 1)), "the other topic is consumed meanwhile")
 		logged.await(t, "a topic does not exist; waiting for it")
 		require.Contains(t, logged.String(), missing)
-		require.Contains(t, logged.String(), "make the topic")
+		require.Contains(t, logged.String(), "create the topic")
 
 		b.createTopic(t, missing, 1, nil)
 		b.topic = missing
@@ -152,7 +152,7 @@ func TestSource_MissingTopic(t *testing.T) {
 	})
 }
 
-// What waiting does not mend ends Run, and the error says what to do.
+// A fatal error ends Run and includes advice.
 func TestSource_Forbidden(t *testing.T) {
 	t.Parallel()
 
@@ -227,7 +227,7 @@ func TestSource_StaticMemberTwice(t *testing.T) {
 		one := start(t, b.source(static), transporttest.SinkConfig{})
 		d := one.sink.Next(t)
 		two := start(t, b.source(static), transporttest.SinkConfig{Settle: true})
-		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the newcomer has taken over")
+		two.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 2 }, "the new member has taken over")
 		d.Settled()
 
 		err := one.await(t)
@@ -237,9 +237,8 @@ func TestSource_StaticMemberTwice(t *testing.T) {
 	})
 }
 
-// A topic made anew under the name of one that is consumed has other records
-// under the same offsets.
-func TestSource_TopicMadeAnew(t *testing.T) {
+// A recreated topic has different records at the same offsets, so Run ends.
+func TestSource_TopicRecreated(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1)
@@ -252,5 +251,5 @@ func TestSource_TopicMadeAnew(t *testing.T) {
 
 	err = r.await(t)
 	require.ErrorIs(t, err, kerr.UnknownTopicID)
-	require.ErrorContains(t, err, "the topic was deleted or made anew")
+	require.ErrorContains(t, err, "the topic was deleted or recreated")
 }

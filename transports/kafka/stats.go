@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// SourceStats is what a [Source] is doing and what happened to it.
+// SourceStats holds the state and counters of a [Source].
 type SourceStats struct {
 	Partitions  int  // assigned to this member
 	Held        int  // of these, not fetched because their window is full
 	Paused      bool // by [Source.Pause]
-	Waiting     int  // records fetched and not handed out
+	Waiting     int  // records fetched and not delivered
 	InFlight    int  // deliveries neither settled nor returned
-	Uncommitted int  // records settled, with all before them, and not committed
+	Uncommitted int  // settled records that are ready to commit
 
 	RecordsLost    int64 // deleted by the topic's retention before they were fetched
-	Rewinds        int64 // times a log ended before what was consumed or committed
-	CommitFailures int64 // commits that were refused or went unanswered; all were tried again
+	Rewinds        int64 // times a log ended before the consumed or committed offset
+	CommitFailures int64 // refused or unanswered commits; all were retried
 
-	LastError   error // of whatever went wrong last, mended or not
+	LastError   error // most recent error, even if resolved
 	LastErrorAt time.Time
 }
 
-// Stats returns a snapshot. The counters go on from one Run to the next.
+// Stats returns a snapshot. The counters accumulate across calls of Run.
 func (s *Source) Stats() SourceStats {
 	stats := s.health.snapshot()
 	stats.Paused = s.paused.Load()
@@ -38,15 +38,15 @@ func (s *Source) Stats() SourceStats {
 		if a.held {
 			stats.Held++
 		}
-		stats.Waiting += len(a.queue) + len(a.again)
-		stats.InFlight += a.out
+		stats.Waiting += len(a.queue) + len(a.redeliveries)
+		stats.InFlight += a.inFlight
 		stats.Uncommitted += a.tracker.uncommitted().records
 		a.mu.Unlock()
 	}
 	return stats
 }
 
-// health counts what went wrong.
+// health holds the failure counters and the last error.
 type health struct {
 	mu    sync.Mutex // guards stats
 	stats SourceStats

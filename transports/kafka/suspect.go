@@ -6,43 +6,42 @@ import (
 	"github.com/semel-go/semel/internal/groupowner"
 )
 
-// What a commit says about its owner, as its metadata.
+// Owner states, stored in the metadata of a commit.
 //
-// Only ownerRunning makes records suspect. Another client's metadata, that of a
-// Semel which wrote none of these, and none at all say nothing about a crash;
-// suspecting them would run a whole window one by one whenever a group moves
-// here or a tool sets its offsets. If the owner before did crash, that costs
-// one more crash: this one's commit says ownerRunning before its first record
-// is handed out.
+// Only ownerRunning makes records suspect. Missing or unknown metadata is no
+// evidence of a crash. Suspecting it would run a whole window serially whenever
+// a group migrates to Semel or a tool sets its offsets. If the previous owner
+// did crash, detection takes one more crash, because this owner commits
+// ownerRunning before its first delivery.
 const (
-	ownerRunning = groupowner.Running // records from the offset on may be handed out
-	ownerDrained = "semel drained"    // none is, and none of an earlier owner that died is left
+	ownerRunning = groupowner.Running // records from the offset on may be in flight
+	ownerDrained = "semel drained"    // no record is in flight, and no suspect remains
 )
 
-// suspicion knows which records an owner that died may have had in flight: of
-// those that follow its commit, as many as it may have handed out. It counts
-// records, since offsets have gaps. The zero value suspects none.
-type suspicion struct {
-	left int   // how many more at most
-	end  int64 // none from this offset on
+// suspectRange identifies the records after a commit that a crashed owner may
+// have had in flight. It counts records because offsets have gaps. The zero
+// value is empty.
+type suspectRange struct {
+	left int   // maximum number of further suspects
+	end  int64 // exclusive upper offset
 }
 
-// notRead is the end of a suspicion before anything was fetched.
+// notRead is the end of a suspectRange before the first fetch.
 const notRead = math.MaxInt64
 
-func suspect(records int) suspicion { return suspicion{left: records, end: notRead} }
+func suspect(records int) suspectRange { return suspectRange{left: records, end: notRead} }
 
-// logEnds says where the log ended when it was first fetched: what came later
-// was not there for the owner that died.
-func (s *suspicion) logEnds(offset int64) {
+// logEnds limits the range to the end of the log at the first fetch. The
+// crashed owner cannot have received later records.
+func (s *suspectRange) logEnds(offset int64) {
 	if s.end == notRead {
 		s.end = offset
 	}
 }
 
-// covers reports whether the next record is suspect. It must be asked once for
-// each record, in order.
-func (s *suspicion) covers(offset int64) bool {
+// covers reports whether the record at offset is suspect. It must be called
+// once for each record, in order.
+func (s *suspectRange) covers(offset int64) bool {
 	if offset >= s.end {
 		return false
 	}
@@ -54,10 +53,10 @@ func (s *suspicion) covers(offset int64) bool {
 }
 
 // over reports whether no suspect is at offset or after it.
-func (s *suspicion) over(offset int64) bool { return offset >= s.end }
+func (s *suspectRange) over(offset int64) bool { return offset >= s.end }
 
-// reach is how many records an owner may have handed out past its commit: its
-// whole window, whatever its share was, and the last poll's overshoot. It takes
-// the owner before for one with the same window; if that was larger, what this
-// misses is found after one more crash.
-func (m *member) reach() int { return m.window.records + pollRecords - 1 }
+// maxSuspects returns how many records an owner may have delivered past its
+// commit: its whole window plus one poll's overshoot. It assumes that the
+// previous owner had the same window. If that window was larger, detecting the
+// remaining suspects takes one more crash.
+func (m *member) maxSuspects() int { return m.window.records + pollRecords - 1 }

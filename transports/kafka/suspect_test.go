@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	saysRunning = "semel running"
-	saysDrained = "semel drained"
+	stateRunning = "semel running"
+	stateDrained = "semel drained"
 )
 
-// owner returns what the group's commit says about the partition's last owner.
+// owner returns the metadata of the partition's last commit.
 func (b *testBundle) owner(t *testing.T, partition int32) string {
 	t.Helper()
 	offsets, err := b.admin.FetchOffsets(t.Context(), b.group)
@@ -30,7 +30,7 @@ func (b *testBundle) owner(t *testing.T, partition int32) string {
 	return o.Metadata
 }
 
-// flagged returns the offsets of those that may have been in flight at a crash.
+// flagged returns the offsets of the messages that are marked as redelivered.
 func flagged(messages []*handler.Message) []int64 {
 	var offsets []int64
 	for _, m := range messages {
@@ -49,39 +49,39 @@ func offsets(from, to int64) []int64 {
 	return all
 }
 
-// die takes n records, settles the first few, and ends as a process that is
-// killed does.
-func (b *testBundle) die(t *testing.T, n, settled int, config kafka.SourceConfig, opts ...kgo.Opt) {
+// crash receives n records, settles the first few, and simulates a killed
+// process.
+func (b *testBundle) crash(t *testing.T, n, settled int, config kafka.SourceConfig, opts ...kgo.Opt) {
 	t.Helper()
-	var way network
-	r := start(t, b.sourceOf(config, append(opts, way.opt())...), transporttest.SinkConfig{})
+	var link network
+	r := start(t, b.sourceOf(config, append(opts, link.opt())...), transporttest.SinkConfig{})
 	out := r.take(t, n)
-	require.Equal(t, saysRunning, b.owner(t, 0), "the broker knows before the first is handed out")
+	require.Equal(t, stateRunning, b.owner(t, 0), "the owner state is committed before the first delivery")
 	settle(out[:settled])
 	if settled > 0 {
 		b.awaitCommitted(t, 0, out[settled].Message.Origin.Offset)
 	}
-	way.cut()
+	link.cut()
 }
 
-// Case P1: which records can have been in flight when a process died is known
-// from the commit alone: as many as its window allowed, and not one more.
-func TestSource_SuspectsAfterDeath(t *testing.T) {
+// Case P1: the commit alone determines which records may have been in flight at
+// a crash. Exactly as many are marked as the window allowed.
+func TestSource_SuspectsAfterCrash(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		const total, window = 1100, 10
-		const reach = window + 1000 - 1 // the last poll may overshoot
+		const maxSuspects = window + 1000 - 1 // the last poll may overshoot
 		b.produce(t, 0, numbered(0, total)...)
 		config := b.config()
 		config.WindowRecords = window
-		b.die(t, 10, 5, config)
+		b.crash(t, 10, 5, config)
 
-		heir := start(t, b.sourceOf(config), transporttest.SinkConfig{Settle: true})
+		successor := start(t, b.sourceOf(config), transporttest.SinkConfig{Settle: true})
 		b.awaitCommitted(t, 0, total)
-		require.Equal(t, offsets(5, 5+reach), flagged(heir.sink.Arrived()))
-		heir.stop(t)
-		require.Equal(t, saysDrained, b.owner(t, 0))
+		require.Equal(t, offsets(5, 5+maxSuspects), flagged(successor.sink.Arrived()))
+		successor.stop(t)
+		require.Equal(t, stateDrained, b.owner(t, 0))
 
 		b.produce(t, 0, "after")
 		next := start(t, b.sourceOf(config), transporttest.SinkConfig{})
@@ -89,22 +89,22 @@ func TestSource_SuspectsAfterDeath(t *testing.T) {
 	})
 }
 
-// Records that were written after the death were not in flight at it.
+// Records written after the crash are not suspect.
 func TestSource_SuspectsEndWithTheLog(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
-	b.die(t, 10, 0, b.config())
-	heir := start(t, b.source(), transporttest.SinkConfig{})
-	heir.take(t, 10)
+	b.crash(t, 10, 0, b.config())
+	successor := start(t, b.source(), transporttest.SinkConfig{})
+	successor.take(t, 10)
 	b.produce(t, 0, numbered(10, 15)...)
-	heir.take(t, 5)
+	successor.take(t, 5)
 
-	require.Equal(t, offsets(0, 10), flagged(heir.sink.Arrived()))
+	require.Equal(t, offsets(0, 10), flagged(successor.sink.Arrived()))
 }
 
-// Offsets have gaps: what was in flight may lie far behind the commit.
+// Because offsets have gaps, a suspect may be far past the committed offset.
 func TestSource_SuspectsBeyondGaps(t *testing.T) {
 	t.Parallel()
 
@@ -127,48 +127,48 @@ func TestSource_SuspectsBeyondGaps(t *testing.T) {
 		transaction(kgo.TryCommit, numbered(1, 5))
 		config := b.config()
 		config.WindowRecords = 10
-		b.die(t, 5, 0, config)
+		b.crash(t, 5, 0, config)
 
-		heir := start(t, b.sourceOf(config), transporttest.SinkConfig{})
-		out := heir.take(t, 5)
+		successor := start(t, b.sourceOf(config), transporttest.SinkConfig{})
+		out := successor.take(t, 5)
 		require.Greater(t, out[4].Message.Origin.Offset, int64(gap))
-		require.Len(t, flagged(heir.sink.Arrived()), 5)
+		require.Len(t, flagged(successor.sink.Arrived()), 5)
 	})
 }
 
-// An owner that stops before it has met all suspects leaves them to the next:
-// that it drained itself says nothing about them.
+// If an owner shuts down before it has settled all suspects, the rest stay
+// suspect for the next owner.
 func TestSource_SuspectsOutliveADrain(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
-	b.die(t, 10, 0, b.config())
-	heir := start(t, b.source(), transporttest.SinkConfig{Limit: 4})
-	out := heir.take(t, 4)
+	b.crash(t, 10, 0, b.config())
+	successor := start(t, b.source(), transporttest.SinkConfig{Limit: 4})
+	out := successor.take(t, 4)
 	settle(out[:2])
-	heir.sink.AwaitBlocked(t)
-	heir.cancel()
-	heir.sink.ReturnAll(errOnceMore)
-	require.NoError(t, heir.await(t))
-	require.Equal(t, saysRunning, b.owner(t, 0))
+	successor.sink.AwaitBlocked(t)
+	successor.cancel()
+	successor.sink.ReturnAll(errRetry)
+	require.NoError(t, successor.await(t))
+	require.Equal(t, stateRunning, b.owner(t, 0))
 
 	next := start(t, b.source(), transporttest.SinkConfig{})
 	settle(next.take(t, 10-int(b.committed(t, 0))))
 	require.Len(t, flagged(next.sink.Arrived()), len(next.sink.Arrived()))
 	next.stop(t)
-	require.Equal(t, saysDrained, b.owner(t, 0))
+	require.Equal(t, stateDrained, b.owner(t, 0))
 }
 
-// A static member that was killed is back before its session ends; the broker
-// has told nobody that it was away.
+// A killed static member restarts before its session ends, so the group never
+// notices the crash.
 func TestSource_SuspectsOfStaticMember(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		static := kgo.InstanceID("shipping-1")
 		b.produce(t, 0, numbered(0, 10)...)
-		b.die(t, 10, 5, b.config(), static)
+		b.crash(t, 10, 5, b.config(), static)
 		again := start(t, b.source(static), transporttest.SinkConfig{})
 		out := again.take(t, 5)
 		require.Equal(t, offsets(5, 10), flagged(again.sink.Arrived()))
@@ -181,67 +181,67 @@ func TestSource_SuspectsOfStaticMember(t *testing.T) {
 	})
 }
 
-// The same in the protocol in which the broker assigns (KIP-848).
+// Suspects are also marked with server-side assignment (KIP-848).
 func TestSource_SuspectsServerSide(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1, kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "2000"}))
 	b.produce(t, 0, numbered(0, 10)...)
-	b.die(t, 10, 5, b.config(), kgo.ServerSideBalancer())
-	heir := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{})
-	heir.take(t, 5)
+	b.crash(t, 10, 5, b.config(), kgo.ServerSideBalancer())
+	successor := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{})
+	successor.take(t, 5)
 
-	require.Equal(t, offsets(5, 10), flagged(heir.sink.Arrived()))
+	require.Equal(t, offsets(5, 10), flagged(successor.sink.Arrived()))
 }
 
-// A new group has no commit that could say anything; it is made before the
-// first record is handed out, where the group begins.
+// A new group has no commit. The source commits the start offset before its
+// first delivery.
 func TestSource_SuspectsOfNewGroup(t *testing.T) {
 	t.Parallel()
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 5)...)
 		b.deleteBefore(t, 0, 2)
-		var way network
-		dead := start(t, b.source(way.opt()), transporttest.SinkConfig{})
+		var link network
+		dead := start(t, b.source(link.opt()), transporttest.SinkConfig{})
 		dead.take(t, 1)
 		require.EqualValues(t, 2, b.committed(t, 0))
-		require.Equal(t, saysRunning, b.owner(t, 0))
+		require.Equal(t, stateRunning, b.owner(t, 0))
 		dead.take(t, 2)
 		require.Empty(t, flagged(dead.sink.Arrived()))
-		way.cut()
+		link.cut()
 
-		heir := start(t, b.source(), transporttest.SinkConfig{})
-		heir.take(t, 3)
-		require.Equal(t, offsets(2, 5), flagged(heir.sink.Arrived()))
+		successor := start(t, b.source(), transporttest.SinkConfig{})
+		successor.take(t, 3)
+		require.Equal(t, offsets(2, 5), flagged(successor.sink.Arrived()))
 	})
 	t.Run("AtEnd", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t, 1)
 		atEnd := kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())
 		b.produce(t, 0, "old")
-		var way network
-		dead := start(t, b.source(atEnd, way.opt()), transporttest.SinkConfig{})
-		require.Eventually(t, func() bool { // nobody tells when it has found the end
+		var link network
+		dead := start(t, b.source(atEnd, link.opt()), transporttest.SinkConfig{})
+		require.Eventually(t, func() bool { // the client does not signal that it has found the end
 			b.produce(t, 0, "new")
 			return len(dead.sink.Arrived()) > 0
 		}, deadline, tick)
 		first := dead.sink.Arrived()[0].Origin.Offset
 		require.EqualValues(t, first, b.committed(t, 0))
-		way.cut()
+		link.cut()
 
-		heir := start(t, b.source(atEnd), transporttest.SinkConfig{})
-		d := heir.sink.Next(t)
-		require.Equal(t, first, d.Message.Origin.Offset, "what was in flight is not behind the end")
+		successor := start(t, b.source(atEnd), transporttest.SinkConfig{})
+		d := successor.sink.Next(t)
+		require.Equal(t, first, d.Message.Origin.Offset, "records in flight must not be skipped")
 		require.True(t, d.Message.Origin.Redelivered)
 	})
 }
 
-// What another client or a tool has written says nothing about a crash.
-func TestSource_SuspectsNobodyElses(t *testing.T) {
+// Metadata from another client or a tool is no evidence of a crash.
+func TestSource_ForeignMetadataMarksNoSuspects(t *testing.T) {
 	t.Parallel()
 
-	for i, metadata := range []string{"", "consumer-shipping-1-2f0c", saysDrained, saysRunning + " since Monday"} {
+	for i, metadata := range []string{"", "consumer-shipping-1-2f0c", stateDrained, stateRunning + " since Monday"} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
 
@@ -254,14 +254,14 @@ func TestSource_SuspectsNobodyElses(t *testing.T) {
 			r.take(t, 3)
 
 			require.Empty(t, flagged(r.sink.Arrived()))
-			require.Equal(t, saysRunning, b.owner(t, 0))
+			require.Equal(t, stateRunning, b.owner(t, 0))
 			require.EqualValues(t, 2, b.committed(t, 0))
 		})
 	}
 }
 
-// Nothing is handed out before the broker has answered that it knows.
-func TestSource_WaitsToBeKnown(t *testing.T) {
+// No record is delivered before the broker confirms the first commit.
+func TestSource_WaitsForFirstCommit(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t, 1)
@@ -279,7 +279,7 @@ func TestSource_WaitsToBeKnown(t *testing.T) {
 	require.Empty(t, flagged([]*handler.Message{r.take(t, 1)[0].Message}))
 }
 
-// Who drains leaves no suspects, also where it settled nothing.
+// A clean shutdown leaves no suspects, even if no record was settled.
 func TestSource_DrainedLeavesNoSuspects(t *testing.T) {
 	t.Parallel()
 
@@ -289,27 +289,27 @@ func TestSource_DrainedLeavesNoSuspects(t *testing.T) {
 			r := start(t, b.source(), transporttest.SinkConfig{})
 			out := r.take(t, 10-int(max(b.committed(t, 0), 0)))
 			require.Empty(t, flagged(r.sink.Arrived()))
-			require.Equal(t, saysRunning, b.owner(t, 0))
+			require.Equal(t, stateRunning, b.owner(t, 0))
 			settle(out[:settled])
 			r.cancel()
 			for _, d := range out[settled:] {
-				d.Returned(errOnceMore)
+				d.Returned(errRetry)
 			}
 			require.NoError(t, r.await(t))
-			require.Equal(t, saysDrained, b.owner(t, 0))
+			require.Equal(t, stateDrained, b.owner(t, 0))
 		}
 		require.EqualValues(t, 10, b.committed(t, 0))
 	})
 }
 
-// Who gives a partition back in peace leaves no suspects either.
+// A partition that is drained during a rebalance has no suspects.
 func TestSource_RevokedLeavesNoSuspects(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
 		opt   kgo.Opt
-		again int // come again to the one that was there
+		again int // records redelivered to the first source
 	}{
 		{name: "Cooperative", opt: kgo.Balancers(kgo.CooperativeStickyBalancer())},
 		{name: "Eager", opt: kgo.Balancers(kgo.RangeBalancer()), again: 10},
@@ -330,7 +330,7 @@ func TestSource_RevokedLeavesNoSuspects(t *testing.T) {
 						if isClosed(deliveries[0].Revoked) {
 							settle(deliveries[:5])
 							for _, d := range deliveries[5:] {
-								d.Returned(errOnceMore)
+								d.Returned(errRetry)
 							}
 							delete(out, p)
 						}

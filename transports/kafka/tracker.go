@@ -2,33 +2,32 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// tracker knows what of one partition may be committed: the lowest record in
-// flight, or the highest record plus one when none is.
+// tracker computes the offset to commit for one partition. That is the lowest
+// offset in flight, or the highest offset plus one if no record is in flight.
 //
-// It counts no "next expected offset": offsets have gaps where records were
-// compacted away or belong to a transaction. It is not safe for concurrent
-// use.
+// It does not assume consecutive offsets, because compaction and transactions
+// leave gaps. It is not safe for concurrent use.
 type tracker struct {
-	entries []*entry // from the lowest that is not settled on, in the order of offsets
-	next    int64    // the highest offset taken, or the committed one, plus one; unknown before either
+	entries []*entry // in offset order, from the lowest unsettled record
+	next    int64    // highest offset taken plus one; before that, the committed offset or unknown
 	epoch   int32    // leader epoch of the last record that left entries
 
-	taken     amount // all that was taken
-	passed    amount // of it, what lies before the lowest in flight
-	committed amount // of it, what lies before the committed offset
+	taken     amount // all records
+	passed    amount // records before the lowest in flight
+	committed amount // records before the committed offset
 }
 
-// unknown is the next offset of a partition nothing is known about.
+// unknown is the next offset before any fetch or known commit.
 const unknown int64 = -1
 
-// entry is one record from the moment it was fetched.
+// entry is the state of one fetched record.
 type entry struct {
-	record    *kgo.Record // nil once settled: the payload need not wait for the window
+	record    *kgo.Record // nil once settled, to free the payload early
 	offset    int64
 	epoch     int32
 	bytes     int64
 	settled   bool
-	delivered bool // handed out before, or it may have been by an owner that died
+	delivered bool // delivered before, or possibly delivered by a crashed owner
 }
 
 // amount is a number of records and their size.
@@ -39,19 +38,18 @@ type amount struct {
 
 func (a amount) minus(b amount) amount { return amount{a.records - b.records, a.bytes - b.bytes} }
 
-// mark is an offset to commit, how much lies before it, and what the commit says
-// about its owner.
+// mark is an offset to commit, the amount before it, and the owner state.
 type mark struct {
 	offset kgo.EpochOffset
 	passed amount
 	owner  string
 }
 
-// follows reports whether a record at offset comes after all that was taken. If
-// it does not, the log was rewound and the tracker is worth nothing any more.
+// follows reports whether offset is after all tracked records. If not, the log
+// was rewound and the tracker is invalid.
 func (t *tracker) follows(offset int64) bool { return offset >= t.next }
 
-// take adds a record, which must follow.
+// take adds a record. Its offset must satisfy follows.
 func (t *tracker) take(r *kgo.Record) *entry {
 	e := &entry{record: r, offset: r.Offset, epoch: r.LeaderEpoch, bytes: recordBytes(r)}
 	t.entries = append(t.entries, e)
@@ -61,7 +59,7 @@ func (t *tracker) take(r *kgo.Record) *entry {
 	return e
 }
 
-// settle marks e, which may be any of those in flight.
+// settle marks e as settled. Entries may be settled in any order.
 func (t *tracker) settle(e *entry) {
 	e.settled, e.record = true, nil
 	for len(t.entries) > 0 && t.entries[0].settled {
@@ -69,18 +67,18 @@ func (t *tracker) settle(e *entry) {
 	}
 }
 
-// passFirst leaves the first record behind.
+// passFirst advances the position past the first entry.
 func (t *tracker) passFirst() {
 	first := t.entries[0]
-	t.entries[0] = nil // or the array behind the slice keeps it alive
+	t.entries[0] = nil // release the entry for garbage collection
 	t.entries = t.entries[1:]
 	t.epoch = first.epoch
 	t.passed.records++
 	t.passed.bytes += first.bytes
 }
 
-// position returns what may be committed now. There is nothing to commit
-// before the first record was taken: where a new group starts is not known.
+// position returns the mark to commit. Before the first record, ok is false,
+// because the start offset of a new group is unknown.
 func (t *tracker) position() (m mark, ok bool) {
 	if t.taken.records == 0 {
 		return mark{}, false
@@ -95,17 +93,17 @@ func (t *tracker) position() (m mark, ok bool) {
 	return mark{offset: at, passed: t.passed}, true
 }
 
-// commit notes that the broker has m.
+// commit records a successful commit of m.
 func (t *tracker) commit(m mark) {
 	if m.passed.records > t.committed.records {
 		t.committed = m.passed
 	}
 }
 
-// uncommitted is what was passed and not committed yet.
+// uncommitted returns the amount that is ready to commit.
 func (t *tracker) uncommitted() amount { return t.passed.minus(t.committed) }
 
-// window is all that was taken past the committed offset.
+// window returns the amount fetched past the committed offset.
 func (t *tracker) window() amount { return t.taken.minus(t.committed) }
 
 func recordBytes(r *kgo.Record) int64 {

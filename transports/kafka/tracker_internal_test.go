@@ -16,7 +16,7 @@ func record(offset int64) *kgo.Record {
 	return &kgo.Record{Offset: offset, LeaderEpoch: int32(offset / 10), Value: make([]byte, offset%7)}
 }
 
-// offset is what the tracker would commit, -1 for nothing.
+// offset returns the offset to commit, or -1 if there is none.
 func (t *tracker) offset() int64 {
 	m, ok := t.position()
 	if !ok {
@@ -69,7 +69,7 @@ func TestTracker_Epoch(t *testing.T) {
 	last, next := tr.take(record(19)), tr.take(record(20))
 	m, ok := tr.position()
 	require.True(t, ok)
-	require.Equal(t, kgo.EpochOffset{Epoch: 1, Offset: 19}, m.offset, "before any was passed, that of the first")
+	require.Equal(t, kgo.EpochOffset{Epoch: 1, Offset: 19}, m.offset, "initially the epoch is that of the first record")
 	tr.settle(last)
 	m, _ = tr.position()
 	require.Equal(t, kgo.EpochOffset{Epoch: 1, Offset: 20}, m.offset, "the epoch is that of the last record before the offset")
@@ -91,12 +91,12 @@ func TestTracker_LateCommit(t *testing.T) {
 	tr.commit(late)
 	tr.commit(early)
 
-	require.Zero(t, tr.uncommitted().records, "an answer that comes late takes nothing back")
+	require.Zero(t, tr.uncommitted().records, "a late response must not undo a newer commit")
 }
 
-// Whatever is taken and settled in whatever order: nothing unsettled lies
-// before the offset, nothing settled lies behind it that could lie before, it
-// never goes back, and the window is what lies behind the committed offset.
+// Records are added and settled in random order. The position is always the
+// lowest unsettled offset and never decreases. The window contains exactly the
+// records from the committed offset on.
 func TestTracker_AnyOrder(t *testing.T) {
 	t.Parallel()
 

@@ -13,61 +13,60 @@ import (
 )
 
 const (
-	watchTimeout = 10 * time.Second
-	watchCalm    = 10 * time.Second // between looks while all is well
-	watchTrouble = 3 * time.Second  // and while it is not
+	watchTimeout       = 10 * time.Second
+	watchInterval      = 10 * time.Second // after a successful check
+	watchRetryInterval = 3 * time.Second  // after a failed check
 )
 
-// watch asks the brokers for the topics now and then, until ctx ends. The
-// client itself waits in silence for a broker that is away and for a topic
-// that does not exist.
+// watch checks the brokers and topics periodically until ctx ends. The client
+// itself reports neither an unavailable broker nor a missing topic.
 func (m *member) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	well := true
+	healthy := true
 	for first := true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
 		}
-		was := well
-		well = m.look(ctx)
+		wasHealthy := healthy
+		healthy = m.checkTopics(ctx)
 		if !first {
 			// The client alone finds new topics and partitions after minutes. As the
 			// group's leader it must also find those of the other members' topics.
 			m.client.ForceMetadataRefresh()
 		}
-		if well && !was {
+		if healthy && !wasHealthy {
 			m.report.logger.InfoContext(ctx, "Kafka is reachable and has all topics")
 		}
-		if well {
+		if healthy {
 			m.checkGroup(ctx)
 			timer.Reset(m.source.watchEvery)
 		} else {
-			timer.Reset(watchTrouble)
+			timer.Reset(watchRetryInterval)
 		}
 	}
 }
 
-// look reports whether all is well, and logs what is not.
-func (m *member) look(ctx context.Context) bool {
-	asking, cancel := context.WithTimeout(ctx, watchTimeout)
+// checkTopics reports whether all topics are available, and logs any problems.
+func (m *member) checkTopics(ctx context.Context) bool {
+	requestCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
-	topics, err := askForTopics(asking, m.client, m.source.config.Topics)
-	todo, isFatal := verdict(err)
+	topics, err := fetchMetadata(requestCtx, m.client, m.source.config.Topics)
+	todo, isFatal := classify(err)
 	switch {
 	case ctx.Err() != nil:
-		return true // the Run ends; an error says nothing
+		return true // errors during shutdown are irrelevant
 	case isFatal:
-		m.fail(fmt.Errorf("ask the brokers for the topics: %w: %s", err, todo))
+		m.fail(fmt.Errorf("fetch topic metadata: %w: %s", err, todo))
 		return false
 	case err != nil:
-		m.report.problem("Kafka cannot be reached; trying again", err, "see whether the brokers run, and whether kgo.SeedBrokers, TLS and SASL fit them",
+		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers run, and that kgo.SeedBrokers, TLS and SASL match them",
 			slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers)))
 		return false
 	}
-	well := true
+	healthy := true
 	for i := range topics {
 		name := ""
 		if topics[i].Topic != nil {
@@ -78,20 +77,20 @@ func (m *member) look(ctx context.Context) bool {
 			m.countPartitions(ctx, name, len(topics[i].Partitions))
 			continue
 		}
-		well = false
-		todo, isFatal := verdict(err)
+		healthy = false
+		todo, isFatal := classify(err)
 		switch {
 		case isFatal:
-			m.fail(fmt.Errorf("ask for topic %q: %w: %s", name, err, todo))
+			m.fail(fmt.Errorf("fetch metadata of topic %q: %w: %s", name, err, todo))
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			m.report.problem("a topic does not exist; waiting for it", fmt.Errorf("ask for topic %q: %w", name, err),
-				"make the topic, or correct SourceConfig.Topics")
+			m.report.problem("a topic does not exist; waiting for it", fmt.Errorf("fetch metadata of topic %q: %w", name, err),
+				"create the topic, or correct SourceConfig.Topics")
 		default:
-			m.report.problem("a topic is not available; waiting for it", fmt.Errorf("ask for topic %q: %w", name, err),
-				"see whether the brokers are well")
+			m.report.problem("a topic is not available; waiting for it", fmt.Errorf("fetch metadata of topic %q: %w", name, err),
+				"check the brokers' health")
 		}
 	}
-	return well
+	return healthy
 }
 
 // countPartitions logs the growth of a topic. It warns because producers then move
@@ -105,9 +104,8 @@ func (m *member) countPartitions(ctx context.Context, topic string, count int) {
 	m.partitionCounts[topic] = max(before, count) // a broker's metadata can lag
 }
 
-func askForTopics(ctx context.Context, client *kgo.Client, names []string) ([]kmsg.MetadataResponseTopic, error) {
-	// A ping tries each broker once and says at once what is wrong with it; a
-	// request goes on trying.
+func fetchMetadata(ctx context.Context, client *kgo.Client, names []string) ([]kmsg.MetadataResponseTopic, error) {
+	// Ping tries each broker once and fails fast. A request would keep retrying.
 	if err := client.Ping(ctx); err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// With KIP-848 too, a topic that does not exist yet is waited for, aloud.
+// With KIP-848 too, the source logs a missing topic and waits for it.
 func TestSource_MissingTopicServerSide(t *testing.T) {
 	t.Parallel()
 
@@ -43,18 +43,18 @@ func TestSource_TopicDeleted(t *testing.T) {
 		b.awaitCommitted(t, 0, 1)
 		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
 		require.NoError(t, err)
-		out[1].Settled() // and can be committed nowhere
+		out[1].Settled() // cannot be committed
 
 		err = r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
 		require.ErrorContains(t, err, b.topic)
-		require.ErrorContains(t, err, "the topic was deleted or made anew: start again")
+		require.ErrorContains(t, err, "the topic was deleted or recreated: restart")
 	})
 }
 
-// With KIP-848 the group takes the partitions of a deleted topic away, and Run
-// says that it waits for the topic. One of that name ends it: the client holds
-// on to what it knew, and a new Run consumes the new topic from its start.
+// With KIP-848, the group revokes the partitions of a deleted topic, and Run
+// logs that it waits. Recreating the topic ends Run, because the client has
+// cached the old id. A new Run consumes the new topic from its start.
 func TestSource_TopicDeletedServerSide(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -80,7 +80,7 @@ func TestSource_TopicDeletedServerSide(t *testing.T) {
 		b.produce(t, 0, "new")
 		err = r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
-		require.ErrorContains(t, err, "the topic was deleted or made anew: start again")
+		require.ErrorContains(t, err, "the topic was deleted or recreated: restart")
 
 		again := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{})
 		d := again.sink.Next(t)

@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// A slow record must not let everything behind it be fetched: the window
-// bounds the memory, and what comes again after a crash.
+// A slow record must not cause unlimited fetching. The window bounds memory use
+// and the redeliveries after a crash.
 func TestSource_WindowRecords(t *testing.T) {
 	t.Parallel()
 
@@ -38,8 +38,7 @@ func TestSource_WindowRecords(t *testing.T) {
 	})
 }
 
-// A window for each partition grew with their number: four of them held four
-// times what one was allowed.
+// Partitions share one window, so memory use does not grow with their number.
 func TestSource_WindowIsShared(t *testing.T) {
 	t.Parallel()
 
@@ -54,7 +53,7 @@ func TestSource_WindowIsShared(t *testing.T) {
 	r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Held == 4 }, "each share of ten is used")
 
 	settle(taken)
-	r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Held == 0 }, "the commits let them go on")
+	r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Held == 0 }, "the commits resume fetching")
 }
 
 func TestSource_WindowBytes(t *testing.T) {
@@ -81,8 +80,8 @@ func TestSource_WindowBytes(t *testing.T) {
 	b.awaitCommitted(t, 0, 4)
 }
 
-// A window that is full of settled records waits for nothing but the commit:
-// it does not slow a busy partition down to one window an interval.
+// A window full of settled records triggers a commit. Otherwise a busy
+// partition would be limited to one window per commit interval.
 func TestSource_WindowCommitsEarly(t *testing.T) {
 	t.Parallel()
 
@@ -100,8 +99,8 @@ func TestSource_WindowCommitsEarly(t *testing.T) {
 	}
 }
 
-// A pause of the window goes with the assignment (in the client it would
-// outlive it), or the partition would stay silent for whoever gets it back.
+// The client keeps a fetch pause across assignments. The source must clear it,
+// or a reassigned partition would never be fetched.
 func TestSource_WindowPauseEndsWithAssignment(t *testing.T) {
 	t.Parallel()
 
