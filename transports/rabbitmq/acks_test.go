@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// What is settled close together is acknowledged together, and nothing else is.
+// Deliveries that are settled close together share an acknowledgement frame.
 func TestSource_AcknowledgesTogether(t *testing.T) {
 	t.Parallel()
 
@@ -20,7 +20,7 @@ func TestSource_AcknowledgesTogether(t *testing.T) {
 	for i := range messages {
 		b.publish(t, text(fmt.Sprint(i)))
 	}
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
 	r := run(t, config, transporttest.SinkConfig{})
@@ -34,15 +34,15 @@ func TestSource_AcknowledgesTogether(t *testing.T) {
 	require.Eventually(t, func() bool {
 		acks := l.acknowledged()
 		return len(acks) > 0 && acks[len(acks)-1] == ack{messages, true}
-	}, patience, tick)
-	require.Less(t, len(l.acknowledged()), messages/2, "two a frame, at least")
+	}, waitTimeout, tick)
+	require.Less(t, len(l.acknowledged()), messages/2, "a frame should cover at least two deliveries")
 	r.stop(t)
 	b.requireEmpty(t)
 }
 
-// A message that takes long keeps no other from being acknowledged: else the
-// broker, which has a whole prefetch out, would send no more.
-func TestSource_SlowOneHoldsUpNoAcknowledgement(t *testing.T) {
+// A slow message does not delay other acknowledgements. Otherwise the prefetch
+// would fill up and the broker would stop sending.
+func TestSource_SlowDeliveryDoesNotDelayAcks(t *testing.T) {
 	t.Parallel()
 
 	const prefetch, messages = 10, 100
@@ -50,7 +50,7 @@ func TestSource_SlowOneHoldsUpNoAcknowledgement(t *testing.T) {
 	for i := range messages {
 		b.publish(t, text(fmt.Sprint(i)))
 	}
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial, config.Prefetch = l.dial, prefetch
 	r := run(t, config, transporttest.SinkConfig{})
@@ -58,23 +58,23 @@ func TestSource_SlowOneHoldsUpNoAcknowledgement(t *testing.T) {
 	for range messages - 1 {
 		r.sink.Next(t).Settled()
 	}
-	require.Eventually(t, func() bool { return len(l.acknowledged()) == messages-1 }, patience, tick)
+	require.Eventually(t, func() bool { return len(l.acknowledged()) == messages-1 }, waitTimeout, tick)
 	for _, a := range l.acknowledged() {
-		require.False(t, a.multiple, "tag %d was acknowledged with the first, which is out", a.tag)
+		require.False(t, a.multiple, "the acknowledgement of tag %d covered the unsettled first delivery", a.tag)
 	}
 	slow.Settled()
 	r.stop(t)
 	b.requireEmpty(t)
 }
 
-// The last of those that are out takes all others with it, without waiting for
-// company that does not come.
-func TestSource_LastOneIsAcknowledgedAtOnce(t *testing.T) {
+// Settling the last delivery in flight sends all pending acknowledgements
+// immediately.
+func TestSource_LastDeliveryFlushesAcks(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.publish(t, text("a"), text("b"), text("c"))
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
 	r := run(t, config, transporttest.SinkConfig{})
@@ -92,22 +92,22 @@ func TestSource_LastOneIsAcknowledgedAtOnce(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// What is settled just before the end is acknowledged before the channel
-// closes, also when the drain time is over and another one is still out.
-func TestSource_AcknowledgesBeforeTheEnd(t *testing.T) {
+// Settled deliveries are acknowledged before the channel closes, even if
+// another delivery exceeds the drain timeout.
+func TestSource_AcknowledgesBeforeClose(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.publish(t, text("a"), text("b"))
 	config := b.sourceConfig()
-	config.Prefetch = 1000 // so that nothing is acknowledged for being much
+	config.Prefetch = 1000 // the batch size is never reached
 	config.DrainTimeout = time.Nanosecond
 	r := run(t, config, transporttest.SinkConfig{})
 	slow := r.next(t, "a")
 	later := r.next(t, "b")
 	r.cancel()
 	later.Settled()
-	require.Error(t, r.ended(t), "a is still out")
+	require.Error(t, r.ended(t), "a is still in flight")
 	require.Equal(t, 1, b.ready(t))
 	slow.Settled() // too late, and harmless
 }

@@ -11,7 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// What a queue is declared with, in the broker's words.
+// Queue arguments, as the broker names them.
 const (
 	argAutoDelete         = "auto_delete"
 	argDurable            = "durable"
@@ -26,38 +26,38 @@ const (
 	argSingleActive       = "x-single-active-consumer"
 )
 
-// mostQuestions bounds an inspection. RabbitMQ knows about twenty arguments.
-const mostQuestions = 30
+// maxDeclares bounds an inspection. RabbitMQ knows about twenty arguments.
+const maxDeclares = 30
 
 var (
-	errUnreadable = errors.New("the broker does not tell what this queue was declared with")
-	errNoQueue    = errors.New("the queue is not there")
+	errUnreadable = errors.New("the broker does not report the queue's arguments")
+	errNoQueue    = errors.New("the queue does not exist")
 )
 
-// inspection finds out what a queue was declared with. AMQP 0.9.1 has no
-// request for that. But RabbitMQ, asked to declare a queue that is there,
-// compares first, and refuses with the first argument that differs and its
-// current value. So we ask for impossible values, and take over from each
-// refusal what it tells, until nothing is left to ask.
+// inspection reads the arguments of a queue, for which AMQP 0.9.1 has no
+// request. If a declaration differs from an existing queue, RabbitMQ's error
+// names the first differing argument and its current value. The inspection
+// declares the queue with invalid values and learns one argument from each
+// error.
 //
-// This changes nothing. Each question has a value that RabbitMQ makes no queue
-// with, so that a queue which was deleted a moment ago does not come back. Each
-// refusal ends a channel of its own and leaves a line in the broker's log.
+// Every declaration has an invalid value, so it cannot recreate a queue that
+// was just deleted. Each error closes a temporary channel and adds a line to
+// the broker's log.
 type inspection struct {
 	conn  *connection
 	queue string
 
 	durable    bool
 	autoDelete bool
-	found      map[string]any // by argument: its value, nil where it has none
+	found      map[string]any // value by argument; nil if not set
 }
 
 func newInspection(conn *connection, queue string) *inspection {
 	return &inspection{conn: conn, queue: queue, durable: true, found: map[string]any{}}
 }
 
-// impossible returns a value for an argument that is of the wrong type.
-func impossible(argument string) any {
+// invalidValue returns a value of the wrong type for argument.
+func invalidValue(argument string) any {
 	if argument == argDeadLetterExchange {
 		return int32(1)
 	}
@@ -67,25 +67,26 @@ func impossible(argument string) any {
 // has reports whether the queue was declared with an argument.
 func (i *inspection) has(argument string) bool { return i.found[argument] != nil }
 
-// ask finds out about arguments, and about all that the broker compares before
-// them. An argument that a queue of this type cannot have is not found.
-func (i *inspection) ask(arguments ...string) error {
+// discover reads the given arguments and any that the broker compares before
+// them. Arguments that the queue's type does not support stay absent from
+// i.found.
+func (i *inspection) discover(arguments ...string) error {
 	if product := i.conn.amqp.Properties["product"]; product != "RabbitMQ" {
-		return fmt.Errorf("%w: it is not RabbitMQ", errUnreadable) // another one may make a queue of a question
+		return fmt.Errorf("%w: it is not RabbitMQ", errUnreadable) // another broker might create the queue
 	}
 	open := slices.DeleteFunc(arguments, func(a string) bool { _, known := i.found[a]; return known })
-	for range mostQuestions {
+	for range maxDeclares {
 		if !slices.ContainsFunc(open, func(a string) bool { return a != argDeliveryLimit }) {
-			// Not all versions look at the limit's type when they make a queue,
-			// so it is never asked for alone.
+			// Some versions do not check the limit's type when they create a queue.
+			// It must never be the only invalid value.
 			return nil
 		}
 		args := amqp.Table(maps.Clone(i.found))
 		maps.DeleteFunc(args, func(_ string, value any) bool { return value == nil })
 		for _, argument := range open {
-			args[argument] = impossible(argument)
+			args[argument] = invalidValue(argument)
 		}
-		argument, value, err := i.question(args)
+		argument, value, err := i.declare(args)
 		switch {
 		case err != nil:
 			return err
@@ -103,13 +104,13 @@ func (i *inspection) ask(arguments ...string) error {
 	return errUnreadable
 }
 
-// question returns the first argument that differs from args, and its value.
-func (i *inspection) question(args amqp.Table) (argument string, value any, err error) {
+// declare returns the first argument that differs from args, and its value.
+func (i *inspection) declare(args amqp.Table) (argument string, value any, err error) {
 	ch, err := i.conn.channel()
 	if err != nil {
 		return "", nil, err
 	}
-	err = ch.do("ask what the queue was declared with", func() error {
+	err = ch.do("read the queue's arguments", func() error {
 		_, err := ch.QueueDeclare(i.queue, i.durable, i.autoDelete, false, false, args)
 		return err
 	})
@@ -124,15 +125,19 @@ func (i *inspection) question(args amqp.Table) (argument string, value any, err 
 	return i.read(refusal.Reason)
 }
 
-// read takes a refusal apart: inequivalent arg 'x' for queue 'q' in vhost 'v':
-// received none but current is none, or 'true', or the value '5' of type 'long'.
-// The broker cuts it after 255 bytes, so a very long name may leave no value.
+// read parses the broker's error text:
+//
+//	inequivalent arg 'x' for queue 'q' in vhost 'v': received none but current is none
+//
+// The current value may also be "'true'" or "the value '5' of type 'long'". The
+// broker truncates the text to 255 bytes, so a long queue name can cut off the
+// value.
 func (i *inspection) read(reason string) (argument string, value any, err error) {
 	head, tail, ok := strings.Cut(reason, "' for queue '"+i.queue+"' in vhost '")
 	_, invalid, _ := strings.Cut(head, " invalid arg '")
 	_, argument, known := strings.Cut(head, " inequivalent arg '")
 	switch {
-	case invalid != "" || strings.Contains(reason, " invalid type '"): // it would have made one
+	case invalid != "" || strings.Contains(reason, " invalid type '"): // the broker tried to create the queue
 		return "", nil, errNoQueue
 	case !ok || !known:
 		return "", nil, errUnreadable
@@ -152,7 +157,7 @@ func (i *inspection) read(reason string) (argument string, value any, err error)
 		}
 		current, kind = typed[:at], strings.TrimSuffix(typed[at+len(" of type '"):], "'")
 	}
-	if argument == argSingleActive { // of all that we ask for, the one that is no text and no number
+	if argument == argSingleActive { // the only boolean argument that is inspected
 		kind = "bool"
 	}
 	if len(current) < 2 || current[0] != '\'' || current[len(current)-1] != '\'' {
@@ -162,15 +167,15 @@ func (i *inspection) read(reason string) (argument string, value any, err error)
 	return argument, value, err
 }
 
-// argumentValue returns what the broker compares equal to the value it showed.
-// All whole numbers are of one kind to it.
+// argumentValue converts a reported value to one that the broker considers
+// equal. The broker treats all integer types alike.
 func argumentValue(text, kind string) (any, error) {
 	switch kind {
 	case "longstr":
 		return text, nil
 	case "bool":
 		return text == "true", nil
-	default: // a kind of whole number, or not told
+	default: // an integer type, or no type reported
 		n, err := strconv.ParseInt(text, 10, 64)
 		switch {
 		case err == nil:

@@ -6,33 +6,33 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A broker's text is read only as far as it is understood.
+// The parser accepts only known formats of the broker's error text.
 func TestInspection_Read(t *testing.T) {
 	t.Parallel()
 
-	const question = "PRECONDITION_FAILED - inequivalent arg 'x-expires' for queue 'q' in vhost '/': "
+	const prefix = "PRECONDITION_FAILED - inequivalent arg 'x-expires' for queue 'q' in vhost '/': "
 	tests := []struct {
 		name   string
 		reason string
 		want   any
 		err    error
 	}{
-		{name: "None", reason: question + "received the value 'a' of type 'longstr' but current is none"},
-		{name: "Number", reason: question + "received none but current is the value '60000' of type 'signedint'", want: int64(60_000)},
-		{name: "NumberOfUnknownType", reason: question + "received 'a' but current is '60000'", want: int64(60_000)},
-		{name: "NumberAsText", reason: question + "received none but current is the value '60000' of type 'longstr'", want: "60000"},
-		{name: "Bool", reason: question + "received none but current is the value 'true' of type 'bool'", want: true},
-		{name: "Text", reason: question + "received '1' but current is 'dead'", want: "dead"},
-		{name: "Empty", reason: question + "received '1' but current is ''", want: ""},
-		{name: "TextWithOurWords", reason: question + "received none but current is the value 'a' of type 'b' but current is none' of type 'longstr'", want: "a' of type 'b' but current is none"},
+		{name: "None", reason: prefix + "received the value 'a' of type 'longstr' but current is none"},
+		{name: "Number", reason: prefix + "received none but current is the value '60000' of type 'signedint'", want: int64(60_000)},
+		{name: "NumberOfUnknownType", reason: prefix + "received 'a' but current is '60000'", want: int64(60_000)},
+		{name: "NumberAsText", reason: prefix + "received none but current is the value '60000' of type 'longstr'", want: "60000"},
+		{name: "Bool", reason: prefix + "received none but current is the value 'true' of type 'bool'", want: true},
+		{name: "Text", reason: prefix + "received '1' but current is 'dead'", want: "dead"},
+		{name: "Empty", reason: prefix + "received '1' but current is ''", want: ""},
+		{name: "TextWithDelimiters", reason: prefix + "received none but current is the value 'a' of type 'b' but current is none' of type 'longstr'", want: "a' of type 'b' but current is none"},
 
-		{name: "WouldBeMade", reason: "PRECONDITION_FAILED - invalid arg 'x-expires' for queue 'q' in vhost '/': {value_zero,0}", err: errNoQueue},
-		{name: "WouldBeMadeWithAnExchange", reason: "PRECONDITION_FAILED - invalid type 'signedint' for arg 'x-dead-letter-exchange' in queue 'q' in vhost '/'", err: errNoQueue},
+		{name: "WouldBeCreated", reason: "PRECONDITION_FAILED - invalid arg 'x-expires' for queue 'q' in vhost '/': {value_zero,0}", err: errNoQueue},
+		{name: "WouldBeCreatedWithAnExchange", reason: "PRECONDITION_FAILED - invalid type 'signedint' for arg 'x-dead-letter-exchange' in queue 'q' in vhost '/'", err: errNoQueue},
 		{name: "OtherQueue", reason: "PRECONDITION_FAILED - inequivalent arg 'x-expires' for queue 'p' in vhost '/': received '1' but current is none", err: errUnreadable},
-		{name: "CutBeforeTheValue", reason: question + "received 'a very long val...", err: errUnreadable},
-		{name: "CutInTheValue", reason: question + "received '1' but current is 'dea...", err: errUnreadable},
-		{name: "CutInATypedValue", reason: question + "received none but current is the value 'dea...", err: errUnreadable},
-		{name: "Float", reason: question + "received none but current is the value '1.5' of type 'double'", err: errUnreadable},
+		{name: "CutBeforeTheValue", reason: prefix + "received 'a very long val...", err: errUnreadable},
+		{name: "CutInTheValue", reason: prefix + "received '1' but current is 'dea...", err: errUnreadable},
+		{name: "CutInATypedValue", reason: prefix + "received none but current is the value 'dea...", err: errUnreadable},
+		{name: "Float", reason: prefix + "received none but current is the value '1.5' of type 'double'", err: errUnreadable},
 		{name: "OtherText", reason: "PRECONDITION_FAILED - no", err: errUnreadable},
 		{name: "Nothing", err: errUnreadable},
 	}
@@ -51,7 +51,7 @@ func TestInspection_Read(t *testing.T) {
 	}
 }
 
-// What a broker older or newer than the one of the tests does at its limits.
+// The reported limits depend on the broker's version.
 func TestInspection_LimitsByVersion(t *testing.T) {
 	t.Parallel()
 

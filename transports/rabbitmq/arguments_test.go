@@ -15,9 +15,10 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// A queue can be deleted between two questions. Each has a value that the broker
-// makes no queue with; a delivery limit is none to all versions.
-func TestSource_LimitsAskedSafely(t *testing.T) {
+// A queue can be deleted during an inspection, so every declaration needs an
+// invalid value. Some versions accept an invalid delivery limit, so that one
+// does not count.
+func TestSource_InspectionCannotCreateQueue(t *testing.T) {
 	t.Parallel()
 
 	for _, kind := range []string{"classic", "quorum"} {
@@ -45,30 +46,30 @@ func TestSource_LimitsAskedSafely(t *testing.T) {
 	}
 }
 
-// A connection that is lost over a question is made anew, whatever the broker
-// says: it is not the consumer that it refuses. 530 is its answer to one channel
-// too many of a user.
-func TestSource_LimitsLoseTheConnection(t *testing.T) {
+// If the connection is lost during an inspection, the source reconnects
+// regardless of the error code. The broker sends 530 when a user exceeds the
+// channel limit.
+func TestSource_ConnectionLostDuringInspection(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
-		fault func(*line)
+		fault func(*testNetwork)
 	}{
-		{name: "ClosedByServer", fault: func(l *line) {
-			l.each(func(w *wire) {
-				go w.slipIn(10, 50, append([]byte{2, 18, 11}, "NOT_ALLOWED\x00\x00\x00\x00"...))
+		{name: "ClosedByServer", fault: func(l *testNetwork) {
+			l.each(func(w *testConn) {
+				go w.inject(10, 50, append([]byte{2, 18, 11}, "NOT_ALLOWED\x00\x00\x00\x00"...))
 			})
 		}},
-		{name: "Cut", fault: func(l *line) { l.cut(false) }},
-		{name: "Silent", fault: func(l *line) { l.each((*wire).blackHole) }},
+		{name: "Cut", fault: func(l *testNetwork) { l.cut(false) }},
+		{name: "Silent", fault: func(l *testNetwork) { l.each((*testConn).blackHole) }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			l, log := &line{}, &logbook{}
+			l, log := &testNetwork{}, &logBuffer{}
 			config := b.sourceConfig()
 			config.Logger, config.RequestTimeout = log.logger(), 5*time.Second
 			first := func() { tt.fault(l) }
@@ -81,7 +82,7 @@ func TestSource_LimitsLoseTheConnection(t *testing.T) {
 			r := run(t, config, transporttest.SinkConfig{})
 			r.await(t, rabbitmq.Consuming)
 
-			require.ErrorContains(t, r.source.Stats().LastError, "look at the limits of the queue")
+			require.ErrorContains(t, r.source.Stats().LastError, "inspect the queue's limits")
 			require.Equal(t, uint64(1), r.source.Stats().Failures)
 			require.Equal(t, 2, l.dialled())
 			r.stop(t)
@@ -89,17 +90,17 @@ func TestSource_LimitsLoseTheConnection(t *testing.T) {
 	}
 }
 
-// sentDeclares keeps the frames that ask for a queue to be declared. They may
-// be read once the source has ended.
+// sentDeclares records queue.declare frames. Read them only after the source
+// has stopped.
 type sentDeclares struct {
 	net.Conn
 	frames  []string
-	instead func() // if set, called once in place of the first of them
+	instead func() // if set, called instead of sending the first frame
 }
 
 func (s *sentDeclares) Write(b []byte) (int, error) {
 	if len(b) > 11 && b[0] == 1 && bytes.Equal(b[7:11], []byte{0, 50, 0, 10}) {
-		s.frames = append(s.frames, strings.Map(func(r rune) rune { // the lengths within, in one line
+		s.frames = append(s.frames, strings.Map(func(r rune) rune { // mask length bytes, which may be newlines
 			if r < ' ' {
 				return '.'
 			}
@@ -114,13 +115,13 @@ func (s *sentDeclares) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// Another broker may understand a question as a wish: it is not asked.
+// Other brokers are not inspected, because they might create the queue.
 func TestSource_LimitsOfAnotherBroker(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.redeclare(t, false, false, amqp.Table{"x-message-ttl": 60_000})
-	log := &logbook{}
+	log := &logBuffer{}
 	config := b.sourceConfig()
 	config.Logger = log.logger()
 	config.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {

@@ -13,18 +13,18 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Something accepts the connection and never says a word. Publish waits no
-// longer than it was told to, Close not at all.
+// The peer accepts the connection and never responds. Publish returns when its
+// context ends, and Close returns immediately.
 func TestPublisher_BlackHole(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{silent: true}
+	l := &testNetwork{silent: true}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, ConnectTimeout: 50 * time.Millisecond})
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
 	go func() { result <- publishOne(ctx, p, &handler.Message{ID: "a"}) }()
-	require.Eventually(t, func() bool { return p.Stats().Failures > 1 }, patience, tick, "the publisher gave up")
+	require.Eventually(t, func() bool { return p.Stats().Failures > 1 }, waitTimeout, tick, "the publisher gave up")
 	cancel()
 	err := <-result
 
@@ -34,40 +34,40 @@ func TestPublisher_BlackHole(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// The same while the connect timeout is still far away.
+// Close does not wait for the connect timeout.
 func TestPublisher_CloseInABlackHole(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{silent: true}
+	l := &testNetwork{silent: true}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, ConnectTimeout: time.Hour})
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "a"}) }()
-	require.Eventually(t, func() bool { return l.dialled() == 1 }, patience, tick)
+	require.Eventually(t, func() bool { return l.dialled() == 1 }, waitTimeout, tick)
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	require.NoError(t, p.Close(ctx))
 	require.Error(t, <-result)
 }
 
-// A source that hangs in a black hole ends when it is told to.
+// A source shuts down even if the peer does not respond.
 func TestSource_StopsInABlackHole(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
-		fault func(*line) // when the consumer has a channel
+		fault func(*testNetwork) // when the consumer has a channel
 	}{
 		{name: "Connecting"},
-		{name: "Declaring", fault: func(l *line) { l.each((*wire).blackHole) }},
+		{name: "Declaring", fault: func(l *testNetwork) { l.each((*testConn).blackHole) }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			l := &line{silent: tt.fault == nil}
+			l := &testNetwork{silent: tt.fault == nil}
 			config := b.sourceConfig()
 			config.Dial, config.ConnectTimeout, config.RequestTimeout = l.dial, time.Hour, time.Second
 			reached := make(chan struct{}, 100)
@@ -79,7 +79,7 @@ func TestSource_StopsInABlackHole(t *testing.T) {
 			}
 			r := run(t, config, transporttest.SinkConfig{})
 			if tt.fault == nil {
-				require.Eventually(t, func() bool { return l.dialled() == 1 }, patience, tick)
+				require.Eventually(t, func() bool { return l.dialled() == 1 }, waitTimeout, tick)
 			} else {
 				<-reached
 			}

@@ -30,47 +30,47 @@ type SourceConfig struct {
 	// It never appears in a log line or an error.
 	URL string
 
-	// Queue is the queue to consume. If it was declared with a limit at which
-	// the broker drops messages, and without a dead letter exchange, the source
-	// warns of it when it starts; see the package comment.
+	// Queue is the queue to consume. The source warns at startup if the queue has
+	// a limit that drops messages and no dead letter exchange. See the package
+	// comment.
 	Queue string
 
-	// Declare, if set, declares what the consumer needs (queue, exchange,
-	// bindings) each time the source has a new channel. Without it the queue
-	// must be there. It must not keep the channel.
+	// Declare, if set, declares the queue, exchange and bindings on each new
+	// channel. It must not keep the channel. If Declare is nil, the queue must
+	// exist.
 	Declare func(ch *amqp.Channel) error
 
-	// Prefetch is how many unacknowledged deliveries the broker may have out to
-	// this source, and the bound of its memory: prefetch times the largest
-	// message. From 1 to 65,535. Defaults to 200.
+	// Prefetch is the maximum number of unacknowledged deliveries, from 1 to
+	// 65,535. Memory use is at most Prefetch times the largest message. Defaults
+	// to 200.
 	Prefetch int
 
-	// Exclusive asks to be the only consumer of a classic queue, and so keeps
-	// the order of its messages; see the package comment. While another one has
-	// the queue, the source waits for it to go, and asks again at least every
-	// five seconds. A quorum queue lets several in: Run refuses it.
+	// Exclusive makes the source the only consumer of a classic queue, which
+	// keeps the messages in order; see the package comment. While another
+	// consumer has the queue, the source retries at least every five seconds. Run
+	// refuses a quorum queue, which does not enforce exclusivity.
 	Exclusive bool
 
-	// SingleActiveConsumer says that the queue was declared with
-	// x-single-active-consumer, and so keeps the order of its messages; see the
-	// package comment. The source looks whether it was, where it may, and Run
-	// refuses a queue that was not.
+	// SingleActiveConsumer states that the queue was declared with
+	// x-single-active-consumer, which keeps the messages in order; see the
+	// package comment. If its permissions allow, the source verifies this, and
+	// Run refuses a queue without the argument.
 	SingleActiveConsumer bool
 
-	// ConsumerTag names the consumer on the broker's pages, at most 255 bytes.
-	// Defaults to "semel-" and a random part.
+	// ConsumerTag names the consumer in the broker's management UI, in at most
+	// 255 bytes. Defaults to "semel-" and a random suffix.
 	ConsumerTag string
 
-	// DrainTimeout is how long Run waits for its deliveries after its context
-	// has ended. Negative: as long as it takes. Defaults to 40 s, longer than
-	// the engine's own drain time and grace together: it is the last resort.
+	// DrainTimeout is how long Run waits for its deliveries after its context has
+	// ended. A negative value means no limit. Defaults to 40 s, so that the
+	// engine's own drain timeout and grace period expire first.
 	DrainTimeout time.Duration
 
 	// HoldTime is how long one pause keeps the prefetched messages of a quorum
-	// queue before they return to the broker, which counts each return against its
-	// delivery limit. Negative: every pause returns them at once. Defaults to 5
-	// minutes, and to 1 minute for a source that keeps order, because its standby
-	// gets no messages meanwhile.
+	// queue. They then return to the broker, which counts each return against its
+	// delivery limit. If negative, every pause returns them immediately. Defaults
+	// to 5 minutes, and to 1 minute for a source that keeps order, because its
+	// standby gets no messages meanwhile.
 	HoldTime time.Duration
 
 	// HoldAge ends a hold when the oldest unacknowledged delivery, started or not,
@@ -89,20 +89,19 @@ type SourceConfig struct {
 	// Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout is how long the broker may take to answer a request, and
-	// a write to it may block, before the connection is given up.
-	// Defaults to 10 s.
+	// RequestTimeout bounds each request and each write to the broker. On a
+	// timeout the source closes the connection. Defaults to 10 s.
 	RequestTimeout time.Duration
 
-	// AMQP holds the client library's own options: TLS, SASL, frame size,
-	// heartbeat (10 s unless given). Its Dial and Recovery must be nil: the
-	// socket and the recovery are this package's job.
+	// AMQP holds the client library's options: TLS, SASL, frame size, heartbeat
+	// (10 s by default). Its Dial and Recovery must be nil, because this package
+	// manages the socket and reconnects.
 	AMQP amqp.Config
 
 	// Dial replaces the plain TCP dialler, for a proxy or a choice of nodes.
 	Dial DialFunc
 
-	// Logger gets what an operator should see. Defaults to [slog.Default].
+	// Logger receives operational events. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -121,12 +120,12 @@ func (c SourceConfig) withDefaults() (SourceConfig, error) {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
-	var twoWays error
+	var conflict error
 	if c.Exclusive && c.SingleActiveConsumer {
-		twoWays = errors.New("give Exclusive or SingleActiveConsumer, not both: a queue with a single active consumer refuses exclusive ones")
+		conflict = errors.New("set Exclusive or SingleActiveConsumer, not both: a queue with a single active consumer refuses exclusive ones")
 	}
 	return c, errors.Join(
-		twoWays,
+		conflict,
 		checkLength("Queue", c.Queue),
 		required("Queue", c.Queue),
 		checkLength("ConsumerTag", c.ConsumerTag),
@@ -136,8 +135,8 @@ func (c SourceConfig) withDefaults() (SourceConfig, error) {
 	)
 }
 
-// inOrder reports whether the broker is to send the queue to one consumer at a
-// time. Then the source gives back in order too.
+// inOrder reports whether the queue is configured for one consumer at a time.
+// The source then also returns messages in order.
 func (c SourceConfig) inOrder() bool { return c.Exclusive || c.SingleActiveConsumer }
 
 func (c SourceConfig) link() link {
@@ -157,21 +156,21 @@ type PublisherConfig struct {
 	// exchange, which routes by queue name.
 	Exchange string
 
-	// ExchangeOf, if set, names the exchange of each message instead:
-	// outbox.AggregateType for one exchange for each aggregate type. It must be
-	// safe for concurrent use and must not change the message.
+	// ExchangeOf, if set, selects the exchange of each message and replaces
+	// Exchange. Use outbox.AggregateType for one exchange per aggregate type. It
+	// must be safe for concurrent use and must not change the message.
 	ExchangeOf func(*handler.Message) string
 
 	// RoutingKey gives a message's routing key. Defaults to the message's type.
 	// It must be safe for concurrent use and must not change the message.
 	RoutingKey func(*handler.Message) string
 
-	// Declare, if set, declares what the publisher needs each time it has a new
-	// channel. Without it the exchanges must be there.
+	// Declare, if set, declares exchanges, queues and bindings on each new
+	// channel. If Declare is nil, the exchanges must exist.
 	Declare func(ch *amqp.Channel) error
 
-	// Window is how many messages may be out without a confirm. More wait.
-	// Defaults to 500.
+	// Window is the maximum number of unconfirmed messages. Further messages
+	// wait. Defaults to 500.
 	Window int
 
 	// MaxPayload is the largest payload in bytes; a larger one fails
@@ -183,10 +182,9 @@ type PublisherConfig struct {
 	// Defaults to 10 s.
 	ConnectTimeout time.Duration
 
-	// RequestTimeout is how long the broker may take to answer a request or to
-	// confirm anything at all, and a write to it may block, before the
-	// connection is given up. It does not run while the broker blocks
-	// publishers. Defaults to 10 s.
+	// RequestTimeout bounds each request, each write, and the wait for the next
+	// confirm. On a timeout the publisher closes the connection. The timeout is
+	// suspended while the broker blocks publishers. Defaults to 10 s.
 	RequestTimeout time.Duration
 
 	// AMQP holds the client library's own options; see [SourceConfig.AMQP].
@@ -195,7 +193,7 @@ type PublisherConfig struct {
 	// Dial replaces the plain TCP dialler, for a proxy or a choice of nodes.
 	Dial DialFunc
 
-	// Logger gets what an operator should see. Defaults to [slog.Default].
+	// Logger receives operational events. Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -208,18 +206,18 @@ func (c PublisherConfig) withDefaults() (PublisherConfig, error) {
 	if c.RoutingKey == nil {
 		c.RoutingKey = func(msg *handler.Message) string { return msg.Type }
 	}
-	var twoExchanges error
+	var conflict error
 	if c.ExchangeOf == nil {
 		exchange := c.Exchange
 		c.ExchangeOf = func(*handler.Message) string { return exchange }
 	} else if c.Exchange != "" {
-		twoExchanges = errors.New("give Exchange or ExchangeOf, not both")
+		conflict = errors.New("set Exchange or ExchangeOf, not both")
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
 	return c, errors.Join(
-		twoExchanges,
+		conflict,
 		checkLength("Exchange", c.Exchange),
 		checkRange("Window", c.Window, 1, maxPrefetch),
 		checkRange("MaxPayload", c.MaxPayload, 1, 512<<20),
@@ -234,8 +232,8 @@ func (c PublisherConfig) link() link {
 	}
 }
 
-// validate checks what a source and a publisher share. It keeps quiet about
-// what exactly is wrong with a URL, because that text would quote a password.
+// validate checks the connection settings. It omits the URL parser's error,
+// which could contain the password.
 func (l link) validate() error {
 	var badURL, badDial, badRecovery error
 	if l.url == "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-func TestSourceConfig_Impossible(t *testing.T) {
+func TestSourceConfig_Invalid(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -30,7 +30,7 @@ func TestSourceConfig_Impossible(t *testing.T) {
 		{name: "ControlCharacter", change: func(c *rabbitmq.SourceConfig) { c.URL = "amqp://u:s3cret\x7f@h" }, want: "URL is not an AMQP URL"},
 		{name: "NegativePrefetch", change: func(c *rabbitmq.SourceConfig) { c.Prefetch = -1 }, want: "Prefetch must be from 1 to 65535, is -1"},
 		{name: "HugePrefetch", change: func(c *rabbitmq.SourceConfig) { c.Prefetch = 65_536 }, want: "Prefetch must be from 1 to 65535, is 65536"},
-		{name: "TwoWaysToOrder", change: func(c *rabbitmq.SourceConfig) { c.Exclusive, c.SingleActiveConsumer = true, true }, want: "give Exclusive or SingleActiveConsumer, not both"},
+		{name: "TwoWaysToOrder", change: func(c *rabbitmq.SourceConfig) { c.Exclusive, c.SingleActiveConsumer = true, true }, want: "set Exclusive or SingleActiveConsumer, not both"},
 		{name: "LongTag", change: func(c *rabbitmq.SourceConfig) { c.ConsumerTag = strings.Repeat("t", 256) }, want: "ConsumerTag must have at most 255 bytes, has 256"},
 		{name: "ConnectTimeout", change: func(c *rabbitmq.SourceConfig) { c.ConnectTimeout = -time.Second }, want: "ConnectTimeout must be positive, is -1s"},
 		{name: "RequestTimeout", change: func(c *rabbitmq.SourceConfig) { c.RequestTimeout = -time.Second }, want: "RequestTimeout must be positive, is -1s"},
@@ -62,7 +62,7 @@ func TestSourceConfig_ReportsEverything(t *testing.T) {
 	}
 }
 
-func TestPublisherConfig_Impossible(t *testing.T) {
+func TestPublisherConfig_Invalid(t *testing.T) {
 	t.Parallel()
 
 	p := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: "amqp://u:s3cret/x@h", Exchange: strings.Repeat("e", 256), ExchangeOf: byTopic, Window: -1, MaxPayload: -1})
@@ -70,10 +70,10 @@ func TestPublisherConfig_Impossible(t *testing.T) {
 	errs := p.Publish(t.Context(), []*handler.Message{{ID: "a"}})
 
 	require.Len(t, errs, 1)
-	for _, want := range []string{"URL is not", "give Exchange or ExchangeOf, not both", "Exchange must have at most 255 bytes, has 256", "Window must be from 1 to 65535, is -1", "MaxPayload must be from 1 to 536870912, is -1"} {
+	for _, want := range []string{"URL is not", "set Exchange or ExchangeOf, not both", "Exchange must have at most 255 bytes, has 256", "Window must be from 1 to 65535, is -1", "MaxPayload must be from 1 to 536870912, is -1"} {
 		require.ErrorContains(t, errs[0], want)
 	}
 	require.NotContains(t, errs[0].Error(), "s3cret")
-	require.False(t, handler.IsPermanent(errs[0]), "a wrong config is not the message's fault")
+	require.False(t, handler.IsPermanent(errs[0]), "an invalid config must not fail the message permanently")
 	require.NoError(t, p.Close(t.Context()))
 }

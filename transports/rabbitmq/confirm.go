@@ -13,14 +13,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// otherProperties is room for all properties of a message but its headers: seven
-// short strings and some numbers.
+// otherProperties is the frame space reserved for properties other than
+// headers: seven short strings and some numbers.
 const otherProperties = 2_048
 
 var errConnectionLost = errors.New("the connection ended before the broker confirmed it")
 
-// run starts the publishing goroutine. Closing ends its wait for a connection;
-// what is out on a channel has until p.cancel is called.
+// run starts the publishing goroutine. p.stop ends its wait for a connection.
+// It waits for pending confirms until p.cancel is called.
 func (p *Publisher) run() {
 	serving, stop := context.WithCancel(context.Background())
 	working, cancel := context.WithCancel(context.Background())
@@ -30,52 +30,52 @@ func (p *Publisher) run() {
 		defer cancel()
 		defer stop()
 		defer p.status.set(Stopped)
-		supervisor := newSupervisor(p.config.link(), &p.status, nil) // no failure is final: there is no Run to end
+		supervisor := newSupervisor(p.config.link(), &p.status, nil) // a publisher retries every failure
 		_ = supervisor.run(serving, func(_ context.Context, conn *connection) error {
 			defer context.AfterFunc(working, conn.kill)()
-			return p.publish(working, conn, func(state State) { supervisor.works(working, state) })
+			return p.publish(working, conn, func(state State) { supervisor.setHealthy(working, state) })
 		})
 	}()
 }
 
-// window is the messages that are out on one channel.
+// window holds the unconfirmed messages of one channel.
 type window struct {
 	*Publisher
 	*isolation
-	ch      *channel
-	returns chan amqp.Return
-	pending []*sentMessage  // in the order they were sent
-	resend  []*outgoing     // for the next channel, in the same order
-	unsent  *outgoing       // the message whose sending failed, if any
-	since   time.Time       // the last time something moved
-	reached map[string]bool // exchanges that are there
+	ch         *channel
+	returns    chan amqp.Return
+	pending    []*sentMessage  // in the order they were sent
+	resend     []*outgoing     // for the next channel, in the same order
+	unsent     *outgoing       // the message whose sending failed, if any
+	progressAt time.Time       // time of the last progress
+	checked    map[string]bool // exchanges that passed checkExchange
 }
 
 // sentMessage is a message that waits for its confirm.
 type sentMessage struct {
 	*outgoing
 	confirm  *amqp.DeferredConfirmation
-	returned string // the broker's reason; empty while it has not come back
+	returned string // the broker's reason; empty unless the message was returned
 }
 
-// publishOnChannel sends what is offered on one channel until the channel has ended, the
-// publisher is closed or ctx ends. It alone touches the channel.
-func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso *isolation, works func(State)) error {
+// publishOnChannel sends offered messages until the channel closes, the
+// publisher is closed or ctx ends. No other goroutine uses the channel.
+func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso *isolation, setHealthy func(State)) error {
 	ch, err := conn.channel()
 	if err != nil {
 		return err
 	}
-	// The library's reader must never wait for room: at most a window is out,
-	// and each message comes back once at most.
-	w := &window{Publisher: p, isolation: iso, ch: ch, returns: ch.NotifyReturn(make(chan amqp.Return, p.config.Window)), since: time.Now(), reached: map[string]bool{}}
+	// The buffer must never block the library's reader. At most Window messages
+	// are unconfirmed, and each is returned at most once.
+	w := &window{Publisher: p, isolation: iso, ch: ch, returns: ch.NotifyReturn(make(chan amqp.Return, p.config.Window)), progressAt: time.Now(), checked: map[string]bool{}}
 	defer w.abandon()
 	defer func() { _ = ch.do("close the channel", ch.Close) }()
 	if p.config.Declare != nil {
-		if err := ch.do("declare what the publisher needs", func() error { return p.config.Declare(ch.Channel) }); err != nil {
+		if err := ch.do("declare the publisher's topology", func() error { return p.config.Declare(ch.Channel) }); err != nil {
 			return err
 		}
 	}
-	if err := ch.do("switch to confirms", func() error { return ch.Confirm(false) }); err != nil {
+	if err := ch.do("enable confirms", func() error { return ch.Confirm(false) }); err != nil {
 		return err
 	}
 
@@ -100,7 +100,7 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 		if len(w.pending) > 0 {
 			confirmed = w.pending[0].confirm.Done()
 		}
-		works(w.state(reason))
+		setHealthy(w.state(reason))
 
 		select {
 		case out := <-offers:
@@ -110,15 +110,15 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 		case <-confirmed:
 			w.settle()
 		case r, open := <-w.returns:
-			w.note(r, open)
+			w.markReturned(r, open)
 		case <-conn.unblocks:
-			w.since = time.Now()
+			w.progressAt = time.Now()
 			w.logBlocked(ctx, conn.blocked.Load())
 		case <-stalled.C:
-			if reason == nil && len(w.pending) > 0 && time.Since(w.since) > p.config.RequestTimeout {
+			if reason == nil && len(w.pending) > 0 && time.Since(w.progressAt) > p.config.RequestTimeout {
 				conn.kill()
 				<-ch.lost
-				return fmt.Errorf("wait for confirms: none of %d within %s, connection given up", len(w.pending), p.config.RequestTimeout)
+				return fmt.Errorf("wait for confirms: none of %d within %s, connection closed", len(w.pending), p.config.RequestTimeout)
 			}
 		case <-closing:
 			closing = nil
@@ -142,18 +142,18 @@ func (w *window) logBlocked(ctx context.Context, reason *string) {
 		w.config.Logger.LogAttrs(ctx, slog.LevelWarn, "rabbitmq blocks publishers, waiting", slog.String("reason", *reason))
 		return
 	}
-	w.config.Logger.LogAttrs(ctx, slog.LevelInfo, "rabbitmq takes messages again")
+	w.config.Logger.LogAttrs(ctx, slog.LevelInfo, "rabbitmq unblocked publishers")
 }
 
-// send sends one message. An error is the end of the channel.
+// send sends one message. After an error the channel is unusable.
 func (w *window) send(out *outgoing) error {
-	// Headers stand in one frame; a larger one ends the connection.
+	// Headers must fit in one frame, or the broker closes the connection.
 	limit := w.ch.conn.amqp.Config.FrameSize - otherProperties
 	if size := encodedSize(out.message.Headers); limit > 0 && size > limit {
-		out.result <- handler.Permanent(fmt.Errorf("headers of %d bytes: the broker takes %d", size, limit))
+		out.result <- handler.Permanent(fmt.Errorf("headers of %d bytes exceed the broker's limit of %d", size, limit))
 		return nil
 	}
-	switch err := w.reach(out.exchange); {
+	switch err := w.checkExchange(out.exchange); {
 	case errors.Is(err, ErrExchangeRefused):
 		out.result <- err
 		return nil
@@ -162,7 +162,7 @@ func (w *window) send(out *outgoing) error {
 		return err
 	}
 	if len(w.pending) == 0 {
-		w.since = time.Now()
+		w.progressAt = time.Now()
 	}
 	confirm, err := w.ch.PublishWithDeferredConfirm(out.exchange, out.key, true, false, out.message)
 	if err != nil {
@@ -174,11 +174,11 @@ func (w *window) send(out *outgoing) error {
 	return nil
 }
 
-// settle tells the sender of the oldest message how it went. The broker sends
-// back what it cannot route before it confirms it, and one goroutine of the
-// library passes on both: what came back is in w.returns by now.
+// settle reports the result of the oldest message. The broker returns an
+// unroutable message before it confirms it, and the library keeps that order.
+// Any return is therefore already in w.returns.
 func (w *window) settle() {
-	w.since = time.Now()
+	w.progressAt = time.Now()
 	w.collect()
 	s := w.pending[0]
 	w.pending[0] = nil
@@ -194,7 +194,7 @@ func (w *window) finish(s *sentMessage) {
 	case s.confirm.Acked():
 		w.safeSize = max(w.safeSize, len(s.message.Body))
 		s.result <- nil
-	case w.ch.IsClosed(): // the library calls every message that was out refused
+	case w.ch.IsClosed(): // the library nacks all pending messages when the channel closes
 		<-w.ch.lost
 		w.interrupted(s.outgoing)
 	default:
@@ -202,21 +202,21 @@ func (w *window) finish(s *sentMessage) {
 	}
 }
 
-// collect takes what has come back so far.
+// collect processes the buffered returns without blocking.
 func (w *window) collect() {
 	for {
 		select {
 		case r, open := <-w.returns:
-			w.note(r, open)
+			w.markReturned(r, open)
 		default:
 			return
 		}
 	}
 }
 
-// note notes that a message came back. The broker returns in the order of
-// sending, so of equal messages the first that has not come back is the one.
-func (w *window) note(r amqp.Return, open bool) {
+// markReturned marks the message that the broker returned. Returns arrive in
+// send order, so among equal messages it marks the first unmarked one.
+func (w *window) markReturned(r amqp.Return, open bool) {
 	if !open {
 		w.returns = nil // a nil channel is never ready
 		return
@@ -229,13 +229,13 @@ func (w *window) note(r amqp.Return, open bool) {
 	}
 }
 
-// abandon ends what is still out after the channel has been closed: it is
-// confirmed, has come back, or nobody knows.
+// abandon resolves the pending messages of a closed channel. Each is confirmed,
+// returned, or has an unknown outcome.
 func (w *window) abandon() {
 	<-w.ch.lost
 	for w.returns != nil {
 		r, open := <-w.returns
-		w.note(r, open)
+		w.markReturned(r, open)
 	}
 	for _, s := range w.pending {
 		w.finish(s)

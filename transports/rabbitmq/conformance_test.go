@@ -55,7 +55,7 @@ func newTransport(arguments amqp.Table, change func(*rabbitmq.SourceConfig)) fun
 		return transporttest.Transport{
 			Publisher: b.newPublisher(t, rabbitmq.PublisherConfig{}),
 			NewMember: func(testing.TB) transporttest.Member {
-				l := &line{}
+				l := &testNetwork{}
 				config := b.sourceConfig()
 				config.Dial = l.dial
 				change(&config)

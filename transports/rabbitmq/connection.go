@@ -14,7 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// link is what it takes to reach the broker.
+// link holds the connection settings.
 type link struct {
 	url            string
 	config         amqp.Config
@@ -25,7 +25,8 @@ type link struct {
 	log            *slog.Logger
 }
 
-// broker names the broker for people: host and virtual host, no credentials.
+// broker returns the host and virtual host for logs and errors, without
+// credentials.
 func (l link) broker() string {
 	uri, err := amqp.ParseURI(l.url)
 	if err != nil {
@@ -38,21 +39,21 @@ func (l link) broker() string {
 	return fmt.Sprintf("%s vhost %q", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port)), vhost)
 }
 
-// connection is one AMQP connection and the socket below it. It lives until
-// lost is closed and is never repaired.
+// connection is one AMQP connection and its socket. It is not reused after lost
+// is closed.
 //
-// The client library has no timeouts of its own once a connection is open, so
-// every request goes through [connection.do], and every write has a deadline.
+// The client library has no timeouts on an open connection. Every request
+// therefore uses [connection.do], and every write has a deadline.
 type connection struct {
 	amqp    *amqp.Connection
 	socket  *socket
 	timeout time.Duration
 
-	lost chan struct{} // closed when the connection is
-	err  error         // why; may be read once lost is closed
+	lost chan struct{} // closed when the connection ends
+	err  error         // the cause; valid after lost is closed
 
 	blocked  atomic.Pointer[string] // the broker's reason for blocking publishers, nil while it does not
-	unblocks chan struct{}          // a token when blocked has changed; one is enough, the reader looks at blocked
+	unblocks chan struct{}          // signals a change of blocked; one pending signal is enough
 }
 
 // connect makes a connection, or fails within the connect timeout or when ctx ends.
@@ -62,7 +63,7 @@ func (l link) connect(outer context.Context) (*connection, error) {
 	c := &connection{timeout: l.requestTimeout, lost: make(chan struct{}), unblocks: make(chan struct{}, 1)}
 
 	config := l.config
-	config.Properties = maps.Clone(config.Properties) // the library writes into it
+	config.Properties = maps.Clone(config.Properties) // the library modifies it
 	if config.Properties == nil {
 		config.Properties = amqp.NewConnectionProperties()
 	}
@@ -70,7 +71,7 @@ func (l link) connect(outer context.Context) (*connection, error) {
 		config.Properties.SetClientConnectionName(l.name)
 	}
 	if config.TLSClientConfig != nil {
-		config.TLSClientConfig = config.TLSClientConfig.Clone() // and into it
+		config.TLSClientConfig = config.TLSClientConfig.Clone() // the library modifies it
 	}
 	release := func() bool { return true }
 	config.Dial = func(network, addr string) (net.Conn, error) {
@@ -83,7 +84,7 @@ func (l link) connect(outer context.Context) (*connection, error) {
 			return nil, err
 		}
 		c.socket = &socket{Conn: conn, timeout: l.requestTimeout}
-		// The handshake knows no context: closing the socket is what ends it.
+		// The handshake takes no context. Closing the socket interrupts it.
 		release = context.AfterFunc(ctx, c.kill)
 		return c.socket, nil
 	}
@@ -107,8 +108,8 @@ func (l link) connect(outer context.Context) (*connection, error) {
 	return c, nil
 }
 
-// watch reads both notify channels to their end: the library's reader waits
-// for a listener that does not listen, and drops the event after a while.
+// watch drains both notification channels. An unread notification blocks the
+// library's reader and is eventually dropped.
 func (c *connection) watch() {
 	// At most one close is ever sent. A blocked and an unblocked may follow each
 	// other faster than the goroutine is scheduled.
@@ -136,10 +137,9 @@ func (c *connection) watch() {
 	}()
 }
 
-// do runs one request. When the broker has not answered within the request
-// timeout the connection is given up, which ends the request: there is no
-// other way to take back a request that is under way.
-func (c *connection) do(what string, request func() error) error {
+// do runs one request. On a timeout it closes the connection, which is the only
+// way to cancel a request.
+func (c *connection) do(op string, request func() error) error {
 	var late atomic.Bool
 	timer := time.AfterFunc(c.timeout, func() {
 		late.Store(true)
@@ -151,13 +151,13 @@ func (c *connection) do(what string, request func() error) error {
 	case err == nil:
 		return nil
 	case late.Load():
-		return fmt.Errorf("%s: no answer within %s, connection given up: %w", what, c.timeout, err)
+		return fmt.Errorf("%s: no answer within %s, connection closed: %w", op, c.timeout, err)
 	default:
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("%s: %w", op, err)
 	}
 }
 
-// alive reports whether the connection is still of use.
+// alive reports whether the connection is open.
 func (c *connection) alive() bool {
 	select {
 	case <-c.lost:
@@ -167,33 +167,31 @@ func (c *connection) alive() bool {
 	}
 }
 
-// close says goodbye and waits until the connection has gone.
+// close closes the connection gracefully and waits until it has ended.
 func (c *connection) close() {
-	// The deadline is only the library's; heartbeats push it out, hence do.
+	// Heartbeats extend the library's deadline, so do enforces the timeout.
 	_ = c.do("close the connection", func() error { return c.amqp.CloseDeadline(time.Now().Add(c.timeout)) })
 	c.kill()
 	<-c.lost
 }
 
-// kill closes the socket. Whatever waits for it ends with an error.
+// kill closes the socket, which fails all pending operations.
 func (c *connection) kill() {
 	if c.socket != nil {
 		_ = c.socket.Close()
 	}
 }
 
-// channel is one AMQP channel. It lives until lost is closed and is never
-// repaired.
+// channel is one AMQP channel. It is not reused after lost is closed.
 type channel struct {
 	*amqp.Channel
 	conn *connection
 
-	lost      chan struct{} // closed when the channel is
-	err       error         // why; may be read once lost is closed
+	lost      chan struct{} // closed when the channel ends
+	err       error         // the cause; valid after lost is closed
 	cancelled chan struct{} // closed when the broker has cancelled our consumer
 }
 
-// channel opens a channel.
 func (c *connection) channel() (*channel, error) {
 	ch := &channel{conn: c, lost: make(chan struct{}), cancelled: make(chan struct{})}
 	err := c.do("open a channel", func() (err error) {
@@ -203,7 +201,7 @@ func (c *connection) channel() (*channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	// At most one close is ever sent, and a channel of ours has one consumer.
+	// The library sends at most one close, and each channel has one consumer.
 	closes := ch.NotifyClose(make(chan *amqp.Error, 1))
 	cancels := ch.NotifyCancel(make(chan string, 1))
 	go func() {
@@ -225,20 +223,20 @@ func (c *connection) channel() (*channel, error) {
 	return ch, nil
 }
 
-// do runs one request on the channel. If it fails because the channel has
-// ended, the error says why it has.
-func (ch *channel) do(what string, request func() error) error {
-	err := ch.conn.do(what, request)
+// do runs one request on the channel. If the channel has closed, the error
+// includes the cause.
+func (ch *channel) do(op string, request func() error) error {
+	err := ch.conn.do(op, request)
 	if errors.Is(err, amqp.ErrClosed) && ch.IsClosed() {
 		<-ch.lost
-		return fmt.Errorf("%s: %w", what, ch.err)
+		return fmt.Errorf("%s: %w", op, ch.err)
 	}
 	return err
 }
 
-// socket bounds every write. The library holds a lock while it writes and needs
-// the same lock to shut the connection down, so without this a peer that stops
-// reading would keep even a missed heartbeat from ending the connection.
+// socket sets a deadline on every write. The library uses one lock for writing
+// and for shutdown. Without a deadline, a peer that stops reading would block
+// shutdown, even after a missed heartbeat.
 type socket struct {
 	net.Conn
 	timeout time.Duration

@@ -1,10 +1,9 @@
-// Package rabbitmq is a source and a publisher of messages for RabbitMQ
-// (AMQP 0.9.1).
+// Package rabbitmq is a source and a publisher of messages for RabbitMQ (AMQP
+// 0.9.1).
 //
-// A broker connection is a thing that breaks: the broker restarts, a firewall
-// forgets, an operator deletes a queue. The client library ends a channel or a
-// connection for ever when that happens, so this package owns the connection
-// and makes a new one, with everything that belongs to it declared again.
+// A broker restart, a firewall timeout or a deleted queue can end a channel or
+// connection, and the client library does not reopen it. This package therefore
+// owns the connection, reconnects, and repeats the declarations.
 //
 //	src := rabbitmq.NewSource(rabbitmq.SourceConfig{
 //		URL:   os.Getenv("AMQP_URL"),
@@ -14,110 +13,112 @@
 //
 // # Guarantees
 //
-// A delivery is acknowledged after its outcome is committed, on the channel it
-// came from, and within milliseconds. Those that are settled close together are
-// acknowledged with one frame if everything before them is answered too; an
-// unsettled neighbour is never acknowledged with them. What was not acknowledged comes again: the broker
-// redelivers it when the channel or the connection ends.
+// The source acknowledges a delivery on its original channel, within
+// milliseconds after its outcome is committed. One frame acknowledges several
+// deliveries if all earlier ones are answered. It never covers an unsettled
+// delivery. When the channel or connection ends, the broker redelivers
+// unacknowledged messages.
 //
-// A publish succeeds when the broker confirmed it and did not return it. A
-// message to an exchange that is missing fails alone: the publisher looks for an
-// exchange before it publishes there, because the broker would end the channel
-// under the messages of others.
+// A publish succeeds when the broker confirms the message and does not return
+// it. A message to a missing exchange does not affect other messages. The
+// publisher checks the exchange first, because the broker would close the
+// shared channel.
 //
-// # What is not guaranteed
+// # Not guaranteed
 //
-// Order between competing consumers of one queue, and after a redelivery, unless
-// the queue is consumed in order (see below).
-// Exactly one delivery: the engine recognises the copies by their id.
-// The client library keeps headers in a map: of a name that a foreign client
-// put into one table twice, the last value remains.
+//   - Order between competing consumers, or after a redelivery, unless the
+//     queue is consumed in order (see below).
+//   - Exactly one delivery. The engine recognises duplicates by their id.
+//   - Repeated names in another client's header table. The client library uses
+//     a map and keeps only the last value.
 //
 // # Delivery limits and streams
 //
-// A quorum queue drops a message that returned too often: 20 times by default
-// from RabbitMQ 4.0. So a pause holds the prefetched messages
-// ([SourceConfig.HoldTime]), and the engine stores a message that returned ten
-// times ([SourceConfig.StoreAfter]). Storing needs the database, so give such a
-// queue a dead letter exchange or no limit. A stream is refused ([ErrStream]).
+// A quorum queue drops a message that was returned too often: 20 times by
+// default from RabbitMQ 4.0. A pause therefore holds the prefetched messages
+// ([SourceConfig.HoldTime]), and the engine stores a message after ten returns
+// ([SourceConfig.StoreAfter]). Storing needs the database, so give such a queue
+// a dead letter exchange or no limit. A stream is refused ([ErrStream]).
 //
 // # Order
 //
-// Messages come in the order of the queue, also past a pause, a drain, a lost
-// connection and a death, if the broker gives the queue to one consumer at a
-// time: a queue declared with x-single-active-consumer
-// ([SourceConfig.SingleActiveConsumer]), or a classic queue with
-// [SourceConfig.Exclusive]. [Source.KeepsOrder] is nil then. With a single active
-// consumer the broker lets the next one take over at once; an exclusive one that
-// waits has to ask again and again, each time a line in the broker's log.
+// If the queue has one consumer at a time, messages arrive in queue order, even
+// after a pause, drain, lost connection or crash. [Source.KeepsOrder] returns
+// nil for these configurations:
 //
-// Such a source never gives a message back alone. It hands out no more, waits
-// for what runs, and closes its channel, and with it consumer and messages go
-// back in one step. A consumer that is cancelled first leaves its place to the
-// next one while its messages are still out, and a quorum queue puts what is
-// requeued behind what was requeued before. So a message that is returned holds
-// up all the others until what is out has ended.
+//   - [SourceConfig.SingleActiveConsumer], on a queue declared with
+//     x-single-active-consumer. A standby takes over immediately.
+//   - [SourceConfig.Exclusive], on a classic queue. A standby must retry, and
+//     each retry adds a line to the broker's log.
 //
-// Whether the queue is what the config says, the source looks when it begins to
-// consume, with two or more lines about "semel asks" in the broker's log; for
-// what it needs, see the next section. Where it cannot tell, it says that, at
-// Info, and takes the config's word. Limits of order:
+// An ordered source never requeues a single message. It stops delivering, waits
+// for deliveries in flight, and closes its channel. This removes the consumer
+// and requeues its messages in one step. Cancelling the consumer first would
+// let a standby overtake those messages, and a quorum queue keeps requeued
+// messages in requeue order. One returned message therefore delays all others
+// until the deliveries in flight have ended.
 //
-//   - A quorum queue keeps what was given back in a line of its own, and puts
-//     what comes back again at its end. All that consume it must have the same
-//     Prefetch, and nobody else may take from it, not even to look (the
-//     management page's "Get messages"), or it may lose its order. The source
-//     logs an error when it sees that.
-//   - A quorum queue forgets acknowledgements that are still on their way inside
-//     the broker when the channel is closed, if there are more than 32
-//     (rabbitmq-server#10327). Such a message comes again, in its place.
-//   - Who waits behind a single active consumer looks the same from here as who
-//     has no messages: both are Consuming. One that waits for an exclusive
-//     consumer is Waiting.
+// When it starts consuming, the source verifies its configuration with the
+// inspection described in the next section. If the inspection fails, it logs
+// this at Info and trusts the configuration. Ordering has these limits:
+//
+//   - A quorum queue keeps returned messages in a separate list and appends
+//     each new return. To keep the order, all consumers must have the same
+//     Prefetch. No other client may fetch messages, including "Get messages" in
+//     the management UI. The source logs an error when it detects reordering.
+//   - If more than 32 acknowledgements are pending inside the broker when the
+//     channel closes, a quorum queue can lose them (rabbitmq-server#10327).
+//     Those messages are redelivered in their original order.
+//   - The standby of a single active consumer looks like an idle consumer: both
+//     report Consuming. The standby of an exclusive consumer reports Waiting.
 //
 // # Queues that drop messages
 //
-// A queue with a TTL, a length limit or a delivery limit and without a dead
-// letter exchange drops messages that no consumer ever sees, and so does a
-// queue that goes with its last consumer or expires without one. A source looks
-// at its queue once when it starts and warns in the log. AMQP has no request
-// for that: it asks for the same queue with impossible arguments, which the
-// broker refuses and explains. So it leaves two or more lines about
-// "semel asks" in the broker's log, each the end of a channel of its own, never
-// the consumer's. Limits of this look:
+// Without a dead letter exchange, a TTL, length limit or delivery limit
+// discards messages. Auto-delete and expiring queues lose their messages too.
+// The source inspects its queue once at startup and logs a warning.
 //
-//   - It needs the right to configure the queue, and RabbitMQ 3.10 or later for
-//     the delivery limit. Where it cannot tell, it says that, at Info.
-//   - It sees what the queue was declared with, not what a policy sets: a limit
-//     set by a policy is not seen, and a dead letter exchange set by one does
-//     not silence the warning.
-//   - A TTL that a producer sets on a message is not seen.
+// AMQP cannot query a queue's arguments. The source instead declares the queue
+// with invalid arguments and reads the broker's errors. This adds two or more
+// lines with "semel asks" to the broker's log. Each error closes a temporary
+// channel, never the consumer's. The inspection has these limits:
 //
-// # What ends Run, and what is waited out
+//   - It needs the configure permission on the queue, and RabbitMQ 3.10 or
+//     later for the delivery limit. A failed inspection is logged at Info.
+//   - It sees declared arguments, not policies. It misses a limit from a
+//     policy, and it still warns if a policy sets the dead letter exchange.
+//   - It does not see a TTL that a producer sets on a message.
 //
-// Until a source has consumed for the first time, an answer of the broker that
-// says no to its configuration ends Run: credentials, virtual host or
-// permission refused (403, 530), queue or exchange missing (404), declared
-// differently (406), not possible at all (503, 540), a deprecated feature such as
-// a transient queue denied (541). The broker drops the
-// socket of a wrong password without a word, so that one is believed when it
-// happens twice in a row. After the source has consumed once, and for
-// everything else (no route to the host, a timeout, a broker that shuts down,
-// a limit on connections or channels that is reached,
-// an exclusive consumer that is already there), it waits, with backoff and
-// jitter, as long as its context lives, says so in the log and in
-// [Source.Stats], and goes on when the broker lets it.
+// # Fatal errors and retries
+//
+// Until the source has started consuming, Run returns an error if the broker
+// refuses its configuration:
+//
+//   - wrong credentials, virtual host or permissions (403, 530)
+//   - a missing queue or exchange (404)
+//   - a conflicting declaration (406)
+//   - an invalid or unsupported request (503, 540)
+//   - a denied deprecated feature, such as a transient queue (541)
+//
+// For a wrong password the broker just closes the socket. The source treats
+// this as a refusal when it happens twice in a row.
+//
+// All other errors are retried: network errors, timeouts, a broker shutdown, a
+// connection or channel limit, and another exclusive consumer. After the source
+// has consumed once, refusals are retried too. Retries use backoff with jitter
+// and continue until the context ends. The log and [Source.Stats] report them.
 //
 // # Concurrency
 //
-// All exported methods are safe for concurrent use. A source and a publisher
-// have a connection each, never a shared one: a broker that is short of memory
-// blocks connections that publish, and acknowledgements must still pass.
+// All exported methods are safe for concurrent use. Each source and each
+// publisher has its own connection. A broker that is low on memory blocks
+// publishing connections, and acknowledgements must still pass.
 //
 // # Shutdown
 //
-// When its context ends, a source cancels its consumer, gives back what it has
-// not handed out, waits for the rest, closes channel and connection so that
-// every acknowledgement has arrived, and returns nil. One that keeps order first
-// waits, and then closes the channel, which does the rest.
+// When its context ends, a source cancels its consumer, requeues undelivered
+// messages, and waits for deliveries in flight. It then closes the channel and
+// the connection, which flushes the acknowledgements, and returns nil. An
+// ordered source waits first. Closing its channel then cancels the consumer and
+// requeues the messages.
 package rabbitmq

@@ -10,26 +10,26 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q8: Close while handlers ran hung for ever when the broker was away
+// Case Q8: with handlers running and the broker unavailable, Close hung forever
 // (go-rabbitmq#151, go-rabbitmq#174; watermill-amqp).
-func TestSource_StopsWhileTheBrokerIs(t *testing.T) {
+func TestSource_StopsInEveryBrokerState(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
-		fault func(*line)
+		fault func(*testNetwork)
 	}{
-		{name: "There", fault: func(*line) {}},
-		{name: "Down", fault: func(l *line) { l.cut(true) }},
-		{name: "Silent", fault: func(l *line) { l.each((*wire).blackHole) }},
-		{name: "NotReading", fault: func(l *line) { l.each((*wire).stall) }},
+		{name: "Available", fault: func(*testNetwork) {}},
+		{name: "Down", fault: func(l *testNetwork) { l.cut(true) }},
+		{name: "Silent", fault: func(l *testNetwork) { l.each((*testConn).blackHole) }},
+		{name: "NotReading", fault: func(l *testNetwork) { l.each((*testConn).stall) }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			l := &line{}
+			l := &testNetwork{}
 			config := b.sourceConfig()
 			config.Dial = l.dial
 			config.RequestTimeout = 200 * time.Millisecond
@@ -43,7 +43,7 @@ func TestSource_StopsWhileTheBrokerIs(t *testing.T) {
 			select {
 			case err := <-r.result:
 				require.Fail(t, "Run returned while a handler was running", "%v", err)
-			case <-time.After(500 * time.Millisecond): // longer than it needs to give the connection up
+			case <-time.After(500 * time.Millisecond): // longer than the request timeout
 			}
 			ended := time.Now()
 			second.Returned(errGiveBack)
@@ -75,10 +75,10 @@ func TestSource_DrainTimeout(t *testing.T) {
 func TestSource_StopsWhileItConnects(t *testing.T) {
 	t.Parallel()
 
-	l := &line{down: true}
+	l := &testNetwork{down: true}
 	config := rabbitmq.SourceConfig{URL: "amqp://nowhere.invalid", Queue: "q", Dial: l.dial, Logger: quietLogger()}
 	r := run(t, config, transporttest.SinkConfig{})
-	require.Eventually(t, func() bool { return l.dialled() > 1 }, patience, tick)
+	require.Eventually(t, func() bool { return l.dialled() > 1 }, waitTimeout, tick)
 	require.Equal(t, rabbitmq.Connecting, r.source.Stats().State)
 
 	r.stop(t)

@@ -8,14 +8,13 @@ import (
 )
 
 // ErrUnroutable is returned by [Publisher.Publish] for a message that the
-// broker returned because no queue is bound for it. It is not permanent: the
-// binding is missing, not the message wrong, and once somebody adds it the same
-// message goes through.
+// broker returned because no queue is bound for it. It is not permanent: an
+// operator can add the binding.
 var ErrUnroutable = errors.New("no queue is bound for it")
 
-// ErrExchangeRefused is returned by [Publisher.Publish] for a message to an
-// exchange that is missing or internal, or that the user may not write to. It is
-// not permanent: once somebody has mended that, the same message goes through.
+// ErrExchangeRefused is returned by [Publisher.Publish] if the exchange is
+// missing, internal, or not writable for the user. It is not permanent: an
+// operator can correct the exchange or the permission.
 var ErrExchangeRefused = errors.New("the broker refuses the exchange")
 
 // ErrMessageRefused is returned by [Publisher.Publish] when the broker closes the
@@ -23,9 +22,9 @@ var ErrExchangeRefused = errors.New("the broker refuses the exchange")
 // not permanent: an operator can change the broker's settings.
 var ErrMessageRefused = errors.New("the broker refuses the message")
 
-// ErrNotConfirmed is returned by [Publisher.Publish] when the broker refused to
-// take responsibility for a message (a full queue that rejects, a node going
-// down). The broker may have it all the same.
+// ErrNotConfirmed is returned by [Publisher.Publish] when the broker nacks a
+// message, for example because a queue is full or a node fails. The broker may
+// still have stored the message.
 var ErrNotConfirmed = errors.New("the broker did not confirm it")
 
 // ErrPublisherClosed is returned by [Publisher.Publish] after [Publisher.Close].
@@ -35,23 +34,22 @@ var ErrPublisherClosed = errors.New("publisher is closed")
 var ErrStream = errors.New("the queue is a stream and keeps no consumer position, " +
 	"so messages published while the consumer is stopped would be skipped: use a quorum or classic queue")
 
-// errShared is why Run ends when the order of the queue was asked for and the
-// broker gives the queue to several consumers.
+// errShared ends Run if the configuration requires order and the queue allows
+// several active consumers.
 var errShared = errors.New("the queue cannot be kept in order")
 
-// errOccupied is why a source waits that asked to be the only consumer.
+// errOccupied makes an exclusive consumer wait and retry.
 var errOccupied = errors.New("another consumer may have the queue")
 
-// refused reports whether the broker said no to something that stands in our
-// configuration, so that asking again changes nothing until somebody acts.
-// Everything else (resource locked by a connection that is about to die, a
-// forced close, an internal error, the network) may pass by itself.
+// refused reports whether the broker rejected the configuration, which only an
+// operator can fix. Other errors may be temporary: a resource locked by a dying
+// connection, a forced close, an internal error, a network failure.
 func refused(err error) bool {
 	if errors.Is(err, errShared) || errors.Is(err, ErrStream) {
 		return true
 	}
 	var e *amqp.Error
-	if !errors.As(err, &e) || (!e.Server && !guessed(err)) {
+	if !errors.As(err, &e) || (!e.Server && !assumedRefusal(err)) {
 		return false
 	}
 	// RabbitMQ uses 530 and 541 for both kinds of failure: only its text tells them apart.
@@ -61,9 +59,9 @@ func refused(err error) bool {
 	case amqp.InternalError: // a denied or removed feature, such as transient queues
 		return strings.Contains(e.Reason, "Feature `") || strings.Contains(e.Reason, " is deprecated")
 	case amqp.AccessRefused, // credentials, permission
-		amqp.NotFound,           // queue or exchange is not there
+		amqp.NotFound,           // missing queue or exchange
 		amqp.PreconditionFailed, // declared before with other properties
-		amqp.NotImplemented,     // a stream with this consumer, say
+		amqp.NotImplemented,     // for example, an unsupported consumer on a stream
 		amqp.CommandInvalid:     // an exchange type that the broker lacks
 		return true
 	default:
@@ -71,10 +69,10 @@ func refused(err error) bool {
 	}
 }
 
-// guessed reports whether the client library only assumes that the broker
-// refused us: the socket ended in the middle of the handshake, which is how
-// RabbitMQ answers a wrong password, and also what a network fault looks like.
-func guessed(err error) bool {
+// assumedRefusal reports whether the client library inferred a refusal from a
+// socket that closed during the handshake. Both a wrong password and a network
+// failure cause this.
+func assumedRefusal(err error) bool {
 	return errors.Is(err, amqp.ErrCredentials) || errors.Is(err, amqp.ErrVhost)
 }
 

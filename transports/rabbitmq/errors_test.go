@@ -32,7 +32,7 @@ func TestSource_UserLimitReached(t *testing.T) {
 			old = append(old, conn)
 		}
 		r := run(t, config, transporttest.SinkConfig{})
-		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, patience, tick)
+		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, waitTimeout, tick)
 		require.Empty(t, r.result, "Run ended: %v", r.source.Stats().LastError)
 
 		for _, conn := range old {
@@ -63,7 +63,7 @@ func TestSource_AmbiguousCodes(t *testing.T) {
 		config := b.sourceConfig()
 		config.Declare = func(*amqp.Channel) error { return answer }
 		r := run(t, config, transporttest.SinkConfig{})
-		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, patience, tick)
+		require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 || len(r.result) > 0 }, waitTimeout, tick)
 		r.cancel()
 		require.Equal(t, tt.final, r.ended(t) != nil, tt.reason)
 	}

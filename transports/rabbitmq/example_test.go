@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Declare runs on every new channel, so that a broker that lost its queues gets
-// them again.
+// Declare runs on every new channel, so it recreates queues that the broker
+// lost.
 func ExampleNewSource() {
 	source := rabbitmq.NewSource(rabbitmq.SourceConfig{
 		URL:   os.Getenv("AMQP_URL"),
@@ -26,8 +26,8 @@ func ExampleNewSource() {
 	_ = source // give it to inbox.Inbox.Run
 }
 
-// A message counts as published when the broker confirmed it and did not send
-// it back.
+// A message counts as published when the broker confirms it and does not return
+// it.
 func ExampleNewPublisher() {
 	ctx := context.Background()
 	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{
@@ -43,13 +43,13 @@ func ExampleNewPublisher() {
 	}
 }
 
-// A relay's events go to an exchange for each aggregate type. A queue takes from
-// it what it is bound for by the events' types, which are the routing keys.
+// A relay publishes to one exchange per aggregate type. The routing key is the
+// event type, so queues bind to the types they need.
 func ExamplePublisherConfig_exchangeOf() {
 	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{
 		URL:        os.Getenv("AMQP_URL"),
 		ExchangeOf: outbox.AggregateType,
-		Declare: func(ch *amqp.Channel) error { // or leave it to those who run the broker
+		Declare: func(ch *amqp.Channel) error { // optional if an operator declares the exchanges
 			return ch.ExchangeDeclare("order", amqp.ExchangeTopic, true, false, false, false, nil)
 		},
 	})

@@ -10,32 +10,32 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// refusedFor is how long nothing more is tried with an exchange that the broker
-// refused. What is sent there would end the channel under all others.
+// refusedFor is how long a refused exchange is not retried. Publishing to it
+// would close the channel that other messages share.
 const refusedFor = time.Second
 
-// refusal is why nothing can be published to an exchange.
+// refusal is the cached error of a refused exchange.
 type refusal struct {
 	err   error
 	until time.Time
 }
 
-// reach looks whether an exchange is there before the first message goes to it
-// on a channel: one to an exchange that is missing ends the channel, and nobody
-// knows what became of the messages that were out to others. The look needs no
-// rights. Its error wraps [ErrExchangeRefused], or is the connection's.
-func (w *window) reach(exchange string) error {
+// checkExchange verifies that an exchange exists before its first use on a
+// channel. Publishing to a missing exchange closes the channel, which leaves
+// other messages with unknown outcomes. The check needs no permissions. It
+// returns a wrapped [ErrExchangeRefused] or a connection error.
+func (w *window) checkExchange(exchange string) error {
 	if r, ok := w.refusals[exchange]; ok && time.Now().Before(r.until) {
 		return r.err
 	}
-	if exchange == "" || w.reached[exchange] { // the default exchange is always there
+	if exchange == "" || w.checked[exchange] { // the default exchange always exists
 		return nil
 	}
 	ch, err := w.ch.conn.channel()
 	if err != nil {
 		return err
 	}
-	err = ch.do("look for the exchange", func() error { return ch.ExchangeDeclarePassive(exchange, "", false, false, false, false, nil) })
+	err = ch.do("check the exchange", func() error { return ch.ExchangeDeclarePassive(exchange, "", false, false, false, false, nil) })
 	switch {
 	case hasCode(err, amqp.NotFound):
 		return w.refuse(exchange, err)
@@ -44,24 +44,23 @@ func (w *window) reach(exchange string) error {
 	case err == nil:
 		_ = ch.do("close the channel", ch.Close)
 	}
-	w.reached[exchange] = true // or the broker does not tell: it will when we publish
+	w.checked[exchange] = true // if the check was inconclusive, the publish reports the error
 	return nil
 }
 
-// refuse notes that the broker refused an exchange, and returns what is said of
-// the messages to it.
+// refuse caches the refusal of an exchange and returns the error for its
+// messages.
 func (w *window) refuse(exchange string, err error) error {
 	now := time.Now()
 	maps.DeleteFunc(w.refusals, func(_ string, r refusal) bool { return !now.Before(r.until) })
-	err = fmt.Errorf("%w (%w): declare it, or give the user the right to write to it", ErrExchangeRefused, err)
+	err = fmt.Errorf("%w (%w): declare it, or grant the user write permission", ErrExchangeRefused, err)
 	w.refusals[exchange] = refusal{err: err, until: now.Add(refusedFor)}
 	return err
 }
 
-// refuses reports whether err, with which a channel ended, is about what was
-// published to an exchange: it was deleted meanwhile, is internal, or the user
-// may not write to it. Only the broker's text tells which exchange it was. A
-// routing key that the user may not use is not the exchange's fault.
+// refuses reports whether the channel error err means that exchange is deleted,
+// internal, or not writable for the user. Only the error text identifies the
+// exchange. A forbidden routing key does not count.
 func refuses(err error, exchange string) bool {
 	if exchange == "" {
 		exchange = "amq.default" // as the broker calls it

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// exchange declares an exchange from which everything comes to the bundle's
-// queue, or nothing to anywhere.
+// exchange declares a fanout exchange and, if bound is true, binds the bundle's
+// queue to it.
 func (b *testBundle) exchange(t *testing.T, name string, bound bool) string {
 	t.Helper()
 	name = b.queue + "." + name
@@ -26,7 +26,7 @@ func (b *testBundle) exchange(t *testing.T, name string, bound bool) string {
 	return name
 }
 
-// byTopic is the exchange of a message as outbox.AggregateType names it.
+// byTopic selects a message's exchange as outbox.AggregateType does.
 func byTopic(msg *handler.Message) string { return msg.Origin.Topic }
 
 func to(exchange, id string) *handler.Message {
@@ -48,8 +48,8 @@ func publishEach(ctx context.Context, p *rabbitmq.Publisher, rounds int, exchang
 	return errs
 }
 
-// Each message goes to its own exchange, with its own routing key. What comes
-// back from one is told apart from its like, of the same id, to another.
+// Each message has its own exchange and routing key. A return does not affect a
+// message with the same id on another exchange.
 func TestPublisher_ExchangeOf(t *testing.T) {
 	t.Parallel()
 
@@ -71,9 +71,8 @@ func TestPublisher_ExchangeOf(t *testing.T) {
 	require.Equal(t, []string{bound, "key of a"}, []string{d.Exchange, d.RoutingKey})
 }
 
-// An exchange that is missing is somebody's mistake, perhaps in the order of a
-// deployment: said clearly, never permanent. The broker ends the channel of
-// whoever publishes to it; messages to others do not notice.
+// A missing exchange may be declared later in a deployment, so the error is not
+// permanent. The channel stays open, and messages to other exchanges succeed.
 func TestPublisher_ExchangeMissing(t *testing.T) {
 	t.Parallel()
 
@@ -88,18 +87,18 @@ func TestPublisher_ExchangeMissing(t *testing.T) {
 		require.ErrorIs(t, errs[missing][i], rabbitmq.ErrExchangeRefused)
 		require.ErrorContains(t, errs[missing][i], "no exchange '"+missing+"'")
 		require.False(t, handler.IsPermanent(errs[missing][i]))
-		require.False(t, handler.IsUnavailable(errs[missing][i]), "the broker is there")
+		require.False(t, handler.IsUnavailable(errs[missing][i]), "the broker is available")
 	}
 	require.Equal(t, 50, b.ready(t))
 	require.Zero(t, p.Stats().Failures, "the channel ended")
 
 	b.exchange(t, "missing", true)
-	require.Eventually(t, func() bool { return publishOne(t.Context(), p, to(missing, "b")) == nil }, patience, tick)
+	require.Eventually(t, func() bool { return publishOne(t.Context(), p, to(missing, "b")) == nil }, waitTimeout, tick)
 	require.Equal(t, 51, b.ready(t))
 }
 
-// The exchange is deleted under a publisher that has published to it, with
-// messages to others out. The publisher sends those again.
+// An exchange is deleted while messages to other exchanges are unconfirmed. The
+// publisher resends those messages.
 func TestPublisher_ExchangeDeleted(t *testing.T) {
 	t.Parallel()
 
@@ -118,20 +117,20 @@ func TestPublisher_ExchangeDeleted(t *testing.T) {
 		require.False(t, handler.IsPermanent(errs[deleted][i]))
 		require.NoError(t, errs[bound][i])
 	}
-	require.ErrorIs(t, errs[deleted][0], rabbitmq.ErrExchangeRefused, "it was out when the channel ended")
+	require.ErrorIs(t, errs[deleted][0], rabbitmq.ErrExchangeRefused, "it was unconfirmed when the channel closed")
 	require.ErrorContains(t, errs[deleted][0], "no exchange '"+deleted+"'")
 
-	require.Eventually(t, func() bool { return p.Stats().Failures == 1 }, patience, tick)
+	require.Eventually(t, func() bool { return p.Stats().Failures == 1 }, waitTimeout, tick)
 	errs = publishEach(t.Context(), p, 50, bound, deleted)
 	for i := range 50 {
-		require.NoError(t, errs[bound][i], "only once")
+		require.NoError(t, errs[bound][i], "the channel closes only once")
 		require.ErrorIs(t, errs[deleted][i], rabbitmq.ErrExchangeRefused)
 	}
 	require.Equal(t, uint64(1), p.Stats().Failures)
 }
 
-// An exchange that the user may not write to ends the channel too. Now and then
-// it is tried again; in between others pass.
+// Publishing to a forbidden exchange closes the channel. The publisher retries
+// it periodically, and other messages succeed in between.
 func TestPublisher_ExchangeForbidden(t *testing.T) {
 	t.Parallel()
 

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// flight counts the deliveries that are out. Unlike a WaitGroup it can be
-// waited for with a deadline. It is safe for concurrent use.
+// flight counts the messages in flight. Unlike a WaitGroup, it supports a
+// deadline. It is safe for concurrent use.
 type flight struct {
 	mu   sync.Mutex
 	n    int
-	idle chan struct{} // closed when n becomes 0; nil while nobody waits
+	idle chan struct{} // closed when n becomes 0; nil without waiters
 }
 
 func (f *flight) add() {
@@ -35,15 +35,15 @@ func (f *flight) count() int {
 	return f.n
 }
 
-// over returns a channel that is closed when nothing is out. Nothing may be
-// added meanwhile.
-func (f *flight) over() <-chan struct{} {
+// empty returns a channel that is closed when the count is zero. The caller
+// must not call add while it waits.
+func (f *flight) empty() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.n == 0 {
-		over := make(chan struct{})
-		close(over)
-		return over
+		empty := make(chan struct{})
+		close(empty)
+		return empty
 	}
 	if f.idle == nil {
 		f.idle = make(chan struct{})
@@ -51,16 +51,16 @@ func (f *flight) over() <-chan struct{} {
 	return f.idle
 }
 
-// wait waits until nothing is out, at most until deadline; zero is no deadline.
-// Nothing may be added meanwhile.
+// wait reports whether the count reached zero by deadline. A zero deadline
+// means no limit. The caller must not call add while it waits.
 func (f *flight) wait(deadline time.Time) bool {
-	over := f.over()
+	empty := f.empty()
 	var late <-chan time.Time
 	if !deadline.IsZero() {
 		late = time.After(time.Until(deadline))
 	}
 	select {
-	case <-over:
+	case <-empty:
 	case <-late:
 	}
 	return f.count() == 0

@@ -46,14 +46,14 @@ func repeats(value any) []any {
 
 // headersTable returns headers as a table.
 //
-// CC and BCC are left out: to RabbitMQ they are no data but an order to send
-// the message to more queues, which a header from somewhere else must not give.
+// It omits CC and BCC. RabbitMQ routes by them, and a forwarded header must not
+// send the message to more queues.
 func headersTable(headers handler.Headers) (amqp.Table, error) {
 	table := make(amqp.Table, len(headers))
 	repeated := map[string][]any{}
 	for _, h := range headers {
 		if len(h.Name) > maxShortString {
-			return nil, fmt.Errorf("header name of %d bytes: AMQP has room for %d", len(h.Name), maxShortString)
+			return nil, fmt.Errorf("header name of %d bytes exceeds the AMQP limit of %d", len(h.Name), maxShortString)
 		}
 		if h.Name == "CC" || h.Name == "BCC" {
 			continue
@@ -75,8 +75,8 @@ func headersTable(headers handler.Headers) (amqp.Table, error) {
 	return table, nil
 }
 
-// untypedValue is the value of a header that came from elsewhere: text if it
-// is text, or other clients would get bytes where they want a string.
+// untypedValue converts a header without an AMQP type. Valid UTF-8 becomes a
+// string, as other clients expect.
 func untypedValue(value []byte) any {
 	if utf8.Valid(value) {
 		return string(value)

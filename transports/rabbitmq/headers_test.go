@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Every type that a client can put into a table arrives as text with its type,
-// sorted by name, and leaves with the same type again.
+// Headers of every AMQP type arrive as tagged text, sorted by name. Publishing
+// them restores their types.
 func TestHeaders_EveryType(t *testing.T) {
 	t.Parallel()
 
@@ -90,8 +90,8 @@ func TestHeaders_EveryType(t *testing.T) {
 	r.stop(t)
 }
 
-// A client may make up an x-death of any type; no reader may panic on it.
-func TestHeaders_MadeUpDeath(t *testing.T) {
+// A client can send an x-death header of any type. It must not cause a panic.
+func TestHeaders_MalformedXDeath(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -110,9 +110,9 @@ func TestHeaders_MadeUpDeath(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// Headers from elsewhere: text that is text, bytes that are not, a type that
-// does not fit its value, and orders to the broker.
-func TestHeaders_FromElsewhere(t *testing.T) {
+// Headers from other transports: text, binary values, tags that do not match
+// their value, and the routing headers CC and BCC.
+func TestHeaders_FromOtherTransports(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -148,7 +148,7 @@ func TestHeaders_FromElsewhere(t *testing.T) {
 	r.stop(t)
 }
 
-// The properties are what other clients look at, and what they fill.
+// Message fields map to and from AMQP properties, which other clients use.
 func TestMessage_Properties(t *testing.T) {
 	t.Parallel()
 
@@ -180,7 +180,8 @@ func TestMessage_Properties(t *testing.T) {
 		"occurred-at": "2023-11-14T22:13:20Z",
 	}, got.Headers)
 
-	// The timestamp is unsigned: what was before 1970 stands in the header alone.
+	// The timestamp property is unsigned, so a time before 1970 is sent only as a
+	// header.
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{OccurredAt: time.Unix(-1, 0)}))
 	got, ok, err = b.channel.Get(b.queue, true)
 	require.NoError(t, err)

@@ -23,15 +23,15 @@ func TestSource_ShortPausesHold(t *testing.T) {
 		b.publish(t, text("running"), text("waiting"), text("offered"), text("buffered"))
 		config := b.sourceConfig()
 		config.SingleActiveConsumer, config.Prefetch = inOrder, 4
-		r := run(t, config, transporttest.SinkConfig{Limit: 2}) // the third is offered to it, the fourth waits in the client
+		r := run(t, config, transporttest.SinkConfig{Limit: 2}) // the third blocks in Deliver, the fourth waits in the client
 		out := []*handler.Delivery{r.next(t, "running"), r.next(t, "waiting")}
 		r.sink.AwaitBlocked(t)
 		b.publish(t, text("later"))
-		require.Eventually(t, func() bool { return b.ready(t) == 1 }, patience, tick)
+		require.Eventually(t, func() bool { return b.ready(t) == 1 }, waitTimeout, tick)
 		for range 5 {
 			r.source.Pause()
 			r.await(t, rabbitmq.Paused)
-			require.Equal(t, 1, b.ready(t), "something went back, or more was fetched")
+			require.Equal(t, 1, b.ready(t), "a message was requeued or fetched during the pause")
 			r.source.Resume()
 			r.await(t, rabbitmq.Consuming)
 		}
@@ -143,7 +143,7 @@ func TestSource_WarnsOfDeliveryLimit(t *testing.T) {
 
 	b := setup(t)
 	b.remove(t)
-	log := &logbook{}
+	log := &logBuffer{}
 	config := b.sourceConfig()
 	config.Logger, config.SingleActiveConsumer = log.logger(), true
 	config.Declare = func(ch *amqp.Channel) error {

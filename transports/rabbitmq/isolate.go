@@ -25,13 +25,13 @@ type isolation struct {
 	rejected bool        // the broker closed the last channel because of a message
 }
 
-// publish publishes on conn. A channel that was closed because of a message is
-// no outage, so publish replaces it at once.
-func (p *Publisher) publish(ctx context.Context, conn *connection, works func(State)) error {
+// publish publishes on conn. If a message caused the channel to close, publish
+// opens a new one without backoff.
+func (p *Publisher) publish(ctx context.Context, conn *connection, setHealthy func(State)) error {
 	iso := &isolation{safeSize: smallPayload}
 	for {
 		iso.rejected = false
-		err := p.publishOnChannel(ctx, conn, iso, works)
+		err := p.publishOnChannel(ctx, conn, iso, setHealthy)
 		if iso.rejected && ctx.Err() == nil {
 			p.status.failed(err)
 			continue
@@ -70,7 +70,8 @@ func (w *window) isolating() bool {
 	return len(w.alone) > 0 || len(w.pending) > 0 && w.pending[0].isolated
 }
 
-// interrupted decides about a message that was unconfirmed when its channel closed.
+// interrupted fails or resends a message that was unconfirmed when its channel
+// closed.
 func (w *window) interrupted(out *outgoing) {
 	err := w.ch.err
 	if !hasCode(err, amqp.PreconditionFailed) && !hasCode(err, amqp.AccessRefused) &&

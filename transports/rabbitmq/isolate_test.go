@@ -42,7 +42,7 @@ func TestPublisher_AboveBrokerLimit(t *testing.T) {
 	if services.RabbitMQMajor(t, b.url) < 4 {
 		limit = 128 << 20
 	}
-	p := b.newPublisher(t, rabbitmq.PublisherConfig{MaxPayload: 2 * limit, RequestTimeout: patience})
+	p := b.newPublisher(t, rabbitmq.PublisherConfig{MaxPayload: 2 * limit, RequestTimeout: waitTimeout})
 
 	err := publishAmongOthers(t, p, &handler.Message{ID: "large", Payload: make([]byte, limit+1)})
 

@@ -15,16 +15,15 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// What the warnings say. The queue, the limit and its value follow.
+// Log messages of the inspection.
 const (
-	dropsMessages = "the broker drops messages of this queue at its limit, and it was declared without a dead letter exchange"
-	deletesQueue  = "the broker deletes this queue with all messages in it when it has been without a consumer"
-	cannotTell    = "cannot tell whether the broker drops messages of this queue"
+	dropsMessages = "queue declared with a limit and no x-dead-letter-exchange: messages can be lost"
+	deletesQueue  = "queue is deleted when it has no consumer: its messages are then lost"
+	cannotInspect = "cannot inspect queue limits: any limit needs a dead letter exchange"
 )
 
-// A queue at whose limit the broker drops messages without a trace is named
-// loudly when the source starts, and consumed all the same: our promise does
-// not reach messages that we never see.
+// If a queue can silently drop messages, the source warns at startup and still
+// consumes it.
 func TestSource_WarnsOfLimits(t *testing.T) {
 	t.Parallel()
 
@@ -78,7 +77,7 @@ func TestSource_WarnsOfLimits(t *testing.T) {
 		{name: "AllWithDeadLetterExchange", arguments: amqp.Table{ttl: 60_000, length: 7, bytes: 8, dlx: "dead", "x-dead-letter-routing-key": "dead"}},
 		{name: "DeliveryLimitWithDeadLetterExchange", arguments: amqp.Table{kind: "quorum", attempts: 5, dlx: "dead"}},
 
-		// The broker refuses the newest message, and its publisher knows.
+		// The broker nacks the newest message, so the publisher keeps it.
 		{name: "LengthRejectPublish", arguments: amqp.Table{length: 7, overflow: "reject-publish"}},
 		{name: "BytesRejectPublish", arguments: amqp.Table{bytes: 7, overflow: "reject-publish"}},
 		{name: "LengthRejectPublishDLX", arguments: amqp.Table{length: 7, overflow: "reject-publish-dlx"}},
@@ -95,7 +94,7 @@ func TestSource_WarnsOfLimits(t *testing.T) {
 
 			b := setup(t)
 			b.redeclare(t, tt.transient, tt.autoDelete, tt.arguments)
-			log := &logbook{}
+			log := &logBuffer{}
 			config := b.sourceConfig()
 			config.Logger = log.logger()
 			r := run(t, config, transporttest.SinkConfig{})
@@ -103,7 +102,7 @@ func TestSource_WarnsOfLimits(t *testing.T) {
 
 			log.requireLimits(t, dropsMessages, b.queue, tt.drops)
 			log.requireLimits(t, deletesQueue, b.queue, tt.deletes)
-			require.Empty(t, log.lines(cannotTell))
+			require.Empty(t, log.lines(cannotInspect))
 			b.publish(t, text("a"))
 			r.next(t, "a").Settled()
 			r.stop(t)
@@ -112,14 +111,13 @@ func TestSource_WarnsOfLimits(t *testing.T) {
 	}
 }
 
-// The warning comes once in a run, not after each reconnect, and again when
-// the source is run again.
+// The warning is logged once in each Run, not after each reconnect.
 func TestSource_WarnsOfLimitsOnce(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.redeclare(t, false, false, amqp.Table{"x-message-ttl": 60_000})
-	l, log := &line{}, &logbook{}
+	l, log := &testNetwork{}, &logBuffer{}
 	config := b.sourceConfig()
 	config.Dial, config.Logger = l.dial, log.logger()
 	for runs := range 2 {
@@ -128,7 +126,7 @@ func TestSource_WarnsOfLimitsOnce(t *testing.T) {
 		for range 2 {
 			failures := r.source.Stats().Failures
 			l.cut(false)
-			require.Eventually(t, func() bool { return r.source.Stats().Failures > failures }, patience, tick)
+			require.Eventually(t, func() bool { return r.source.Stats().Failures > failures }, waitTimeout, tick)
 			r.await(t, rabbitmq.Consuming)
 		}
 		r.source.Pause()
@@ -140,13 +138,13 @@ func TestSource_WarnsOfLimitsOnce(t *testing.T) {
 	}
 }
 
-// A queue that the source declares itself is looked at too.
+// A queue that the source declares is inspected too.
 func TestSource_WarnsOfLimitsItDeclares(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.remove(t)
-	log := &logbook{}
+	log := &logBuffer{}
 	config := b.sourceConfig()
 	config.Logger = log.logger()
 	config.Declare = func(ch *amqp.Channel) error {
@@ -160,14 +158,13 @@ func TestSource_WarnsOfLimitsItDeclares(t *testing.T) {
 	r.stop(t)
 }
 
-// To look at a queue that is not there does not make one, and adds nothing to
-// what the source says about it.
+// Inspecting a missing queue neither creates it nor logs anything.
 func TestSource_LimitsOfAMissingQueue(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.remove(t)
-	log := &logbook{}
+	log := &logBuffer{}
 	config := b.sourceConfig()
 	config.Logger = log.logger()
 
@@ -181,8 +178,8 @@ func TestSource_LimitsOfAMissingQueue(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// What cannot be read is said once, and consumed. The broker cuts its refusals
-// after 255 bytes: behind a very long name there is no value left.
+// A long queue name pushes the value past the 255 bytes of the broker's error
+// text. The source logs the failed inspection once and consumes the queue.
 func TestSource_LimitsUnreadable(t *testing.T) {
 	t.Parallel()
 
@@ -190,13 +187,13 @@ func TestSource_LimitsUnreadable(t *testing.T) {
 	b.remove(t)
 	b.queue += strings.Repeat("x", 255-len(b.queue))
 	b.declare(t, amqp.Table{"x-message-ttl": 60_000})
-	log := &logbook{}
+	log := &logBuffer{}
 	config := b.sourceConfig()
 	config.Logger = log.logger()
 	r := run(t, config, transporttest.SinkConfig{})
 	r.await(t, rabbitmq.Consuming)
 
-	lines := log.lines(cannotTell)
+	lines := log.lines(cannotInspect)
 	require.Len(t, lines, 1)
 	require.Contains(t, lines[0], "level=INFO")
 	require.Contains(t, lines[0], b.queue)
@@ -205,7 +202,7 @@ func TestSource_LimitsUnreadable(t *testing.T) {
 	require.Zero(t, r.source.Stats().Failures)
 }
 
-// redeclare makes the queue anew.
+// redeclare deletes and recreates the queue.
 func (b *testBundle) redeclare(t *testing.T, transient, autoDelete bool, arguments amqp.Table) {
 	t.Helper()
 	b.remove(t)
@@ -219,23 +216,23 @@ func (b *testBundle) remove(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// logbook keeps what a source logs. It is safe for concurrent use.
-type logbook struct {
+// logBuffer collects log output. It is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex // guards text
 	text bytes.Buffer
 }
 
 // Write implements [io.Writer].
-func (l *logbook) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
-func (l *logbook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// lines returns the lines with a text.
-func (l *logbook) lines(text string) []string {
+// lines returns the lines that contain text.
+func (l *logBuffer) lines(text string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var lines []string
@@ -248,7 +245,7 @@ func (l *logbook) lines(text string) []string {
 }
 
 // requireLimits requires one warning about a queue with these limits, or none.
-func (l *logbook) requireLimits(t *testing.T, warning, queue, limits string) {
+func (l *logBuffer) requireLimits(t *testing.T, warning, queue, limits string) {
 	t.Helper()
 	lines := l.lines(warning)
 	if limits == "" {

@@ -21,14 +21,14 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	patience = 30 * time.Second
-	tick     = 5 * time.Millisecond
+	waitTimeout = 30 * time.Second
+	tick        = 5 * time.Millisecond
 )
 
 var errGiveBack = errors.New("give it back")
 
-// testBundle is a queue of our own on the real broker, and a plain connection
-// to look at it with.
+// testBundle holds one test's queue on the real broker, and a plain connection
+// to inspect it.
 type testBundle struct {
 	url     string
 	queue   string
@@ -59,7 +59,7 @@ func (b *testBundle) declare(t *testing.T, args amqp.Table) {
 	require.NoError(t, err)
 }
 
-// publish sends as a client that is not ours would.
+// publish sends messages with the plain client.
 func (b *testBundle) publish(t *testing.T, messages ...amqp.Publishing) {
 	t.Helper()
 	for _, p := range messages {
@@ -67,7 +67,7 @@ func (b *testBundle) publish(t *testing.T, messages ...amqp.Publishing) {
 	}
 }
 
-// requireEmpty requires that the queue, with no consumer left, holds nothing.
+// requireEmpty requires an empty queue. All consumers must have stopped.
 func (b *testBundle) requireEmpty(t *testing.T) {
 	t.Helper()
 	require.Equal(t, 0, b.ready(t), "messages left in the queue")
@@ -95,17 +95,17 @@ func (b *testBundle) newPublisher(t *testing.T, config rabbitmq.PublisherConfig)
 	config.Logger = quietLogger()
 	p := rabbitmq.NewPublisher(config)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		require.NoError(t, p.Close(ctx))
 	})
 	return p
 }
 
-// quietLogger keeps what tests provoke out of their output.
+// quietLogger discards the logs of expected failures.
 func quietLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// running is a source that runs.
+// running is a source whose Run has started.
 type running struct {
 	source *rabbitmq.Source
 	sink   *transporttest.Sink
@@ -113,10 +113,10 @@ type running struct {
 	result chan error
 }
 
-// run runs a source. Whatever becomes of the test, Run has returned after it.
+// run starts a source and stops it during test cleanup.
 func run(t *testing.T, config rabbitmq.SourceConfig, sink transporttest.SinkConfig) *running {
 	t.Helper()
-	sink.Deadline = patience
+	sink.Deadline = waitTimeout
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	r := &running{source: rabbitmq.NewSource(config), sink: transporttest.NewSink(sink), cancel: cancel, result: make(chan error, 1)}
 	ended := make(chan struct{})
@@ -131,7 +131,7 @@ func run(t *testing.T, config rabbitmq.SourceConfig, sink transporttest.SinkConf
 		r.sink.ReturnAll(errGiveBack)
 		select {
 		case <-ended:
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			t.Error("Run did not return")
 		}
 		r.sink.RequireNoFault(t)
@@ -145,7 +145,7 @@ func (r *running) ended(t *testing.T) error {
 	select {
 	case err := <-r.result:
 		return err
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		require.Fail(t, "Run did not return")
 		return nil
 	}
@@ -161,7 +161,7 @@ func (r *running) stop(t *testing.T) {
 // await waits until the source says it is in state.
 func (r *running) await(t *testing.T, state rabbitmq.State) {
 	t.Helper()
-	require.Eventually(t, func() bool { return r.source.Stats().State == state }, patience, tick, "the source is not %s", state)
+	require.Eventually(t, func() bool { return r.source.Stats().State == state }, waitTimeout, tick, "the source is not %s", state)
 }
 
 // next takes the next delivery and requires that it is the message with id.
@@ -177,7 +177,7 @@ func requireRevoked(t *testing.T, d *handler.Delivery) {
 	t.Helper()
 	select {
 	case <-d.Revoked:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		require.Fail(t, "Revoked was not closed")
 	}
 }

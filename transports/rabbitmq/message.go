@@ -9,11 +9,10 @@ import (
 	"github.com/semel-go/semel/internal/brokertime"
 )
 
-// message returns what arrived from queue. The properties that other clients
-// use fill the fields first, then the headers what is still empty. It accepts
-// whatever comes: what is missing stays empty, and the engine decides.
+// message converts a delivery from queue. AMQP properties take precedence over
+// headers. Missing fields stay empty, and the engine validates the message.
 //
-// A body is never nil: AMQP has no tombstones.
+// The payload is never nil, because AMQP has no tombstones.
 func message(d *amqp.Delivery, queue string) *handler.Message {
 	msg := &handler.Message{
 		ID:            d.MessageId,
@@ -42,16 +41,16 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 	}
 	for m := msg; m != nil; m = m.Envelope {
 		if m.OccurredAt.IsZero() && brokertime.Plausible(d.Timestamp) {
-			m.OccurredAt = d.Timestamp.UTC() // last: it has whole seconds, the header has them exactly
+			m.OccurredAt = d.Timestamp.UTC() // a fallback, because the property has only whole seconds
 		}
 	}
 	return msg
 }
 
-// publishing returns msg as it is sent. Id, type, correlation id and content
-// type stand in a property, where other clients look, and in a header, which
-// survives a hop through a transport without properties. What is too long for
-// a property stands in the header alone.
+// publishing converts msg for sending. Id, type, correlation id and content
+// type are set as both properties and headers. Other clients read the
+// properties, and the headers survive transports without properties. A value
+// that is too long for a property is sent only as a header.
 func publishing(msg *handler.Message) (amqp.Publishing, error) {
 	table, err := headersTable(msg.WriteHeaders())
 	if err != nil {
@@ -75,7 +74,7 @@ func publishing(msg *handler.Message) (amqp.Publishing, error) {
 	return p, nil
 }
 
-// property returns value if a short string can hold it, else nothing.
+// property returns value if it fits in a short string, or "" otherwise.
 func property(value string) string {
 	if len(value) > maxShortString {
 		return ""

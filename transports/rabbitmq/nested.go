@@ -12,18 +12,18 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// jsonText writes a table or an array as plain JSON, for people and for those
-// who read x-death: text that is not UTF-8 and bytes become base64, timestamps
-// RFC 3339 text, and an integer loses its width.
+// jsonText encodes a table or array, such as x-death, as readable JSON. Bytes
+// and invalid UTF-8 become base64, timestamps become RFC 3339 text, and
+// integers lose their width.
 func jsonText(value any) []byte {
 	text, err := json.Marshal(plain(value))
-	if err != nil { // nothing that plain returns can fail
+	if err != nil { // unreachable: the result of plain always encodes
 		return fmt.Append(nil, value)
 	}
 	return text
 }
 
-// plain returns value made of what JSON has.
+// plain converts value to types that JSON supports.
 func plain(value any) any {
 	switch v := value.(type) {
 	case amqp.Table:
@@ -60,8 +60,8 @@ func plain(value any) any {
 	}
 }
 
-// parseJSON makes a table or an array from what [jsonText] wrote. Integers
-// come back as 64 bits wide, other numbers as doubles.
+// parseJSON decodes the output of [jsonText] into a table or array. Integers
+// become int64, and other numbers float64.
 func parseJSON(text []byte, tag byte) (any, error) {
 	decoder := json.NewDecoder(strings.NewReader(string(text)))
 	decoder.UseNumber()
@@ -79,14 +79,14 @@ func parseJSON(text []byte, tag byte) (any, error) {
 			return value, nil
 		}
 	}
-	return nil, fmt.Errorf("not JSON of an AMQP %q", tag)
+	return nil, fmt.Errorf("JSON value does not match AMQP type %q", tag)
 }
 
 // maxNesting is how deep the client library reads tables and arrays.
 const maxNesting = 32
 
-// field returns a decoded JSON value as AMQP has it, nil where AMQP cannot
-// carry it: a name of more than 255 bytes, or too deep.
+// field converts a decoded JSON value to AMQP types. It omits names longer than
+// 255 bytes and replaces values nested too deeply with nil.
 func field(value any, depth int) any {
 	if depth > maxNesting {
 		return nil

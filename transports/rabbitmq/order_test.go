@@ -17,26 +17,26 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// While some messages run, one is offered to a full engine and more wait in the
-// client: none of those behind may be faster than those that go back.
+// Some messages run, one is blocked in Deliver, and more wait in the client.
+// Later messages must not overtake returned ones.
 func TestSource_OrderIsKept(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name    string
-		trouble func(r *running, l *line)
+		name  string
+		fault func(r *running, l *testNetwork)
 	}{
-		{name: "Paused", trouble: func(r *running, _ *line) { r.source.Pause() }},
-		{name: "PausedAndResumedAtOnce", trouble: func(r *running, _ *line) { r.source.Pause(); r.source.Resume() }},
-		{name: "ConnectionCut", trouble: func(_ *running, l *line) { l.cut(false) }},
-		{name: "Returned", trouble: func(*running, *line) {}},
+		{name: "Paused", fault: func(r *running, _ *testNetwork) { r.source.Pause() }},
+		{name: "PausedAndResumedAtOnce", fault: func(r *running, _ *testNetwork) { r.source.Pause(); r.source.Resume() }},
+		{name: "ConnectionCut", fault: func(_ *running, l *testNetwork) { l.cut(false) }},
+		{name: "Returned", fault: func(*running, *testNetwork) {}},
 	}
 	for _, o := range orders() {
 		for _, tt := range tests {
 			t.Run(o.name+tt.name, func(t *testing.T) {
 				t.Parallel()
 
-				b, l := setup(t), &line{}
+				b, l := setup(t), &testNetwork{}
 				b.redeclare(t, false, false, o.arguments)
 				b.publish(t, numbered(1, 20)...)
 				config := b.sourceConfig()
@@ -47,8 +47,8 @@ func TestSource_OrderIsKept(t *testing.T) {
 				third, fourth := r.next(t, "3"), r.next(t, "4")
 				r.sink.AwaitBlocked(t)
 
-				tt.trouble(r, l)
-				second.Settled() // its neighbour runs on
+				tt.fault(r, l)
+				second.Settled() // the first is still running
 				fourth.Returned(errGiveBack)
 				third.Returned(errGiveBack)
 				requireRevoked(t, first)
@@ -63,9 +63,9 @@ func TestSource_OrderIsKept(t *testing.T) {
 	}
 }
 
-// requireRest returns what was revoked, as the engine does, and requires that
-// what is left are the messages from first to last, in order. What was settled
-// on a connection that was cut may come again, in its place.
+// requireRest returns revoked deliveries, as the engine does. It requires that
+// the messages from first to last arrive in order. A message settled on a lost
+// connection may be redelivered in its original position.
 func (r *running) requireRest(t *testing.T, first, last int) {
 	t.Helper()
 	done := first - 1
@@ -82,13 +82,13 @@ func (r *running) requireRest(t *testing.T, first, last int) {
 		n, err := strconv.Atoi(d.Message.ID)
 		require.NoError(t, err)
 		require.Greater(t, n, before)
-		require.LessOrEqual(t, n, done+1, "it came before one that is not done")
+		require.LessOrEqual(t, n, done+1, "the message overtook an unsettled one")
 		before, done = n, max(done, n)
 		d.Settled()
 	}
 }
 
-// numbered are messages called first to last.
+// numbered returns messages with the ids first to last.
 func numbered(first, last int) []amqp.Publishing {
 	var messages []amqp.Publishing
 	for i := first; i <= last; i++ {
@@ -97,10 +97,9 @@ func numbered(first, last int) []amqp.Publishing {
 	return messages
 }
 
-// Two processes, one of them active, are cut off, paused, stopped and started
-// anew, and give back at random: whoever handles a message finds all those
-// before it done.
-func TestSource_OrderInTrouble(t *testing.T) {
+// An active process and a standby randomly disconnect, pause, restart and
+// return messages. Each message must be handled after all earlier ones.
+func TestSource_OrderUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 
 	for _, o := range orders() {
@@ -112,7 +111,7 @@ func TestSource_OrderInTrouble(t *testing.T) {
 			b.redeclare(t, false, false, o.arguments)
 			ledger := &ledger{}
 			start := func() *worker {
-				l := &line{}
+				l := &testNetwork{}
 				config := b.sourceConfig()
 				config.Dial, config.Prefetch = l.dial, 8
 				o.config(&config)
@@ -125,7 +124,7 @@ func TestSource_OrderInTrouble(t *testing.T) {
 				w := rand.IntN(2)
 				switch rand.IntN(4) {
 				case 0:
-					workers[w].line.cut(false)
+					workers[w].network.cut(false)
 				case 1:
 					workers[w].source.Pause()
 					workers[w].source.Resume()
@@ -146,15 +145,16 @@ func TestSource_OrderInTrouble(t *testing.T) {
 	}
 }
 
-// ledger is the database that two workers share: which message was done last.
+// ledger simulates the workers' shared database. It records the last handled
+// message.
 type ledger struct {
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	done     int
 	giveBack bool
 	faults   []string
 }
 
-// handle does the message with this number, or says that it goes back.
+// handle records message n, or returns false if it should be returned.
 func (l *ledger) handle(n int) (settled bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,29 +181,28 @@ func (l *ledger) await(t *testing.T, n int) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return l.done >= n || len(l.faults) > 0
-	}, 2*patience, tick, "the messages up to %d are not done", n)
+	}, 2*waitTimeout, tick, "the messages up to %d are not done", n)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	require.Empty(t, l.faults)
 }
 
-// worker handles what its source delivers one after the other, as the engine
-// does with the messages of one key.
+// worker handles deliveries sequentially, as the engine does for one key.
 type worker struct {
-	source *rabbitmq.Source
-	line   *line
-	ledger *ledger
-	cancel context.CancelFunc
-	ended  chan error
+	source  *rabbitmq.Source
+	network *testNetwork
+	ledger  *ledger
+	cancel  context.CancelFunc
+	ended   chan error
 
-	mu   sync.Mutex // guards what follows
-	lane []*handler.Delivery
-	busy bool
+	mu    sync.Mutex // guards the fields below
+	queue []*handler.Delivery
+	busy  bool
 }
 
-func newWorker(t *testing.T, source *rabbitmq.Source, l *line, book *ledger) *worker {
+func newWorker(t *testing.T, source *rabbitmq.Source, l *testNetwork, store *ledger) *worker {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	w := &worker{source: source, line: l, ledger: book, cancel: cancel, ended: make(chan error, 1)}
+	w := &worker{source: source, network: l, ledger: store, cancel: cancel, ended: make(chan error, 1)}
 	gone := make(chan struct{})
 	go func() { defer close(gone); w.ended <- source.Run(ctx, w) }()
 	t.Cleanup(func() { cancel(); <-gone })
@@ -220,7 +219,7 @@ func (w *worker) stop(t *testing.T) {
 func (w *worker) Deliver(_ context.Context, d *handler.Delivery) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lane = append(w.lane, d)
+	w.queue = append(w.queue, d)
 	if !w.busy {
 		w.busy = true
 		go w.work()
@@ -231,13 +230,13 @@ func (w *worker) Deliver(_ context.Context, d *handler.Delivery) error {
 func (w *worker) work() {
 	for {
 		w.mu.Lock()
-		if len(w.lane) == 0 {
+		if len(w.queue) == 0 {
 			w.busy = false
 			w.mu.Unlock()
 			return
 		}
-		d := w.lane[0]
-		w.lane = w.lane[1:]
+		d := w.queue[0]
+		w.queue = w.queue[1:]
 		w.mu.Unlock()
 
 		select {
@@ -255,15 +254,15 @@ func (w *worker) work() {
 	}
 }
 
-// What is out of a quorum queue is always its front, unless somebody else took
-// from it: it cannot be put right, so it is said.
-func TestSource_LostOrderIsSaid(t *testing.T) {
+// Other consumers can reorder a quorum queue. The source cannot repair this, so
+// it logs an error.
+func TestSource_LogsLostOrder(t *testing.T) {
 	t.Parallel()
 
-	b, log := setup(t), &logbook{}
+	b, log := setup(t), &logBuffer{}
 	b.redeclare(t, false, false, amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true})
 	b.publish(t, numbered(1, 6)...)
-	for _, prefetch := range []int{5, 2} { // the second takes less than the first gave back
+	for _, prefetch := range []int{5, 2} { // the second consumer fetches fewer messages than the first returned
 		ch, err := b.conn.Channel()
 		require.NoError(t, err)
 		require.NoError(t, ch.Qos(prefetch, 0, false))

@@ -14,20 +14,21 @@ import (
 
 var _ handler.Publisher = (*Publisher)(nil)
 
-// Publisher publishes to one exchange, or to the one of each message, with
-// confirms. Make one with [NewPublisher]. It connects at the first
-// [Publisher.Publish] and keeps its connection until [Publisher.Close].
+// Publisher publishes with confirms, to a fixed exchange or one selected for
+// each message. Create one with [NewPublisher]. It connects at the first
+// [Publisher.Publish] and keeps its connection until [Publisher.Close]. It is
+// safe for concurrent use.
 type Publisher struct {
 	config  PublisherConfig
 	invalid error
 	status  status
 	flight  flight
 
-	// offers is where the publishing goroutine takes messages from. It has no
-	// buffer: what was not taken was not sent.
+	// offers passes messages to the publishing goroutine. It is unbuffered, so a
+	// cancelled offer is known to be unsent.
 	offers chan *outgoing
 
-	refusals map[string]refusal // by exchange; the publishing goroutine's own
+	refusals map[string]refusal // by exchange; used only by the publishing goroutine
 
 	start   sync.Once
 	stop    context.CancelFunc // ends the wait for a connection; set by start
@@ -37,17 +38,17 @@ type Publisher struct {
 	close   sync.Once
 }
 
-// outgoing is one message on its way.
+// outgoing is a message to publish.
 type outgoing struct {
 	exchange string
 	key      string
 	message  amqp.Publishing
 	isolated bool       // it is the only unconfirmed message of its channel
-	result   chan error // has room for the one result: its reader may have gone
+	result   chan error // buffered, because the caller may have stopped waiting
 }
 
-// NewPublisher returns a publisher for config. It does no I/O: an impossible
-// config is reported by [Publisher.Publish].
+// NewPublisher returns a publisher for config. It does no I/O.
+// [Publisher.Publish] reports an invalid config.
 func NewPublisher(config PublisherConfig) *Publisher {
 	config, err := config.withDefaults()
 	return &Publisher{
@@ -57,19 +58,21 @@ func NewPublisher(config PublisherConfig) *Publisher {
 	}
 }
 
-// Publish implements [handler.Publisher]. Messages are sent in order and
-// confirmed by the broker in any. While there is no connection, and while the
-// broker blocks publishers, it waits until ctx ends.
+// Publish implements [handler.Publisher]. It sends messages in order, and the
+// broker may confirm them in any order. If there is no connection or the broker
+// blocks publishers, Publish waits until ctx ends. The headers CC and BCC are
+// not sent.
 //
-// A message that AMQP or the broker cannot carry fails permanently: a payload
-// above [PublisherConfig.MaxPayload] or the broker's max_message_size
-// ([handler.ErrPayloadTooLarge]), an exchange, a routing key or a header name
-// of more than 255 bytes, headers that do not fit into one frame. One that nobody
-// is bound for ([ErrUnroutable]), or whose exchange the broker refuses
-// ([ErrExchangeRefused]), fails alone: others pass. So does a message that the
-// broker refuses for another reason ([ErrMessageRefused]). Headers CC and BCC are not
-// sent. An error that [handler.IsUnavailable] recognises says that the
-// broker is away, not that it minds the message.
+// A message fails permanently in these cases:
+//
+//   - Its payload exceeds [PublisherConfig.MaxPayload] or the broker's
+//     max_message_size ([handler.ErrPayloadTooLarge]).
+//   - Its exchange, routing key or a header name exceeds 255 bytes.
+//   - Its headers do not fit in one frame.
+//
+// [ErrUnroutable], [ErrExchangeRefused] and [ErrMessageRefused] do not affect
+// other messages. An error that satisfies [handler.IsUnavailable] means that
+// the broker is unavailable, not that it rejected the message.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	errs := make([]error, len(msgs))
 	sent := make([]*outgoing, len(msgs))
@@ -84,9 +87,9 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		case errs[i] = <-out.result:
 		case <-ctx.Done():
 			select {
-			case errs[i] = <-out.result: // both were there
+			case errs[i] = <-out.result: // prefer the result if both are ready
 			default:
-				errs[i] = handler.Unavailable(fmt.Errorf("wait for the confirm of the broker%s: %w", p.lastError(), context.Cause(ctx)))
+				errs[i] = handler.Unavailable(fmt.Errorf("wait for the broker's confirm%s: %w", p.lastError(), context.Cause(ctx)))
 			}
 		}
 		if errs[i] != nil {
@@ -122,8 +125,8 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 	return nil, fmt.Errorf("publish message %.255q to exchange %q: %w", msg.ID, out.exchange, err)
 }
 
-// prepare encodes msg and refuses what would end the channel or the connection,
-// and with it the messages of others.
+// prepare encodes msg. It rejects messages that would make the broker close the
+// shared channel or connection.
 func (p *Publisher) prepare(msg *handler.Message) (*outgoing, error) {
 	if p.invalid != nil {
 		return nil, fmt.Errorf("rabbitmq publisher: %w", p.invalid)
@@ -145,12 +148,12 @@ func (p *Publisher) prepare(msg *handler.Message) (*outgoing, error) {
 	return &outgoing{exchange: exchange, key: key, message: encoded, result: make(chan error, 1)}, nil
 }
 
-// Close takes no more messages, waits until those that are out are confirmed
-// or ctx ends, and closes the connection. What is not confirmed by then has
-// failed, and the broker may have it all the same.
+// Close stops accepting messages, waits for pending confirms until ctx ends,
+// and closes the connection. If ctx ends first, Close returns an error.
+// Unconfirmed messages then fail, although the broker may have stored them.
 func (p *Publisher) Close(ctx context.Context) error {
 	p.close.Do(func() { close(p.closing) })
-	p.start.Do(func() { // never used: there is nothing to end
+	p.start.Do(func() { // the publisher was never used
 		p.stop, p.cancel = func() {}, func() {}
 		close(p.done)
 	})
@@ -173,7 +176,8 @@ func (p *Publisher) Stats() Stats {
 	return stats
 }
 
-// lastError says why there may be nobody to publish to.
+// lastError returns an error suffix that explains why the broker is
+// unavailable, or "".
 func (p *Publisher) lastError() string {
 	switch stats := p.status.snapshot(); {
 	case stats.State == Blocked:

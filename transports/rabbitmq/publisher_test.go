@@ -23,16 +23,16 @@ func publishOne(ctx context.Context, p *rabbitmq.Publisher, msg *handler.Message
 	return p.Publish(ctx, []*handler.Message{msg})[0]
 }
 
-// Case Q6: a message that no queue is bound for is confirmed all the same, and
-// was taken for published (Brighter ADR 0063). It is told apart from its
-// neighbours, also from one with the same id.
+// Case Q6: the broker confirms an unroutable message, and it counted as
+// published (Brighter ADR 0063). Only that message fails, even if another has
+// the same id.
 func TestPublisher_Unroutable(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{RoutingKey: func(msg *handler.Message) string {
 		if msg.Type == "lost" {
-			return b.queue + "-nobody"
+			return b.queue + "-unbound"
 		}
 		return b.queue
 	}})
@@ -54,7 +54,7 @@ func TestPublisher_Unroutable(t *testing.T) {
 	}
 	require.Equal(t, 50, b.ready(t))
 
-	// Return and confirm come together where nothing is stored in between.
+	// If the broker stores no message, returns and confirms arrive together.
 	for i := range msgs {
 		msgs[i] = &handler.Message{Type: "lost"}
 	}
@@ -63,8 +63,8 @@ func TestPublisher_Unroutable(t *testing.T) {
 	}
 }
 
-// Case Q6: the broker refuses (nack), here because the queue is full. Unknown,
-// never permanent.
+// Case Q6: the broker nacks a message because the queue is full. The outcome is
+// unknown, and the error is not permanent.
 func TestPublisher_Nack(t *testing.T) {
 	t.Parallel()
 
@@ -79,7 +79,7 @@ func TestPublisher_Nack(t *testing.T) {
 
 	require.ErrorIs(t, err, rabbitmq.ErrNotConfirmed)
 	require.False(t, handler.IsPermanent(err))
-	require.Equal(t, uint64(0), p.Stats().Failures, "a nack is no failure of the connection")
+	require.Equal(t, uint64(0), p.Stats().Failures, "a nack is not a connection failure")
 }
 
 // Case Q6: the connection is lost between publish and confirm; the wait for the
@@ -88,31 +88,31 @@ func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
-	l.each(func(w *wire) { w.setDeaf(true) })
+	l.each(func(w *testConn) { w.blockReads(true) })
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "b"}) }()
-	require.Eventually(t, func() bool { return b.ready(t) == 2 }, patience, tick, "the broker has not got it")
+	require.Eventually(t, func() bool { return b.ready(t) == 2 }, waitTimeout, tick, "the broker did not receive the message")
 	l.cut(false)
 
 	err := <-result
 	require.ErrorContains(t, err, "before the broker confirmed it")
 	require.True(t, handler.IsUnavailable(err))
 	require.False(t, handler.IsPermanent(err))
-	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher goes on")
+	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher recovers")
 }
 
-// Case Q6: the broker has gone silent, and TCP says nothing.
+// Case Q6: the broker stops responding, and TCP reports no error.
 func TestPublisher_NoConfirm(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Second})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
-	l.each((*wire).blackHole)
+	l.each((*testConn).blackHole)
 
 	err := publishOne(t.Context(), p, &handler.Message{ID: "b"})
 
@@ -120,21 +120,21 @@ func TestPublisher_NoConfirm(t *testing.T) {
 	if last := p.Stats().LastError; last != nil { // nil: it has connected again already
 		require.ErrorContains(t, last, "none of 1 within 1s")
 	}
-	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher goes on")
+	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher recovers")
 	require.Equal(t, 2, l.dialled())
 }
 
-// Case Q9: the broker blocks publishers during a memory alarm: they wait, and
-// it can be seen.
+// Case Q9: the broker blocks publishers during a memory alarm. The publisher
+// waits and reports the state Blocked.
 func TestPublisher_Blocked(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Second})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
-	l.each(func(w *wire) { w.slipIn(10, 60, append([]byte{10}, "low on mem"...)) })
-	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, patience, tick)
+	l.each(func(w *testConn) { w.inject(10, 60, append([]byte{10}, "low on mem"...)) })
+	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, waitTimeout, tick)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than the request timeout
 	defer cancel()
@@ -146,39 +146,40 @@ func TestPublisher_Blocked(t *testing.T) {
 
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "b"}) }()
-	l.each(func(w *wire) { w.slipIn(10, 61, nil) })
+	l.each(func(w *testConn) { w.inject(10, 61, nil) })
 	require.NoError(t, <-result)
 	require.Equal(t, rabbitmq.Publishing, p.Stats().State)
 	require.Equal(t, 2, b.ready(t))
 
-	// One that was out when the alarm came is waited for as well.
-	l.each(func(w *wire) { w.setDeaf(true) })
+	// The publisher also waits for a message that was unconfirmed when the alarm
+	// began.
+	l.each(func(w *testConn) { w.blockReads(true) })
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "c"}) }()
-	require.Eventually(t, func() bool { return b.ready(t) == 3 }, patience, tick, "the broker has not got it")
-	l.each(func(w *wire) { w.slipIn(10, 60, append([]byte{10}, "low on mem"...)) })
-	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, patience, tick)
+	require.Eventually(t, func() bool { return b.ready(t) == 3 }, waitTimeout, tick, "the broker did not receive the message")
+	l.each(func(w *testConn) { w.inject(10, 60, append([]byte{10}, "low on mem"...)) })
+	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, waitTimeout, tick)
 	select {
 	case err := <-result:
 		require.Fail(t, "the publisher did not wait", "%v", err)
 	case <-time.After(1500 * time.Millisecond):
 	}
-	l.each(func(w *wire) { w.setDeaf(false) })
+	l.each(func(w *testConn) { w.blockReads(false) })
 	require.NoError(t, <-result)
-	require.Equal(t, 1, l.dialled(), "the connection was given up")
+	require.Equal(t, 1, l.dialled(), "the connection was replaced")
 }
 
-func TestPublisher_BrokerAway(t *testing.T) {
+func TestPublisher_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{down: true}
+	l := &testNetwork{down: true}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial})
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 
 	err := publishOne(ctx, p, &handler.Message{ID: "a"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, errLineDown.Error(), "why there is no broker")
+	require.ErrorContains(t, err, errNetworkDown.Error(), "the error includes the cause of the outage")
 	require.True(t, evidence.IsOutage(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 
@@ -186,9 +187,9 @@ func TestPublisher_BrokerAway(t *testing.T) {
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
 }
 
-// What AMQP cannot carry is refused for good, alone: its neighbours pass, and
-// neither channel nor connection ends.
-func TestPublisher_CannotBeCarried(t *testing.T) {
+// A message that exceeds an AMQP limit fails permanently. Other messages
+// succeed, and the channel and connection stay open.
+func TestPublisher_ExceedsAMQPLimits(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -217,13 +218,13 @@ func TestPublisher_CannotBeCarried(t *testing.T) {
 			require.Equal(t, uint64(0), p.Stats().Failures)
 		})
 	}
-	// The most that fits, fits.
+	// Headers just below the limit are accepted.
 	most := handler.Headers{{Name: "n", Value: bytes.Repeat([]byte("v"), 128_000)}}
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "most", Headers: most}))
 }
 
-// Ten megabytes pass, and what is longer than a property stands in the header.
-func TestPublisher_LargeThings(t *testing.T) {
+// Large payloads succeed. Values too long for a property are sent as headers.
+func TestPublisher_LargeMessage(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -250,10 +251,10 @@ func TestPublisher_Window(t *testing.T) {
 
 	const messages, window = 100, 3
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Window: window, Dial: l.dial})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "first"}))
-	l.each(func(w *wire) { w.setDeaf(true) })
+	l.each(func(w *testConn) { w.blockReads(true) })
 	msgs := make([]*handler.Message, messages)
 	for i := range msgs {
 		msgs[i] = &handler.Message{ID: fmt.Sprint(i)}
@@ -261,9 +262,9 @@ func TestPublisher_Window(t *testing.T) {
 	results := make(chan []error, 1)
 	go func() { results <- p.Publish(context.WithoutCancel(t.Context()), msgs) }()
 
-	require.Eventually(t, func() bool { return b.ready(t) == 1+window }, patience, tick)
-	require.Never(t, func() bool { return b.ready(t) > 1+window }, 100*time.Millisecond, tick, "more is out than the window has room for")
-	l.each(func(w *wire) { w.setDeaf(false) })
+	require.Eventually(t, func() bool { return b.ready(t) == 1+window }, waitTimeout, tick)
+	require.Never(t, func() bool { return b.ready(t) > 1+window }, 100*time.Millisecond, tick, "unconfirmed messages exceed the window")
+	l.each(func(w *testConn) { w.blockReads(false) })
 
 	for _, err := range <-results {
 		require.NoError(t, err)
@@ -276,13 +277,13 @@ func TestPublisher_Close(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
-	l.each((*wire).blackHole)
+	l.each((*testConn).blackHole)
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "b"}) }()
-	require.Eventually(t, func() bool { return p.Stats().InFlight == 1 }, patience, tick)
+	require.Eventually(t, func() bool { return p.Stats().InFlight == 1 }, waitTimeout, tick)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

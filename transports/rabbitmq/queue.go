@@ -15,24 +15,24 @@ const (
 	typeStream  = "stream"
 )
 
-// queueFacts is the knowledge of a source about its queue.
-type queueFacts struct {
+// queueInfo caches the properties of the source's queue.
+type queueInfo struct {
 	inspected     bool   // the broker was asked for the arguments
-	probed        bool   // the broker was asked for the type, see probeType
+	typeChecked   bool   // the broker was asked for the type, see detectType
 	kind          string // empty: unknown
 	deliveryLimit int64  // as declared; 0: unknown
 }
 
 // mayCount reports whether the queue may count redeliveries.
-func (q queueFacts) mayCount() bool { return q.kind != typeClassic }
+func (q queueInfo) mayCount() bool { return q.kind != typeClassic }
 
-// examine learns the type and the limits of the queue, and refuses a stream.
+// examine reads the type and the limits of the queue, and refuses a stream.
 func (c *consumer) examine(ctx context.Context, conn *connection) error {
 	if err := c.warnOfLimits(ctx, conn); err != nil {
 		return err
 	}
-	if q := &c.queue; q.inspected && q.kind == "" && !q.probed {
-		q.probed, q.kind = true, probeType(conn, c.config.Queue)
+	if q := &c.queue; q.inspected && q.kind == "" && !q.typeChecked {
+		q.typeChecked, q.kind = true, detectType(conn, c.config.Queue)
 	}
 	if c.queue.kind == typeStream {
 		return ErrStream
@@ -51,10 +51,10 @@ func (i *inspection) kind() string {
 	return typeClassic
 }
 
-// probeType returns the type of a queue, or "" if the broker does not tell. It
-// needs only the right to read. It asks for a consumer that every type refuses:
-// a stream needs a prefetch, and the others take no offset.
-func probeType(conn *connection, queue string) string {
+// detectType returns the type of a queue, or "" if it cannot be determined. It
+// needs only the read permission. It requests a consumer that every type
+// refuses: a stream needs a prefetch, and the others accept no offset.
+func detectType(conn *connection, queue string) string {
 	var major, minor int
 	version, _ := conn.amqp.Properties["version"].(string)
 	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor)
@@ -66,7 +66,7 @@ func probeType(conn *connection, queue string) string {
 		return ""
 	}
 	defer func() { _ = ch.do("close the channel", ch.Close) }()
-	err = ch.do("ask for the type of the queue", func() error {
+	err = ch.do("detect the queue type", func() error {
 		_, err := ch.Consume(queue, "semel asks", false, false, false, false, amqp.Table{"x-stream-offset": "next"})
 		return err
 	})

@@ -51,7 +51,7 @@ func TestSource_QueueReplacedByStream(t *testing.T) {
 	r.await(t, rabbitmq.Consuming)
 
 	b.redeclare(t, false, false, amqp.Table{"x-queue-type": "stream"})
-	require.Eventually(t, func() bool { return errors.Is(r.source.Stats().LastError, rabbitmq.ErrStream) }, patience, tick)
+	require.Eventually(t, func() bool { return errors.Is(r.source.Stats().LastError, rabbitmq.ErrStream) }, waitTimeout, tick)
 
 	b.redeclare(t, false, false, nil)
 	b.publish(t, text("a"))

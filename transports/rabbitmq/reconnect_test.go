@@ -13,35 +13,34 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q3: the connection was cut, the broker closed the channel, the consumer
-// was cancelled because its queue was deleted, the broker was away for a while;
-// the consumer stood still for ever and called itself healthy (watermill#262,
-// knative eventing-rabbitmq#1369).
-func TestSource_GoesOnAfter(t *testing.T) {
+// Case Q3: the connection was cut, the channel closed, the queue deleted, or
+// the broker unavailable. The consumer stalled forever and reported itself
+// healthy (watermill#262, knative eventing-rabbitmq#1369).
+func TestSource_Recovers(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name  string
-		fault func(t *testing.T, b *testBundle, l *line, r *running)
+		fault func(t *testing.T, b *testBundle, l *testNetwork, r *running)
 	}{
-		{name: "ConnectionCut", fault: func(_ *testing.T, _ *testBundle, l *line, _ *running) {
+		{name: "ConnectionCut", fault: func(_ *testing.T, _ *testBundle, l *testNetwork, _ *running) {
 			l.cut(false)
 		}},
-		{name: "ConnectionClosedByServer", fault: func(_ *testing.T, _ *testBundle, l *line, _ *running) {
-			l.each(func(w *wire) { // connection.close 320, as an operator gives it
-				w.slipIn(10, 50, append([]byte{1, 64, 6}, "FORCED\x00\x00\x00\x00"...))
+		{name: "ConnectionClosedByServer", fault: func(_ *testing.T, _ *testBundle, l *testNetwork, _ *running) {
+			l.each(func(w *testConn) { // connection.close 320, as when an operator closes it
+				w.inject(10, 50, append([]byte{1, 64, 6}, "FORCED\x00\x00\x00\x00"...))
 			})
 		}},
-		{name: "ConsumerCancelled", fault: func(t *testing.T, b *testBundle, _ *line, _ *running) {
+		{name: "ConsumerCancelled", fault: func(t *testing.T, b *testBundle, _ *testNetwork, _ *running) {
 			_, err := b.channel.QueueDelete(b.queue, false, false, false)
 			require.NoError(t, err)
 		}},
-		{name: "BrokerAway", fault: func(t *testing.T, _ *testBundle, l *line, r *running) {
+		{name: "BrokerUnavailable", fault: func(t *testing.T, _ *testBundle, l *testNetwork, r *running) {
 			l.cut(true)
 			r.await(t, rabbitmq.Connecting)
 			tried := l.dialled()
-			require.Eventually(t, func() bool { return l.dialled() > tried+2 }, patience, tick, "the source gave up")
-			require.ErrorIs(t, r.source.Stats().LastError, errLineDown)
+			require.Eventually(t, func() bool { return l.dialled() > tried+2 }, waitTimeout, tick, "the source gave up")
+			require.ErrorIs(t, r.source.Stats().LastError, errNetworkDown)
 			l.restore()
 		}},
 	}
@@ -50,7 +49,7 @@ func TestSource_GoesOnAfter(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			l := &line{}
+			l := &testNetwork{}
 			config := b.sourceConfig()
 			config.Dial = l.dial
 			config.Declare = func(ch *amqp.Channel) error {
@@ -64,7 +63,7 @@ func TestSource_GoesOnAfter(t *testing.T) {
 
 			tt.fault(t, b, l, r)
 			requireRevoked(t, before)
-			require.Eventually(t, func() bool { return r.source.Stats().Failures > failures }, patience, tick)
+			require.Eventually(t, func() bool { return r.source.Stats().Failures > failures }, waitTimeout, tick)
 			require.Error(t, r.source.Stats().LastError)
 			before.Settled() // too late, and harmless
 
@@ -75,7 +74,7 @@ func TestSource_GoesOnAfter(t *testing.T) {
 				if d.Message.ID == "after" {
 					break
 				}
-				require.Equal(t, "before", d.Message.ID) // redelivered, where its queue was not deleted
+				require.Equal(t, "before", d.Message.ID) // redelivered unless the queue was deleted
 			}
 			r.stop(t)
 			b.requireEmpty(t)
@@ -83,18 +82,18 @@ func TestSource_GoesOnAfter(t *testing.T) {
 	}
 }
 
-// Case Q3: the broker closes the channel, here for an answer to a tag that it
-// does not know. The connection stays.
+// Case Q3: the broker closes the channel after an acknowledgement with an
+// unknown tag. The connection stays open.
 func TestSource_ChannelClosedByServer(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	var ours *amqp.Channel
 	config := b.sourceConfig()
 	config.Dial = l.dial
 	config.Declare = func(ch *amqp.Channel) error {
-		ours = ch // against the rules: the test needs it to provoke the broker
+		ours = ch // breaks Declare's contract in order to send the bad tag
 		return nil
 	}
 	r := run(t, config, transporttest.SinkConfig{})
@@ -121,7 +120,7 @@ func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
 	r := run(t, config, transporttest.SinkConfig{})
@@ -131,7 +130,7 @@ func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
 	settledAgain, returnedAgain := r.next(t, "settled"), r.next(t, "returned")
 	failures := r.source.Stats().Failures
 
-	settled.Settled() // tag 1 and tag 2 are out on the new channel too
+	settled.Settled() // tags 1 and 2 are in use on the new channel too
 	returned.Returned(errGiveBack)
 	returned.Settled()
 	settledAgain.Settled()
@@ -142,8 +141,8 @@ func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
 	require.Equal(t, failures, r.source.Stats().Failures)
 }
 
-// An engine that answers twice breaks its promise; the broker would close the
-// channel for it, and with it the work of others.
+// If a sink ends a delivery twice, the source answers only once. Otherwise the
+// broker would close the shared channel.
 func TestSource_AnswersOnce(t *testing.T) {
 	t.Parallel()
 
@@ -171,21 +170,21 @@ type sinkFunc func(context.Context, *handler.Delivery) error
 
 func (f sinkFunc) Deliver(ctx context.Context, d *handler.Delivery) error { return f(ctx, d) }
 
-// Case Q3: the broker reads nothing any more, and an acknowledgement blocks in
-// the socket. The client library would hold a lock meanwhile that its own
-// heartbeat needs to end the connection, and stand still for ever.
+// Case Q3: the broker stops reading, and an acknowledgement blocks in the
+// socket. Without a write deadline, the client library would hold the lock that
+// it needs to close the connection.
 func TestSource_AnswerBlocks(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
 	config.RequestTimeout = time.Second
 	r := run(t, config, transporttest.SinkConfig{})
 	b.publish(t, text("a"))
 	d := r.next(t, "a")
-	l.each((*wire).stall)
+	l.each((*testConn).stall)
 	d.Settled() // returns when the write has timed out
 
 	r.next(t, "a").Settled()

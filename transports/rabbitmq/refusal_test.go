@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// What the broker refuses at the start ends Run with an error that says what
-// and where, and shows no password.
+// A refusal at startup ends Run. The error names the cause and the queue, but
+// not the password.
 func TestSource_RefusedAtStart(t *testing.T) {
 	t.Parallel()
 
@@ -60,8 +60,8 @@ func TestSource_RefusedAtStart(t *testing.T) {
 	}
 }
 
-// The same refusal after the source has worked is waited out: somebody will
-// put the queue back.
+// After the source has consumed, it retries a refusal until the queue is
+// restored.
 func TestSource_RefusedLater(t *testing.T) {
 	t.Parallel()
 
@@ -70,7 +70,7 @@ func TestSource_RefusedLater(t *testing.T) {
 	r.await(t, rabbitmq.Consuming)
 	_, err := b.channel.QueueDelete(b.queue, false, false, false)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return r.source.Stats().Failures > 2 }, patience, tick, "the source gave up")
+	require.Eventually(t, func() bool { return r.source.Stats().Failures > 2 }, waitTimeout, tick, "the source gave up")
 	require.ErrorContains(t, r.source.Stats().LastError, "NOT_FOUND")
 
 	b.declare(t, nil)
@@ -85,9 +85,9 @@ func TestSource_ConnectTimeout(t *testing.T) {
 	b := setup(t)
 	config := b.sourceConfig()
 	config.ConnectTimeout = 50 * time.Millisecond
-	config.Dial = (&line{silent: true}).dial
+	config.Dial = (&testNetwork{silent: true}).dial
 	r := run(t, config, transporttest.SinkConfig{})
-	require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 }, patience, tick)
+	require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 }, waitTimeout, tick)
 	require.ErrorContains(t, r.source.Stats().LastError, "no answer within 50ms")
 	r.stop(t)
 }
@@ -96,7 +96,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.RequestTimeout = 500 * time.Millisecond
 	config.Dial = l.dial
@@ -104,7 +104,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	config.Declare = func(ch *amqp.Channel) error {
 		if first { // only the first connection falls silent
 			first = false
-			l.each((*wire).blackHole)
+			l.each((*testConn).blackHole)
 		}
 		_, err := ch.QueueDeclarePassive(b.queue, true, false, false, false, nil)
 		return err
@@ -112,7 +112,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 
 	r.await(t, rabbitmq.Consuming)
-	require.ErrorContains(t, r.source.Stats().LastError, "declare what the consumer needs: no answer within 500ms")
+	require.ErrorContains(t, r.source.Stats().LastError, "declare the consumer's topology: no answer within 500ms")
 	r.stop(t)
 }
 

@@ -13,22 +13,22 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// A real user who may read the queues of the tests, and nothing else. One user
-// for all, because it takes the broker's tool a second to make one.
+// The user may only read the test queues. The subtests share it, because
+// creating a user takes a second.
 func TestRights(t *testing.T) {
 	t.Parallel()
 
 	const secret = "s3cret"
 	url := services.RabbitMQUser(t, secret, "^$", "^$", "^semel-test-")
 
-	// The right to consume is all that a source needs. That it cannot look at
-	// the queue's limits is said once, quietly.
+	// A source needs only the read permission. It logs the failed inspection
+	// once, at Info.
 	t.Run("SourceThatMayOnlyRead", func(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
 		b.redeclare(t, false, false, amqp.Table{"x-message-ttl": 60_000})
-		log := &logbook{}
+		log := &logBuffer{}
 		config := b.sourceConfig()
 		config.URL, config.Logger = url, log.logger()
 		r := run(t, config, transporttest.SinkConfig{})
@@ -40,7 +40,7 @@ func TestRights(t *testing.T) {
 		b.requireEmpty(t)
 		lines := log.lines("")
 		require.Len(t, lines, 1)
-		for _, part := range []string{"level=INFO", cannotTell, "ACCESS_REFUSED", b.queue} {
+		for _, part := range []string{"level=INFO", cannotInspect, "ACCESS_REFUSED", b.queue} {
 			require.Contains(t, lines[0], part)
 		}
 		require.NotContains(t, lines[0], secret)
@@ -86,11 +86,11 @@ func TestRights(t *testing.T) {
 		}
 		err := run(t, config, transporttest.SinkConfig{}).ended(t)
 
-		require.ErrorContains(t, err, "declare what the consumer needs")
+		require.ErrorContains(t, err, "declare the consumer's topology")
 		require.ErrorContains(t, err, "ACCESS_REFUSED")
 	})
 
-	// A right can be given at any time, and then the same message passes.
+	// The error is not permanent, because an operator can grant the permission.
 	t.Run("PublisherThatMayNotWrite", func(t *testing.T) {
 		t.Parallel()
 
@@ -108,8 +108,8 @@ func TestRights(t *testing.T) {
 	})
 }
 
-// A wrong password is not the message's fault: the publisher waits as for a
-// broker that is away, and says why.
+// With a wrong password, the publisher treats the broker as unavailable and
+// reports the cause.
 func TestPublisher_WrongPassword(t *testing.T) {
 	t.Parallel()
 
@@ -118,7 +118,7 @@ func TestPublisher_WrongPassword(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
 	go func() { result <- publishOne(ctx, p, &handler.Message{ID: "a"}) }()
-	require.Eventually(t, func() bool { return p.Stats().Failures > 1 }, patience, tick, "the publisher gave up")
+	require.Eventually(t, func() bool { return p.Stats().Failures > 1 }, waitTimeout, tick, "the publisher gave up")
 	cancel()
 	err := <-result
 

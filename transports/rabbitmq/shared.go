@@ -7,17 +7,17 @@ import (
 	"log/slog"
 )
 
-// look is what a run remembers of its looks at whether others may take from
-// the queue.
-type look struct {
-	whileWaiting bool // it has looked while another consumer had the queue
-	trusted      bool // it has said that it takes the config's word
+// sharedCheck is the state of refuseShared within one Run.
+type sharedCheck struct {
+	whileWaiting bool // the queue was inspected while another consumer had it
+	trusted      bool // a failed inspection was logged
 }
 
-// refuseShared returns what came of registering a consumer, or why the broker
-// will not keep the queue to one. It looks with the consumer in place: from then
-// on a queue that is made anew ends the consumer. While another has the queue it
-// looks once, for a config that can never succeed.
+// refuseShared returns an error if the queue allows competing consumers.
+// Otherwise it returns registered, the result of registering the consumer. It
+// runs after registration, because recreating the queue then cancels the
+// consumer. While another consumer has the queue, it checks only once, to
+// detect a configuration that can never work.
 func (c *consumer) refuseShared(ctx context.Context, conn *connection, registered error) error {
 	if occupied := errors.Is(registered, errOccupied); registered != nil && !occupied || occupied && c.shared.whileWaiting {
 		return registered
@@ -25,40 +25,39 @@ func (c *consumer) refuseShared(ctx context.Context, conn *connection, registere
 		c.shared.whileWaiting = true
 	}
 	q := newInspection(conn, c.config.Queue)
-	err := q.askKind()
+	err := q.inspectConsumerMode()
 	switch {
 	case conn.amqp.IsClosed():
-		// Hence %v: what the broker says to this question is no refusal of ours.
-		return fmt.Errorf("look whether the queue is for one consumer: %v", err) //nolint:errorlint // on purpose
+		return fmt.Errorf("check that the queue has a single consumer: %v", err) //nolint:errorlint // must not be classified as a refusal
 	case errors.Is(err, errNoQueue):
 		return registered
 	case err != nil && !c.shared.trusted:
 		c.shared.trusted = true
-		c.config.Logger.LogAttrs(ctx, slog.LevelInfo, "cannot tell whether the broker keeps this queue to one consumer: taking the configuration's word for it",
+		c.config.Logger.LogAttrs(ctx, slog.LevelInfo, "cannot verify that the queue has a single consumer: trusting the configuration",
 			slog.String("queue", c.config.Queue), slog.String("broker", c.config.link().broker()), slog.Any("error", err))
 	case err == nil:
-		if err := q.kindFor(c.config); err != nil {
+		if err := q.checkConsumerMode(c.config); err != nil {
 			return err
 		}
 	}
 	return registered
 }
 
-// askKind asks for what kindFor needs.
-func (i *inspection) askKind() error { return i.ask(argSingleActive, argQueueType) }
+// inspectConsumerMode reads the arguments for checkConsumerMode.
+func (i *inspection) inspectConsumerMode() error { return i.discover(argSingleActive, argQueueType) }
 
-// kindFor returns why this queue is not what config says of it, or nil.
-func (i *inspection) kindFor(config SourceConfig) error {
+// checkConsumerMode returns an error if the queue does not match config.
+func (i *inspection) checkConsumerMode(config SourceConfig) error {
 	kind, single := i.found[argQueueType], i.found[argSingleActive] == true
 	switch {
 	case config.SingleActiveConsumer && !single:
-		return fmt.Errorf("%w: it was declared without %s, so others may take from it too: "+
-			"declare it anew with that argument set to true, or, if it is a classic queue, set Exclusive instead of SingleActiveConsumer", errShared, argSingleActive)
+		return fmt.Errorf("%w: it was declared without %s, so it allows competing consumers: "+
+			"recreate it with that argument set to true, or, if it is a classic queue, set Exclusive instead of SingleActiveConsumer", errShared, argSingleActive)
 	case config.Exclusive && single:
 		return fmt.Errorf("%w: it was declared with %s and refuses exclusive consumers: set SingleActiveConsumer instead of Exclusive", errShared, argSingleActive)
 	case config.Exclusive && kind != nil && kind != typeClassic:
-		return fmt.Errorf("%w: a %v queue is open to others beside an exclusive consumer: "+
-			"declare it anew with %s, and set SingleActiveConsumer instead of Exclusive", errShared, kind, argSingleActive)
+		return fmt.Errorf("%w: a %v queue does not enforce exclusive consumers: "+
+			"recreate it with %s, and set SingleActiveConsumer instead of Exclusive", errShared, kind, argSingleActive)
 	default:
 		return nil
 	}

@@ -15,16 +15,15 @@ func TestSource_KeepsOrder(t *testing.T) {
 	t.Parallel()
 
 	err := rabbitmq.NewSource(rabbitmq.SourceConfig{Queue: "payments"}).KeepsOrder()
-	require.EqualError(t, err, `consume queue "payments" in order: other consumers may take from it too: `+
+	require.EqualError(t, err, `consume queue "payments" in order: the queue allows competing consumers: `+
 		`declare it with x-single-active-consumer and set SourceConfig.SingleActiveConsumer, or, if it is a classic queue, set SourceConfig.Exclusive`)
 	require.NoError(t, rabbitmq.NewSource(rabbitmq.SourceConfig{Queue: "payments", Exclusive: true}).KeepsOrder())
 	require.NoError(t, rabbitmq.NewSource(rabbitmq.SourceConfig{Queue: "payments", SingleActiveConsumer: true}).KeepsOrder())
 }
 
-// A quorum queue gives its messages to several exclusive consumers in turn
-// (rabbitmq-website#1973), and a queue with a single active consumer lets none
-// in, for ever.
-func TestSource_RefusesWhatIsShared(t *testing.T) {
+// A quorum queue accepts several exclusive consumers (rabbitmq-website#1973). A
+// queue with a single active consumer never accepts one.
+func TestSource_RefusesSharedQueue(t *testing.T) {
 	t.Parallel()
 
 	single := func(c *rabbitmq.SourceConfig) { c.SingleActiveConsumer = true }
@@ -38,7 +37,7 @@ func TestSource_RefusesWhatIsShared(t *testing.T) {
 		{name: "Classic", config: single, want: "declared without x-single-active-consumer"},
 		{name: "Quorum", config: single, arguments: amqp.Table{"x-queue-type": "quorum"}, want: "declared without x-single-active-consumer"},
 		{name: "SingleActiveIsFalse", config: single, arguments: amqp.Table{"x-single-active-consumer": false}, want: "declared without x-single-active-consumer"},
-		{name: "ExclusiveOnQuorum", config: exclusive, arguments: amqp.Table{"x-queue-type": "quorum"}, want: "a quorum queue is open to others beside an exclusive consumer"},
+		{name: "ExclusiveOnQuorum", config: exclusive, arguments: amqp.Table{"x-queue-type": "quorum"}, want: "a quorum queue does not enforce exclusive consumers"},
 		{
 			name: "ExclusiveOnQuorumSingleActive", config: exclusive, arguments: amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true},
 			want: "set SingleActiveConsumer instead of Exclusive",
@@ -68,8 +67,9 @@ func TestSource_RefusesWhatIsShared(t *testing.T) {
 	}
 }
 
-// A queue that was made anew, and differently, is not consumed, and waited for.
-func TestSource_RefusesWhatIsSharedLater(t *testing.T) {
+// If the queue is recreated without ordering, the source waits until it is
+// corrected.
+func TestSource_RefusesRecreatedSharedQueue(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -84,7 +84,7 @@ func TestSource_RefusesWhatIsSharedLater(t *testing.T) {
 	require.Eventually(t, func() bool {
 		err := r.source.Stats().LastError
 		return r.source.Stats().Failures > 3 && err != nil && r.source.Stats().State == rabbitmq.Connecting
-	}, patience, tick)
+	}, waitTimeout, tick)
 	require.ErrorContains(t, r.source.Stats().LastError, "the queue cannot be kept in order")
 	require.Empty(t, r.sink.Arrived())
 
@@ -94,17 +94,18 @@ func TestSource_RefusesWhatIsSharedLater(t *testing.T) {
 	r.stop(t)
 }
 
-// Who may only read cannot ask what the queue was declared with.
-func TestSource_OrderTakenAtItsWord(t *testing.T) {
+// A read-only user cannot inspect the queue, so the source trusts its
+// configuration.
+func TestSource_TrustsOrderConfig(t *testing.T) {
 	t.Parallel()
 
-	const secret, takesItsWord = "s3cret", "taking the configuration's word for it"
+	const secret, trustsConfig = "s3cret", "trusting the configuration"
 	url := services.RabbitMQUser(t, secret, "^$", "^$", "^semel-test-")
 	for _, tt := range orders() {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b, log, l := setup(t), &logbook{}, &line{}
+			b, log, l := setup(t), &logBuffer{}, &testNetwork{}
 			b.redeclare(t, false, false, tt.arguments)
 			config := b.sourceConfig()
 			config.URL, config.Logger, config.Dial = url, log.logger(), l.dial
@@ -122,7 +123,7 @@ func TestSource_OrderTakenAtItsWord(t *testing.T) {
 			}
 			r.stop(t)
 
-			lines := log.lines(takesItsWord)
+			lines := log.lines(trustsConfig)
 			require.Len(t, lines, 1)
 			for _, part := range []string{"level=INFO", "ACCESS_REFUSED", b.queue} {
 				require.Contains(t, lines[0], part)
@@ -132,13 +133,13 @@ func TestSource_OrderTakenAtItsWord(t *testing.T) {
 	}
 }
 
-// A rolling deployment starts the new process before the old one has gone: it
-// waits without a fuss, and takes over.
+// A rolling deployment starts the new process before the old one stops. The new
+// one warns once, waits, and takes over.
 func TestSource_ExclusiveWaitsForTheOther(t *testing.T) {
 	t.Parallel()
 
-	const waits, tookOver = "waiting to take the queue over", "took the queue over"
-	b, log, l := setup(t), &logbook{}, &line{}
+	const waits, tookOver = "waiting to take over the queue", "took over the queue"
+	b, log, l := setup(t), &logBuffer{}, &testNetwork{}
 	config := b.sourceConfig()
 	config.Exclusive = true
 	old := run(t, config, transporttest.SinkConfig{})
@@ -150,13 +151,13 @@ func TestSource_ExclusiveWaitsForTheOther(t *testing.T) {
 	next := run(t, config, transporttest.SinkConfig{})
 	next.await(t, rabbitmq.Waiting)
 	since := next.source.Stats().LastErrorAt
-	require.Eventually(t, func() bool { return next.source.Stats().LastErrorAt.After(since) }, patience, tick, "it asked only once")
+	require.Eventually(t, func() bool { return next.source.Stats().LastErrorAt.After(since) }, waitTimeout, tick, "the source did not retry")
 	stats := next.source.Stats()
 	require.Equal(t, rabbitmq.Waiting, stats.State)
 	require.ErrorContains(t, stats.LastError, "another consumer may have the queue")
 	require.Zero(t, stats.Failures)
 
-	old.cancel() // first: what is given back ends the channel, and the other may be the quicker one
+	old.cancel() // before the return, or both sources would race for the queue
 	out.Returned(errGiveBack)
 	require.NoError(t, old.ended(t))
 	next.next(t, "a").Settled()

@@ -13,53 +13,53 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q1: of two deliveries the second was done first and acknowledged
-// "multiple", which acknowledged the first with it; then the process died and
-// the first was lost (wolverine).
+// Case Q1: the second of two deliveries finished first, and its "multiple"
+// acknowledgement covered both. The process then crashed, and the first was
+// lost (wolverine).
 func TestSource_LaterSettledKeepsEarlier(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.publish(t, text("first"), text("second"))
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
-	dying := run(t, config, transporttest.SinkConfig{})
-	first := dying.next(t, "first")
-	dying.next(t, "second").Settled()
-	require.Eventually(t, func() bool { return len(l.acknowledged()) == 1 }, patience, tick)
+	crashing := run(t, config, transporttest.SinkConfig{})
+	first := crashing.next(t, "first")
+	crashing.next(t, "second").Settled()
+	require.Eventually(t, func() bool { return len(l.acknowledged()) == 1 }, waitTimeout, tick)
 	l.cut(true)
 	requireRevoked(t, first)
 
-	heir := run(t, b.sourceConfig(), transporttest.SinkConfig{})
-	again := heir.next(t, "first")
+	successor := run(t, b.sourceConfig(), transporttest.SinkConfig{})
+	again := successor.next(t, "first")
 	require.True(t, again.Message.Origin.Redelivered)
 	again.Settled()
-	heir.stop(t)
+	successor.stop(t)
 	b.requireEmpty(t)
 }
 
-// Case Q2: a process died again and again with 200 deliveries out
+// Case Q2: a process crashed repeatedly with 200 deliveries in flight
 // (wolverine#4162).
-func TestSource_DeathsWithAFullPrefetch(t *testing.T) {
+func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 	t.Parallel()
 
-	const prefetch, messages, deaths = 200, 500, 5
+	const prefetch, messages, crashes = 200, 500, 5
 	b := setup(t)
 	for i := range messages {
 		b.publish(t, text(fmt.Sprint(i)))
 	}
 	settled := map[string]int{}
-	for range deaths {
-		l := &line{}
+	for range crashes {
+		l := &testNetwork{}
 		config := b.sourceConfig()
 		config.Dial = l.dial
-		dying := run(t, config, transporttest.SinkConfig{})
+		crashing := run(t, config, transporttest.SinkConfig{})
 		var out []*handler.Delivery
 		for range prefetch {
-			out = append(out, dying.sink.Next(t))
+			out = append(out, crashing.sink.Next(t))
 		}
-		require.Equal(t, prefetch, dying.source.Stats().InFlight)
+		require.Equal(t, prefetch, crashing.source.Stats().InFlight)
 		for i := range 20 { // every tenth, from the end; its ack may or may not arrive
 			d := out[len(out)-1-10*i]
 			settled[d.Message.ID]++
@@ -75,14 +75,14 @@ func TestSource_DeathsWithAFullPrefetch(t *testing.T) {
 			d.Settled()
 		}
 		return len(settled) == messages
-	}, patience, tick, "messages were lost")
+	}, waitTimeout, tick, "messages were lost")
 	last.stop(t)
 	b.requireEmpty(t)
 }
 
-// Case Q4: a body that cannot be decoded, without an id and a type, was
-// redelivered for ever (wolverine#2383). The source hands it on as it came; once
-// the engine has settled it, it is gone.
+// Case Q4: an undecodable body without id or type was redelivered forever
+// (wolverine#2383). The source delivers it unchanged and acknowledges it when
+// it is settled.
 func TestSource_BareMessage(t *testing.T) {
 	t.Parallel()
 
@@ -103,15 +103,15 @@ func TestSource_BareMessage(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-func TestSource_PauseGivesBackWhatIsNotStarted(t *testing.T) {
+func TestSource_PauseRequeuesUnstarted(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.publish(t, text("running"), text("waiting"), text("offered"), text("buffered"))
-	l := &line{}
+	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
-	r := run(t, config, transporttest.SinkConfig{Limit: 2}) // the third is offered to it, the fourth waits in the client
+	r := run(t, config, transporttest.SinkConfig{Limit: 2}) // the third blocks in Deliver, the fourth waits in the client
 	started, waiting := r.next(t, "running"), r.next(t, "waiting")
 	r.sink.AwaitBlocked(t)
 
@@ -119,9 +119,9 @@ func TestSource_PauseGivesBackWhatIsNotStarted(t *testing.T) {
 	requireRevoked(t, waiting)
 	waiting.Returned(errGiveBack)
 	r.await(t, rabbitmq.Paused)
-	require.Eventually(t, func() bool { return b.ready(t) == 3 }, patience, tick, "what was not started is not back in the queue")
+	require.Eventually(t, func() bool { return b.ready(t) == 3 }, waitTimeout, tick, "unstarted messages were not requeued")
 	require.Equal(t, 1, r.source.Stats().InFlight)
-	started.Settled() // on the channel it came from, which is still there
+	started.Settled() // its channel is still open
 
 	r.source.Resume()
 	for _, id := range []string{"waiting", "offered", "buffered"} {
@@ -152,7 +152,7 @@ func TestSource_ReturnsDoNotSpin(t *testing.T) {
 		r.next(t, "hot").Returned(errGiveBack)
 	}
 
-	require.Greater(t, returns, 2, "a message that is returned must come again")
+	require.Greater(t, returns, 2, "a returned message must be redelivered")
 	require.Less(t, returns, 100, "a message that is always returned is spinning")
 }
 
@@ -165,7 +165,7 @@ func TestSource_RunsOnce(t *testing.T) {
 
 	err := r.source.Run(t.Context(), r.sink)
 
-	require.ErrorContains(t, err, "running already")
+	require.ErrorContains(t, err, "already running")
 	r.stop(t)
 	require.Equal(t, rabbitmq.Stopped, r.source.Stats().State)
 }

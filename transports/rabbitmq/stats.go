@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// State is what a source or a publisher is doing.
+// State is the current activity of a source or publisher.
 type State string
 
-// The states. Only in Consuming and Publishing do messages move.
+// The states. New messages flow only in Consuming and Publishing.
 const (
 	Stopped    State = "stopped"    // not running, or not used yet
 	Connecting State = "connecting" // no connection, or no channel that works yet
-	Waiting    State = "waiting"    // connected; another consumer has the queue for itself
+	Waiting    State = "waiting"    // connected; another consumer has exclusive use of the queue
 	Consuming  State = "consuming"
 	Paused     State = "paused" // connected, and consuming nothing until resumed
 	Draining   State = "draining"
@@ -22,12 +22,12 @@ const (
 
 // Stats is a snapshot of a [Source] or a [Publisher].
 type Stats struct {
-	// State is what it is doing, Since when it began to.
+	// State is the current state, and Since is the time it began.
 	State State
 	Since time.Time
 
-	// LastError is the last thing that ended a connection or a channel, and
-	// LastErrorAt when. It stays when things work again.
+	// LastError is the last error that ended a connection or channel, and
+	// LastErrorAt is its time. Both remain set after recovery.
 	LastError   error
 	LastErrorAt time.Time
 
@@ -35,8 +35,8 @@ type Stats struct {
 	// not be made.
 	Failures uint64
 
-	// InFlight is how many messages are out: handed to the engine and neither
-	// settled nor returned, or sent and not confirmed.
+	// InFlight counts a source's deliveries that are neither settled nor
+	// returned, or a publisher's unconfirmed messages.
 	InFlight int
 }
 
@@ -66,8 +66,8 @@ func (s *status) failed(err error) {
 	s.stats.Failures++
 }
 
-// waits notes why it has to wait although the connection works.
-func (s *status) waits(err error) {
+// setWaiting records the state Waiting and its cause.
+func (s *status) setWaiting(err error) {
 	s.set(Waiting)
 	s.mu.Lock()
 	defer s.mu.Unlock()

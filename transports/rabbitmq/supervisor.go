@@ -12,41 +12,41 @@ import (
 )
 
 const (
-	// The ceiling is about what a broker takes to restart: waiting longer than
-	// that would double the outage.
+	// The ceiling is about the duration of a broker restart. A longer delay could
+	// double the outage.
 	reconnectBase    = 200 * time.Millisecond
 	reconnectCeiling = 5 * time.Second
 
-	// steadyAfter is how long things must have worked before the backoff starts
-	// anew. A channel that opens well and is closed a moment later would
-	// otherwise be reopened in a tight loop.
+	// steadyAfter is how long a channel must work before the backoff resets.
+	// Otherwise a channel that closes right after opening would cause a tight
+	// loop.
 	steadyAfter = reconnectCeiling
 
-	// An outage is logged at once and then this often; from alarmAfter on
-	// somebody should look at it.
+	// An outage is logged immediately and then every logEvery. After alarmAfter,
+	// the level is Error.
 	logEvery   = 10 * time.Second
 	alarmAfter = time.Minute
 
-	// guessesBelieved is how often in a row the socket must end inside the
-	// handshake before we believe that our credentials were refused.
-	guessesBelieved = 2
+	// maxAssumedRefusals is the number of consecutive aborted handshakes that
+	// count as refused credentials.
+	maxAssumedRefusals = 2
 )
 
-// supervisor keeps one connection alive for work that needs it, and replaces it
-// when it has ended. It is used by one goroutine.
+// supervisor maintains one connection and replaces it when it ends. It is not
+// safe for concurrent use.
 type supervisor struct {
 	link   link
 	status *status
 
-	// final reports whether err ends the supervision. Nil: nothing does.
+	// final reports whether err ends run. If nil, all errors are retried.
 	final func(err error) bool
 
-	retry   *backoff.ExponentialBackOff
-	guesses int // failures in a row that are only assumed to be a refusal
+	retry           *backoff.ExponentialBackOff
+	assumedRefusals int // consecutive errors that satisfy assumedRefusal
 
-	workedSince  time.Time // zero while it does not work
-	waitingSince time.Time // zero while no other consumer is in the way
-	downSince    time.Time // zero while it works
+	healthySince time.Time // zero during a failure
+	waitingSince time.Time // zero unless another consumer has the queue
+	downSince    time.Time // zero unless the broker is unavailable
 	logged       time.Time
 }
 
@@ -54,10 +54,10 @@ func newSupervisor(l link, st *status, final func(error) bool) *supervisor {
 	return &supervisor{link: l, status: st, final: final, retry: jitter.New(reconnectBase, reconnectCeiling)}
 }
 
-// run calls work with a live connection, again and again, until ctx ends (nil)
-// or an error is final. work is to return when its channel has ended, and to
-// call [supervisor.works] once it does its job. The connection is kept while it
-// lives, so that a channel the broker closed costs no handshake.
+// run calls work repeatedly with an open connection. It returns nil when ctx
+// ends, or a final error. work must call [supervisor.setHealthy] once it is
+// ready, and return when its channel closes. An open connection is reused, so
+// replacing a channel needs no handshake.
 func (v *supervisor) run(ctx context.Context, work func(context.Context, *connection) error) error {
 	var conn *connection
 	defer func() {
@@ -88,56 +88,57 @@ func (v *supervisor) run(ctx context.Context, work func(context.Context, *connec
 	}
 }
 
-// works notes that everything is in place.
-func (v *supervisor) works(ctx context.Context, state State) {
+// setHealthy records that the channel is ready and in the given state.
+func (v *supervisor) setHealthy(ctx context.Context, state State) {
 	v.status.set(state)
-	v.guesses = 0
-	if v.workedSince.IsZero() {
-		v.workedSince = time.Now()
+	v.assumedRefusals = 0
+	if v.healthySince.IsZero() {
+		v.healthySince = time.Now()
 	}
-	v.back(ctx)
+	v.recovered(ctx)
 	if !v.waitingSince.IsZero() && state == Consuming {
-		v.link.log.LogAttrs(ctx, slog.LevelInfo, "took the queue over",
+		v.link.log.LogAttrs(ctx, slog.LevelInfo, "took over the queue",
 			slog.String("broker", v.link.broker()), slog.String("connection", v.link.name), slog.Duration("waited_for", time.Since(v.waitingSince)))
 		v.waitingSince = time.Time{}
 	}
 }
 
-// waits notes that another consumer is in the way. It may have the queue for
-// months: that is said once.
-func (v *supervisor) waits(ctx context.Context, err error) {
-	v.status.waits(err)
-	v.back(ctx)
+// setWaiting records that another consumer has the queue. It logs only once,
+// because a standby may wait for months.
+func (v *supervisor) setWaiting(ctx context.Context, err error) {
+	v.status.setWaiting(err)
+	v.recovered(ctx)
 	if v.waitingSince.IsZero() {
 		v.waitingSince = time.Now()
-		v.link.log.LogAttrs(ctx, slog.LevelWarn, "waiting to take the queue over: another consumer has it for itself, or the right to read it is missing",
+		v.link.log.LogAttrs(ctx, slog.LevelWarn, "waiting to take over the queue: it has another consumer, or the read permission is missing",
 			slog.String("broker", v.link.broker()), slog.String("connection", v.link.name), slog.Any("error", err))
 	}
 }
 
-// back notes that there is a broker.
-func (v *supervisor) back(ctx context.Context) {
+// recovered logs the end of an outage.
+func (v *supervisor) recovered(ctx context.Context) {
 	if !v.downSince.IsZero() {
-		v.link.log.LogAttrs(ctx, slog.LevelInfo, "rabbitmq is back",
+		v.link.log.LogAttrs(ctx, slog.LevelInfo, "rabbitmq is available again",
 			slog.String("broker", v.link.broker()), slog.Duration("down_for", time.Since(v.downSince)))
 		v.downSince, v.logged = time.Time{}, time.Time{}
 	}
 }
 
-// failed notes err, logs it when it is time, and reports whether it is final.
+// failed records err, logs it with a rate limit, and reports whether it is
+// final.
 func (v *supervisor) failed(ctx context.Context, err error) bool {
 	now := time.Now()
-	if guessed(err) {
-		v.guesses++
+	if assumedRefusal(err) {
+		v.assumedRefusals++
 	} else {
-		v.guesses = 0
+		v.assumedRefusals = 0
 	}
-	if !v.workedSince.IsZero() && now.Sub(v.workedSince) > steadyAfter {
+	if !v.healthySince.IsZero() && now.Sub(v.healthySince) > steadyAfter {
 		v.retry.Reset()
 	}
-	v.workedSince = time.Time{}
+	v.healthySince = time.Time{}
 	if errors.Is(err, errOccupied) {
-		v.waits(ctx, err)
+		v.setWaiting(ctx, err)
 		return false
 	}
 	if v.downSince.IsZero() {
@@ -145,17 +146,17 @@ func (v *supervisor) failed(ctx context.Context, err error) bool {
 	}
 	v.status.failed(err)
 
-	believed := refused(err) && (!guessed(err) || v.guesses >= guessesBelieved)
-	if believed && v.final != nil && v.final(err) {
+	isRefusal := refused(err) && (!assumedRefusal(err) || v.assumedRefusals >= maxAssumedRefusals)
+	if isRefusal && v.final != nil && v.final(err) {
 		return true
 	}
 	if now.Sub(v.logged) >= logEvery {
 		v.logged = now
 		level := slog.LevelWarn
-		if believed || now.Sub(v.downSince) >= alarmAfter {
+		if isRefusal || now.Sub(v.downSince) >= alarmAfter {
 			level = slog.LevelError
 		}
-		v.link.log.LogAttrs(ctx, level, "rabbitmq is away, trying again",
+		v.link.log.LogAttrs(ctx, level, "rabbitmq is unavailable; retrying",
 			slog.String("broker", v.link.broker()), slog.Duration("down_for", now.Sub(v.downSince)), slog.Any("error", err))
 	}
 	return false

@@ -32,8 +32,8 @@ const (
 	tagNil     = 'V'
 )
 
-// valueText returns the type and the text form of a header's value. It knows a
-// form for every value, also for one that a client made up.
+// valueText returns the type and text form of a header value. Values of unknown
+// types are formatted as text.
 func valueText(value any) (tag byte, text []byte) {
 	switch v := value.(type) {
 	case nil:
@@ -75,8 +75,8 @@ func valueText(value any) (tag byte, text []byte) {
 	}
 }
 
-// textValue makes the value again that [valueText] wrote down. A text that is
-// not of its type is sent as text: a header never fails a message.
+// textValue reverses [valueText]. Text that does not match its tag is sent
+// untyped, so a header value never fails a message.
 func textValue(tag byte, text []byte) any {
 	if text == nil {
 		return nil
@@ -136,8 +136,8 @@ func parseUint[T uint8 | uint16 | uint32](s string, bits int) (T, error) {
 	return T(n), err
 }
 
-// parseFinite refuses what RabbitMQ has no floating point numbers for: an
-// infinity, or none, closes the connection.
+// parseFinite rejects NaN and infinities, for which RabbitMQ closes the
+// connection.
 func parseFinite(s string, bits int) (float64, error) {
 	f, err := strconv.ParseFloat(s, bits)
 	if err == nil && (math.IsNaN(f) || math.IsInf(f, 0)) {
@@ -173,8 +173,8 @@ func parseDecimal(s string) (amqp.Decimal, error) {
 	return amqp.Decimal{Scale: uint8(len(places)), Value: int32(n)}, nil
 }
 
-// secondsText writes an AMQP timestamp, which has whole seconds and no zone, as
-// RFC 3339 text, or as its number where that has no form for the year.
+// secondsText formats an AMQP timestamp (whole seconds, no zone) as RFC 3339.
+// If the year is out of range, it returns Unix seconds.
 func secondsText(t time.Time) string {
 	if t = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
 		return strconv.FormatInt(t.Unix(), 10)

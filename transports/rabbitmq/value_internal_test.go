@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever type and text a header has, it becomes a value that the client
-// library can send, and that value has a text form which makes it again.
+// Every tag and text converts to a value that the client library can send. That
+// value survives a round trip through its text form.
 func FuzzTextValue(f *testing.F) {
 	for _, tag := range []byte("SxtbBsuIilfdDTFAV?\x00") {
 		for _, text := range []string{"", "true", "-7", "1e999", "NaN", "-0.05", ".", "-", "2023-11-14T22:13:20Z", `{"a":[1,2.5,null,"x",{}]}`, `[[[]]]`, `{`, "\xff"} {
