@@ -1,5 +1,5 @@
-// Package memory is a queue in memory, for tests, examples and small programs:
-// the whole of Semel's contract between source and engine without a broker.
+// Package memory is an in-memory queue for tests, examples and small programs.
+// It implements the full source contract without a broker.
 //
 //	queue := memory.NewQueue("payments")
 //	queue.Publish(ctx, []*handler.Message{{ID: "evt_1", Payload: body}})
@@ -7,25 +7,23 @@
 //
 // # Guarantees
 //
-// Several sources on one queue compete for its messages; those that wait for
-// one take turns. A message leaves the queue when it is settled. One that is
-// returned, or that was out when its source was aborted, goes back to its place
-// in the queue and comes again.
+// Sources on one queue compete for its messages, and waiting sources take
+// turns. A message leaves the queue when it is settled. If it is returned or
+// its source is aborted, it is requeued at its original position.
 //
-// A queue is not durable: it ends with its process, and what was not settled is
-// lost with it. It has no limit either: a publisher that is faster than its
-// consumers fills the memory.
+// A queue is not durable: unsettled messages are lost when the process ends. It
+// is also unbounded: a publisher that is faster than the consumers can exhaust
+// memory.
 //
 // # Order
 //
-// Messages are handed out in the order they were published. As long as a
-// message of a key is out, the other sources are handed none of that key, and
-// when one is returned, no more of its key are handed out until all that are
-// out have ended: what comes again comes in order. Among messages of different
-// keys, or without a key, later ones may have been handed out meanwhile.
+// Messages are delivered in publish order. While a message is in flight, no
+// other source receives messages with its key. After a return, the key waits
+// until all its deliveries have ended, so redeliveries stay in order. Messages
+// with other keys, or without a key, may overtake a returned message.
 //
 // # Concurrency
 //
-// All of it is safe for concurrent use. Messages are copied when they are
-// published and again for every delivery, so nobody shares one.
+// All types are safe for concurrent use. Messages are copied on publish and for
+// every delivery, so they are never shared.
 package memory

@@ -19,51 +19,53 @@ var _ handler.OrderedPublisher = (*Queue)(nil)
 // errNoMessage is returned by [Queue.Publish] in place of a nil message.
 var errNoMessage = errors.New("message is nil")
 
-// Queue is a queue of messages in memory and their [handler.Publisher]. Make
-// one with [NewQueue].
+// Queue is an in-memory message queue and a [handler.Publisher]. Create one
+// with [NewQueue]. It is safe for concurrent use.
 type Queue struct {
 	name string
 
-	// prefix begins every position. It differs for each queue ever made, or a
-	// later queue of the same name would give its messages used positions.
+	// prefix starts every position. It is unique, so queues with the same name
+	// never share positions.
 	prefix string
 
 	mu        sync.Mutex // guards the fields below and those of every source's run
-	ready     []*entry   // waiting to be handed out, by offset
-	line      []*Source  // those that want a message, in turn
-	keys      map[string]*keyOut
+	ready     []*entry   // messages to deliver, by offset
+	waiters   []*Source  // sources that wait for a message, longest wait first
+	keys      map[string]*keyState
 	published int64         // messages published so far: the next offset
-	unsettled int           // published and not settled: waiting or handed out
-	changed   chan struct{} // closed at the next change; nil while nobody waits for one
+	unsettled int           // ready or in flight
+	changed   chan struct{} // closed at the next change; nil without waiters
 }
 
 // entry is a published message in its queue.
 type entry struct {
 	offset    int64
 	message   *handler.Message
-	delivered bool // handed out before
+	delivered bool // the next delivery is a redelivery
 }
 
-// keyOut is what is handed out of one key. Guarded by the queue's mutex.
-type keyOut struct {
-	run   *run // to whom
-	count int
-	back  bool // one of them was returned: no more of it until the others have ended
+// keyState tracks the deliveries in flight for one key. It is guarded by the
+// queue's mutex.
+type keyState struct {
+	run      *run // owner of the key
+	count    int
+	returned bool // a return blocks the key until count is zero
 }
 
 // NewQueue returns an empty queue. Its name is the topic of its messages.
 func NewQueue(name string) *Queue {
-	return &Queue{name: name, prefix: name + "/" + rand.Text() + "/", keys: map[string]*keyOut{}}
+	return &Queue{name: name, prefix: name + "/" + rand.Text() + "/", keys: map[string]*keyState{}}
 }
 
 // KeepsOrder implements [handler.OrderedPublisher].
 func (q *Queue) KeepsOrder() bool { return true }
 
-// Publish puts copies of msgs at the end of the queue. As through a broker,
-// the fields travel as headers too, and headers fill fields that are empty.
+// Publish appends copies of msgs to the queue. As with a broker, fields are
+// also written as headers, and headers fill empty fields. A nil message fails
+// permanently. If ctx has ended, the other messages fail with its cause.
 //
 // A message's Origin.Time is kept as its broker time, so that a test can send
-// an old one; it defaults to now.
+// an old message. It defaults to the current time.
 func (q *Queue) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	results := make([]error, len(msgs))
 	entries := make([]*entry, 0, len(msgs))
@@ -115,14 +117,14 @@ func (q *Queue) Wait(ctx context.Context) error {
 	}
 }
 
-// next returns where the next message for s is, or -1 if there is none or
-// another source is before it. Callers hold q.mu.
+// next returns the index in q.ready of the next message for s. It returns -1 if
+// there is none, or if another source has priority. Callers hold q.mu.
 func (q *Queue) next(s *Source) int {
-	for _, other := range q.line {
+	for _, other := range q.waiters {
 		if other.paused {
 			continue
 		}
-		i := slices.IndexFunc(q.ready, func(e *entry) bool { return q.free(e, other.run) })
+		i := slices.IndexFunc(q.ready, func(e *entry) bool { return q.deliverable(e, other.run) })
 		switch {
 		case other == s:
 			return i
@@ -133,43 +135,43 @@ func (q *Queue) next(s *Source) int {
 	return -1
 }
 
-// free reports whether e may be handed out to r without upsetting the order of
-// its key. Callers hold q.mu.
-func (q *Queue) free(e *entry, r *run) bool {
-	out := q.keys[string(e.message.Key)]
-	return out == nil || out.run == r && !out.back
+// deliverable reports whether r can receive e without breaking the order of its
+// key. Callers hold q.mu.
+func (q *Queue) deliverable(e *entry, r *run) bool {
+	state := q.keys[string(e.message.Key)]
+	return state == nil || state.run == r && !state.returned
 }
 
-// handOut counts e as handed out to r. Callers hold q.mu.
-func (q *Queue) handOut(e *entry, r *run) {
+// acquireKey records that r has e in flight. Callers hold q.mu.
+func (q *Queue) acquireKey(e *entry, r *run) {
 	key := e.message.Key
 	if len(key) == 0 {
 		return
 	}
-	out := q.keys[string(key)]
-	if out == nil {
-		out = &keyOut{run: r}
-		q.keys[string(key)] = out
+	state := q.keys[string(key)]
+	if state == nil {
+		state = &keyState{run: r}
+		q.keys[string(key)] = state
 	}
-	out.count++
+	state.count++
 }
 
-// ended counts e as no longer handed out; it may come back. Callers hold q.mu.
-func (q *Queue) ended(e *entry, back bool) {
+// releaseKey records that e is no longer in flight. Callers hold q.mu.
+func (q *Queue) releaseKey(e *entry, returned bool) {
 	key := e.message.Key
-	out := q.keys[string(key)]
-	if out == nil {
+	state := q.keys[string(key)]
+	if state == nil {
 		return
 	}
-	out.back = out.back || back
-	if out.count--; out.count == 0 {
+	state.returned = state.returned || returned
+	if state.count--; state.count == 0 {
 		delete(q.keys, string(key))
 	}
 }
 
-// putBack returns an entry to its place among the waiting. Callers hold q.mu.
-func (q *Queue) putBack(e *entry) {
-	q.ended(e, true)
+// requeue restores e to its position in q.ready. Callers hold q.mu.
+func (q *Queue) requeue(e *entry) {
+	q.releaseKey(e, true)
 	i, _ := slices.BinarySearchFunc(q.ready, e, func(a, b *entry) int { return cmp.Compare(a.offset, b.offset) })
 	q.ready = slices.Insert(q.ready, i, e)
 }
@@ -182,7 +184,7 @@ func (q *Queue) change() <-chan struct{} {
 	return q.changed
 }
 
-// notify wakes everybody who waits for a change. Callers hold q.mu.
+// notify wakes all waiting goroutines. Callers hold q.mu.
 func (q *Queue) notify() {
 	if q.changed != nil {
 		close(q.changed)
@@ -202,8 +204,8 @@ func sent(msg *handler.Message) *handler.Message {
 	return c
 }
 
-// clone returns a message that shares no byte with msg. Nil stays nil: a
-// tombstone is not an empty payload.
+// clone copies msg with its key, payload and headers. It preserves nil, because
+// a tombstone differs from an empty payload.
 func clone(msg *handler.Message) *handler.Message {
 	c := *msg
 	c.Key = slices.Clone(msg.Key)

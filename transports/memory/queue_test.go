@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-func TestQueue_CopiesWhatIsPublished(t *testing.T) {
+func TestQueue_CopiesMessages(t *testing.T) {
 	t.Parallel()
 
 	queue := memory.NewQueue("payments")
@@ -23,13 +23,13 @@ func TestQueue_CopiesWhatIsPublished(t *testing.T) {
 	require.Equal(t, []error{nil}, queue.Publish(t.Context(), []*handler.Message{msg}))
 	msg.Key[0], msg.Payload[0], msg.Headers[0].Value[0] = 'X', 'X', 'X' // the publisher's later change
 
-	// The first delivery is changed by its handler and comes again: unchanged.
+	// The handler modifies the first delivery. The redelivery must be unchanged.
 	ctx, cancel := context.WithCancel(t.Context())
 	var second *handler.Message
 	err := memory.NewSource(queue).Run(ctx, sinkFunc(func(_ context.Context, d *handler.Delivery) error {
 		if !d.Message.Origin.Redelivered {
 			d.Message.Key[0], d.Message.Payload[0], d.Message.Headers[0].Value[0] = 'Y', 'Y', 'Y'
-			d.Returned(errors.New("once more"))
+			d.Returned(errors.New("retry"))
 			return nil
 		}
 		second = d.Message
@@ -105,7 +105,7 @@ func TestQueue_WaitEndsWithItsContext(t *testing.T) {
 	require.EqualError(t, err, `wait for queue "payments": 2 messages are not settled: context canceled`)
 }
 
-// settleAll runs a source until the queue is empty and returns what it delivered.
+// settleAll runs a source until the queue is empty and returns the messages.
 func settleAll(t *testing.T, queue *memory.Queue) []*handler.Message {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -20,26 +20,26 @@ var (
 // ErrAborted is returned by [Source.Run] when [Source.Abort] ended it.
 var ErrAborted = errors.New("source was aborted")
 
-// Pauses before a message is offered again to a sink that refused one.
+// Bounds of the delay after the sink refuses a message.
 const (
 	refusalBase = 10 * time.Millisecond
 	refusalMax  = time.Second
 )
 
-// Source takes messages from a [Queue] and hands them to a sink, as one
-// consumer among those of the queue. Make one with [NewSource].
+// Source is one consumer of a [Queue]. Create one with [NewSource]. It is safe
+// for concurrent use.
 type Source struct {
 	queue  *Queue
 	paused bool // guarded by queue.mu
-	run    *run // the Run that is going on, or nil; guarded by queue.mu
+	run    *run // nil unless Run is in progress; guarded by queue.mu
 }
 
 // run is one call of [Source.Run].
 type run struct {
-	queue   *Queue
-	out     map[*handler.Delivery]*entry // neither settled nor returned; guarded by queue.mu
-	aborted chan struct{}
-	abort   context.CancelCauseFunc
+	queue    *Queue
+	inFlight map[*handler.Delivery]*entry // neither settled nor returned; guarded by queue.mu
+	aborted  chan struct{}
+	abort    context.CancelCauseFunc
 }
 
 // NewSource returns a source of queue's messages.
@@ -47,18 +47,17 @@ func NewSource(queue *Queue) *Source {
 	return &Source{queue: queue}
 }
 
-// Run delivers messages to sink until ctx ends. Then it takes no more, waits
-// until all that it handed out are settled or returned, and returns nil. It
-// may be called again after that, but not twice at once.
+// Run delivers messages to sink until ctx ends. It then waits until all
+// deliveries are settled or returned, and returns nil. Run may be called again
+// after it returns. A concurrent call returns an error.
 //
-// A message that sink refuses goes back to the queue and is offered again
-// after a short pause.
+// If sink refuses a message, Run requeues it and retries after a short delay.
 func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &run{queue: s.queue, out: map[*handler.Delivery]*entry{}, aborted: make(chan struct{}), abort: cancel}
+	r := &run{queue: s.queue, inFlight: map[*handler.Delivery]*entry{}, aborted: make(chan struct{}), abort: cancel}
 	if !s.start(r) {
-		return fmt.Errorf("run a source of queue %q: it runs already: make one source for each Run", s.queue.name)
+		return fmt.Errorf("run a source of queue %q: source is already running: create one source for each Run", s.queue.name)
 	}
 	defer s.stop()
 
@@ -72,7 +71,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 			refusals.Reset()
 			continue
 		}
-		r.end(d, func(e *entry) { s.queue.putBack(e) })
+		r.end(d, func(e *entry) { s.queue.requeue(e) })
 		select {
 		case <-time.After(refusals.NextBackOff()):
 		case <-ctx.Done():
@@ -86,7 +85,7 @@ func (s *Source) Pause() {
 	s.queue.mu.Lock()
 	defer s.queue.mu.Unlock()
 	s.paused = true
-	s.queue.notify() // it may be the turn of another
+	s.queue.notify() // another source may be next
 }
 
 // Resume ends a [Source.Pause].
@@ -97,10 +96,10 @@ func (s *Source) Resume() {
 	s.queue.notify()
 }
 
-// Abort ends Run as the death of its process would, for tests: what it handed
-// out goes back to the queue although it is not settled, Revoked is closed,
-// later calls of Settled and Returned have no effect, and Run returns
-// [ErrAborted] without waiting. It does nothing while Run is not running.
+// Abort simulates a crash, for tests. It requeues the deliveries in flight and
+// closes their Revoked channel. Later calls of Settled and Returned have no
+// effect, and Run returns [ErrAborted] without waiting. Abort does nothing
+// unless Run is in progress.
 func (s *Source) Abort() {
 	s.queue.mu.Lock()
 	defer s.queue.mu.Unlock()
@@ -113,18 +112,18 @@ func (s *Source) Abort() {
 		return
 	default:
 	}
-	for _, e := range r.out {
+	for _, e := range r.inFlight {
 		e.delivered = true
-		s.queue.putBack(e)
+		s.queue.requeue(e)
 	}
-	clear(r.out)
+	clear(r.inFlight)
 	close(r.aborted)
 	r.abort(ErrAborted)
 	s.queue.notify()
 }
 
-// KeepsOrder implements [handler.OrderedSource]: as long as a message of a key is
-// out, no other source is handed one of that key.
+// KeepsOrder implements [handler.OrderedSource] and returns nil. While a
+// message is in flight, no other source receives messages with its key.
 func (s *Source) KeepsOrder() error { return nil }
 
 func (s *Source) start(r *run) bool {
@@ -143,15 +142,14 @@ func (s *Source) stop() {
 	s.run = nil
 }
 
-// take waits for its turn and for a message, and counts the message as handed
-// out. It returns nil when ctx ends. Without turns, one of several idle sources
-// would win nearly every message.
+// take waits for the next delivery, or returns nil when ctx ends. Sources take
+// turns, because otherwise one idle source would get nearly every message.
 func (s *Source) take(ctx context.Context, r *run) *handler.Delivery {
 	q := s.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.line = append(q.line, s)
-	defer s.leaveLine()
+	q.waiters = append(q.waiters, s)
+	defer s.stopWaiting()
 	for {
 		if ctx.Err() != nil {
 			return nil
@@ -159,7 +157,7 @@ func (s *Source) take(ctx context.Context, r *run) *handler.Delivery {
 		if i := q.next(s); i >= 0 {
 			e := q.ready[i]
 			if i == 0 {
-				q.ready[0] = nil // or the array behind the slice keeps it alive
+				q.ready[0] = nil // release the entry for garbage collection
 				q.ready = q.ready[1:]
 			} else {
 				q.ready = slices.Delete(q.ready, i, i+1)
@@ -176,52 +174,53 @@ func (s *Source) take(ctx context.Context, r *run) *handler.Delivery {
 	}
 }
 
-// leaveLine lets the next one have its turn. Callers hold queue.mu.
-func (s *Source) leaveLine() {
+// stopWaiting passes the turn to the next source. Callers hold queue.mu.
+func (s *Source) stopWaiting() {
 	q := s.queue
-	q.line = slices.DeleteFunc(q.line, func(other *Source) bool { return other == s })
+	q.waiters = slices.DeleteFunc(q.waiters, func(other *Source) bool { return other == s })
 	if len(q.ready) > 0 {
 		q.notify()
 	}
 }
 
-// delivery hands an entry out. Callers hold the queue's mutex.
+// delivery records e as in flight and returns its delivery. Callers hold the
+// queue's mutex.
 func (r *run) delivery(e *entry) *handler.Delivery {
 	d := &handler.Delivery{Message: clone(e.message), Revoked: r.aborted}
 	d.Message.Origin.Redelivered = e.delivered
-	d.Settled = func() { r.end(d, func(e *entry) { r.queue.unsettled--; r.queue.ended(e, false) }) }
-	d.Returned = func(error) { r.end(d, func(e *entry) { e.delivered = true; r.queue.putBack(e) }) }
-	r.out[d] = e
-	r.queue.handOut(e, r)
+	d.Settled = func() { r.end(d, func(e *entry) { r.queue.unsettled--; r.queue.releaseKey(e, false) }) }
+	d.Returned = func(error) { r.end(d, func(e *entry) { e.delivered = true; r.queue.requeue(e) }) }
+	r.inFlight[d] = e
+	r.queue.acquireKey(e, r)
 	return d
 }
 
-// end takes a delivery off those handed out and does with its entry what
-// became of it. It does nothing for one that ended before, or was aborted.
-func (r *run) end(d *handler.Delivery, became func(*entry)) {
+// end removes d from the deliveries in flight and calls apply with its entry.
+// It does nothing if d has already ended or was aborted.
+func (r *run) end(d *handler.Delivery, apply func(*entry)) {
 	r.queue.mu.Lock()
 	defer r.queue.mu.Unlock()
-	e, ok := r.out[d]
+	e, ok := r.inFlight[d]
 	if !ok {
 		return
 	}
-	delete(r.out, d)
-	became(e)
+	delete(r.inFlight, d)
+	apply(e)
 	r.queue.notify()
 }
 
-// wait blocks until nothing is handed out any more.
+// wait blocks until no delivery is in flight.
 func (r *run) wait() error {
 	for {
 		r.queue.mu.Lock()
-		out, changed := len(r.out), r.queue.change()
+		inFlight, changed := len(r.inFlight), r.queue.change()
 		r.queue.mu.Unlock()
 		select {
 		case <-r.aborted:
 			return ErrAborted
 		default:
 		}
-		if out == 0 {
+		if inFlight == 0 {
 			return nil
 		}
 		<-changed

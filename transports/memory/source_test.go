@@ -23,16 +23,16 @@ func TestSource_RunsOnceAtATime(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- source.Run(ctx, sink) }()
-	d := sink.Next(t) // it runs
+	d := sink.Next(t) // Run has started
 
-	require.EqualError(t, source.Run(t.Context(), sink), `run a source of queue "payments": it runs already: make one source for each Run`)
+	require.EqualError(t, source.Run(t.Context(), sink), `run a source of queue "payments": source is already running: create one source for each Run`)
 	cancel()
 	d.Settled()
 	require.NoError(t, <-done)
 	require.NoError(t, source.Run(ctx, sink), "it may run again")
 }
 
-func TestSource_AbortActsAsDeath(t *testing.T) {
+func TestSource_AbortSimulatesCrash(t *testing.T) {
 	t.Parallel()
 
 	queue := memory.NewQueue("payments")
@@ -50,13 +50,13 @@ func TestSource_AbortActsAsDeath(t *testing.T) {
 
 	require.ErrorIs(t, <-done, memory.ErrAborted)
 	<-d.Revoked
-	d.Settled() // too late: nobody hears it
+	d.Settled() // no effect after Abort
 	again := settleAll(t, queue)
 	require.Len(t, again, 2)
 	require.True(t, again[0].Origin.Redelivered)
 }
 
-func TestSource_KeepsTheOrderOfWhatComesAgain(t *testing.T) {
+func TestSource_RedeliversInOrder(t *testing.T) {
 	t.Parallel()
 
 	queue := memory.NewQueue("payments")
@@ -93,7 +93,7 @@ func TestSource_OffersARefusedMessageAgain(t *testing.T) {
 			refusals++
 			return transporttest.ErrRefused
 		}
-		require.False(t, d.Message.Origin.Redelivered, "it was never taken")
+		require.False(t, d.Message.Origin.Redelivered, "a refused message does not count as delivered")
 		d.Settled()
 		cancel()
 		return nil
@@ -123,7 +123,7 @@ func TestSource_TakesTurns(t *testing.T) {
 		}
 		publish := func(n int) {
 			for range n {
-				synctest.Wait() // both stand in line
+				synctest.Wait() // until both sources wait
 				queue.Publish(ctx, []*handler.Message{{ID: "evt"}})
 			}
 			synctest.Wait()
@@ -132,7 +132,7 @@ func TestSource_TakesTurns(t *testing.T) {
 		publish(20)
 		require.Equal(t, [2]int{10, 10}, arrived)
 
-		sources[0].Pause() // it stands in line still, and lets the other pass
+		sources[0].Pause() // a paused source must not block the other
 		publish(20)
 		require.Equal(t, [2]int{10, 30}, arrived)
 
@@ -142,13 +142,13 @@ func TestSource_TakesTurns(t *testing.T) {
 	})
 }
 
-// Sources compete for messages, but not for those of a key that one of them has,
-// nor while one of that key goes back.
-func TestSource_OneSourceAKey(t *testing.T) {
+// Only one source at a time receives a key. A return blocks the key until its
+// other deliveries end.
+func TestSource_OneSourcePerKey(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		key, errAgain := []byte("order 42"), errors.New("once more")
+		key, errAgain := []byte("order 42"), errors.New("retry")
 		queue := memory.NewQueue("payments")
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 2)
@@ -157,7 +157,7 @@ func TestSource_OneSourceAKey(t *testing.T) {
 			source := memory.NewSource(queue)
 			require.NoError(t, source.KeepsOrder())
 			go func() { ended <- source.Run(ctx, sink) }()
-			synctest.Wait() // it waits in line
+			synctest.Wait() // until the source waits for a message
 			return sink
 		}
 		one := run()
