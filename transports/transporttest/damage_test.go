@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// publisher damages how messages are published.
+// publisher injects a fault into the publisher.
 func publisher(publish func(context.Context, handler.Publisher, []*handler.Message) []error) func(transporttest.Transport) transporttest.Transport {
 	return func(tr transporttest.Transport) transporttest.Transport {
 		inner := tr.Publisher
@@ -20,7 +20,7 @@ func publisher(publish func(context.Context, handler.Publisher, []*handler.Messa
 	}
 }
 
-// source damages every source.
+// source injects a fault into every source.
 func source(damage func(handler.Source) handler.Source) func(transporttest.Transport) transporttest.Transport {
 	return func(tr transporttest.Transport) transporttest.Transport {
 		newMember := tr.NewMember
@@ -33,7 +33,7 @@ func source(damage func(handler.Source) handler.Source) func(transporttest.Trans
 	}
 }
 
-// sink damages what a source does with its sink; pausing still works.
+// sink injects a fault between a source and its sink. Pausing still works.
 func sink(damage func(handler.Sink) handler.Sink) func(transporttest.Transport) transporttest.Transport {
 	return source(func(s handler.Source) handler.Source {
 		run := sourceFunc(func(ctx context.Context, to handler.Sink) error { return s.Run(ctx, damage(to)) })
@@ -51,7 +51,7 @@ func counted(damage func(n int64, d *handler.Delivery)) func(transporttest.Trans
 	var n atomic.Int64
 	return sink(func(inner handler.Sink) handler.Sink {
 		return sinkFunc(func(ctx context.Context, d *handler.Delivery) error {
-			damaged := *d // or a fault in Settled would see itself
+			damaged := *d // copy, so that a faulty Settled does not call itself
 			damage(n.Add(1), &damaged)
 			return inner.Deliver(ctx, &damaged)
 		})
@@ -90,15 +90,15 @@ func (s *swapper) Deliver(ctx context.Context, d *handler.Delivery) error {
 	return errors.Join(s.inner.Deliver(ctx, d), s.inner.Deliver(ctx, first))
 }
 
-// heap makes a member that dies leave what it had out behind the rest, the last
-// first.
-func heap(tr transporttest.Transport) transporttest.Transport {
+// reverseOnCrash requeues a crashed member's deliveries at the end of the
+// queue, in reverse order.
+func reverseOnCrash(tr transporttest.Transport) transporttest.Transport {
 	newMember, publisher := tr.NewMember, tr.Publisher
 	tr.NewMember = func(t testing.TB) transporttest.Member {
 		var mu sync.Mutex // guards out
 		var out []*handler.Delivery
 		m := newMember(t)
-		inner, die := m.Source, m.Abort
+		inner, abort := m.Source, m.Abort
 		m.Source = sourceFunc(func(ctx context.Context, to handler.Sink) error {
 			return inner.Run(ctx, sinkFunc(func(ctx context.Context, d *handler.Delivery) error {
 				mu.Lock()
@@ -114,15 +114,14 @@ func heap(tr transporttest.Transport) transporttest.Transport {
 				publisher.Publish(t.Context(), []*handler.Message{out[i].Message})
 				out[i].Settled()
 			}
-			die()
+			abort()
 		}
 		return m
 	}
 	return tr
 }
 
-// multiple acknowledges all that was delivered before, as AMQP's flag of that
-// name does.
+// multiple also acknowledges all earlier deliveries, like AMQP's multiple flag.
 type multiple struct {
 	inner  handler.Sink
 	mu     sync.Mutex // guards before

@@ -1,6 +1,6 @@
-// Package transporttest is the conformance suite for transports: what every
-// source and publisher must do, one subtest for each sentence of the contract
-// in package handler. A subtest that fails prints its sentence.
+// Package transporttest is the conformance suite for sources and publishers. It
+// has one subtest for each rule of the contract in package handler. A failing
+// subtest prints its rule.
 //
 //	func TestConformance(t *testing.T) {
 //		t.Parallel()
@@ -16,10 +16,9 @@
 //		}, transporttest.Features{Ordered: true, Abort: true})
 //	}
 //
-// What a transport cannot do is left out of [Features]; the subtests that need
-// it are then skipped and say which feature is missing.
+// Leave unsupported [Features] unset. Subtests that need them are skipped and
+// name the missing feature.
 //
-// The suite does not look for leaked goroutines: end your package's tests with
-// goleak.VerifyTestMain. [Sink], which it is built on, is exported for a
-// transport's own tests.
+// The suite does not detect leaked goroutines. Use goleak.VerifyTestMain in
+// your package. The suite's [Sink] is exported for a transport's own tests.
 package transporttest

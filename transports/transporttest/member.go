@@ -11,10 +11,10 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// errTestOver is what is still out at the end of a subtest is returned with.
+// errTestOver is used to return the remaining deliveries when a subtest ends.
 var errTestOver = errors.New("the test is over")
 
-// member is a source of the group while it runs.
+// member is a running source of the group.
 type member struct {
 	Member
 	sink     *Sink
@@ -30,7 +30,7 @@ func (b *bundle) join(t *testing.T, config SinkConfig) *member {
 	return b.run(t, b.NewMember(t), config)
 }
 
-// run starts m. Whatever becomes of the subtest, m has ended after it.
+// run starts m and stops it during test cleanup.
 func (b *bundle) run(t *testing.T, m Member, config SinkConfig) *member {
 	t.Helper()
 	config.Deadline = b.features.Deadline
@@ -71,12 +71,12 @@ func (m *member) collect(t *testing.T, n int) []*handler.Message {
 	return msgs
 }
 
-// stop ends the member's context and requires that Run ends well.
+// stop cancels the member's context and requires that Run returns nil.
 func (m *member) stop(t *testing.T) {
 	t.Helper()
 	m.cancel()
 	require.True(t, m.hasEnded(m.deadline), "Run did not return within %s after the end of its context", m.deadline)
-	require.NoError(t, m.err, "Run returned an error although its context ended and all was done")
+	require.NoError(t, m.err, "Run returned an error after a clean shutdown")
 }
 
 // abort kills the member.
@@ -84,12 +84,12 @@ func (m *member) abort(t *testing.T) {
 	t.Helper()
 	require.NotNil(t, m.Abort, "Features.Abort is declared and the member has no Abort")
 	m.Abort()
-	m.sink.Refuse(errTestOver) // nobody is there any more
+	m.sink.Refuse(errTestOver) // a crashed process accepts no deliveries
 }
 
-// hasEnded reports whether Run returns within patience.
-func (m *member) hasEnded(patience time.Duration) bool {
-	timer := time.NewTimer(patience)
+// hasEnded reports whether Run returns within timeout.
+func (m *member) hasEnded(timeout time.Duration) bool {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-m.ended:

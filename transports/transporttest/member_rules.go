@@ -20,16 +20,16 @@ func memberRules() []rule {
 		},
 		{
 			name:     "MemberDies",
-			sentence: "When a member dies, what it had not settled comes to the others.",
+			sentence: "When a member crashes, the others receive its unsettled messages.",
 			needs:    "Abort",
 			unless:   "OneActive",
 			check:    checkMemberDies,
 		},
 		{
-			name:     "RevokedIsTold",
-			sentence: "A delivery that its source lost is revoked, and its message comes again.",
+			name:     "RevokedIsSignalled",
+			sentence: "A delivery that its source lost is revoked, and its message is redelivered.",
 			needs:    "Revoke",
-			check:    checkRevokedIsTold,
+			check:    checkRevokedIsSignalled,
 		},
 	}
 }
@@ -48,15 +48,15 @@ func checkMembersShare(t *testing.T, b *bundle) {
 }
 
 func checkMemberDies(t *testing.T, b *bundle) {
-	doomed, heir := b.join(t, SinkConfig{}), b.join(t, SinkConfig{Settle: true})
-	b.publishUntilShared(t, doomed, heir)
-	doomed.abort(t)
+	crashing, survivor := b.join(t, SinkConfig{}), b.join(t, SinkConfig{Settle: true})
+	b.publishUntilShared(t, crashing, survivor)
+	crashing.abort(t)
 
-	awaitIDs(t, b, ids(doomed.sink.Arrived()), heir.sink)
-	heir.stop(t)
+	awaitIDs(t, b, ids(crashing.sink.Arrived()), survivor.sink)
+	survivor.stop(t)
 }
 
-func checkRevokedIsTold(t *testing.T, b *bundle) {
+func checkRevokedIsSignalled(t *testing.T, b *bundle) {
 	b.publish(t, &handler.Message{ID: "evt_1"})
 	m := b.join(t, SinkConfig{})
 	require.NotNil(t, m.Revoke, "Features.Revoke is declared and the member has no Revoke")
@@ -74,52 +74,52 @@ func checkRevokedIsTold(t *testing.T, b *bundle) {
 	case <-time.After(b.features.Deadline):
 		require.Fail(t, "Revoked was not closed", "within %s", b.features.Deadline)
 	}
-	d.Returned(errOnceMore)
+	d.Returned(errRetry)
 
 	other := b.join(t, SinkConfig{})
 	require.Eventually(t, func() bool { return len(m.sink.Arrived())+len(other.sink.Arrived()) > 1 }, b.features.Deadline, tick,
-		"the message did not come again")
+		"the message was not redelivered")
 }
 
-// tick is how often a state that nobody announces is looked at.
+// tick is the polling interval.
 const tick = 5 * time.Millisecond
 
-// publishUntilShared publishes messages of ever new keys until both members
-// were given some: a group takes its time to share. It returns their ids.
+// publishUntilShared publishes messages with new keys until both members have
+// received one, because rebalancing takes time. It returns their ids.
 func (b *bundle) publishUntilShared(t *testing.T, one, two *member) []string {
 	t.Helper()
 	deadline := time.NewTimer(b.features.Deadline)
 	defer deadline.Stop()
-	again := time.NewTicker(tick)
-	defer again.Stop()
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
 	var published []string
 	for len(one.sink.Arrived()) == 0 || len(two.sink.Arrived()) == 0 {
 		id := fmt.Sprintf("shared_%d", len(published))
 		b.publish(t, &handler.Message{ID: id, Key: []byte(id)})
 		published = append(published, id)
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-deadline.C:
-			require.Fail(t, "one of two members was given nothing", "within %s, of %d messages", b.features.Deadline, len(published))
+			require.Fail(t, "one of two members received no message", "within %s, of %d messages", b.features.Deadline, len(published))
 		}
 	}
 	return published
 }
 
-// awaitIDs waits until all of want have arrived at some of the sinks.
+// awaitIDs waits until each id in want has arrived at one of the sinks.
 func awaitIDs(t *testing.T, b *bundle, want []string, sinks ...*Sink) {
 	t.Helper()
 	var missing []string
 	arrived := func() bool {
-		here := map[string]bool{}
+		seen := map[string]bool{}
 		for _, s := range sinks {
 			for _, msg := range s.Arrived() {
-				here[msg.ID] = true
+				seen[msg.ID] = true
 			}
 		}
 		missing = missing[:0]
 		for _, id := range want {
-			if !here[id] {
+			if !seen[id] {
 				missing = append(missing, id)
 			}
 		}
@@ -127,11 +127,11 @@ func awaitIDs(t *testing.T, b *bundle, want []string, sinks ...*Sink) {
 	}
 	deadline := time.NewTimer(b.features.Deadline)
 	defer deadline.Stop()
-	look := time.NewTicker(tick)
-	defer look.Stop()
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
 	for !arrived() {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-deadline.C:
 			require.Fail(t, "messages did not arrive", "%d of %d within %s, the first is %.255q", len(missing), len(want), b.features.Deadline, missing[0])
 		}

@@ -13,8 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// largePayload is just under what a Kafka broker takes unless it is told to
-// take more.
+// largePayload is just below a Kafka broker's default size limit.
 const largePayload = 900_000
 
 func messageRules() []rule {
@@ -26,7 +25,7 @@ func messageRules() []rule {
 		},
 		{
 			name:     "PayloadsArrive",
-			sentence: "A payload arrives byte for byte, be it empty, binary or large.",
+			sentence: "A payload arrives byte for byte, whether empty, binary or large.",
 			check:    checkPayloadsArrive,
 		},
 		{
@@ -75,10 +74,10 @@ func messageRules() []rule {
 
 func checkFieldsArrive(t *testing.T, b *bundle) {
 	want := &handler.Message{
-		ID:            strings.Repeat("é", 127) + "!", // 255 bytes: the longest there is
+		ID:            strings.Repeat("é", 127) + "!", // 255 bytes, the maximum
 		Type:          "order.paid",
 		Key:           []byte("order_42"),
-		Version:       9_007_199_254_740_993, // no float64 holds it
+		Version:       9_007_199_254_740_993, // not representable as float64
 		CorrelationID: "corr_1",
 		CausationID:   "evt_0",
 		Source:        "/shop/orders",
@@ -133,8 +132,8 @@ func checkTombstonesArrive(t *testing.T, b *bundle) {
 	}
 }
 
-// headerCheck returns a check that headers arrive, name by name: a transport
-// may keep no order between names.
+// headerCheck returns a check that compares headers by name, because a
+// transport need not preserve the order between names.
 func headerCheck(headers handler.Headers) func(*testing.T, *bundle) {
 	return func(t *testing.T, b *bundle) {
 		b.publish(t, &handler.Message{ID: "evt_1", Headers: headers})

@@ -13,7 +13,7 @@ func orderRules() []rule {
 	return []rule{
 		{
 			name:     "OrderIsDeclared",
-			sentence: "A source that keeps order declares Features.KeepsOrder, and one that declares it does.",
+			sentence: "Features.KeepsOrder is set if and only if the source keeps order.",
 			check: func(t *testing.T, b *bundle) {
 				ordered, can := b.NewMember(t).Source.(handler.OrderedSource)
 				require.Equal(t, b.features.KeepsOrder, can && ordered.KeepsOrder() == nil)
@@ -21,160 +21,160 @@ func orderRules() []rule {
 		},
 		{
 			name:     "ReturnedKeepsOrder",
-			sentence: "Messages of one key that are returned come again in their order, once none of that key is out any more.",
+			sentence: "Returned messages of one key are redelivered in order, after all deliveries of that key have ended.",
 			needs:    "KeepsOrder",
 			check:    checkReturnedKeepsOrder,
 		},
 		{
 			name:     "PauseKeepsOrder",
-			sentence: "Messages of one key that are returned while their source is paused come again in their order.",
+			sentence: "Messages of one key that are returned during a pause are redelivered in order.",
 			needs:    "KeepsOrder Pause",
 			check:    checkPauseKeepsOrder,
 		},
 		{
 			name:     "StopKeepsOrder",
-			sentence: "Messages of one key that are returned while their source stops come to the next one in their order.",
+			sentence: "Messages of one key that are returned during shutdown reach the next source in order.",
 			needs:    "KeepsOrder",
 			check:    checkStopKeepsOrder,
 		},
 		{
-			name:     "DeathKeepsOrder",
-			sentence: "Messages of one key that were out when their source died come to the next one in their order.",
+			name:     "CrashKeepsOrder",
+			sentence: "Messages of one key that were in flight at a crash reach the next source in order.",
 			needs:    "KeepsOrder Abort",
-			check:    checkDeathKeepsOrder,
+			check:    checkCrashKeepsOrder,
 		},
 		{
 			name:     "TakeoverKeepsOrder",
-			sentence: "The next member is given nothing while anything is out at the one before, and then all that it left, in order.",
+			sentence: "A standby receives nothing while the active member has deliveries in flight. It then receives the remaining messages in order.",
 			needs:    "KeepsOrder OneActive",
 			check:    checkTakeoverKeepsOrder,
 		},
 	}
 }
 
-// lineLength is how many messages of one key the rules of order work with.
-const lineLength = 10
+// sequenceLength is the number of messages with one key in the order checks.
+const sequenceLength = 10
 
 func checkReturnedKeepsOrder(t *testing.T, b *bundle) {
-	line := b.publishLine(t, 1, lineLength)
+	sequence := b.publishSequence(t, 1, sequenceLength)
 	m := b.join(t, SinkConfig{})
-	out := m.takeLine(t, line)
+	out := m.takeSequence(t, sequence)
 	out[0].Settled()
-	out[lineLength-1].Returned(errOnceMore)
-	b.publishLine(t, lineLength+1, 2*lineLength)
+	out[sequenceLength-1].Returned(errRetry)
+	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	m.sink.RequireQuiet(t)
-	returnScrambled(out[1 : lineLength-1])
+	returnScrambled(out[1 : sequenceLength-1])
 
-	m.requireLine(t, lineIDs(2, 2*lineLength))
+	m.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
 	m.stop(t)
 }
 
 func checkPauseKeepsOrder(t *testing.T, b *bundle) {
-	line := b.publishLine(t, 1, lineLength)
+	sequence := b.publishSequence(t, 1, sequenceLength)
 	m := b.join(t, SinkConfig{})
-	out := m.takeLine(t, line)
+	out := m.takeSequence(t, sequence)
 	pauser(t, m).Pause()
 	out[0].Settled()
 	returnScrambled(out[1:])
 	m.sink.RequireQuiet(t)
-	b.publishLine(t, lineLength+1, 2*lineLength)
+	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	pauser(t, m).Resume()
 
-	m.requireLine(t, lineIDs(2, 2*lineLength))
+	m.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
 	m.stop(t)
 }
 
 func checkStopKeepsOrder(t *testing.T, b *bundle) {
-	line := b.publishLine(t, 1, lineLength)
+	sequence := b.publishSequence(t, 1, sequenceLength)
 	m := b.join(t, SinkConfig{})
-	out := m.takeLine(t, line)
+	out := m.takeSequence(t, sequence)
 	m.cancel()
 	out[0].Settled()
 	returnScrambled(out[1:])
 	m.stop(t)
-	b.publishLine(t, lineLength+1, 2*lineLength)
+	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 
 	next := b.join(t, SinkConfig{})
-	next.requireLine(t, lineIDs(2, 2*lineLength))
+	next.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
 	next.stop(t)
 }
 
-func checkDeathKeepsOrder(t *testing.T, b *bundle) {
-	line := b.publishLine(t, 1, lineLength)
+func checkCrashKeepsOrder(t *testing.T, b *bundle) {
+	sequence := b.publishSequence(t, 1, sequenceLength)
 	m := b.join(t, SinkConfig{})
-	m.takeLine(t, line)
-	b.publishLine(t, lineLength+1, 2*lineLength)
+	m.takeSequence(t, sequence)
+	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	m.abort(t)
 
 	next := b.join(t, SinkConfig{})
-	next.requireLine(t, lineIDs(1, 2*lineLength))
+	next.requireSequence(t, sequenceIDs(1, 2*sequenceLength))
 	next.stop(t)
 }
 
 func checkTakeoverKeepsOrder(t *testing.T, b *bundle) {
-	line := b.publishLine(t, 1, lineLength)
-	one := b.join(t, SinkConfig{Limit: lineLength})
-	out := one.takeLine(t, line)
+	sequence := b.publishSequence(t, 1, sequenceLength)
+	one := b.join(t, SinkConfig{Limit: sequenceLength})
+	out := one.takeSequence(t, sequence)
 	two := b.join(t, SinkConfig{})
-	b.publishLine(t, lineLength+1, 2*lineLength)
+	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	two.sink.RequireQuiet(t)
 
 	one.cancel()
 	out[0].Settled()
 	two.sink.RequireQuiet(t)
-	b.publishLine(t, 2*lineLength+1, 3*lineLength)
+	b.publishSequence(t, 2*sequenceLength+1, 3*sequenceLength)
 	two.sink.RequireQuiet(t)
 	returnScrambled(out[1:])
 	one.stop(t)
-	two.requireLine(t, lineIDs(2, 3*lineLength))
+	two.requireSequence(t, sequenceIDs(2, 3*sequenceLength))
 	two.stop(t)
 }
 
-// publishLine publishes the messages with these numbers, all of one key.
-func (b *bundle) publishLine(t *testing.T, first, last int) (line []string) {
+// publishSequence publishes the messages with these numbers, all of one key.
+func (b *bundle) publishSequence(t *testing.T, first, last int) (sequence []string) {
 	t.Helper()
-	line = lineIDs(first, last)
-	for _, id := range line {
+	sequence = sequenceIDs(first, last)
+	for _, id := range sequence {
 		b.publish(t, &handler.Message{ID: id, Key: []byte("one key")})
 	}
-	return line
+	return sequence
 }
 
-func lineIDs(first, last int) (line []string) {
+func sequenceIDs(first, last int) (sequence []string) {
 	for i := first; i <= last; i++ {
-		line = append(line, fmt.Sprintf("evt_%d", i))
+		sequence = append(sequence, fmt.Sprintf("evt_%d", i))
 	}
-	return line
+	return sequence
 }
 
-// takeLine takes deliveries, requires that they are these and leaves them out.
-func (m *member) takeLine(t *testing.T, line []string) (out []*handler.Delivery) {
+// takeSequence requires deliveries with these ids and leaves them in flight.
+func (m *member) takeSequence(t *testing.T, sequence []string) (out []*handler.Delivery) {
 	t.Helper()
-	for _, id := range line {
+	for _, id := range sequence {
 		d := m.next(t)
-		require.Equal(t, id, d.Message.ID, "of %q", line)
+		require.Equal(t, id, d.Message.ID, "of %q", sequence)
 		out = append(out, d)
 	}
 	return out
 }
 
-// requireLine takes deliveries, requires that they are these and settles them.
-func (m *member) requireLine(t *testing.T, line []string) {
+// requireSequence requires deliveries with these ids and settles them.
+func (m *member) requireSequence(t *testing.T, sequence []string) {
 	t.Helper()
-	for _, d := range m.takeLine(t, line) {
+	for _, d := range m.takeSequence(t, sequence) {
 		d.Settled()
 	}
 }
 
-// returnScrambled returns out in no order: the odd ones from the end, then the
-// even ones from the start.
+// returnScrambled returns the deliveries out of order: odd indexes descending,
+// then even indexes ascending.
 func returnScrambled(out []*handler.Delivery) {
 	for i := range out {
 		if at := len(out) - 1 - i; at%2 == 1 {
-			out[at].Returned(errOnceMore)
+			out[at].Returned(errRetry)
 		}
 	}
 	for i := 0; i < len(out); i += 2 {
-		out[i].Returned(errOnceMore)
+		out[i].Returned(errRetry)
 	}
 }

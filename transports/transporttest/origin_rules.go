@@ -13,7 +13,7 @@ import (
 // clockSkew is how far the broker's clock may be from ours.
 const clockSkew = time.Minute
 
-var errOnceMore = errors.New("once more")
+var errRetry = errors.New("retry")
 
 func originRules() []rule {
 	return []rule{
@@ -24,13 +24,13 @@ func originRules() []rule {
 		},
 		{
 			name:     "Positions",
-			sentence: "A message's position is its own, and the same when it comes again.",
+			sentence: "A message's position is unique and stays the same on redelivery.",
 			needs:    "Positions",
 			check:    checkPositions,
 		},
 		{
 			name:     "BrokerTime",
-			sentence: "A delivery carries the time at which the broker took the message.",
+			sentence: "A delivery carries the time at which the broker received the message.",
 			needs:    "BrokerTime",
 			check:    checkBrokerTime,
 		},
@@ -65,7 +65,7 @@ func checkPositions(t *testing.T, b *bundle) {
 		require.NotContains(t, seen, d.Message.Origin.Position)
 		seen[d.Message.Origin.Position] = true
 	}
-	m.sink.ReturnAll(errOnceMore)
+	m.sink.ReturnAll(errRetry)
 
 	for range n {
 		d := m.next(t)
@@ -89,7 +89,7 @@ func checkRedelivered(t *testing.T, b *bundle) {
 
 	first := m.next(t)
 	require.False(t, first.Message.Origin.Redelivered, "the first delivery")
-	first.Returned(errOnceMore)
+	first.Returned(errRetry)
 	second := m.next(t)
 	require.True(t, second.Message.Origin.Redelivered, "the second delivery")
 	second.Settled()

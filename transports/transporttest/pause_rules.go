@@ -12,7 +12,7 @@ func pauseRules() []rule {
 	return []rule{
 		{
 			name:     "PauseStops",
-			sentence: "A source that is paused takes no messages, and goes on after Resume.",
+			sentence: "A paused source delivers no messages, and continues after Resume.",
 			needs:    "Pause",
 			check:    checkPauseStops,
 		},
@@ -36,7 +36,7 @@ func pauseRules() []rule {
 		},
 		{
 			name:     "PauseIsDeclared",
-			sentence: "A source that can pause declares Features.Pause, and one that declares it can.",
+			sentence: "Features.Pause is set if and only if the source can pause.",
 			check: func(t *testing.T, b *bundle) {
 				_, can := b.NewMember(t).Source.(handler.Pauser)
 				require.Equal(t, b.features.Pause, can)
@@ -48,7 +48,7 @@ func pauseRules() []rule {
 func checkPauseStops(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{})
 	b.publish(t, &handler.Message{ID: "evt_1"})
-	m.collect(t, 1) // it is at work
+	m.collect(t, 1) // the source is running
 	pauser(t, m).Pause()
 	b.publish(t, &handler.Message{ID: "evt_2"})
 	m.sink.RequireQuiet(t)
@@ -109,6 +109,6 @@ func checkStopWhilePaused(t *testing.T, b *bundle) {
 func pauser(t *testing.T, m *member) handler.Pauser {
 	t.Helper()
 	p, ok := m.Source.(handler.Pauser)
-	require.True(t, ok, "Features.Pause is declared and %T is no handler.Pauser", m.Source)
+	require.True(t, ok, "Features.Pause is declared and %T does not implement handler.Pauser", m.Source)
 	return p
 }

@@ -29,7 +29,7 @@ func plants() []plant {
 func publisherPlants() []plant {
 	return []plant{
 		{
-			name: "confirms-what-it-loses",
+			name: "confirms-lost-messages",
 			damage: publisher(func(ctx context.Context, inner handler.Publisher, msgs []*handler.Message) []error {
 				return slices.Concat(
 					inner.Publish(ctx, slices.DeleteFunc(slices.Clone(msgs), func(m *handler.Message) bool { return strings.HasSuffix(m.ID, "_7") })),
@@ -38,7 +38,7 @@ func publisherPlants() []plant {
 			breaks: []string{"EveryMessageArrives", "PublishIsConcurrent"},
 		},
 		{
-			name: "says-never-when-late",
+			name: "cancellation-is-permanent",
 			damage: publisher(func(ctx context.Context, inner handler.Publisher, msgs []*handler.Message) []error {
 				results := inner.Publish(ctx, msgs)
 				for i, err := range results {
@@ -70,7 +70,7 @@ func publisherPlants() []plant {
 func messagePlants() []plant {
 	return []plant{
 		{
-			name:   "forgets-the-cause",
+			name:   "drops-causation-id",
 			damage: delivery(func(d *handler.Delivery) { d.Message.CausationID = "" }),
 			breaks: []string{"FieldsArrive"},
 		},
@@ -82,12 +82,12 @@ func messagePlants() []plant {
 			breaks: []string{"PayloadsArrive"},
 		},
 		{
-			name:   "knows-no-nil",
+			name:   "converts-nil-to-empty",
 			damage: delivery(noNil),
 			breaks: []string{"TombstonesArrive", "NilHeaders"},
 		},
 		{
-			name: "has-one-case",
+			name: "lowercases-headers",
 			damage: header(func(h *handler.Header) {
 				h.Name = strings.ToLower(h.Name)
 			}),
@@ -99,7 +99,7 @@ func messagePlants() []plant {
 			breaks: []string{"HeaderOrder"},
 		},
 		{
-			name: "keeps-one-header-a-name",
+			name: "drops-repeated-headers",
 			damage: delivery(func(d *handler.Delivery) {
 				d.Message.Headers = slices.CompactFunc(d.Message.Headers, func(a, b handler.Header) bool { return a.Name == b.Name })
 			}),
@@ -130,7 +130,7 @@ func messagePlants() []plant {
 			breaks: []string{"Positions"},
 		},
 		{
-			name:   "time-is-the-producers",
+			name:   "uses-producer-time",
 			damage: delivery(func(d *handler.Delivery) { d.Message.Origin.Time = d.Message.OccurredAt }),
 			breaks: []string{"BrokerTime"},
 		},
@@ -150,7 +150,7 @@ func settlePlants() []plant {
 				returned := d.Returned
 				d.Settled = func() { returned(errors.New("planted")) }
 			}),
-			breaks: []string{"SettledIsOver", "SettledFromAnyGoroutine", "RunAgain"},
+			breaks: []string{"SettledIsNotRedelivered", "SettledFromAnyGoroutine", "RunAgain"},
 		},
 		{
 			name: "locks-around-deliver",
@@ -177,7 +177,7 @@ func settlePlants() []plant {
 				d.Settled()
 				d.Settled, d.Returned = func() {}, func(error) {}
 			}),
-			breaks: []string{"ReturnedComesAgain", "UnsettledComesAgain", "LaterSettledKeepsEarlier", "StopWaitsForWhatIsOut"},
+			breaks: []string{"ReturnedIsRedelivered", "UnsettledIsRedelivered", "LaterSettledKeepsEarlier", "StopWaitsForDeliveries"},
 		},
 		{
 			name: "loses-returned",
@@ -185,7 +185,7 @@ func settlePlants() []plant {
 				settled := d.Settled
 				d.Returned = func(error) { settled() }
 			}),
-			breaks: []string{"ReturnedComesAgain", "ReturnedWhileStopping", "SettledFromAnyGoroutine"},
+			breaks: []string{"ReturnedIsRedelivered", "ReturnedWhileStopping", "SettledFromAnyGoroutine"},
 		},
 		{
 			name: "loses-refused",
@@ -197,7 +197,7 @@ func settlePlants() []plant {
 					return nil
 				})
 			}),
-			breaks: []string{"RefusedComesAgain", "StopWhileTheSinkIsFull"},
+			breaks: []string{"RefusedIsRedelivered", "StopWhileTheSinkIsFull"},
 		},
 		{
 			name:   "acknowledges-multiple",
@@ -224,12 +224,12 @@ func orderPlants() []plant {
 			breaks: []string{"ReturnedKeepsOrder", "PauseKeepsOrder", "StopKeepsOrder"},
 		},
 		{
-			name:   "leaves-its-heir-a-heap",
-			damage: heap,
-			breaks: []string{"DeathKeepsOrder"},
+			name:   "reorders-after-crash",
+			damage: reverseOnCrash,
+			breaks: []string{"CrashKeepsOrder"},
 		},
 		{
-			name: "shares-what-is-for-one", // the queue knows no keys, so the sources compete
+			name: "delivers-to-standby", // without keys, the sources compete
 			damage: publisher(func(ctx context.Context, inner handler.Publisher, msgs []*handler.Message) []error {
 				keyless := make([]*handler.Message, len(msgs))
 				for i, msg := range msgs {
@@ -252,7 +252,7 @@ func orderPlants() []plant {
 func runPlants() []plant {
 	return []plant{
 		{
-			name: "waits-for-nothing",
+			name: "skips-drain",
 			damage: source(func(s handler.Source) handler.Source {
 				return sourceFunc(func(ctx context.Context, to handler.Sink) error {
 					go s.Run(ctx, to) //nolint:errcheck // the fault
@@ -260,7 +260,7 @@ func runPlants() []plant {
 					return nil
 				})
 			}),
-			breaks: []string{"StopWaitsForWhatIsOut"},
+			breaks: []string{"StopWaitsForDeliveries"},
 		},
 		{
 			name: "delivers-after-run",
@@ -274,13 +274,13 @@ func runPlants() []plant {
 			breaks: []string{"NothingAfterRun"},
 		},
 		{
-			name: "returns-the-cancel",
+			name: "returns-context-error",
 			damage: source(func(s handler.Source) handler.Source {
 				return sourceFunc(func(ctx context.Context, to handler.Sink) error {
 					return errors.Join(s.Run(ctx, to), ctx.Err())
 				})
 			}),
-			breaks: []string{"StopAtRest", "RunAgain", "StopWaitsForWhatIsOut"},
+			breaks: []string{"StopWhileIdle", "RunAgain", "StopWaitsForDeliveries"},
 		},
 	}
 }
@@ -309,7 +309,7 @@ func pausePlants() []plant {
 			breaks: []string{"PauseAtAnyTime"},
 		},
 		{
-			name: "is-deaf-while-paused",
+			name: "ignores-acks-while-paused",
 			damage: source(func(s handler.Source) handler.Source {
 				var paused atomic.Bool
 				run := sourceFunc(func(ctx context.Context, to handler.Sink) error {
@@ -357,30 +357,30 @@ func memberPlants() []plant {
 			breaks: []string{"MembersShare", "MemberDies"},
 		},
 		{
-			name: "dies-with-its-messages",
+			name: "keeps-messages-after-crash",
 			damage: func(tr transporttest.Transport) transporttest.Transport {
 				newMember := tr.NewMember
 				tr.NewMember = func(t testing.TB) transporttest.Member {
 					m := newMember(t)
-					m.Abort = func() {} // it lives on and keeps what it has
+					m.Abort = func() {} // the source keeps running and holds its deliveries
 					return m
 				}
 				return tr
 			},
-			breaks: []string{"MemberDies", "UnsettledComesAgain"},
+			breaks: []string{"MemberDies", "UnsettledIsRedelivered"},
 		},
 		{
 			name:   "never-revokes",
 			damage: delivery(func(d *handler.Delivery) { d.Revoked = make(chan struct{}) }),
-			breaks: []string{"RevokedIsTold"},
+			breaks: []string{"RevokedIsSignalled"},
 		},
 		{
-			name: "loses-what-is-revoked",
+			name: "loses-revoked",
 			damage: delivery(func(d *handler.Delivery) {
-				d.Settled() // long before
+				d.Settled() // before the revocation
 				d.Settled, d.Returned = func() {}, func(error) {}
 			}),
-			breaks: []string{"RevokedIsTold"},
+			breaks: []string{"RevokedIsSignalled"},
 		},
 	}
 }

@@ -32,7 +32,7 @@ func publishRules() []rule {
 		},
 		{
 			name:     "BadIDs",
-			sentence: "An id that no consumer would accept is refused for good, or arrives as it was sent; what follows it arrives.",
+			sentence: "A message with an invalid id fails permanently or arrives unchanged. Later messages still arrive.",
 			check:    checkBadIDs,
 		},
 	}
@@ -94,11 +94,11 @@ func checkPublishAnswersForEach(t *testing.T, b *bundle) {
 	require.Len(t, late, len(msgs))
 	var confirmed []string
 	for i, err := range late {
-		if err == nil { // it may have been fast enough: then the message must be there
+		if err == nil { // a confirmed message must arrive despite the cancellation
 			confirmed = append(confirmed, msgs[i].ID)
 			continue
 		}
-		require.False(t, handler.IsPermanent(err), "a context that ended is no property of the message: %v", err)
+		require.False(t, handler.IsPermanent(err), "a cancelled context must not cause a permanent error: %v", err)
 	}
 	b.publish(t, &handler.Message{ID: "evt_1"})
 	m := b.join(t, SinkConfig{Settle: true})
@@ -122,7 +122,7 @@ func checkBadIDs(t *testing.T, b *bundle) {
 			want = append(want, msgs[i].ID)
 			continue
 		}
-		require.True(t, handler.IsPermanent(err), "message %.20q can never be sent, yet it is not refused for good: %v", msgs[i].ID, err)
+		require.True(t, handler.IsPermanent(err), "message %.20q can never be sent, but its error is not permanent: %v", msgs[i].ID, err)
 		require.Less(t, len(err.Error()), 2_000, "the error shows the whole id")
 	}
 	b.publish(t, &handler.Message{ID: "evt_last"})
@@ -131,7 +131,7 @@ func checkBadIDs(t *testing.T, b *bundle) {
 	awaitIDs(t, b, append(want, "evt_last"), m.sink)
 	m.stop(t)
 	for _, msg := range m.sink.Arrived() {
-		require.Equal(t, msg.ID == "", bytes.Equal(msg.Payload, []byte("no id")), "an id was made up: %.20q", msg.ID)
+		require.Equal(t, msg.ID == "", bytes.Equal(msg.Payload, []byte("no id")), "the transport generated an id: %.20q", msg.ID)
 	}
 }
 

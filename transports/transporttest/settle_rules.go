@@ -19,9 +19,9 @@ func settleRules() []rule {
 			check:    checkOrderWithinKey,
 		},
 		{
-			name:     "SettledIsOver",
-			sentence: "A message that is settled does not come again after a clean stop.",
-			check:    checkSettledIsOver,
+			name:     "SettledIsNotRedelivered",
+			sentence: "A settled message is not redelivered after a clean shutdown.",
+			check:    checkSettledIsNotRedelivered,
 		},
 		{
 			name:     "SettledBeforeDeliverReturns",
@@ -34,24 +34,24 @@ func settleRules() []rule {
 			check:    checkSettledFromAnyGoroutine,
 		},
 		{
-			name:     "ReturnedComesAgain",
-			sentence: "A message that is returned comes again.",
-			check:    checkReturnedComesAgain,
+			name:     "ReturnedIsRedelivered",
+			sentence: "A returned message is redelivered.",
+			check:    checkReturnedIsRedelivered,
 		},
 		{
-			name:     "RefusedComesAgain",
+			name:     "RefusedIsRedelivered",
 			sentence: "A message that the sink did not take is not lost.",
-			check:    checkRefusedComesAgain,
+			check:    checkRefusedIsRedelivered,
 		},
 		{
-			name:     "UnsettledComesAgain",
-			sentence: "A message that was not settled when its source died comes again.",
+			name:     "UnsettledIsRedelivered",
+			sentence: "A message that was unsettled when its source crashed is redelivered.",
 			needs:    "Abort",
-			check:    checkUnsettledComesAgain,
+			check:    checkUnsettledIsRedelivered,
 		},
 		{
 			name:     "LaterSettledKeepsEarlier",
-			sentence: "Settling a message acknowledges no other: an earlier one that was not settled when its source died comes again.",
+			sentence: "Settling a message acknowledges no other: an earlier unsettled message is redelivered after a crash.",
 			needs:    "Abort",
 			check:    checkLaterSettledKeepsEarlier,
 		},
@@ -72,7 +72,7 @@ func checkOrderWithinKey(t *testing.T, b *bundle) {
 	}
 }
 
-func checkSettledIsOver(t *testing.T, b *bundle) {
+func checkSettledIsNotRedelivered(t *testing.T, b *bundle) {
 	b.publish(t, numbered(10)...)
 	m := b.join(t, SinkConfig{})
 	m.collect(t, 10)
@@ -105,7 +105,7 @@ func checkSettledFromAnyGoroutine(t *testing.T, b *bundle) {
 	for i, d := range deliveries {
 		wg.Go(func() {
 			if i%5 == 0 {
-				d.Returned(errOnceMore)
+				d.Returned(errRetry)
 			} else {
 				d.Settled()
 			}
@@ -119,7 +119,7 @@ func checkSettledFromAnyGoroutine(t *testing.T, b *bundle) {
 	b.requireNothingLeft(t)
 }
 
-func checkReturnedComesAgain(t *testing.T, b *bundle) {
+func checkReturnedIsRedelivered(t *testing.T, b *bundle) {
 	msgs := numbered(3)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
@@ -127,7 +127,7 @@ func checkReturnedComesAgain(t *testing.T, b *bundle) {
 	for range msgs {
 		first = append(first, m.next(t).Message)
 	}
-	m.sink.ReturnAll(errOnceMore)
+	m.sink.ReturnAll(errRetry)
 
 	again := m.collect(t, len(msgs))
 
@@ -135,7 +135,7 @@ func checkReturnedComesAgain(t *testing.T, b *bundle) {
 	require.ElementsMatch(t, ids(msgs), ids(again))
 }
 
-func checkRefusedComesAgain(t *testing.T, b *bundle) {
+func checkRefusedIsRedelivered(t *testing.T, b *bundle) {
 	msgs := numbered(10)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{Limit: 1})
@@ -154,7 +154,7 @@ func checkRefusedComesAgain(t *testing.T, b *bundle) {
 	b.requireOnly(t, want)
 }
 
-func checkUnsettledComesAgain(t *testing.T, b *bundle) {
+func checkUnsettledIsRedelivered(t *testing.T, b *bundle) {
 	msgs := numbered(3)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
@@ -193,9 +193,9 @@ func (b *bundle) requireOnly(t *testing.T, want []string) {
 	m.stop(t)
 }
 
-// requireNothingLeft requires that everything published so far is over. It
-// publishes some more, with several keys so that they are behind the others
-// wherever those are: they alone must arrive.
+// requireNothingLeft requires that all messages published so far are
+// acknowledged. It publishes markers with several keys, to cover all
+// partitions, and requires that only the markers arrive.
 func (b *bundle) requireNothingLeft(t *testing.T) {
 	t.Helper()
 	msgs := make([]*handler.Message, 20)

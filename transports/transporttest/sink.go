@@ -13,9 +13,8 @@ import (
 
 var _ handler.Sink = (*Sink)(nil)
 
-// ErrRefused is what a test may give to [Sink.Refuse] when it has nothing
-// better to say.
-var ErrRefused = errors.New("sink takes no more")
+// ErrRefused is a generic error to pass to [Sink.Refuse].
+var ErrRefused = errors.New("sink refuses deliveries")
 
 var errIncomplete = errors.New("delivery is not complete")
 
@@ -25,30 +24,30 @@ type SinkConfig struct {
 	// Settle settles each delivery before Deliver returns.
 	Settle bool
 
-	// Limit is how many deliveries may be out before Deliver blocks, as a full
-	// engine does. Zero is no limit.
+	// Limit is the number of deliveries in flight at which Deliver blocks, as a
+	// full engine does. Zero means no limit.
 	Limit int
 
 	// Deadline bounds every wait. Defaults to a minute.
 	Deadline time.Duration
 }
 
-// Sink is a [handler.Sink] under the control of a test: deliveries wait in it
-// until the test takes them with [Sink.Next] and ends them as it likes. It is
-// safe for concurrent use.
+// Sink is a [handler.Sink] that a test controls. It queues deliveries until the
+// test takes them with [Sink.Next] and settles or returns them. It is safe for
+// concurrent use.
 type Sink struct {
 	config SinkConfig
 
-	mu      sync.Mutex // guards the fields below
-	arrived []*handler.Message
-	waiting []*handler.Delivery        // not taken by the test yet
-	out     map[*handler.Delivery]bool // neither settled nor returned
-	blocked int                        // calls of Deliver that wait for room
-	inside  int                        // calls of Deliver
-	refuse  error
-	over    bool          // Run has returned
-	faults  []string      // what the source did against the contract
-	changed chan struct{} // closed at the next change
+	mu       sync.Mutex // guards the fields below
+	arrived  []*handler.Message
+	waiting  []*handler.Delivery        // not taken by the test yet
+	inFlight map[*handler.Delivery]bool // neither settled nor returned
+	blocked  int                        // calls of Deliver that wait for room
+	active   int                        // calls of Deliver in progress
+	refuse   error
+	over     bool          // Run has returned
+	faults   []string      // the source's contract violations
+	changed  chan struct{} // closed at the next change
 }
 
 // NewSink returns a sink.
@@ -56,18 +55,20 @@ func NewSink(config SinkConfig) *Sink {
 	if config.Deadline == 0 {
 		config.Deadline = defaultDeadline
 	}
-	return &Sink{config: config, out: map[*handler.Delivery]bool{}, changed: make(chan struct{})}
+	return &Sink{config: config, inFlight: map[*handler.Delivery]bool{}, changed: make(chan struct{})}
 }
 
-// Deliver takes d over.
+// Deliver implements [handler.Sink]. It blocks while [SinkConfig.Limit] is
+// reached. It returns an error if d is incomplete, ctx ends, or [Sink.Refuse]
+// is in effect.
 func (s *Sink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	s.update(func() {
-		s.inside++
+		s.active++
 		if s.over {
 			s.faults = append(s.faults, "Deliver was called after Run had returned")
 		}
 	})
-	defer s.update(func() { s.inside-- })
+	defer s.update(func() { s.active-- })
 	if d == nil || d.Message == nil || d.Settled == nil || d.Returned == nil {
 		s.update(func() { s.faults = append(s.faults, "a delivery lacks its Message, Settled or Returned") })
 		return errIncomplete
@@ -82,7 +83,7 @@ func (s *Sink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	return nil
 }
 
-// admit waits for room and puts d among the waiting.
+// admit waits until the sink is below its limit, then accepts d.
 func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,8 +93,8 @@ func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 			return s.refuse
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case s.config.Limit == 0 || len(s.out) < s.config.Limit:
-			s.own(d)
+		case s.config.Limit == 0 || len(s.inFlight) < s.config.Limit:
+			s.track(d)
 			s.arrived = append(s.arrived, d.Message)
 			if !s.config.Settle {
 				s.waiting = append(s.waiting, d)
@@ -114,15 +115,15 @@ func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 	}
 }
 
-// own makes the sink count d as out until one of its functions is called, and
-// lets only the first call through, as the contract promises the source.
-func (s *Sink) own(d *handler.Delivery) {
-	s.out[d] = true
+// track counts d as in flight until it is settled or returned. Only the first
+// such call reaches the source, as the contract requires.
+func (s *Sink) track(d *handler.Delivery) {
+	s.inFlight[d] = true
 	settled, returned := d.Settled, d.Returned
 	first := func() (ok bool) {
 		s.update(func() {
-			ok = s.out[d]
-			delete(s.out, d)
+			ok = s.inFlight[d]
+			delete(s.inFlight, d)
 		})
 		return ok
 	}
@@ -138,14 +139,16 @@ func (s *Sink) own(d *handler.Delivery) {
 	}
 }
 
-// Next takes the oldest delivery that waits, or waits for one; the test fails
-// at the deadline. The test ends the delivery.
+// Next returns the oldest queued delivery. If none arrives within
+// [SinkConfig.Deadline], it fails the test. The caller must settle or return
+// the delivery.
 func (s *Sink) Next(t testing.TB) *handler.Delivery {
 	t.Helper()
 	return s.next(t, nil)
 }
 
-// next is Next; it also fails when ended is closed while nothing waits.
+// next is like Next, but also fails if ended is closed and no delivery is
+// queued.
 func (s *Sink) next(t testing.TB, ended <-chan struct{}) *handler.Delivery {
 	t.Helper()
 	var d *handler.Delivery
@@ -166,7 +169,7 @@ func (s *Sink) AwaitBlocked(t testing.TB) {
 	s.await(t, "a delivery above the limit", nil, func() bool { return s.blocked > 0 })
 }
 
-// RequireQuiet fails the test if a delivery waits, or arrives within a moment.
+// RequireQuiet fails the test if a delivery is queued or arrives within 300 ms.
 func (s *Sink) RequireQuiet(t testing.TB) {
 	t.Helper()
 	over := time.NewTimer(quiet)
@@ -177,7 +180,7 @@ func (s *Sink) RequireQuiet(t testing.TB) {
 		if len(s.waiting) > 0 {
 			id := s.waiting[0].Message.ID
 			s.mu.Unlock()
-			t.Fatalf("message %.255q was delivered where nothing must be", id)
+			t.Fatalf("unexpected delivery of message %.255q", id)
 		}
 		s.mu.Unlock()
 		select {
@@ -188,17 +191,17 @@ func (s *Sink) RequireQuiet(t testing.TB) {
 	}
 }
 
-// Refuse makes every call of Deliver fail with err, also those that block. Nil
-// ends that.
+// Refuse makes every call of Deliver fail with err, including blocked calls.
+// Refuse(nil) accepts deliveries again.
 func (s *Sink) Refuse(err error) {
 	s.update(func() { s.refuse = err })
 }
 
-// ReturnAll returns every delivery that is out, and drops those that wait.
+// ReturnAll calls Returned on every delivery in flight and empties the queue.
 func (s *Sink) ReturnAll(err error) {
 	s.mu.Lock()
 	var all []*handler.Delivery
-	for d := range s.out {
+	for d := range s.inFlight {
 		all = append(all, d)
 	}
 	s.waiting = nil
@@ -219,15 +222,15 @@ func (s *Sink) Arrived() []*handler.Message {
 func (s *Sink) Out() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.out)
+	return len(s.inFlight)
 }
 
-// RunReturned tells the sink that its source's Run has returned: any further
-// call of Deliver is a fault. It is one already if a call goes on.
+// RunReturned tells the sink that its source's Run has returned. Any current or
+// later call of Deliver is then a contract violation.
 func (s *Sink) RunReturned() {
 	s.update(func() {
 		s.over = true
-		if s.inside > 0 {
+		if s.active > 0 {
 			s.faults = append(s.faults, "Run returned while it called Deliver")
 		}
 	})
@@ -273,7 +276,7 @@ func (s *Sink) update(change func()) {
 	s.notify()
 }
 
-// notify wakes everybody who waits for a change. Callers hold s.mu.
+// notify wakes all waiting goroutines. Callers hold s.mu.
 func (s *Sink) notify() {
 	close(s.changed)
 	s.changed = make(chan struct{})

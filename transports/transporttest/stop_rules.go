@@ -11,18 +11,18 @@ import (
 func stopRules() []rule {
 	return []rule{
 		{
-			name:     "StopWaitsForWhatIsOut",
-			sentence: "When its context ends, Run waits for every delivery it handed out, acknowledges what is settled and returns nil.",
-			check:    checkStopWaitsForWhatIsOut,
+			name:     "StopWaitsForDeliveries",
+			sentence: "When its context ends, Run waits for all deliveries, acknowledges the settled ones and returns nil.",
+			check:    checkStopWaitsForDeliveries,
 		},
 		{
 			name:     "ReturnedWhileStopping",
-			sentence: "A message that is returned while its source stops comes again, also when later ones were settled.",
+			sentence: "A message that is returned during shutdown is redelivered, even if later ones were settled.",
 			check:    checkReturnedWhileStopping,
 		},
 		{
 			name:     "StopWhileTheSinkIsFull",
-			sentence: "When its context ends while Deliver blocks, Run returns and what was not taken comes again.",
+			sentence: "If its context ends while Deliver blocks, Run returns, and messages that the sink did not accept are redelivered.",
 			check:    checkStopWhileTheSinkIsFull,
 		},
 		{
@@ -32,24 +32,24 @@ func stopRules() []rule {
 		},
 		{
 			name:     "RunAgain",
-			sentence: "After a clean stop a new source goes on where the one before stopped.",
+			sentence: "After a clean shutdown, a new source continues where the previous one stopped.",
 			check:    checkRunAgain,
 		},
 		{
-			name:     "StopAtRest",
-			sentence: "Run returns nil when its context ends while there is nothing to do, or before it began.",
-			check:    checkStopAtRest,
+			name:     "StopWhileIdle",
+			sentence: "Run returns nil if its context ends while it is idle, or before it starts.",
+			check:    checkStopWhileIdle,
 		},
 	}
 }
 
-func checkStopWaitsForWhatIsOut(t *testing.T, b *bundle) {
+func checkStopWaitsForDeliveries(t *testing.T, b *bundle) {
 	b.publish(t, numbered(2)...)
 	m := b.join(t, SinkConfig{})
 	first, second := m.next(t), m.next(t)
 	m.cancel()
 	first.Settled()
-	require.False(t, m.hasEnded(quiet), "Run returned while a delivery was out")
+	require.False(t, m.hasEnded(quiet), "Run returned while a delivery was in flight")
 	second.Settled()
 	m.stop(t)
 
@@ -62,7 +62,7 @@ func checkReturnedWhileStopping(t *testing.T, b *bundle) {
 	first, second := m.next(t), m.next(t)
 	m.cancel()
 	second.Settled()
-	first.Returned(errOnceMore)
+	first.Returned(errRetry)
 	m.stop(t)
 
 	next := b.join(t, SinkConfig{Settle: true})
@@ -77,7 +77,7 @@ func checkStopWhileTheSinkIsFull(t *testing.T, b *bundle) {
 	first := m.next(t)
 	m.sink.AwaitBlocked(t)
 	m.cancel()
-	first.Returned(errOnceMore)
+	first.Returned(errRetry)
 	m.stop(t)
 
 	b.requireOnly(t, ids(msgs))
@@ -103,7 +103,7 @@ func checkRunAgain(t *testing.T, b *bundle) {
 	}
 }
 
-func checkStopAtRest(t *testing.T, b *bundle) {
+func checkStopWhileIdle(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{})
 	m.cancel()
 	m.stop(t)

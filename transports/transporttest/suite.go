@@ -11,45 +11,44 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Transport is one topic or queue, new and empty, with one group of consumers.
-// It must take messages of a megabyte, and share them between two members
-// (Kafka: several partitions). What was published before the first member
-// joined is the group's too.
+// Transport is a new, empty topic or queue with one consumer group. It must
+// accept messages of one megabyte and share messages between two members
+// (Kafka: several partitions). The group must also receive messages published
+// before its first member joined.
 type Transport struct {
 	// Publisher publishes to the topic.
 	Publisher handler.Publisher
 
-	// NewMember returns a member of the group, one that was never run.
+	// NewMember returns a new member of the group that has not been run.
 	NewMember func(t testing.TB) Member
 }
 
-// Member is one source of the group and the means to hurt it.
+// Member is one source of the group, with functions that inject faults.
 type Member struct {
 	Source handler.Source
 
-	// Abort ends Run as the death of its process would: nothing more is
-	// acknowledged. Run's error does not matter then. Needed by
-	// [Features.Abort].
+	// Abort simulates a crash: the source acknowledges no more messages. The
+	// suite then ignores Run's error. Required by [Features.Abort].
 	Abort func()
 
-	// Revoke makes the broker take all deliveries away from the member, for
-	// example by closing its connection. Run may go on or end. Needed by
+	// Revoke makes the broker withdraw the member's deliveries, for example by
+	// closing its connection. Run may continue or return. Required by
 	// [Features.Revoke].
 	Revoke func()
 }
 
-// Features says what a transport can do. The zero value is one that delivers
-// messages, in any order, and cannot do anything else.
+// Features lists the optional capabilities of a transport. The zero value
+// describes a transport that only delivers messages, in any order.
 type Features struct {
-	// Ordered: messages of one key arrive at one member as they were published.
+	// Ordered: messages of one key arrive at one member in publish order.
 	Ordered bool
 
 	// KeepsOrder: the source is a [handler.OrderedSource] whose KeepsOrder
 	// returns nil.
 	KeepsOrder bool
 
-	// OneActive: one member at a time is given messages, and the others wait for
-	// it to go. Else they share.
+	// OneActive: one member at a time receives messages, and the others are
+	// standbys. If false, the members share the messages.
 	OneActive bool
 
 	// HeaderOrder: headers arrive in the order they were sent.
@@ -73,33 +72,32 @@ type Features struct {
 	// BrokerTime: Origin.Time is set.
 	BrokerTime bool
 
-	// Redelivered: Origin.Redelivered is set on what comes again.
+	// Redelivered: Origin.Redelivered is set on redeliveries.
 	Redelivered bool
 
 	// Pause: the source is a [handler.Pauser].
 	Pause bool
 
-	// Abort: members have the function of that name.
+	// Abort: [Member.Abort] is set.
 	Abort bool
 
-	// Revoke: members have the function of that name, and deliveries a Revoked
-	// channel.
+	// Revoke: [Member.Revoke] is set, and deliveries have a Revoked channel.
 	Revoke bool
 
-	// Deadline bounds every wait for something that must happen. Defaults to a
-	// minute: a Kafka group waits for its dead before it goes on.
+	// Deadline bounds every wait for an expected event. Defaults to a minute,
+	// because a Kafka group waits for a crashed member's session to expire.
 	Deadline time.Duration
 }
 
 const (
 	defaultDeadline = time.Minute
 
-	// quiet is how long we watch for something that must not happen. Too short
-	// a watch can only miss a fault; it never invents one.
+	// quiet is how long a check waits for a forbidden event. A short wait can
+	// miss a fault, but cannot cause a false failure.
 	quiet = 300 * time.Millisecond
 )
 
-// rule is one sentence of the contract and the proof of it.
+// rule is one sentence of the contract and its check.
 type rule struct {
 	name     string
 	sentence string
@@ -108,7 +106,7 @@ type rule struct {
 	check    func(t *testing.T, b *bundle)
 }
 
-// bundle is what one subtest works with.
+// bundle is the fixture of one subtest.
 type bundle struct {
 	Transport
 	features Features
@@ -126,7 +124,7 @@ func Run(t *testing.T, newTransport func(t *testing.T) Transport, features Featu
 			t.Parallel()
 			t.Cleanup(func() {
 				if t.Failed() {
-					t.Logf("broken sentence of the contract: %s", r.sentence)
+					t.Logf("violated contract rule: %s", r.sentence)
 				}
 			})
 			for _, field := range strings.Fields(r.needs) {

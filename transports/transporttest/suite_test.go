@@ -18,8 +18,8 @@ import (
 // because its subtests are expected to fail.
 const plantVariable = "TRANSPORTTEST_PLANT"
 
-// TestSuiteCatches proves that the suite can fail: each plant is one fault of
-// a transport, and the subtests it breaks must fail with their sentences.
+// TestSuiteCatches proves that the suite can fail. Each plant is one transport
+// fault, and the subtests it breaks must fail and print their sentences.
 func TestSuiteCatches(t *testing.T) {
 	t.Parallel()
 
@@ -31,7 +31,7 @@ func TestSuiteCatches(t *testing.T) {
 
 			for _, name := range p.breaks {
 				require.Contains(t, output, "--- FAIL: TestPlanted/"+name+" (")
-				require.Contains(t, output, "broken sentence of the contract: "+transporttest.Sentences()[name])
+				require.Contains(t, output, "violated contract rule: "+transporttest.Sentences()[name])
 			}
 		})
 	}
@@ -44,22 +44,22 @@ func TestEverySentenceHasAPlant(t *testing.T) {
 	sentences := transporttest.Sentences()
 	for _, p := range plants() {
 		for _, name := range p.breaks {
-			require.Contains(t, transporttest.Sentences(), name, "plant %s breaks a subtest that is not there", p.name)
+			require.Contains(t, transporttest.Sentences(), name, "plant %s names an unknown subtest", p.name)
 			delete(sentences, name)
 		}
 	}
 	require.Empty(t, sentences, "no plant breaks these")
 }
 
-// TestSuiteSkipsWhatIsNotDeclared proves that a missing feature is named.
-func TestSuiteSkipsWhatIsNotDeclared(t *testing.T) {
+// TestSuiteSkipsUndeclaredFeatures proves that a missing feature is named.
+func TestSuiteSkipsUndeclaredFeatures(t *testing.T) {
 	t.Parallel()
 
-	output := runPlanted(t, plant{name: "declares-nothing", breaks: []string{"Tombstones.*", "UnsettledComesAgain"}})
+	output := runPlanted(t, plant{name: "declares-nothing", breaks: []string{"Tombstones.*", "UnsettledIsRedelivered"}})
 
 	require.Contains(t, output, "the transport does not declare Features.Tombstones: A nil payload arrives as nil, an empty one as empty.")
 	require.Contains(t, output, "the transport does not declare Features.Abort: ")
-	require.Contains(t, output, "--- SKIP: TestPlanted/UnsettledComesAgain (")
+	require.Contains(t, output, "--- SKIP: TestPlanted/UnsettledIsRedelivered (")
 }
 
 func TestPlanted(t *testing.T) {
@@ -70,14 +70,14 @@ func TestPlanted(t *testing.T) {
 	features := transporttest.Features{
 		Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,
 		Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
-		Deadline: time.Second, // most plants run into it
+		Deadline: time.Second, // most plants fail by timeout
 	}
 	damage := func(tr transporttest.Transport) transporttest.Transport { return tr }
 	if name == "declares-nothing" {
 		features = transporttest.Features{Deadline: features.Deadline}
 	} else {
 		all := plants()
-		features.OneActive = name == "shares-what-is-for-one"
+		features.OneActive = name == "delivers-to-standby"
 		damage = all[slices.IndexFunc(all, func(p plant) bool { return p.name == name })].damage
 	}
 	transporttest.Run(t, func(*testing.T) transporttest.Transport { return damage(newMemory()) }, features)
@@ -91,7 +91,7 @@ func runPlanted(t *testing.T, p plant) string {
 	cmd := exec.CommandContext(t.Context(), program, "-test.v", "-test.timeout=2m",
 		"-test.run=^TestPlanted$/^("+strings.Join(p.breaks, "|")+")$")
 	cmd.Env = append(os.Environ(), plantVariable+"="+p.name)
-	output, _ := cmd.CombinedOutput() // its failure is the point
+	output, _ := cmd.CombinedOutput() // the child is expected to fail
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("output of the child:\n%s", output)
