@@ -32,7 +32,7 @@ func TestBlackHole_AtStart(t *testing.T) {
 			kgo.SeedBrokers(tp.brokers...), opt)
 		r := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), source)
 		await(t, "a log line that names the broker", func() bool {
-			return logs.has("level=ERROR", "Kafka cannot be reached; trying again", tp.brokers[0], "see whether the brokers run")
+			return logs.has("level=ERROR", "Kafka cannot be reached; retrying", tp.brokers[0], "check that the brokers run")
 		})
 		return r
 	}
@@ -80,7 +80,9 @@ func setupBlackHole(t *testing.T, p protocol) *blackHole {
 	proxy.BlackHole(true) // for new connections
 	proxy.Pause()         // for existing connections
 	send(t, tp, h.sent[11:]...)
-	await(t, "a log line", func() bool { return b.log.has("level=ERROR", "see whether the brokers") })
+	await(t, "a log line", func() bool {
+		return b.log.has("level=ERROR", "check that the brokers run") || b.log.has("level=ERROR", "check the brokers' health")
+	})
 	require.Error(t, source.Stats().LastError)
 	h.unblock()
 	h.member.awaitSettled(t, 11)

@@ -177,7 +177,7 @@ func TestLongHandler_RebalanceCompletes(t *testing.T) {
 		await(t, "both members to have their share, and more than the rebalance timeout to pass", func() bool {
 			return l.source.Stats().Partitions == longPartitions/2 && source.Stats().Partitions == longPartitions/2 && time.Now().After(end)
 		})
-		require.True(t, l.log.has("let go with deliveries still running"))
+		require.True(t, l.log.has("released with deliveries in flight"))
 		l.requireOthersProceed(t)
 
 		l.unblock()

@@ -45,7 +45,7 @@ func TestStart_BrokerUnavailable(t *testing.T) {
 		send(t, b.broker, sent...)
 
 		gone := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), sourceSpec.source(b.log.logger()))
-		await(t, "a log line that names the broker", func() bool { return b.log.has("again", proxy.Addr()) })
+		await(t, "a log line that names the broker", func() bool { return b.log.has("retrying", proxy.Addr()) })
 		gone.finish(t)
 
 		later := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), sourceSpec.source(b.log.logger()))
