@@ -15,11 +15,11 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// allocsMessages is over how many messages allocations are counted.
+// allocsMessages is the number of messages in a round of engine.allocs.
 const allocsMessages = 5000
 
-// allocs counts what the engine allocates itself: Process, minus the same
-// statements in the same round trips by pgx alone.
+// allocs counts the engine's own allocations: those of Process, minus those of
+// pgx sending the same statements in the same round trips.
 func (b *bench) allocs(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, 1)
 	if err != nil {
@@ -59,8 +59,8 @@ func (b *bench) allocs(ctx context.Context) (result, error) {
 	}, nil
 }
 
-// allocsPerMessage counts what is allocated while n messages are handled one
-// after the other. The messages are made before.
+// allocsPerMessage handles n messages sequentially and returns the mean number
+// of allocations. Creating the messages is not counted.
 func allocsPerMessage(ctx context.Context, n int, handle handleFunc) (float64, error) {
 	msgs := newMessages(n)
 	var before, after runtime.MemStats
@@ -75,12 +75,12 @@ func allocsPerMessage(ctx context.Context, n int, handle handleFunc) (float64, e
 	return float64(after.Mallocs-before.Mallocs) / float64(n), nil
 }
 
-// bareSequence does in pgx what the engine sends: BEGIN with the claim, the
-// work, COMMIT. Nothing is judged, guarded or compared.
+// bareSequence sends the engine's statements with pgx alone: BEGIN with the
+// claim, the handler's update, COMMIT. It checks no results.
 type bareSequence struct {
 	pool  *pgxpool.Pool
 	claim string
-	xid   uint64 // the claim returns these two
+	xid   uint64 // xid and stamp receive the result of the claim
 	stamp int64
 }
 
@@ -114,7 +114,7 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 	return tx.Commit(ctx)
 }
 
-// claimStatement is the engine's own claim.
+// claimStatement returns the SQL of the engine's claim.
 func claimStatement(schemaName string) string {
 	b := &pgx.Batch{}
 	dedup.NewStore(schemaName).QueueClaim(b, make([]dedup.Entry, 1), false, dedup.NewLimits(time.Second, time.Second))

@@ -18,7 +18,7 @@ const (
 	prefetch     = 200 // the source's default
 )
 
-// amqpRun compares Run on a queue with amqp091 and the work by hand.
+// amqpRun compares Run on a queue with amqp091 plus the handwritten consumer.
 func (b *bench) amqpRun(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -44,11 +44,11 @@ type queue struct {
 func newQueue(msgs []*handler.Message) (*queue, error) {
 	q := &queue{name: "semel-bench-" + rand.Text(), url: os.Getenv(amqpVariable), msgs: msgs}
 	if q.url == "" {
-		return nil, fmt.Errorf("%s is not set: use make bench, or name a RabbitMQ broker", amqpVariable)
+		return nil, fmt.Errorf("%s is not set: use make bench, or set it to the URL of a RabbitMQ broker", amqpVariable)
 	}
 	var err error
 	if q.conn, err = amqp.Dial(q.url); err != nil {
-		return nil, fmt.Errorf("connect to the broker that %s names: %w", amqpVariable, err)
+		return nil, fmt.Errorf("connect to the broker in %s: %w", amqpVariable, err)
 	}
 	if q.channel, err = q.conn.Channel(); err == nil {
 		err = q.channel.Confirm(false)
@@ -70,7 +70,7 @@ func (q *queue) drop() {
 
 func (q *queue) client() string { return "amqp091" }
 
-// fill publishes all messages, persistent, and waits until the broker has them.
+// fill publishes all messages as persistent and waits for the confirmations.
 func (q *queue) fill(ctx context.Context) error {
 	return q.publish(ctx, len(q.msgs), func(i int) amqp.Publishing {
 		msg := q.msgs[i]
@@ -81,7 +81,7 @@ func (q *queue) fill(ctx context.Context) error {
 	})
 }
 
-// confirmWindow is how many messages may be out without a confirm.
+// confirmWindow is the maximum number of unconfirmed messages.
 const confirmWindow = 1000
 
 // publish publishes n messages and waits until the broker has confirmed them.
@@ -115,8 +115,8 @@ func (q *queue) source() handler.Source {
 	return rabbitmq.NewSource(rabbitmq.SourceConfig{URL: q.url, Queue: q.name, Prefetch: prefetch, Logger: silent()})
 }
 
-// move takes with the same prefetch and acknowledges one by one, as a consumer
-// must whose messages end in any order.
+// move consumes with the source's prefetch. It acknowledges each message
+// separately, as a consumer must if messages finish in any order.
 func (q *queue) move(ctx context.Context, n int) error {
 	conn, err := amqp.Dial(q.url)
 	if err != nil {
@@ -139,8 +139,8 @@ func (q *queue) move(ctx context.Context, n int) error {
 			return err
 		}
 		if n--; n == 0 {
-			return channel.Close() // answered after the last acknowledgement
+			return channel.Close() // returns after the broker has read the last acknowledgement
 		}
 	}
-	return fmt.Errorf("the broker ended the consumer with %d messages to come: %w", n, context.Cause(ctx))
+	return fmt.Errorf("the broker closed the consumer with %d messages remaining: %w", n, context.Cause(ctx))
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// aggregateType is that of all events.
+// aggregateType is the aggregate type of all events.
 const aggregateType = "payment"
 
-// backlog is events that wait to be published. They are kept in a table of
-// their own, from which the outbox, and its counterpart by hand, are filled
-// anew for each round: all sides publish the same.
+// backlog is a set of pending events in a separate table. Each round refills
+// the outbox or the baseline's table from it, so all sides publish the same
+// events.
 type backlog struct {
 	db   *database
 	n    int
-	name string // of the table
+	name string // table name
 }
 
-// newBacklog writes n messages down. A name is one of a schema.
+// newBacklog writes n messages to a new table with the given name.
 func (db *database) newBacklog(ctx context.Context, name string, n int, next func() *handler.Message) (*backlog, error) {
 	if _, err := db.pool.Exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE %s (id uuid, aggregate_id text, type text, payload bytea)`, name)); err != nil {
-		return nil, fmt.Errorf("make a backlog: %w", err)
+		return nil, fmt.Errorf("create a backlog: %w", err)
 	}
 	left := n
 	source := pgx.CopyFromFunc(func() ([]any, error) {
@@ -36,30 +36,30 @@ func (db *database) newBacklog(ctx context.Context, name string, n int, next fun
 		return []any{msg.ID, string(msg.Key), msg.Type, msg.Payload}, nil
 	})
 	if _, err := db.pool.CopyFrom(ctx, pgx.Identifier{name}, []string{"id", "aggregate_id", "type", "payload"}, source); err != nil {
-		return nil, fmt.Errorf("make a backlog: %w", err)
+		return nil, fmt.Errorf("create a backlog: %w", err)
 	}
 	return &backlog{db: db, n: n, name: name}, nil
 }
 
-// newHotMessage is of one account in nine cases of ten.
+// newHotMessage returns a message that has one fixed key 90% of the time.
 func newHotMessage() *handler.Message {
 	msg := newMessage()
 	if rand.IntN(10) > 0 {
-		msg.Key = []byte("0") // none of the others has it
+		msg.Key = []byte("0") // newMessage never uses this key
 	}
 	return msg
 }
 
-// inOutbox lets the backlog wait in our table, and nothing else.
-func (l *backlog) inOutbox(ctx context.Context) error {
+// fillOutbox replaces the contents of the outbox with the backlog.
+func (l *backlog) fillOutbox(ctx context.Context) error {
 	return l.db.exec(ctx,
 		`TRUNCATE outbox`,
 		fmt.Sprintf(`INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload) SELECT id, '%s', aggregate_id, type, payload FROM %s`, aggregateType, l.name),
 		`VACUUM ANALYZE outbox`)
 }
 
-// inTableByHand lets it wait in the table of package byhand.
-func (l *backlog) inTableByHand(ctx context.Context) error {
+// fillBaseline replaces the contents of the baseline's table with the backlog.
+func (l *backlog) fillBaseline(ctx context.Context) error {
 	return l.db.exec(ctx,
 		`TRUNCATE outgoing`,
 		fmt.Sprintf(`INSERT INTO outgoing (id, aggregate_type, aggregate_id, type, payload) SELECT id, '%s', aggregate_id, type, payload FROM %s`, aggregateType, l.name),

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// workers is how many messages are handled at once, unless a benchmark says
-// otherwise.
+// workers is the default number of messages that are handled concurrently.
 const workers = 16
 
 // bench is one run of the command.
@@ -33,7 +32,7 @@ type bench struct {
 	cpuProfile, memProfile string
 }
 
-// benchmark is one number, and what we promise about it.
+// benchmark is a named measurement with its target.
 type benchmark struct {
 	name    string
 	target  target
@@ -45,7 +44,7 @@ func benchmarks() []benchmark {
 		{"inline.vs_handwritten", atLeast(0.95), (*bench).inline},
 		{"inline.remote_vs_handwritten", atLeast(1.2), (*bench).remote},
 		{"duplicate.vs_handwritten", atLeast(0.85), (*bench).duplicate},
-		{"floor.vs_pgbench", atLeast(0.85), (*bench).floor},
+		{"floor.vs_pgbench", atLeast(0.85), (*bench).baselineAgainstPgbench},
 		{"kafka_run.vs_parts", atLeast(0.9), (*bench).kafkaRun},
 		{"amqp_run.vs_parts", atLeast(0.9), (*bench).amqpRun},
 		{"run.rss_mb", atMost(100), (*bench).memory},
@@ -82,16 +81,16 @@ func benchmarks() []benchmark {
 	}
 }
 
-// measureAll prints a line for each benchmark. It goes on after one that could
-// not be measured, and names those at the end. A missed target is no error:
-// that is for the reader to judge.
+// measureAll prints a line for each selected benchmark. It continues after a
+// failed benchmark and lists the failures in its error. A missed target is not
+// an error.
 func (b *bench) measureAll(ctx context.Context) error {
 	settings, err := serverSettings(ctx)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(b.stdout, "# %s; %d CPUs, %s; %d rounds of %s\n", settings, runtime.NumCPU(), runtime.Version(), b.rounds, b.round)
-	var broken []string
+	var failed []string
 	for _, m := range benchmarks() {
 		if !b.names.MatchString(m.name) {
 			continue
@@ -99,7 +98,7 @@ func (b *bench) measureAll(ctx context.Context) error {
 		result, err := m.measure(b, ctx)
 		if err != nil {
 			fmt.Fprintf(b.stderr, "bench: measure %s: %v\n", m.name, err)
-			broken = append(broken, m.name)
+			failed = append(failed, m.name)
 			if ctx.Err() != nil {
 				break
 			}
@@ -107,13 +106,13 @@ func (b *bench) measureAll(ctx context.Context) error {
 		}
 		fmt.Fprintln(b.stdout, result.line(m.name, m.target))
 	}
-	if len(broken) > 0 {
-		return fmt.Errorf("not measured: %s", strings.Join(broken, ", "))
+	if len(failed) > 0 {
+		return fmt.Errorf("not measured: %s", strings.Join(failed, ", "))
 	}
 	return nil
 }
 
-// startProfiles starts what was asked for and returns what ends it.
+// startProfiles starts the requested profiles. Calling stop writes them.
 func (b *bench) startProfiles() (stop func(), err error) {
 	stop = func() {}
 	if b.memProfile != "" {
@@ -122,10 +121,10 @@ func (b *bench) startProfiles() (stop func(), err error) {
 	if b.cpuProfile != "" {
 		file, err := os.Create(b.cpuProfile)
 		if err != nil {
-			return nil, fmt.Errorf("make the CPU profile: %w", err)
+			return nil, fmt.Errorf("start the CPU profile: %w", err)
 		}
 		if err := pprof.StartCPUProfile(file); err != nil {
-			return nil, fmt.Errorf("make the CPU profile: %w", err)
+			return nil, fmt.Errorf("start the CPU profile: %w", err)
 		}
 		stop = func() {
 			pprof.StopCPUProfile()
@@ -149,7 +148,7 @@ func (b *bench) writeMemProfile() error {
 	if err != nil {
 		return err
 	}
-	runtime.GC() // the profile holds what was allocated up to the last collection
+	runtime.GC() // the profile covers allocations up to the last collection
 	if err := pprof.Lookup("allocs").WriteTo(file, 0); err != nil {
 		return err
 	}

@@ -24,12 +24,12 @@ func TestResult_Line(t *testing.T) {
 		target target
 		want   string
 	}{
-		{name: "AtTheLeast", value: 0.9, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
-		{name: "AsPrinted", value: 0.8999, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
-		{name: "BelowTheLeast", value: 0.89, target: atLeast(0.9), want: "BENCH a.b 0.89 (target >= 0.9: missed; 5 pairs)"},
-		{name: "AtTheMost", value: 12, target: atMost(12), want: "BENCH a.b 12.00 (target <= 12: met; 5 pairs)"},
+		{name: "AtLowerBound", value: 0.9, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
+		{name: "RoundedFirst", value: 0.8999, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
+		{name: "BelowLowerBound", value: 0.89, target: atLeast(0.9), want: "BENCH a.b 0.89 (target >= 0.9: missed; 5 pairs)"},
+		{name: "AtUpperBound", value: 12, target: atMost(12), want: "BENCH a.b 12.00 (target <= 12: met; 5 pairs)"},
 		{name: "NoTarget", value: 0.5, target: noTarget(), want: "BENCH a.b 0.50 (no target; 5 pairs)"},
-		{name: "AboveTheMost", value: 12.25, target: atMost(12), want: "BENCH a.b 12.25 (target <= 12: missed; 5 pairs)"},
+		{name: "AboveUpperBound", value: 12.25, target: atMost(12), want: "BENCH a.b 12.25 (target <= 12: missed; 5 pairs)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -49,8 +49,8 @@ func TestMedian(t *testing.T) {
 	require.InDelta(t, 2.5, median([]float64{9, 1, 2, 3}), 0)
 }
 
-// A slow machine that gets slower: the ratio of what is measured in one pair
-// stays, and neither side always comes first.
+// On a machine that slows down, the ratio within each pair stays the same. The
+// sides take turns at running first.
 func TestPairs_ComparesWithinAPair(t *testing.T) {
 	t.Parallel()
 
@@ -86,7 +86,7 @@ func TestCompare_Difference(t *testing.T) {
 	require.Equal(t, "BENCH x 1.75 (target <= 2: met; min 1.75, max 1.75 of 2 pairs; [a 3.0 ms, b 1.2 ms])", r.line("x", atMost(2)))
 }
 
-// Ids are stored as they are and rise with time: that is what row.bytes is about.
+// row.bytes depends on ids that are stored unchanged and increase with time.
 func TestNewID(t *testing.T) {
 	t.Parallel()
 
@@ -97,15 +97,14 @@ func TestNewID(t *testing.T) {
 	require.Eventually(t, func() bool { return newID()[:13] > id[:13] }, time.Second, time.Millisecond)
 }
 
-func TestNewMessage_HasItsSize(t *testing.T) {
+func TestNewMessage_PayloadSize(t *testing.T) {
 	t.Parallel()
 
 	require.Len(t, newMessage().Payload, payloadBytes)
 	require.Len(t, messageOf(largePayload).Payload, largePayload)
 }
 
-// A round trip begins with a write that follows an answer: that one waits, the
-// rest of the same request does not.
+// Only the first write after a read is delayed, because it starts a round trip.
 func TestDelayedConn(t *testing.T) {
 	t.Parallel()
 
@@ -139,11 +138,10 @@ func TestDelayedConn(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, c.answered.Load())
 	}
-	require.GreaterOrEqual(t, time.Since(began), (trips-1)*tripDelay) // nothing was answered before the first
+	require.GreaterOrEqual(t, time.Since(began), (trips-1)*tripDelay) // the first trip follows no read
 }
 
-// A short run prints its line, and its number is near the true one: the pages
-// of a small table are not full.
+// A short run prints one line for each selected benchmark.
 func TestRun(t *testing.T) {
 	services.Postgres(t)
 	var stdout, stderr bytes.Buffer

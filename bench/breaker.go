@@ -13,12 +13,12 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 )
 
-// breakerRequests is how many requests are timed at once.
+// breakerRequests is the number of requests in a round.
 const breakerRequests = 100_000
 
-// breakerOverhead is what a request pays for our transport: its time through it,
-// minus its time without. The base answers at once, with a body of a few bytes that
-// is read and closed.
+// breakerOverhead measures the time that httpbreaker adds to a request. The
+// base transport responds immediately with a short body, which is read and
+// closed.
 func (b *bench) breakerOverhead(ctx context.Context) (result, error) {
 	ours := httpbreaker.New(httpbreaker.Config{Base: instantBase{}})
 	for _, base := range []http.RoundTripper{instantBase{}, ours} { // warms up
@@ -49,19 +49,19 @@ func (b *bench) breakerOverhead(ctx context.Context) (result, error) {
 		details: []string{
 			fmt.Sprintf("min %.0f, max %.0f of %d pairs", slices.Min(own), slices.Max(own), len(own)),
 			fmt.Sprintf("%.1f allocations", median(allocs)),
-			fmt.Sprintf("[%.0f ns through ours, %.0f ns without]", median(ourNs), median(bareNs)),
+			fmt.Sprintf("[%.0f ns with the breaker, %.0f ns without]", median(ourNs), median(bareNs)),
 		},
 	}, nil
 }
 
-// instantBase stands for the network.
+// instantBase is a transport that responds without using the network.
 type instantBase struct{}
 
 func (instantBase) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("done")), Request: req}, nil
 }
 
-// requestCost is per request.
+// requestCost is the mean cost of one request.
 type requestCost struct{ ns, allocs float64 }
 
 func timeRequests(ctx context.Context, base http.RoundTripper, n int) (requestCost, error) {

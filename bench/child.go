@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// memoryRounds is for how many rounds a process runs whose memory is measured.
-// What it holds does not grow after the first seconds.
+// memoryRounds is the lifetime, in rounds, of a process whose memory is
+// measured. Its memory stops growing after the first seconds.
 const memoryRounds = 6
 
-// watchChild runs this program again, as what argument says, ends it by closing
-// its input, and returns the most memory it held, in MiB, and how many messages
-// it handled.
+// watchChild runs this program with the given argument and stops it by closing
+// its input. It returns the child's peak memory in MiB and the number of
+// handled messages.
 func (b *bench) watchChild(ctx context.Context, argument string, env ...string) (peak float64, handled int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -39,20 +39,20 @@ func (b *bench) watchChild(ctx context.Context, argument string, env ...string) 
 		return 0, 0, err
 	}
 	if err := cmd.Start(); err != nil {
-		return 0, 0, fmt.Errorf("start a process of its own: %w", err)
+		return 0, 0, fmt.Errorf("start the child process: %w", err)
 	}
 	stop := time.AfterFunc(memoryRounds*b.round, func() { _ = stdin.Close() })
 	defer stop.Stop()
 	var kilobytes float64
 	if _, err := fmt.Fscan(bufio.NewReader(stdout), &kilobytes, &handled); err != nil {
 		cancel()
-		return 0, 0, errors.Join(fmt.Errorf("read what the process says: %w", err), cmd.Wait())
+		return 0, 0, errors.Join(fmt.Errorf("read the child's result: %w", err), cmd.Wait())
 	}
 	return kilobytes / 1024, handled, cmd.Wait()
 }
 
-// asChild does work until its input ends, and says how much memory the process
-// had at its highest, and how many messages it has handled.
+// asChild runs work until standard input is closed. It then prints the peak
+// memory of the process and the number of handled messages.
 func asChild(ctx context.Context, stdout io.Writer, work func(context.Context) (handled int64, err error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -72,7 +72,7 @@ func asChild(ctx context.Context, stdout io.Writer, work func(context.Context) (
 	return nil
 }
 
-// peakMemory is the most memory this process has held, in kilobytes.
+// peakMemory returns the peak resident memory of this process, in kilobytes.
 func peakMemory() (int, error) {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/schema"
@@ -23,8 +23,8 @@ import (
 
 const databaseVariable = "DATABASE_URL"
 
-// database is a schema that belongs to one benchmark, and a pool that both
-// sides use: the same connections, the same statement cache.
+// database is the schema of one benchmark. Both sides share its pool, and so
+// the connections and the statement cache.
 type database struct {
 	pool   *pgxpool.Pool
 	schema string
@@ -33,8 +33,8 @@ type database struct {
 // dialFunc opens the connections of a pool.
 type dialFunc = pgconn.DialFunc
 
-// newDatabase makes a schema with our tables, the baseline's tables and the
-// accounts. The pool has room for n workers.
+// newDatabase creates a schema with Semel's tables, the baseline's tables and
+// the accounts. The pool is sized for n workers.
 func newDatabase(ctx context.Context, n int) (*database, error) {
 	db := &database{schema: "semel_bench_" + strings.ToLower(rand.Text()[:12])}
 	var err error
@@ -48,7 +48,8 @@ func newDatabase(ctx context.Context, n int) (*database, error) {
 	return db, nil
 }
 
-// newPool has two connections more than workers, as an inbox wants it.
+// newPool returns a pool for n workers, plus the two connections that an inbox
+// reserves.
 func newPool(ctx context.Context, schemaName string, n int, dial dialFunc) (*pgxpool.Pool, error) {
 	config, err := databaseConfig()
 	if err != nil {
@@ -65,11 +66,11 @@ func newPool(ctx context.Context, schemaName string, n int, dial dialFunc) (*pgx
 func databaseConfig() (*pgxpool.Config, error) {
 	url := os.Getenv(databaseVariable)
 	if url == "" {
-		return nil, fmt.Errorf("%s is not set: use make bench, or name a PostgreSQL database", databaseVariable)
+		return nil, fmt.Errorf("%s is not set: use make bench, or set it to the URL of a PostgreSQL database", databaseVariable)
 	}
 	config, err := pgxpool.ParseConfig(url)
-	if err != nil { // its text may hold the password
-		return nil, fmt.Errorf("read %s: it is no connection string", databaseVariable)
+	if err != nil { // the error text may contain the password
+		return nil, fmt.Errorf("read %s: invalid connection string", databaseVariable)
 	}
 	return config, nil
 }
@@ -79,9 +80,9 @@ func (db *database) fill(ctx context.Context) error {
 		return err
 	}
 	for _, statement := range []string{
-		byhand.Table,
-		byhand.OutboxTable,
-		byhand.WebhookTable,
+		handwritten.Table,
+		handwritten.OutboxTable,
+		handwritten.WebhookTable,
 		`CREATE TABLE accounts (id int PRIMARY KEY, balance bigint NOT NULL)`,
 		fmt.Sprintf(`INSERT INTO accounts SELECT n, 0 FROM generate_series(1, %d) AS n`, accounts),
 		`VACUUM ANALYZE accounts`,
@@ -93,7 +94,7 @@ func (db *database) fill(ctx context.Context) error {
 	return nil
 }
 
-// drop removes the schema whatever became of the benchmark.
+// drop removes the schema and closes the pool, even after cancellation.
 func (db *database) drop() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -101,15 +102,15 @@ func (db *database) drop() {
 	db.pool.Close()
 }
 
-// inbox is an engine on pool with its defaults.
+// inbox returns an inbox with the default configuration.
 func (db *database) inbox(pool *pgxpool.Pool, consumer string, h handler.Func, observer inbox.Observer) (*inbox.Inbox, error) {
 	return inbox.New(pool, consumer, h, inbox.Config{Schema: db.schema, Observer: observer, Logger: silent()})
 }
 
-// silent keeps the lines of a benchmark together.
+// silent returns a logger that keeps log lines out of the results.
 func silent() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// serverSettings are what a rate cannot be read without.
+// serverSettings describes the server settings that affect the rates most.
 func serverSettings(ctx context.Context) (string, error) {
 	config, err := databaseConfig()
 	if err != nil {
@@ -118,10 +119,10 @@ func serverSettings(ctx context.Context) (string, error) {
 	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
 	var opErr *net.OpError
 	if errors.As(err, &opErr) {
-		return "", fmt.Errorf("connect to the database that %s names: %w", databaseVariable, opErr)
+		return "", fmt.Errorf("connect to the database in %s: %w", databaseVariable, opErr)
 	}
 	if err != nil {
-		return "", fmt.Errorf("connect to the database that %s names: %w", databaseVariable, err)
+		return "", fmt.Errorf("connect to the database in %s: %w", databaseVariable, err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	var settings string

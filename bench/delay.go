@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// tripDelay is the network that the remote benchmark puts between.
+// tripDelay is the network latency that the remote benchmark simulates.
 const tripDelay = 500 * time.Microsecond
 
 // dialWithDelay opens connections whose round trips take tripDelay longer.
@@ -20,10 +20,9 @@ func dialWithDelay(ctx context.Context, network, addr string) (net.Conn, error) 
 	return &delayedConn{Conn: conn}, nil
 }
 
-// delayedConn waits before it writes something after it has read something:
-// that is where a round trip begins. It waits in the system call, because
-// time.Sleep overshoots in a process that is nearly idle, and would make round
-// trips look dearer than they are.
+// delayedConn delays the first write after each read, which starts a round
+// trip. It sleeps in a system call, because time.Sleep overshoots in a nearly
+// idle process and would exaggerate the cost of round trips.
 type delayedConn struct {
 	net.Conn
 	answered atomic.Bool
@@ -33,7 +32,7 @@ type delayedConn struct {
 func (c *delayedConn) Write(b []byte) (int, error) {
 	if c.answered.Swap(false) {
 		wait := syscall.NsecToTimespec(int64(tripDelay))
-		for syscall.Nanosleep(&wait, &wait) == syscall.EINTR { // the rest of it, after a signal
+		for syscall.Nanosleep(&wait, &wait) == syscall.EINTR { // resume after a signal
 		}
 	}
 	return c.Conn.Write(b)

@@ -9,31 +9,31 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 )
 
-// drainPatience is how long a drain may stand still.
-const drainPatience = time.Minute
+// drainTimeout is how long a drain may make no progress.
+const drainTimeout = time.Minute
 
-// relayed is a side that publishes a backlog with relays of Semel.
+// relayed returns a side that publishes the backlog with Semel's relays.
 func (l *backlog) relayed(batch int, publishers []handler.Publisher) func(context.Context) (float64, error) {
 	return l.relayedAfter(batch, publishers, func(context.Context) (func(), error) { return func() {}, nil })
 }
 
-// relayedAfter is relayed; before is done when the table is filled, and undone
-// at the end.
+// relayedAfter is like relayed, but calls before once the table is filled, and
+// undo at the end of the round.
 func (l *backlog) relayedAfter(batch int, publishers []handler.Publisher, before func(context.Context) (undo func(), err error)) func(context.Context) (float64, error) {
 	return func(ctx context.Context) (rate float64, err error) {
 		if err := l.db.exec(ctx, `TRUNCATE outbox`); err != nil {
 			return 0, err
 		}
-		f, err := l.db.startFleet(ctx, l.db.pool, batch, publishers)
+		relays, err := l.db.startRelays(ctx, l.db.pool, batch, publishers)
 		if err != nil {
 			return 0, err
 		}
-		defer func() { err = errors.Join(err, f.end()) }()
-		if err := l.inOutbox(ctx); err != nil {
+		defer func() { err = errors.Join(err, relays.end()) }()
+		if err := l.fillOutbox(ctx); err != nil {
 			return 0, err
 		}
 		undo, err := before(ctx)
@@ -41,15 +41,16 @@ func (l *backlog) relayedAfter(batch int, publishers []handler.Publisher, before
 			return 0, err
 		}
 		defer undo()
-		f.open()
-		return steady(f.run, l.n, f.sent)
+		relays.resume()
+		return steady(relays.run, l.n, relays.sent)
 	}
 }
 
-// drainedByHand is a side that publishes a backlog with as many workers by hand.
-func (l *backlog) drainedByHand(batch int) func(context.Context) (float64, error) {
+// drainedByBaseline returns a side that publishes the backlog with handwritten
+// relays.
+func (l *backlog) drainedByBaseline(batch int) func(context.Context) (float64, error) {
 	return func(ctx context.Context) (rate float64, err error) {
-		if err := l.inTableByHand(ctx); err != nil {
+		if err := l.fillBaseline(ctx); err != nil {
 			return 0, err
 		}
 		ctx, stop := context.WithCancel(ctx)
@@ -59,11 +60,11 @@ func (l *backlog) drainedByHand(batch int) func(context.Context) (float64, error
 			err = errors.Join(err, group.Wait())
 		}()
 		var sent atomic.Int64
-		hand := &byhand.Relay{Pool: l.db.pool, Batch: batch, Publisher: null{}}
+		baseline := &handwritten.Relay{Pool: l.db.pool, Batch: batch, Publisher: null{}}
 		for range instances {
 			group.Go(func() error {
 				for {
-					n, err := hand.Next(run)
+					n, err := baseline.Next(run)
 					switch {
 					case ctx.Err() != nil: // stopped
 						return nil
@@ -80,8 +81,9 @@ func (l *backlog) drainedByHand(batch int) func(context.Context) (float64, error
 	}
 }
 
-// steady is at what rate a backlog of n shrinks between its first tenth and its
-// last one: neither the start is in it, nor the end, when some have run dry.
+// steady returns the rate at which a backlog of n shrinks between 10% and 90%
+// of progress. This excludes the startup, and the end, when some workers are
+// idle.
 func steady(ctx context.Context, n int, done func() int64) (float64, error) {
 	from, to := int64(n/10), int64(n-n/10)
 	var began, moved time.Time
@@ -96,8 +98,8 @@ func steady(ctx context.Context, n int, done func() int64) (float64, error) {
 		switch {
 		case began.IsZero() && count >= from:
 			began, first = now, count
-		case count < to && now.Sub(moved) > drainPatience:
-			return 0, fmt.Errorf("%d of %d events were published, and for %s no more", count, n, drainPatience)
+		case count < to && now.Sub(moved) > drainTimeout:
+			return 0, fmt.Errorf("%d of %d events were published, then none for %s", count, n, drainTimeout)
 		}
 		if count >= to {
 			if count == first {

@@ -16,14 +16,14 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// workArgument is what the process is told that works an inbox.
+// workArgument selects the child process that runs Inbox.Work.
 const workArgument = "work"
 
-// dueEvery is how far apart messages come due while others wait.
+// dueEvery is the interval at which messages become due.
 const dueEvery = 10 * time.Millisecond
 
-// delayed is an inbox in which b.waiting messages wait for an attempt in an hour,
-// and others come due one after the other.
+// delayed returns a database with b.waiting stored messages whose next attempt
+// is in an hour.
 func (b *bench) delayed(ctx context.Context) (*database, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -44,33 +44,34 @@ func (b *bench) delayed(ctx context.Context) (*database, error) {
 	}
 	if err != nil {
 		db.drop()
-		return nil, fmt.Errorf("let messages wait: %w", err)
+		return nil, fmt.Errorf("store delayed messages: %w", err)
 	}
 	return db, nil
 }
 
-// comeDue adds messages that come due from now on for d. Each says when.
-func (db *database) comeDue(ctx context.Context, d time.Duration) error {
+// addDue stores messages that become due over a period of d. The OccurredAt of
+// each message is its due time.
+func (db *database) addDue(ctx context.Context, d time.Duration) error {
 	_, err := db.pool.Exec(ctx, `
 		INSERT INTO inbox_messages (consumer_id, message_id, ready_at, occurred_at, message_text, message_type, key, key_hash, place, payload)
 		SELECT $1, id, due, due, id::text, 'payment.booked', (n % 10000 + 1)::text::bytea, n, 1, convert_to(repeat('x', $3), 'UTF8')
 		FROM (SELECT n, gen_random_uuid() AS id, clock_timestamp() + interval '1 second' + n * interval '10 milliseconds' AS due FROM generate_series(1, $2) AS n) AS m`,
 		dedup.ConsumerID("bench"), int(d/dueEvery), payloadBytes)
 	if err != nil {
-		return fmt.Errorf("let messages come due: %w", err)
+		return fmt.Errorf("store due messages: %w", err)
 	}
 	return nil
 }
 
-// inboxMemory measures a process that works an inbox in which far more messages
-// wait than it may hold.
+// inboxMemory measures the peak memory of a process that runs Work while far
+// more messages are stored than fit in its memory.
 func (b *bench) inboxMemory(ctx context.Context) (result, error) {
 	db, err := b.delayed(ctx)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	if err := db.comeDue(ctx, memoryRounds*b.round); err != nil {
+	if err := db.addDue(ctx, memoryRounds*b.round); err != nil {
 		return result{}, err
 	}
 	peak, handled, err := b.watchChild(ctx, workArgument, schemaVariable+"="+db.schema)
@@ -78,18 +79,18 @@ func (b *bench) inboxMemory(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	if handled == 0 {
-		return result{}, fmt.Errorf("none of the messages that came due was handled")
+		return result{}, fmt.Errorf("no due message was handled")
 	}
 	return result{
 		value: peak, digits: 1,
 		details: []string{
-			fmt.Sprintf("VmHWM of a process that handled %d messages as they came due, in %s, while %d waited for a delayed retry", handled, memoryRounds*b.round, b.waiting),
+			fmt.Sprintf("VmHWM of a process that handled %d due messages in %s, while %d waited for a delayed retry", handled, memoryRounds*b.round, b.waiting),
 			fmt.Sprintf("%d bytes each, %d workers", payloadBytes, workers),
 		},
 	}, nil
 }
 
-// workAsChild works an inbox.
+// workAsChild is the child process of inboxMemory.
 func workAsChild(ctx context.Context, stdout io.Writer) error {
 	db := &database{schema: os.Getenv(schemaVariable)}
 	pool, err := newPool(ctx, db.schema, workers, nil)
@@ -107,7 +108,7 @@ func workAsChild(ctx context.Context, stdout io.Writer) error {
 	})
 }
 
-// dueLatency measures how late messages start that come due, while many wait.
+// dueLatency measures how late due messages start while many others wait.
 func (b *bench) dueLatency(ctx context.Context) (result, error) {
 	db, err := b.delayed(ctx)
 	if err != nil {
@@ -129,7 +130,7 @@ func (b *bench) dueLatency(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	d := time.Duration(b.rounds) * b.round
-	if err := db.comeDue(ctx, d); err != nil {
+	if err := db.addDue(ctx, d); err != nil {
 		return result{}, err
 	}
 	working, stop := context.WithTimeout(ctx, d+3*time.Second)
@@ -138,14 +139,14 @@ func (b *bench) dueLatency(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	if want := int(d / dueEvery); len(late) < want {
-		return result{}, fmt.Errorf("%d of %d messages were handled that came due", len(late), want)
+		return result{}, fmt.Errorf("%d of %d due messages were handled", len(late), want)
 	}
 	slices.Sort(late)
 	at := func(q float64) time.Duration { return late[int(q*float64(len(late)-1))] }
 	return result{
 		value: float64(at(0.99)) / float64(time.Millisecond), digits: 1,
 		details: []string{
-			fmt.Sprintf("p50 %s, max %s, of %d that came due one every %s, while %d waited", at(0.5).Round(time.Millisecond), at(1).Round(time.Millisecond), len(late), dueEvery, b.waiting),
+			fmt.Sprintf("p50 %s, max %s, of %d messages, one due every %s, while %d waited", at(0.5).Round(time.Millisecond), at(1).Round(time.Millisecond), len(late), dueEvery, b.waiting),
 		},
 	}, nil
 }

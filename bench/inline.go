@@ -9,31 +9,31 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 )
 
-// consumerID is the baseline's number for its consumer.
+// consumerID identifies the baseline's consumer.
 const consumerID = 1
 
-// inline compares Process with the same transaction written by hand.
+// inline compares Process with the equivalent handwritten transaction.
 func (b *bench) inline(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	return b.againstByHand(ctx, db, db.pool, workers)
+	return b.againstBaseline(ctx, db, db.pool, workers)
 }
 
-// remoteWorkers is fewer than workers: with a network between, the round trips
-// are what is waited for, not the disk.
+// remoteWorkers is less than workers, so that round trips limit the rate and
+// the disk does not.
 const remoteWorkers = 8
 
-// remote is inline with a database half a millisecond away.
+// remote is like inline, with tripDelay added to each round trip.
 func (b *bench) remote(ctx context.Context) (result, error) {
-	// Who waits in a system call keeps its processor until the scheduler notices.
-	// With enough of them nobody waits for that, which would add to each trip.
+	// A goroutine in a system call keeps its processor until the scheduler
+	// reclaims it. Spare processors keep that delay out of the round trips.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(remoteWorkers + runtime.NumCPU()))
 	db, err := newDatabase(ctx, remoteWorkers)
 	if err != nil {
@@ -45,22 +45,22 @@ func (b *bench) remote(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer pool.Close()
-	r, err := b.againstByHand(ctx, db, pool, remoteWorkers)
+	r, err := b.againstBaseline(ctx, db, pool, remoteWorkers)
 	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", tripDelay))
 	return r, err
 }
 
-func (b *bench) againstByHand(ctx context.Context, db *database, pool *pgxpool.Pool, n int) (result, error) {
+func (b *bench) againstBaseline(ctx context.Context, db *database, pool *pgxpool.Pool, n int) (result, error) {
 	in, err := db.inbox(pool, "bench", work, nil)
 	if err != nil {
 		return result{}, err
 	}
-	floor := &byhand.Consumer{Pool: pool, ID: consumerID, Work: work}
-	return b.sameLoad(ctx, n, fresh, expect(handler.Processed, in.Process), handledByHand(floor))
+	baseline := &handwritten.Consumer{Pool: pool, ID: consumerID, Work: work}
+	return b.sameLoad(ctx, n, fresh, expect(handler.Processed, in.Process), expectNew(baseline))
 }
 
-// duplicate compares how soon a message is known to be settled: ids that were
-// handled once come again and again, no two of one id at a time.
+// duplicate compares the rates at which duplicates are detected. Each worker
+// repeats its own handled messages, so no id is in progress twice.
 func (b *bench) duplicate(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -71,11 +71,11 @@ func (b *bench) duplicate(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	floor := &byhand.Consumer{Pool: db.pool, ID: consumerID, Work: work}
+	baseline := &handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work}
 
 	const each = 500
 	settled := newMessages(workers * each)
-	for _, handle := range []handleFunc{expect(handler.Processed, in.Process), handledByHand(floor)} {
+	for _, handle := range []handleFunc{expect(handler.Processed, in.Process), expectNew(baseline)} {
 		if _, err := handleAll(ctx, workers, settled, handle); err != nil {
 			return result{}, err
 		}
@@ -87,31 +87,31 @@ func (b *bench) duplicate(ctx context.Context) (result, error) {
 			return own[i%each]
 		}
 	}
-	return b.sameLoad(ctx, workers, again, expect(handler.Duplicate, in.Process), refusedByHand(floor))
+	return b.sameLoad(ctx, workers, again, expect(handler.Duplicate, in.Process), expectDuplicate(baseline))
 }
 
-// sameLoad measures two ways to handle the same kind of messages. A short
-// round of each before makes the connections and prepares the statements.
-func (b *bench) sameLoad(ctx context.Context, n int, next func(int) func() *handler.Message, semel, hand handleFunc) (result, error) {
+// sameLoad compares two handlers under the same load. A short warm-up opens the
+// connections and prepares the statements.
+func (b *bench) sameLoad(ctx context.Context, n int, next func(int) func() *handler.Message, semel, baseline handleFunc) (result, error) {
 	loaded := func(name string, handle handleFunc) side {
 		return side{name, func(ctx context.Context) (float64, error) { return rate(ctx, n, b.round, next, handle) }}
 	}
-	for _, handle := range []handleFunc{semel, hand} {
+	for _, handle := range []handleFunc{semel, baseline} {
 		if _, err := rate(ctx, n, min(b.round, time.Second), next, handle); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}
 	}
-	r, err := b.pairs(ctx, loaded("semel", semel), loaded("by hand", hand))
+	r, err := b.pairs(ctx, loaded("semel", semel), loaded("handwritten", baseline))
 	r.details = append(r.details, fmt.Sprintf("%d workers", n))
 	return r, err
 }
 
 var (
-	errNotFresh = errors.New("by hand: a fresh message was taken for a duplicate")
-	errFresh    = errors.New("by hand: a duplicate was taken for a fresh message")
+	errNotFresh = errors.New("handwritten: a new message was reported as a duplicate")
+	errFresh    = errors.New("handwritten: a duplicate was handled again")
 )
 
-func handledByHand(c *byhand.Consumer) handleFunc {
+func expectNew(c *handwritten.Consumer) handleFunc {
 	return func(ctx context.Context, msg *handler.Message) error {
 		fresh, err := c.Handle(ctx, msg)
 		if err == nil && !fresh {
@@ -121,7 +121,7 @@ func handledByHand(c *byhand.Consumer) handleFunc {
 	}
 }
 
-func refusedByHand(c *byhand.Consumer) handleFunc {
+func expectDuplicate(c *handwritten.Consumer) handleFunc {
 	return func(ctx context.Context, msg *handler.Message) error {
 		fresh, err := c.Handle(ctx, msg)
 		if err == nil && fresh {

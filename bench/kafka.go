@@ -21,7 +21,7 @@ const (
 	partitions      = 4
 )
 
-// kafkaRun compares Run on a topic with franz-go and the work by hand.
+// kafkaRun compares Run on a topic with franz-go plus the handwritten consumer.
 func (b *bench) kafkaRun(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -40,8 +40,8 @@ func (b *bench) kafkaRun(ctx context.Context) (result, error) {
 	return b.parts(ctx, db, t, msgs)
 }
 
-// topic is a topic that belongs to one benchmark. Everybody who reads it does
-// so in a group of their own, from the start.
+// topic is the Kafka topic of one benchmark. Each reader uses a new group and
+// starts at the first offset.
 type topic struct {
 	name  string
 	seeds kgo.Opt
@@ -51,12 +51,12 @@ type topic struct {
 func newTopic(ctx context.Context) (*topic, error) {
 	brokers := strings.Split(os.Getenv(brokersVariable), ",")
 	if brokers[0] == "" {
-		return nil, fmt.Errorf("%s is not set: use make bench, or name Kafka brokers", brokersVariable)
+		return nil, fmt.Errorf("%s is not set: use make bench, or set it to a list of Kafka brokers", brokersVariable)
 	}
 	t := &topic{name: "semel-bench-" + rand.Text(), seeds: kgo.SeedBrokers(brokers...)}
 	var err error
 	if t.admin, err = kgo.NewClient(t.seeds); err != nil {
-		return nil, fmt.Errorf("make a Kafka client: %w", err)
+		return nil, fmt.Errorf("create a Kafka client: %w", err)
 	}
 	if err := services.CreateTopic(ctx, kadm.NewClient(t.admin), t.name, partitions, nil); err != nil {
 		t.admin.Close()
@@ -99,8 +99,7 @@ func (t *topic) source() handler.Source {
 
 func (t *topic) group() string { return t.name + "-" + rand.Text() }
 
-// move polls and commits what it polled, as a consumer does that keeps nothing
-// in flight.
+// move commits after each poll, like a consumer that keeps nothing in flight.
 func (t *topic) move(ctx context.Context, n int) error {
 	client, err := kgo.NewClient(t.seeds, kgo.ConsumerGroup(t.group()), kgo.ConsumeTopics(t.name),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// stopwatch collects how long things took. It is safe for concurrent use.
+// stopwatch collects durations. It is safe for concurrent use.
 type stopwatch struct {
 	mu    sync.Mutex
 	times []time.Duration
@@ -23,7 +23,7 @@ func (w *stopwatch) add(d time.Duration) {
 	w.times = append(w.times, d)
 }
 
-// p99 is the time that one in a hundred took longer than, in milliseconds.
+// p99 returns the 99th percentile, in milliseconds.
 func (w *stopwatch) p99() (float64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,7 +35,7 @@ func (w *stopwatch) p99() (float64, error) {
 	return float64(w.times[rank-1]) / float64(time.Millisecond), nil
 }
 
-// timing is handle, with w held to it.
+// timing wraps handle to record the duration of each successful call.
 func (w *stopwatch) timing(handle handleFunc) handleFunc {
 	return func(ctx context.Context, msg *handler.Message) error {
 		began := time.Now()
@@ -47,8 +47,8 @@ func (w *stopwatch) timing(handle handleFunc) handleFunc {
 	}
 }
 
-// p99Of lets n workers handle one message after the other for d, and returns
-// how long the slowest in a hundred had to wait, in milliseconds.
+// p99Of runs n workers for d and returns the 99th percentile of their calls'
+// durations, in milliseconds.
 func p99Of(ctx context.Context, n int, d time.Duration, handle handleFunc) (float64, error) {
 	var w stopwatch
 	if _, err := rate(ctx, n, d, fresh, w.timing(handle)); err != nil {

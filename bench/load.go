@@ -10,17 +10,17 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// handleFunc takes one message to its end.
+// handleFunc handles one message completely.
 type handleFunc func(context.Context, *handler.Message) error
 
-// rate lets n workers handle one message after the other for d, and returns
-// how many they handled per second. Each worker has its own source of messages.
+// rate runs n workers for d and returns the messages handled per second. Each
+// worker has its own source of messages.
 func rate(ctx context.Context, n int, d time.Duration, next func(worker int) func() *handler.Message, handle handleFunc) (float64, error) {
 	end := time.Now().Add(d)
 	return rateWhile(ctx, n, func() bool { return time.Now().Before(end) }, next, handle)
 }
 
-// rateWhile is rate for as long as there is to be more.
+// rateWhile is like rate, but runs until more returns false.
 func rateWhile(ctx context.Context, n int, more func() bool, next func(worker int) func() *handler.Message, handle handleFunc) (float64, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	counts := make([]int, n)
@@ -49,11 +49,10 @@ func rateWhile(ctx context.Context, n int, more func() bool, next func(worker in
 	return float64(total) / time.Since(began).Seconds(), nil
 }
 
-// handleAll lets n workers handle all of msgs, and returns how many they
-// handled per second.
+// handleAll handles msgs with n workers and returns the messages per second.
 func handleAll(ctx context.Context, n int, msgs []*handler.Message, handle handleFunc) (float64, error) {
 	group, ctx := errgroup.WithContext(ctx)
-	queue := make(chan *handler.Message, n) // room enough that no worker waits for the feeder
+	queue := make(chan *handler.Message, n) // buffered so that no worker waits for the sender
 	began := time.Now()
 	group.Go(func() error {
 		defer close(queue)

@@ -1,5 +1,5 @@
-// Command bench measures what Semel costs, as ratios against the same work
-// done without it. README.md says what each number means.
+// Command bench measures Semel's overhead, as ratios against the same work done
+// without it. README.md explains each benchmark.
 //
 //	make bench
 //	make bench RUN='^inline'
@@ -50,22 +50,22 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return b.measureAll(ctx)
 }
 
-// fewestEvents is below what a rate can be measured of.
+// fewestEvents is the smallest backlog that gives a usable rate.
 const fewestEvents = 10_000
 
 func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	b := &bench{stdout: stdout, stderr: stderr}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	names := flags.String("run", "", "measure only the names that this regular expression matches")
-	flags.IntVar(&b.rounds, "rounds", 5, "pairs of rounds for each ratio; the median is judged")
-	flags.DurationVar(&b.round, "for", 5*time.Second, "how long each round takes")
+	names := flags.String("run", "", "run only the benchmarks that match this regular expression")
+	flags.IntVar(&b.rounds, "rounds", 5, "pairs of rounds for each ratio; the median is reported")
+	flags.DurationVar(&b.round, "for", 5*time.Second, "duration of a round")
 	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in kafka_run, amqp_run and relay.amqp")
 	flags.IntVar(&b.rows, "rows", 1_000_000, "rows in row.bytes")
 	flags.IntVar(&b.waiting, "waiting", 1_000_000, "messages that wait in the topic in run.rss_mb, and in the inbox in inbox.rss_mb and inbox.due_p99_ms")
-	flags.IntVar(&b.events, "events", 400_000, "events of an outbox that relays with nowhere to publish drain; with Kafka half as many")
+	flags.IntVar(&b.events, "events", 400_000, "events in the backlog of relay.*; the Kafka benchmarks use half as many")
 	flags.IntVar(&b.pending, "pending", 5_000_000, "events that wait in relay.rss_mb, and that are purged in purge.writers_p99")
-	flags.IntVar(&b.sized, "sized", 100_000, "rows of which size.* takes the size")
+	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of everything measured to this file")
 	flags.StringVar(&b.memProfile, "memprofile", "", "write a profile of every allocation to this file")
 	if err := flags.Parse(args); err != nil {

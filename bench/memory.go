@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// What the process whose memory is measured is told.
+// The argument and the environment variables of the child process.
 const (
 	consumeArgument = "consume"
 	schemaVariable  = "SEMEL_BENCH_SCHEMA"
@@ -20,8 +20,8 @@ const (
 	groupVariable   = "SEMEL_BENCH_GROUP"
 )
 
-// memory measures a process that runs a source while far more messages wait
-// than it may hold.
+// memory measures the peak memory of a process that consumes a topic with far
+// more messages than fit in its memory.
 func (b *bench) memory(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -45,7 +45,7 @@ func (b *bench) memory(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	if handled == 0 || handled >= b.waiting {
-		return result{}, fmt.Errorf("%d of %d messages were handled: the topic must neither stand still nor run dry", handled, b.waiting)
+		return result{}, fmt.Errorf("%d of %d messages were handled: want some but not all", handled, b.waiting)
 	}
 	return result{
 		value: peak, digits: 1,
@@ -56,7 +56,7 @@ func (b *bench) memory(ctx context.Context) (result, error) {
 	}, nil
 }
 
-// consumeAsChild runs a source.
+// consumeAsChild is the child process of memory.
 func consumeAsChild(ctx context.Context, stdout io.Writer) error {
 	db := &database{schema: os.Getenv(schemaVariable)}
 	pool, err := newPool(ctx, db.schema, workers, nil)

@@ -15,14 +15,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// accounts is how many rows the work is spread over.
+// accounts is the number of rows that the handlers update.
 const accounts = 10_000
 
 // payloadBytes is the size of a small payment event.
 const payloadBytes = 300
 
-// noise is what payloads are filled up with. Random text, so that a broker's
-// compression finds as little in it as in a topic of references and signatures.
+// noise is random text that pads the payloads. It compresses as badly as real
+// references and signatures.
 var noise = sync.OnceValue(func() string {
 	random := make([]byte, 1<<20)
 	for i := range random {
@@ -31,16 +31,15 @@ var noise = sync.OnceValue(func() string {
 	return hex.EncodeToString(random)
 })
 
-// fresh returns a source of messages that were never seen, each about a random
-// account. Its id is made when it is asked for, as a producer makes it when it
-// sends.
+// fresh returns a source of new messages for random accounts. Like a producer,
+// it generates each id at the time of sending.
 func fresh(int) func() *handler.Message {
 	return newMessage
 }
 
 func newMessage() *handler.Message { return messageOf(payloadBytes) }
 
-// messageOf is a message whose payload has so many bytes.
+// messageOf returns a new message with a payload of size bytes.
 func messageOf(size int) *handler.Message {
 	account := strconv.Itoa(rand.IntN(accounts) + 1)
 	payload := make([]byte, 0, size)
@@ -61,7 +60,7 @@ func newMessages(n int) []*handler.Message {
 	return msgs
 }
 
-// newID is a UUIDv7: milliseconds, then random bits.
+// newID returns a UUIDv7: milliseconds, then random bits.
 func newID() string {
 	var id [16]byte
 	binary.BigEndian.PutUint64(id[0:], uint64(time.Now().UnixMilli())<<16|uint64(rand.Uint32N(1<<16)))
@@ -78,10 +77,10 @@ func newID() string {
 	return string(text[:])
 }
 
-// updateAccount is the work of a handler, on all sides.
+// updateAccount is the handler's statement, on all sides.
 const updateAccount = `UPDATE accounts SET balance = balance + 1 WHERE id = $1`
 
-// work books a message.
+// work adds 1 to the balance of the account in the message's key.
 func work(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	account, err := strconv.Atoi(string(msg.Key))
 	if err != nil {

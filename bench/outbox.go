@@ -8,29 +8,29 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )
 
-// manyWriters is how many there are where it is about getting in each other's way.
+// manyWriters is the number of writers in the contention benchmarks.
 const manyWriters = 32
 
-// outboxWrite compares Write with the same row inserted by hand, each in a
-// transaction that does nothing else.
+// outboxWrite compares Write with a handwritten INSERT of the same row, each in
+// a transaction that does nothing else.
 func (b *bench) outboxWrite(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	hand := db.inTransaction(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		return byhand.Write(ctx, tx, aggregateType, msg)
+	baseline := db.inTransaction(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		return handwritten.Write(ctx, tx, aggregateType, msg)
 	})
-	return b.sameLoad(ctx, workers, fresh, db.writeEvent(), hand)
+	return b.sameLoad(ctx, workers, fresh, db.writeEvent(), baseline)
 }
 
-// writeEvent writes one event in a transaction of its own.
+// writeEvent returns a function that writes one event per transaction.
 func (db *database) writeEvent() handleFunc {
 	w := outbox.NewWriter(db.schema)
 	return db.inTransaction(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -46,28 +46,28 @@ func (db *database) inTransaction(f handler.Func) handleFunc {
 	}
 }
 
-// notifyTax compares writers who wake the relays after each commit with writers
-// who do not. The relays run all the while, so that somebody listens.
+// notifyTax compares writers that wake the relays after each commit with
+// writers that do not. The relays listen during both sides.
 func (b *bench) notifyTax(ctx context.Context) (r result, err error) {
 	db, err := newDatabase(ctx, manyWriters)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	pool, err := newPool(ctx, db.schema, fleetConns, nil)
+	pool, err := newPool(ctx, db.schema, relayConns, nil)
 	if err != nil {
 		return result{}, err
 	}
 	defer pool.Close()
-	f, err := db.startFleet(ctx, pool, batch, nulls())
+	relays, err := db.startRelays(ctx, pool, batch, nulls())
 	if err != nil {
 		return result{}, err
 	}
-	defer func() { err = errors.Join(err, f.end()) }()
-	f.open()
+	defer func() { err = errors.Join(err, relays.end()) }()
+	relays.resume()
 
 	n := outbox.NewNotifier(pool, db.schema)
-	f.group.Go(func() error { return n.Run(f.run) })
+	relays.group.Go(func() error { return n.Run(relays.run) })
 	off := db.writeEvent()
 	on := func(ctx context.Context, msg *handler.Message) error {
 		err := off(ctx, msg)
@@ -77,23 +77,22 @@ func (b *bench) notifyTax(ctx context.Context) (r result, err error) {
 	writing := func(handle handleFunc) func(context.Context) (float64, error) {
 		return func(ctx context.Context) (float64, error) { return rate(ctx, manyWriters, b.round, fresh, handle) }
 	}
-	if _, err := rate(f.run, manyWriters, min(b.round, time.Second), fresh, on); err != nil {
+	if _, err := rate(relays.run, manyWriters, min(b.round, time.Second), fresh, on); err != nil {
 		return result{}, fmt.Errorf("warm up: %w", err)
 	}
-	r, err = b.pairs(f.run, side{"on", writing(on)}, side{"off", writing(off)})
+	r, err = b.pairs(relays.run, side{"on", writing(on)}, side{"off", writing(off)})
 	r.details = append(r.details, fmt.Sprintf("%d writers, %d relays listen", manyWriters, instances))
 	return r, err
 }
 
-// relayWriters compares how long writers wait while relays publish what they
-// write with how long they wait when nobody does.
+// relayWriters compares the latency of writers with and without running relays.
 func (b *bench) relayWriters(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, manyWriters)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	pool, err := newPool(ctx, db.schema, fleetConns, nil)
+	pool, err := newPool(ctx, db.schema, relayConns, nil)
 	if err != nil {
 		return result{}, err
 	}
@@ -103,7 +102,7 @@ func (b *bench) relayWriters(ctx context.Context) (result, error) {
 		return result{}, fmt.Errorf("warm up: %w", err)
 	}
 
-	var published []float64 // share of what was written
+	var published []float64 // fraction of the written events, per round
 	alone := func(ctx context.Context) (float64, error) {
 		if err := db.exec(ctx, `TRUNCATE outbox`); err != nil {
 			return 0, err
@@ -114,19 +113,19 @@ func (b *bench) relayWriters(ctx context.Context) (result, error) {
 		if err := db.exec(ctx, `TRUNCATE outbox`); err != nil {
 			return 0, err
 		}
-		f, err := db.startFleet(ctx, pool, batch, nulls())
+		relays, err := db.startRelays(ctx, pool, batch, nulls())
 		if err != nil {
 			return 0, err
 		}
-		defer func() { err = errors.Join(err, f.end()) }()
-		f.open()
-		if p99, err = p99Of(f.run, manyWriters, b.round, write); err != nil {
+		defer func() { err = errors.Join(err, relays.end()) }()
+		relays.resume()
+		if p99, err = p99Of(relays.run, manyWriters, b.round, write); err != nil {
 			return 0, err
 		}
-		sent := float64(f.sent())
+		sent := float64(relays.sent())
 		var written float64
 		if err := db.pool.QueryRow(ctx, `SELECT count(*)::float8 FROM outbox`).Scan(&written); err != nil {
-			return 0, fmt.Errorf("count what was written: %w", err)
+			return 0, fmt.Errorf("count the written events: %w", err)
 		}
 		published = append(published, sent/written)
 		return p99, nil
@@ -135,7 +134,7 @@ func (b *bench) relayWriters(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	r.details = append(r.details, fmt.Sprintf("p99 of a transaction that writes an event, %d writers at full speed, %d relays published %.0f %% of it meanwhile",
+	r.details = append(r.details, fmt.Sprintf("p99 of a transaction that writes an event, %d writers at full speed, %d relays published %.0f %% of the events meanwhile",
 		manyWriters, instances, 100*median(published)))
 	return r, nil
 }

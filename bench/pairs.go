@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// side is one of the two that are compared: it works for one round and returns
-// what it came to: a rate in messages per second, for most.
+// side is one half of a comparison. Its measure function runs one round and
+// returns a number, usually messages per second.
 type side struct {
 	name    string
 	measure func(context.Context) (float64, error)
 }
 
-// comparison is how the numbers of a pair become one, and how they are printed.
+// comparison defines how the two numbers of a pair are combined and printed.
 type comparison struct {
 	of     func(ours, theirs float64) float64
-	digits int    // of what comes out
-	format string // of the number of a side
+	digits int    // decimal places of the combined value
+	format string // format of one side's number
 }
 
 func ratio(format string) comparison {
@@ -33,9 +33,9 @@ func (b *bench) pairs(ctx context.Context, ours, theirs side) (result, error) {
 	return b.compare(ctx, ratio("%.0f/s"), ours, theirs)
 }
 
-// compare measures two sides in turn, and which one begins alternates too, so
-// that a machine that gets slower does not get slower for one of them only.
-// They are compared within each pair; the median of these is the result.
+// compare measures two sides in pairs of rounds and returns the median of the
+// pairs. The order alternates, so that a change in the machine's speed affects
+// both sides alike.
 func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (result, error) {
 	var values, ourNumbers, theirNumbers []float64
 	for i := range b.rounds {
@@ -65,6 +65,6 @@ func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (r
 	}, nil
 }
 
-// oneAfterTheOther is the rate of moving messages at rate a and then handling
-// them at rate b, on cores that both share.
-func oneAfterTheOther(a, b float64) float64 { return 1 / (1/a + 1/b) }
+// sequentialRate is the combined rate of two steps with rates a and b that
+// share the same cores.
+func sequentialRate(a, b float64) float64 { return 1 / (1/a + 1/b) }

@@ -6,32 +6,33 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
 
-// broker is one topic, or one queue, whose messages are taken again and again.
+// broker is a topic or queue that delivers the same messages in every round.
 type broker interface {
-	// client names the plain client, for people.
+	// client returns the name of the plain client, for the output.
 	client() string
 
-	// fill sees to it that whoever reads next gets all messages.
+	// fill makes all messages available to the next reader.
 	fill(ctx context.Context) error
 
-	// move takes n messages with the plain client, acknowledges them, and leaves.
+	// move consumes and acknowledges n messages with the plain client, then
+	// disconnects.
 	move(ctx context.Context, n int) error
 
-	// source is a new reader for Run.
+	// source returns a new reader for Run.
 	source() handler.Source
 }
 
-// parts compares a whole Run with its two parts, each measured alone: moving
-// the messages with the plain client, and doing their work by hand. Both need
-// the same cores, so what is possible is one after the other.
+// parts compares Run with its two parts, each measured alone: the plain client
+// and the handwritten consumer. The parts share the same cores, so their times
+// add up.
 func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handler.Message) (result, error) {
 	var moved, worked []float64
-	var consumer int // a new one each round: the ids are the same
+	var consumer int // changes each round, because the ids repeat
 	parts := side{"parts", func(ctx context.Context) (float64, error) {
 		if err := k.fill(ctx); err != nil {
 			return 0, err
@@ -41,13 +42,13 @@ func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handl
 			return 0, fmt.Errorf("move with %s: %w", k.client(), err)
 		}
 		consumer++
-		hand := &byhand.Consumer{Pool: db.pool, ID: int32(consumer), Work: work}
-		work, err := handleAll(ctx, workers, msgs, handledByHand(hand))
+		baseline := &handwritten.Consumer{Pool: db.pool, ID: int32(consumer), Work: work}
+		work, err := handleAll(ctx, workers, msgs, expectNew(baseline))
 		if err != nil {
-			return 0, fmt.Errorf("work by hand: %w", err)
+			return 0, fmt.Errorf("handwritten consumer: %w", err)
 		}
 		moved, worked = append(moved, move), append(worked, work)
-		return oneAfterTheOther(move, work), nil
+		return sequentialRate(move, work), nil
 	}}
 	whole := side{"Run", func(ctx context.Context) (float64, error) {
 		if err := k.fill(ctx); err != nil {
@@ -58,7 +59,7 @@ func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handl
 	}}
 	r, err := b.pairs(ctx, whole, parts)
 	r.details = append(r.details,
-		fmt.Sprintf("[%s alone %.0f/s, by hand alone %.0f/s]", k.client(), median(moved), median(worked)),
+		fmt.Sprintf("[%s alone %.0f/s, handwritten alone %.0f/s]", k.client(), median(moved), median(worked)),
 		fmt.Sprintf("%d messages of %d bytes, %d workers", len(msgs), payloadBytes, workers))
 	return r, err
 }
@@ -90,7 +91,7 @@ func countdown(n int, done func()) inbox.Observer {
 	})
 }
 
-// timed is at what rate f does n things.
+// timed returns n divided by the duration of f, in seconds.
 func timed(n int, f func() error) (float64, error) {
 	began := time.Now()
 	if err := f(); err != nil {

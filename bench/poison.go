@@ -13,30 +13,30 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// poisonEvery is how many messages come for one that fails.
+// poisonEvery is the number of messages per failing message.
 const poisonEvery = 100
 
-// poisonType is the type of those.
+// poisonType is the type of the failing messages.
 const poisonType = "payment.poison"
 
-// waitingAhead is how many messages wait in the queue.
+// waitingAhead is the number of messages that wait in the queue.
 const waitingAhead = 2000
 
-var errPoison = errors.New("it fails every time")
+var errPoison = errors.New("poison message")
 
-// poison compares how fast the others of a source are handled while one message in
-// a hundred fails permanently, with none that fails.
+// poison compares the rate of healthy messages with and without 1% of
+// permanently failing messages.
 func (b *bench) poison(ctx context.Context) (result, error) {
 	return b.poisoned(ctx, handler.Permanent(errPoison))
 }
 
-// poisonRetried is poison with messages that fail at every attempt.
+// poisonRetried is like poison, but the failing messages are retried.
 func (b *bench) poisonRetried(ctx context.Context) (result, error) {
 	return b.poisoned(ctx, errPoison)
 }
 
-// poisoned measures each side with a consumer of its own: what one puts off, the
-// other does not make up for.
+// poisoned uses a separate consumer for each side, so that one side does not
+// run the other's delayed retries.
 func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -49,7 +49,7 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 		}
 		return work(ctx, tx, msg)
 	}
-	ill, err := db.inbox(db.pool, "ill", booked, nil)
+	failing, err := db.inbox(db.pool, "failing", booked, nil)
 	if err != nil {
 		return result{}, err
 	}
@@ -57,22 +57,22 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	with := side{"one in a hundred fails", func(ctx context.Context) (float64, error) { return b.others(ctx, ill, poisonEvery) }}
-	without := side{"none fails", func(ctx context.Context) (float64, error) { return b.others(ctx, healthy, 0) }}
+	with := side{"one in a hundred fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, failing, poisonEvery) }}
+	without := side{"none fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, healthy, 0) }}
 	for _, s := range []side{without, with} {
 		if _, err := s.measure(ctx); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}
 	}
 	r, err := b.pairs(ctx, with, without)
-	stats := ill.Stats()
-	r.details = append(r.details, fmt.Sprintf("rates are those of the others; %d attempts failed, %d messages were stored for later ones, %d are dead", stats.FailedAttempts, stats.Stored, stats.Dead))
+	stats := failing.Stats()
+	r.details = append(r.details, fmt.Sprintf("rates count healthy messages; %d attempts failed, %d messages were stored for a retry, %d are dead", stats.FailedAttempts, stats.Stored, stats.Dead))
 	return r, err
 }
 
-// others runs a source for a round, and returns at what rate messages took effect.
-// Of every so many one is poison; 0: none.
-func (b *bench) others(ctx context.Context, in *inbox.Inbox, every int) (float64, error) {
+// healthyRate runs a source for a round and returns the processed messages per
+// second. If every is positive, one in that many messages fails.
+func (b *bench) healthyRate(ctx context.Context, in *inbox.Inbox, every int) (float64, error) {
 	ctx, stop := context.WithTimeout(ctx, b.round)
 	defer stop()
 	queue := memory.NewQueue("payments")

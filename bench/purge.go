@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// purgeWriters compares how long writers wait while published events are purged
-// with how long they wait while the same purge rests, once in each pair.
+// purgeWriters compares the latency of writers during a purge with their
+// latency while that purge is paused.
 func (b *bench) purgeWriters(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, manyWriters)
 	if err != nil {
@@ -41,19 +41,18 @@ func (b *bench) purgeWriters(ctx context.Context) (result, error) {
 		}
 		return w.p99()
 	}}
-	resting := side{"resting", func(context.Context) (float64, error) {
+	paused := side{"paused", func(context.Context) (float64, error) {
 		return p99Of(p.run, manyWriters, b.round, write)
 	}}
-	r, err := b.compare(ctx, ratio("%.2f ms"), during, resting)
+	r, err := b.compare(ctx, ratio("%.2f ms"), during, paused)
 	r.details = append(r.details,
 		fmt.Sprintf("p99 of a transaction that writes an event, %d writers at full speed, %d events purged", manyWriters, p.deleted.Load()))
 	return r, err
 }
 
-// pausedPurge is a purge of all published events that goes on only when it is
-// told how far.
+// pausedPurge is a purge of all published events that pauses at each goal.
 type pausedPurge struct {
-	run     context.Context //nolint:containedctx // ends when the purge has failed
+	run     context.Context //nolint:containedctx // cancelled when the purge fails
 	group   *errgroup.Group
 	stop    context.CancelFunc
 	goals   chan int64
@@ -72,14 +71,14 @@ func (db *database) startPurge(ctx context.Context) *pausedPurge {
 			}
 		}})
 		if err == nil {
-			err = fmt.Errorf("the purge has ended: %d events were all", p.deleted.Load())
+			err = fmt.Errorf("the purge ended early, after %d events", p.deleted.Load())
 		}
 		return err
 	})
 	return p
 }
 
-// next waits for how many are to be purged next, in all.
+// next waits for the next goal, a total number of deleted events.
 func (p *pausedPurge) next() int64 {
 	select {
 	case goal := <-p.goals:
@@ -89,8 +88,8 @@ func (p *pausedPurge) next() int64 {
 	}
 }
 
-// resume lets the purge go on until it has deleted so many in all. It returns
-// when it does: it rests before, as after each batch.
+// resume lets the purge continue until it has deleted goal events in total. The
+// purge sleeps between batches, so resume waits for the first deletion.
 func (p *pausedPurge) resume(goal int64) error {
 	before := p.deleted.Load()
 	select {
@@ -110,8 +109,8 @@ func (p *pausedPurge) resume(goal int64) error {
 	return nil
 }
 
-// end stops the purge where it is.
+// end cancels the purge and waits for it.
 func (p *pausedPurge) end() {
 	p.stop()
-	_ = p.group.Wait() // who measured has seen what went wrong
+	_ = p.group.Wait() // a failure has already cancelled p.run
 }

@@ -10,30 +10,30 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// batch is how many events are taken at once, unless a benchmark says
-// otherwise.
+// batch is the default number of events that a relay reads at once.
 const batch = 100
 
-// brokerBatch is batch where a broker confirms: all relays together have a
-// window of unconfirmed events.
+// brokerBatch is the batch size with a real broker. It divides confirmWindow
+// among the relays.
 const brokerBatch = confirmWindow / instances
 
-// relayDB compares the database's side of relays with SKIP LOCKED by hand, both
-// at one batch size.
+// relayDB compares the database work of relays with handwritten SKIP LOCKED, at
+// the same batch size.
 func (b *bench) relayDB(ctx context.Context) (result, error) {
 	return b.againstSkipLocked(ctx, newMessage)
 }
 
-// relayHot is relayDB where most events are of one aggregate: one relay has them
-// all, while workers by hand, who keep no order, share them.
+// relayHot is like relayDB, but most events belong to one aggregate. One relay
+// publishes all of these, while the unordered baseline spreads them over its
+// workers.
 func (b *bench) relayHot(ctx context.Context) (result, error) {
 	r, err := b.againstSkipLocked(ctx, newHotMessage)
-	r.details = append(r.details, "9 of 10 of one aggregate")
+	r.details = append(r.details, "90% of the events in one aggregate")
 	return r, err
 }
 
 func (b *bench) againstSkipLocked(ctx context.Context, next func() *handler.Message) (result, error) {
-	db, err := newDatabase(ctx, fleetConns)
+	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
@@ -42,17 +42,17 @@ func (b *bench) againstSkipLocked(ctx context.Context, next func() *handler.Mess
 	if err != nil {
 		return result{}, err
 	}
-	r, err := b.pairs(ctx, side{"relays", l.relayed(batch, nulls())}, side{"by hand", l.drainedByHand(batch)})
+	r, err := b.pairs(ctx, side{"relays", l.relayed(batch, nulls())}, side{"handwritten", l.drainedByBaseline(batch)})
 	r.details = append(r.details, fmt.Sprintf("%d of each, batch %d, %d events of %d bytes", instances, batch, b.events, payloadBytes))
 	return r, err
 }
 
-// batches are the sizes among which each side finds its best.
+// batches are the sizes that relayBest tries.
 var batches = [...]int{100, 200, 500, 1000}
 
-// relayBest compares both sides at the batch size that suits each best.
+// relayBest compares the sides at the fastest batch size of each.
 func (b *bench) relayBest(ctx context.Context) (result, error) {
-	db, err := newDatabase(ctx, fleetConns)
+	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
@@ -66,12 +66,12 @@ func (b *bench) relayBest(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, fmt.Errorf("find the best batch size of relays: %w", err)
 	}
-	theirs, theirTries, err := bestBatch(ctx, l.drainedByHand)
+	theirs, theirTries, err := bestBatch(ctx, l.drainedByBaseline)
 	if err != nil {
-		return result{}, fmt.Errorf("find the best batch size by hand: %w", err)
+		return result{}, fmt.Errorf("find the best batch size of the baseline: %w", err)
 	}
-	r, err := b.pairs(ctx, side{"relays", relayed(ours)}, side{"by hand", l.drainedByHand(theirs)})
-	r.details = append(r.details, fmt.Sprintf("best of %v: relays %d %.0f, by hand %d %.0f", batches, ours, ourTries, theirs, theirTries))
+	r, err := b.pairs(ctx, side{"relays", relayed(ours)}, side{"handwritten", l.drainedByBaseline(theirs)})
+	r.details = append(r.details, fmt.Sprintf("best of %v: relays %d %.0f, handwritten %d %.0f", batches, ours, ourTries, theirs, theirTries))
 	return r, err
 }
 
@@ -91,10 +91,10 @@ func bestBatch(ctx context.Context, sized func(batch int) func(context.Context) 
 	return best, rates, nil
 }
 
-// relayHeld compares relays while somebody holds a snapshot, so that nothing
-// they leave behind can be cleaned away, with relays while nobody does.
+// relayHeld compares relays with and without an open snapshot, which prevents
+// the removal of dead rows.
 func (b *bench) relayHeld(ctx context.Context) (result, error) {
-	db, err := newDatabase(ctx, fleetConns)
+	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
@@ -122,7 +122,7 @@ func (db *database) holdSnapshot(ctx context.Context) (release func(), err error
 		defer cancel()
 		_ = tx.Rollback(ctx)
 	}
-	if _, err := tx.Exec(ctx, `SELECT count(*) FROM accounts WHERE id = 1`); err != nil { // the first statement takes it
+	if _, err := tx.Exec(ctx, `SELECT count(*) FROM accounts WHERE id = 1`); err != nil { // the first statement takes the snapshot
 		release()
 		return nil, fmt.Errorf("hold a snapshot: %w", err)
 	}

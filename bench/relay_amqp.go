@@ -21,9 +21,9 @@ func (b *bench) relayAMQP(ctx context.Context) (result, error) {
 	return b.relayParts(ctx, q, b.messages)
 }
 
-// relayAMQPHot compares relays when most events are of one aggregate with the
-// same when none is. Of the one aggregate the next event goes out when the one
-// before is confirmed, so there are fewer events to publish.
+// relayAMQPHot compares relays with and without a hot aggregate. Each event of
+// that aggregate waits for the previous confirmation, so the hot side gets
+// fewer events.
 func (b *bench) relayAMQPHot(ctx context.Context) (result, error) {
 	q, err := newQueue(nil)
 	if err != nil {
@@ -33,8 +33,8 @@ func (b *bench) relayAMQPHot(ctx context.Context) (result, error) {
 	return b.hotAgainstSpread(ctx, q, max(b.messages/10, workers), b.messages)
 }
 
-// publishers are n of them, each with a connection of its own. Together they
-// have no more unconfirmed than the plain client.
+// publishers returns n publishers with one connection each. Together they have
+// the confirm window of the plain client.
 func (q *queue) publishers(n int) (publishers []handler.Publisher, done func(), err error) {
 	var ours []*rabbitmq.Publisher
 	for range n {
@@ -59,8 +59,7 @@ func (q *queue) clear() error {
 	return nil
 }
 
-// send publishes with the plain client, with the properties and headers that
-// ours have.
+// send publishes with the plain client, using Semel's properties and headers.
 func (q *queue) send(ctx context.Context, msgs []*handler.Message) error {
 	return q.publish(ctx, len(msgs), func(i int) amqp.Publishing {
 		msg := msgs[i]

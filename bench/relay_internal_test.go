@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/services"
 )
@@ -51,7 +51,7 @@ func TestSteady_Fails(t *testing.T) {
 		fail  bool
 		want  string
 	}{
-		{name: "StandsStill", count: func(calls int) int64 { return min(500, int64(calls)) }, want: "500 of 1000 events were published, and for 1m0s no more"},
+		{name: "Stalls", count: func(calls int) int64 { return min(500, int64(calls)) }, want: "500 of 1000 events were published, then none for 1m0s"},
 		{name: "NeverBegins", count: func(int) int64 { return 0 }, want: "0 of 1000"},
 		{name: "TooFew", count: func(int) int64 { return 1000 }, want: "too few"},
 		{name: "RelayFails", count: func(calls int) int64 { return int64(calls) }, fail: true, want: errRelay.Error()},
@@ -106,7 +106,7 @@ func TestBestBatch(t *testing.T) {
 	require.Equal(t, []float64{10, 30, 20, 5}, tried)
 }
 
-// recorder is a publisher that keeps what it is given.
+// recorder is a publisher that records the message ids.
 type recorder struct {
 	mu  sync.Mutex
 	ids []string
@@ -122,14 +122,14 @@ func (r *recorder) Publish(_ context.Context, msgs []*handler.Message) []error {
 	return make([]error, len(msgs))
 }
 
-func TestGated(t *testing.T) {
+func TestPausedPublisher(t *testing.T) {
 	t.Parallel()
 
-	require.True(t, newGated(null{}, nil).KeepsOrder())
-	require.False(t, newGated(&recorder{}, nil).KeepsOrder())
+	require.True(t, newPausedPublisher(null{}, nil).KeepsOrder())
+	require.False(t, newPausedPublisher(&recorder{}, nil).KeepsOrder())
 	synctest.Test(t, func(t *testing.T) {
-		gate, r := make(chan struct{}), &recorder{}
-		g := newGated(r, gate)
+		resumed, r := make(chan struct{}), &recorder{}
+		g := newPausedPublisher(r, resumed)
 		ended := false
 		go func() {
 			g.Publish(t.Context(), []*handler.Message{{ID: "1"}})
@@ -139,14 +139,14 @@ func TestGated(t *testing.T) {
 		require.False(t, ended)
 		require.Empty(t, r.ids)
 
-		close(gate)
+		close(resumed)
 		synctest.Wait()
 		require.True(t, ended)
 		require.Equal(t, []string{"1"}, r.ids)
 	})
 }
 
-// The pace is kept also when things take long.
+// Slow calls do not lower the rate at which calls start.
 func TestPaced(t *testing.T) {
 	t.Parallel()
 
@@ -154,7 +154,7 @@ func TestPaced(t *testing.T) {
 		var mu sync.Mutex
 		n, began := 0, time.Now()
 		err := paced(t.Context(), time.Second, func(context.Context, *handler.Message) error {
-			time.Sleep(time.Minute) // of the bubble
+			time.Sleep(time.Minute) // synctest's fake time
 			mu.Lock()
 			defer mu.Unlock()
 			n++
@@ -168,16 +168,16 @@ func TestPaced(t *testing.T) {
 }
 
 // An event is timed from its commit to its confirmation; p99 waits for the last.
-func TestWatch(t *testing.T) {
+func TestTimedPublisher(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		w := newWatch(null{})
+		w := newTimedPublisher(null{})
 		w.expect("1")
 		w.committed("1")
-		w.expect("2") // its writer hears late of its commit
+		w.expect("2") // confirmed before its writer sees the commit
 		go func() {
-			time.Sleep(20 * time.Millisecond) // of the bubble
+			time.Sleep(20 * time.Millisecond) // synctest's fake time
 			w.Publish(t.Context(), []*handler.Message{{ID: "1"}})
 			w.Publish(t.Context(), []*handler.Message{{ID: "2"}})
 			w.committed("2")
@@ -191,8 +191,8 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// Workers by hand publish each event of the backlog once, as ours does.
-func TestBacklog_ByHand(t *testing.T) {
+// The handwritten relay publishes each event of the backlog once.
+func TestBacklog_Baseline(t *testing.T) {
 	services.Postgres(t)
 	t.Parallel()
 
@@ -203,13 +203,13 @@ func TestBacklog_ByHand(t *testing.T) {
 	msgs := newMessages(250)
 	l, err := db.newBacklog(ctx, "backlog", len(msgs), oneByOne(msgs))
 	require.NoError(t, err)
-	require.NoError(t, l.inTableByHand(ctx))
+	require.NoError(t, l.fillBaseline(ctx))
 	r := &recorder{}
-	hand := &byhand.Relay{Pool: db.pool, Batch: 100, Publisher: r}
+	baseline := &handwritten.Relay{Pool: db.pool, Batch: 100, Publisher: r}
 
 	var got []int
 	for range 4 {
-		n, err := hand.Next(ctx)
+		n, err := baseline.Next(ctx)
 		require.NoError(t, err)
 		got = append(got, n)
 	}
@@ -222,7 +222,7 @@ func TestBacklog_ByHand(t *testing.T) {
 	require.ElementsMatch(t, want, r.ids)
 }
 
-// A purge goes on as far as it is told, and no further.
+// The purge pauses at each goal.
 func TestPausedPurge(t *testing.T) {
 	services.Postgres(t)
 	t.Parallel()
@@ -246,7 +246,7 @@ func TestPausedPurge(t *testing.T) {
 	require.EqualValues(t, n, p.deleted.Load())
 }
 
-// A short run of both kinds prints its lines.
+// A short run prints the lines of a writer benchmark and a relay benchmark.
 func TestRun_Outbox(t *testing.T) {
 	services.Long(t)
 	services.Postgres(t)
@@ -256,7 +256,7 @@ func TestRun_Outbox(t *testing.T) {
 	err := run(t.Context(), []string{"-run", `^outbox\.write|^relay\.db\.vs_skip_locked$`, "-rounds", "1", "-for", "1s", "-events", "20000"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
-	require.Regexp(t, `(?m)^BENCH outbox\.write\.vs_insert [0-9.]+ \(target >= 0\.9: .*\[semel [0-9]+/s, by hand [0-9]+/s\]`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH relay\.db\.vs_skip_locked [0-9.]+ \(target >= 1\.1: .*\[relays [0-9]+/s, by hand [0-9]+/s\]; 4 of each, batch 100, 20000 events`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH outbox\.write\.vs_insert [0-9.]+ \(target >= 0\.9: .*\[semel [0-9]+/s, handwritten [0-9]+/s\]`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH relay\.db\.vs_skip_locked [0-9.]+ \(target >= 1\.1: .*\[relays [0-9]+/s, handwritten [0-9]+/s\]; 4 of each, batch 100, 20000 events`, stdout.String())
 	require.Equal(t, 3, strings.Count(stdout.String(), "\n"), stdout.String())
 }

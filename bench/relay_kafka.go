@@ -20,8 +20,7 @@ func (b *bench) relayKafka(ctx context.Context) (result, error) {
 	return b.relayParts(ctx, t, b.events/2)
 }
 
-// relayKafkaHot compares relays when most events are of one aggregate with the
-// same when none is.
+// relayKafkaHot compares relays with and without a hot aggregate.
 func (b *bench) relayKafkaHot(ctx context.Context) (result, error) {
 	t, err := newTopic(ctx)
 	if err != nil {
@@ -31,11 +30,11 @@ func (b *bench) relayKafkaHot(ctx context.Context) (result, error) {
 	return b.hotAgainstSpread(ctx, t, b.events/2, b.events/2)
 }
 
-// noLinger is for who waits for what it has produced before it produces more:
-// there is nothing to linger for.
+// noLinger suits a producer that waits for each result before it sends more.
+// Lingering would only delay it.
 func noLinger() kgo.Opt { return kgo.ProducerLinger(0) }
 
-// publishers are n of them, each with a client of its own.
+// publishers returns n publishers with one client each.
 func (t *topic) publishers(n int) (publishers []handler.Publisher, done func(), err error) {
 	var clients []*kgo.Client
 	done = func() {
@@ -47,7 +46,7 @@ func (t *topic) publishers(n int) (publishers []handler.Publisher, done func(), 
 		client, err := kgo.NewClient(t.seeds, noLinger())
 		if err != nil {
 			done()
-			return nil, nil, fmt.Errorf("make a Kafka client: %w", err)
+			return nil, nil, fmt.Errorf("create a Kafka client: %w", err)
 		}
 		clients = append(clients, client)
 		publishers = append(publishers, kafka.NewPublisher(client).To(t.name))
@@ -55,10 +54,10 @@ func (t *topic) publishers(n int) (publishers []handler.Publisher, done func(), 
 	return publishers, done, nil
 }
 
-func (t *topic) clear() error { return nil } // more of it costs nothing
+func (t *topic) clear() error { return nil } // old records do not slow a topic
 
-// send publishes with the plain client as it comes: acks=all, idempotent, as
-// many in flight as it likes.
+// send publishes with the plain client's defaults: acks=all, idempotent, no
+// extra limit on records in flight.
 func (t *topic) send(ctx context.Context, msgs []*handler.Message) error {
 	records := make([]*kgo.Record, len(msgs))
 	for i, msg := range msgs {
@@ -67,7 +66,7 @@ func (t *topic) send(ctx context.Context, msgs []*handler.Message) error {
 	return t.admin.ProduceSync(ctx, records...).FirstErr()
 }
 
-// record is a message with the headers that ours have.
+// record converts msg to a record with Semel's headers.
 func (t *topic) record(msg *handler.Message) *kgo.Record {
 	r := &kgo.Record{Topic: t.name, Key: msg.Key, Value: msg.Payload}
 	for _, h := range msg.WriteHeaders() {

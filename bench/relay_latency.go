@@ -17,8 +17,8 @@ import (
 // latencyPace is how often an event is written: 500 a second.
 const latencyPace = 2 * time.Millisecond
 
-// relayLatency is how much later an event is confirmed by Kafka than it would be
-// if it were produced at once.
+// relayLatency measures how much later Kafka confirms a relayed event than a
+// directly produced one.
 func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -37,24 +37,24 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 	defer done()
 	raw, err := kgo.NewClient(t.seeds, noLinger())
 	if err != nil {
-		return result{}, fmt.Errorf("make a Kafka client: %w", err)
+		return result{}, fmt.Errorf("create a Kafka client: %w", err)
 	}
 	defer raw.Close()
 
-	w := newWatch(publishers[0].(handler.OrderedPublisher))
-	pool, err := newPool(ctx, db.schema, fleetConns, nil)
+	w := newTimedPublisher(publishers[0].(handler.OrderedPublisher))
+	pool, err := newPool(ctx, db.schema, relayConns, nil)
 	if err != nil {
 		return result{}, err
 	}
 	defer pool.Close()
-	f, err := db.startFleet(ctx, pool, batch, []handler.Publisher{w})
+	relays, err := db.startRelays(ctx, pool, batch, []handler.Publisher{w})
 	if err != nil {
 		return result{}, err
 	}
-	defer func() { err = errors.Join(err, f.end()) }()
-	f.open()
+	defer func() { err = errors.Join(err, relays.end()) }()
+	relays.resume()
 	n := outbox.NewNotifier(pool, db.schema)
-	f.group.Go(func() error { return n.Run(f.run) })
+	relays.group.Go(func() error { return n.Run(relays.run) })
 
 	write := db.writeEvent()
 	relayed := side{"commit to confirm", func(ctx context.Context) (float64, error) {
@@ -83,17 +83,17 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 		return times.p99()
 	}}
 	for _, s := range []side{relayed, produced} { // connects
-		if _, err := s.measure(f.run); err != nil {
+		if _, err := s.measure(relays.run); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}
 	}
-	r, err = b.compare(f.run, difference("%.1f ms"), relayed, produced)
+	r, err = b.compare(relays.run, difference("%.1f ms"), relayed, produced)
 	r.details = append(r.details, fmt.Sprintf("p99 at %d events/s, one relay, woken by a notifier", time.Second/latencyPace))
 	return r, err
 }
 
-// paced does f at a steady pace for d, whether it has ended the times before or
-// not, and waits for all.
+// paced starts f at a steady rate for d, without waiting for earlier calls. It
+// returns when all calls have finished.
 func paced(ctx context.Context, d time.Duration, f handleFunc) error {
 	group, ctx := errgroup.WithContext(ctx)
 	tick := time.NewTicker(latencyPace)
@@ -110,19 +110,19 @@ func paced(ctx context.Context, d time.Duration, f handleFunc) error {
 	return group.Wait()
 }
 
-// watch is a publisher that sees how long after their commits events are
-// confirmed.
-type watch struct {
+// timedPublisher measures the time from each event's commit to its
+// confirmation.
+type timedPublisher struct {
 	handler.OrderedPublisher
 
 	mu        sync.Mutex
-	commits   map[string]time.Time // zero: not yet
+	commits   map[string]time.Time // zero until the commit
 	confirms  map[string]time.Time
-	confirmed chan struct{} // one place
+	confirmed chan struct{} // capacity 1: signals coalesce
 }
 
-func newWatch(p handler.OrderedPublisher) *watch {
-	return &watch{
+func newTimedPublisher(p handler.OrderedPublisher) *timedPublisher {
+	return &timedPublisher{
 		OrderedPublisher: p,
 		commits:          make(map[string]time.Time), confirms: make(map[string]time.Time),
 		confirmed: make(chan struct{}, 1),
@@ -130,7 +130,7 @@ func newWatch(p handler.OrderedPublisher) *watch {
 }
 
 // Publish implements [handler.Publisher].
-func (w *watch) Publish(ctx context.Context, msgs []*handler.Message) []error {
+func (w *timedPublisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	errs := w.OrderedPublisher.Publish(ctx, msgs)
 	now := time.Now()
 	w.mu.Lock()
@@ -147,22 +147,22 @@ func (w *watch) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	return errs
 }
 
-func (w *watch) expect(id string) {
+func (w *timedPublisher) expect(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.commits[id] = time.Time{}
 }
 
-func (w *watch) committed(id string) {
+func (w *timedPublisher) committed(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.commits[id] = time.Now()
 }
 
-// p99 waits until all events are confirmed, and forgets them. An event may be
-// confirmed before its writer hears of its commit.
-func (w *watch) p99(ctx context.Context) (float64, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, drainPatience, errors.New("not all events were confirmed"))
+// p99 waits until all events are confirmed, returns the 99th percentile and
+// resets w. An event may be confirmed before its writer sees the commit.
+func (w *timedPublisher) p99(ctx context.Context) (float64, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, drainTimeout, errors.New("not all events were confirmed"))
 	defer cancel()
 	for !w.all() {
 		select {
@@ -182,7 +182,7 @@ func (w *watch) p99(ctx context.Context) (float64, error) {
 	return times.p99()
 }
 
-func (w *watch) all() bool {
+func (w *timedPublisher) all() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id := range w.commits {

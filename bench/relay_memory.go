@@ -15,8 +15,8 @@ import (
 
 const relayArgument = "relay"
 
-// relayMemory measures a process that runs one relay to Kafka while far more
-// events wait than it may hold.
+// relayMemory measures the peak memory of a process that relays to Kafka while
+// far more events are pending than fit in its memory.
 func (b *bench) relayMemory(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -36,7 +36,7 @@ func (b *bench) relayMemory(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	if sent == 0 || sent >= b.pending {
-		return result{}, fmt.Errorf("%d of %d events were published: the outbox must neither stand still nor run dry", sent, b.pending)
+		return result{}, fmt.Errorf("%d of %d events were published: want some but not all", sent, b.pending)
 	}
 	return result{
 		value: peak, digits: 1,
@@ -47,8 +47,7 @@ func (b *bench) relayMemory(ctx context.Context) (result, error) {
 	}, nil
 }
 
-// writeMany fills the outbox with n events, published at the time that an
-// expression gives.
+// writeMany fills the outbox with n events. publishedAt is an SQL expression.
 func (db *database) writeMany(ctx context.Context, n int, publishedAt string) error {
 	l, err := db.newBacklog(ctx, "backlog", min(n, 50_000), newMessage)
 	if err != nil {
@@ -63,7 +62,7 @@ func (db *database) writeMany(ctx context.Context, n int, publishedAt string) er
 		`ANALYZE outbox`)
 }
 
-// relayAsChild runs a relay.
+// relayAsChild is the child process of relayMemory.
 func relayAsChild(ctx context.Context, stdout io.Writer) error {
 	pool, err := newPool(ctx, os.Getenv(schemaVariable), 4, nil)
 	if err != nil {

@@ -8,31 +8,30 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// outlet is where relays publish to, and plain clients too.
-type outlet interface {
-	// client names the plain client, for people.
+// destination is a topic or queue that relays and plain clients publish to.
+type destination interface {
+	// client returns the name of the plain client, for the output.
 	client() string
 
-	// publishers are n of Semel's, with a connection each.
+	// publishers returns n Semel publishers with one connection each.
 	publishers(n int) (publishers []handler.Publisher, done func(), err error)
 
-	// send publishes with the plain client, and returns when all is confirmed.
+	// send publishes with the plain client and waits for all confirmations.
 	send(ctx context.Context, msgs []*handler.Message) error
 
-	// clear forgets what was published, so that rounds are alike.
+	// clear discards the published messages, so that rounds start alike.
 	clear() error
 }
 
-// relayParts compares relays that publish with its two parts, each measured
-// alone: publishing the same messages with the plain client, and the database's
-// side by hand.
-func (b *bench) relayParts(ctx context.Context, o outlet, n int) (result, error) {
+// relayParts compares relays with their two parts, each measured alone: the
+// plain client and the handwritten relay.
+func (b *bench) relayParts(ctx context.Context, o destination, n int) (result, error) {
 	publishers, done, err := o.publishers(instances)
 	if err != nil {
 		return result{}, err
 	}
 	defer done()
-	db, err := newDatabase(ctx, fleetConns)
+	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
@@ -43,9 +42,9 @@ func (b *bench) relayParts(ctx context.Context, o outlet, n int) (result, error)
 		return result{}, err
 	}
 	for _, msg := range msgs {
-		msg.OccurredAt = time.Now().UTC() // an event has it
+		msg.OccurredAt = time.Now().UTC() // relayed events carry this header too
 	}
-	hand := l.drainedByHand(brokerBatch)
+	baseline := l.drainedByBaseline(brokerBatch)
 	var published, drained []float64
 	parts := side{"parts", func(ctx context.Context) (float64, error) {
 		if err := o.clear(); err != nil {
@@ -55,28 +54,28 @@ func (b *bench) relayParts(ctx context.Context, o outlet, n int) (result, error)
 		if err != nil {
 			return 0, fmt.Errorf("publish with %s: %w", o.client(), err)
 		}
-		drain, err := hand(ctx)
+		drain, err := baseline(ctx)
 		if err != nil {
-			return 0, fmt.Errorf("drain by hand: %w", err)
+			return 0, fmt.Errorf("handwritten relay: %w", err)
 		}
 		published, drained = append(published, send), append(drained, drain)
-		return oneAfterTheOther(send, drain), nil
+		return sequentialRate(send, drain), nil
 	}}
 	r, err := b.pairs(ctx, side{"relays", l.relayedTo(o, publishers)}, parts)
 	if err != nil {
 		return result{}, err
 	}
 	r.details = append(r.details,
-		fmt.Sprintf("[%s alone %.0f/s, by hand alone %.0f/s]", o.client(), median(published), median(drained)),
+		fmt.Sprintf("[%s alone %.0f/s, handwritten alone %.0f/s]", o.client(), median(published), median(drained)),
 		fmt.Sprintf("%d events of %d bytes, %d relays, batch %d", n, payloadBytes, len(publishers), brokerBatch))
 	return r, nil
 }
 
-func (l *backlog) relayedTo(o outlet, publishers []handler.Publisher) func(context.Context) (float64, error) {
+func (l *backlog) relayedTo(o destination, publishers []handler.Publisher) func(context.Context) (float64, error) {
 	return l.relayedAfter(brokerBatch, publishers, func(context.Context) (func(), error) { return func() {}, o.clear() })
 }
 
-// oneByOne gives messages out.
+// oneByOne returns a function that yields msgs in order.
 func oneByOne(msgs []*handler.Message) func() *handler.Message {
 	i := 0
 	return func() *handler.Message {
@@ -85,15 +84,15 @@ func oneByOne(msgs []*handler.Message) func() *handler.Message {
 	}
 }
 
-// hotAgainstSpread compares relays that publish events of which most are of one
-// aggregate with relays that publish as many of all.
-func (b *bench) hotAgainstSpread(ctx context.Context, o outlet, nHot, nSpread int) (result, error) {
+// hotAgainstSpread compares relays on two backlogs: one with a hot aggregate,
+// and one spread evenly over all aggregates.
+func (b *bench) hotAgainstSpread(ctx context.Context, o destination, nHot, nSpread int) (result, error) {
 	publishers, done, err := o.publishers(instances)
 	if err != nil {
 		return result{}, err
 	}
 	defer done()
-	db, err := newDatabase(ctx, fleetConns)
+	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err
 	}
@@ -107,6 +106,6 @@ func (b *bench) hotAgainstSpread(ctx context.Context, o outlet, nHot, nSpread in
 		return result{}, err
 	}
 	r, err := b.pairs(ctx, side{"hot", hot.relayedTo(o, publishers)}, side{"spread", spread.relayedTo(o, publishers)})
-	r.details = append(r.details, fmt.Sprintf("%d relays; hot: 9 of 10 of %d events are of one aggregate, spread: %d events of %d", len(publishers), nHot, nSpread, accounts))
+	r.details = append(r.details, fmt.Sprintf("%d relays; hot: 90%% of %d events in one aggregate, spread: %d events in %d aggregates", len(publishers), nHot, nSpread, accounts))
 	return r, err
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// target is the bound that a benchmark's value is held to.
+// target is the bound that a benchmark's value must meet.
 type target struct {
 	bound float64
-	upper bool // the value must not be above it
-	none  bool // it is only printed
+	upper bool // bound is a maximum
+	none  bool // there is no bound
 }
 
 func atLeast(bound float64) target { return target{bound: bound} }
@@ -44,10 +44,10 @@ func (t target) String() string {
 	return fmt.Sprintf(">= %g", t.bound)
 }
 
-// result is what was measured. Its value is judged as it is printed.
+// result is a measurement. Its value is rounded before the target is checked.
 type result struct {
 	value   float64
-	digits  int // of value, behind the point
+	digits  int // decimal places of value
 	details []string
 }
 
@@ -58,8 +58,7 @@ func (r result) line(name string, t target) string {
 	return fmt.Sprintf("BENCH %s %.*f (%s)", name, r.digits, value, strings.Join(details, "; "))
 }
 
-// median is of the values as they are, unrounded: the middle one, or the mean
-// of the two in the middle.
+// median returns the middle value, or the mean of the two middle values.
 func median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	middle := len(sorted) / 2

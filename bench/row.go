@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// rowBytes measures what a message leaves behind: heap, index and all else of
-// processed_messages, as it is after the writing, with no maintenance command.
+// rowBytes measures the total size of processed_messages per row, directly
+// after writing and without a maintenance command.
 func (b *bench) rowBytes(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {

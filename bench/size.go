@@ -18,17 +18,16 @@ import (
 const (
 	smallPayload, largePayload = payloadBytes, 2048
 
-	// writtenAtOnce is how many events go into one transaction.
+	// writtenAtOnce is the number of events per transaction.
 	writtenAtOnce = 100
 )
 
-// eventSize measures what an event takes while it is pending, and what is left
-// of it when relays have published it meanwhile: heap, index and all else of the
-// outbox as they grew, with the space that the marks have left behind. Then what it
-// takes in an archive.
+// eventSize measures the bytes per event when pending, published and archived.
+// The published size includes the dead rows that marking leaves while relays
+// and writers run together.
 func eventSize(payload int) func(*bench, context.Context) (result, error) {
 	return func(b *bench, ctx context.Context) (r result, err error) {
-		db, err := newDatabase(ctx, fleetConns+workers)
+		db, err := newDatabase(ctx, relayConns+workers)
 		if err != nil {
 			return result{}, err
 		}
@@ -44,19 +43,19 @@ func eventSize(payload int) func(*bench, context.Context) (result, error) {
 		if err := db.exec(ctx, `TRUNCATE outbox`); err != nil {
 			return result{}, err
 		}
-		f, err := db.startFleet(ctx, db.pool, batch, nulls())
+		relays, err := db.startRelays(ctx, db.pool, batch, nulls())
 		if err != nil {
 			return result{}, err
 		}
-		defer func() { err = errors.Join(err, f.end()) }()
-		f.open()
-		if err := db.writeEvents(f.run, b.sized, payload); err != nil {
+		defer func() { err = errors.Join(err, relays.end()) }()
+		relays.resume()
+		if err := db.writeEvents(relays.run, b.sized, payload); err != nil {
 			return result{}, err
 		}
-		for f.sent() < int64(b.sized) {
+		for relays.sent() < int64(b.sized) {
 			select {
-			case <-f.run.Done():
-				return result{}, context.Cause(f.run)
+			case <-relays.run.Done():
+				return result{}, context.Cause(relays.run)
 			case <-time.After(10 * time.Millisecond):
 			}
 		}
@@ -72,8 +71,8 @@ func eventSize(payload int) func(*bench, context.Context) (result, error) {
 	}
 }
 
-// archive purges what was published into a folder and returns how many bytes are
-// there, manifests included.
+// archive purges the published events into a directory and returns its size,
+// manifests included.
 func (db *database) archive(ctx context.Context) (bytes float64, err error) {
 	dir, err := os.MkdirTemp("", "semel-bench-")
 	if err != nil {
@@ -96,7 +95,7 @@ func (db *database) archive(ctx context.Context) (bytes float64, err error) {
 	return bytes, err
 }
 
-// writeEvents writes n events, many in a transaction.
+// writeEvents writes n events in transactions of writtenAtOnce.
 func (db *database) writeEvents(ctx context.Context, n, payload int) error {
 	w := outbox.NewWriter(db.schema)
 	for done := 0; done < n; done += writtenAtOnce {
@@ -112,8 +111,8 @@ func (db *database) writeEvents(ctx context.Context, n, payload int) error {
 	return nil
 }
 
-// storedSize measures what a message takes while it waits in the inbox, without
-// the row that remembers it, which stays longer.
+// storedSize measures the bytes per stored message. It excludes the row in
+// processed_messages, which is kept longer.
 func storedSize(payload int) func(*bench, context.Context) (result, error) {
 	return func(b *bench, ctx context.Context) (result, error) {
 		db, err := newDatabase(ctx, workers)
@@ -141,7 +140,7 @@ func storedSize(payload int) func(*bench, context.Context) (result, error) {
 	}
 }
 
-// bytesOf is the size of a table of n rows by its rows.
+// bytesOf returns the bytes per row of a table that must have n rows.
 func (db *database) bytesOf(ctx context.Context, table string, n int) (float64, error) {
 	var rows int
 	var bytes float64

@@ -9,16 +9,16 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
 
 const (
-	// storers write into the inbox at once.
+	// storers is the number of concurrent writers.
 	storers = 4
 
-	// storedAtOnce is how many messages go into one transaction, on both sides.
+	// storedAtOnce is the number of messages per transaction, on both sides.
 	storedAtOnce = 1000
 )
 
@@ -34,7 +34,7 @@ func (b *bench) storeBulk(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	hand := &byhand.Inbox{Pool: db.pool, ID: consumerID}
+	baseline := &handwritten.Inbox{Pool: db.pool, ID: consumerID}
 	stored := func(ctx context.Context, msgs []*handler.Message) error {
 		outcomes, err := in.StoreAll(ctx, msgs)
 		for i, outcome := range outcomes {
@@ -49,24 +49,23 @@ func (b *bench) storeBulk(ctx context.Context) (result, error) {
 			if err := db.exec(ctx, `TRUNCATE inbox_messages, processed_messages`); err != nil {
 				return 0, err
 			}
-			r, err := rate(ctx, storers, b.round, nothing, func(ctx context.Context, m *handler.Message) error { return store(ctx, newMessages(storedAtOnce)) })
+			r, err := rate(ctx, storers, b.round, noMessages, func(ctx context.Context, m *handler.Message) error { return store(ctx, newMessages(storedAtOnce)) })
 			return r * storedAtOnce, err
 		}}
 	}
-	r, err := b.pairs(ctx, bulk("semel", stored), bulk("COPY", hand.Copy))
+	r, err := b.pairs(ctx, bulk("semel", stored), bulk("COPY", baseline.Copy))
 	r.details = append(r.details, fmt.Sprintf("%d writers, %d messages of %d bytes in a transaction", storers, storedAtOnce, payloadBytes))
 	return r, err
 }
 
-// nothing is a source of nothing: each call makes its own messages.
-func nothing(int) func() *handler.Message { return func() *handler.Message { return nil } }
+// noMessages is the source for handlers that create their own messages.
+func noMessages(int) func() *handler.Message { return func() *handler.Message { return nil } }
 
-// storedAhead is how many messages may wait in the inbox while it is measured
-// how fast they go through.
+// storedAhead limits the backlog of the inbox in stored.vs_inline.
 const storedAhead = 1000
 
-// storedToEffect compares the way through the inbox, one Store for each message to
-// its committed effect, with Process.
+// storedToEffect compares Store followed by Work with Process, up to the
+// committed effect.
 func (b *bench) storedToEffect(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -87,12 +86,12 @@ func (b *bench) storedToEffect(ctx context.Context) (result, error) {
 		}
 	}
 	r, err := b.pairs(ctx, through, inline)
-	r.details = append(r.details, fmt.Sprintf("%d who store and %d workers in one process, at most %d waiting", workers, workers, storedAhead))
+	r.details = append(r.details, fmt.Sprintf("%d writers and %d workers in one process, at most %d waiting", workers, workers, storedAhead))
 	return r, err
 }
 
-// throughInbox stores and works at once, and returns at what rate messages took
-// effect.
+// throughInbox runs Store and Work concurrently and returns the processed
+// messages per second.
 func (b *bench) throughInbox(ctx context.Context, in *inbox.Inbox) (rate float64, err error) {
 	ctx, stop := context.WithCancel(ctx)
 	group, run := errgroup.WithContext(ctx)
@@ -122,16 +121,16 @@ func (b *bench) throughInbox(ctx context.Context, in *inbox.Inbox) (rate float64
 			return nil
 		})
 	}
-	patience := time.NewTimer(b.round + drainPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(b.round + drainTimeout)
+	defer timeout.Stop()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for {
 		select {
 		case <-run.Done():
 			return 0, context.Cause(run)
-		case <-patience.C:
-			return 0, fmt.Errorf("%d messages were stored and %d of them handled, and for %s no more", stored.Load(), in.Stats().Processed-handled, drainPatience)
+		case <-timeout.C:
+			return 0, fmt.Errorf("%d messages were stored and %d of them handled within %s after the round", stored.Load(), in.Stats().Processed-handled, drainTimeout)
 		case <-tick.C:
 		}
 		if done := in.Stats().Processed - handled; time.Since(began) > b.round && done >= stored.Load() {

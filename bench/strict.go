@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
 
-// strict is inline with the order of keys kept past failures, while nothing waits
-// in the inbox: each message pays for the look.
+// strict is like inline, with Strict ordering and an empty inbox. It measures
+// the check for earlier messages of the key.
 func (b *bench) strict(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -20,6 +20,6 @@ func (b *bench) strict(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	floor := &byhand.Consumer{Pool: db.pool, ID: consumerID, Work: work}
-	return b.sameLoad(ctx, workers, fresh, expect(handler.Processed, in.Process), handledByHand(floor))
+	baseline := &handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work}
+	return b.sameLoad(ctx, workers, fresh, expect(handler.Processed, in.Process), expectNew(baseline))
 }

@@ -10,21 +10,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
 const (
-	// callers are the connections on which a provider calls at once.
+	// callers is the number of the provider's concurrent connections.
 	callers = 8
 
 	webhookSecret = "whsec_example_not_a_real_secret"
 )
 
-// stripeEvent is an event as large as those about a charge are, with ID in place of
-// its id.
+// stripeEvent has the size of a typical charge event. The text ID is a
+// placeholder for its id.
 //
 //go:embed webhook_event.json
 var stripeEvent string
@@ -44,12 +44,12 @@ func (b *bench) webhookStore(ctx context.Context) (result, error) {
 			return rate(ctx, callers, b.round, fresh, e.call)
 		}}
 	}
-	r, err := b.pairs(ctx, called("semel", ours), called("by hand", bare))
+	r, err := b.pairs(ctx, called("semel", ours), called("handwritten", bare))
 	r.details = append(r.details, fmt.Sprintf("%d connections, events of %d bytes", callers, len(stripeEvent)))
 	return r, err
 }
 
-// webhookLatency is how much later the answer comes than that of the handler by hand.
+// webhookLatency measures how much later Semel responds than the baseline.
 func (b *bench) webhookLatency(ctx context.Context) (result, error) {
 	bare, ours, done, err := webhookServers(ctx)
 	if err != nil {
@@ -68,12 +68,12 @@ func (b *bench) webhookLatency(ctx context.Context) (result, error) {
 			return times.p99()
 		}}
 	}
-	r, err := b.compare(ctx, difference("%.2f ms"), called("semel", ours), called("by hand", bare))
+	r, err := b.compare(ctx, difference("%.2f ms"), called("semel", ours), called("handwritten", bare))
 	r.details = append(r.details, fmt.Sprintf("p99 at %d callbacks/s of %d bytes", time.Second/latencyPace, len(stripeEvent)))
 	return r, err
 }
 
-// webhookServers starts both, on the same pool, and warms them up.
+// webhookServers starts and warms up both servers, on the same pool.
 func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
@@ -98,7 +98,7 @@ func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err
 	for _, e := range []struct {
 		*endpoint
 		handler http.Handler
-	}{{ours, hook}, {bare, &byhand.Webhook{Pool: db.pool, Secret: []byte(webhookSecret)}}} {
+	}{{ours, hook}, {bare, &handwritten.Webhook{Pool: db.pool, Secret: []byte(webhookSecret)}}} {
 		if err == nil {
 			err = e.start(preset, e.handler)
 		}
@@ -113,7 +113,7 @@ func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err
 	return bare, ours, done, nil
 }
 
-// endpoint is a server on the loopback, and a provider that calls it.
+// endpoint is a server on the loopback interface, with a client that calls it.
 type endpoint struct {
 	empty  func(context.Context) error
 	preset webhook.Preset
@@ -130,7 +130,7 @@ func (e *endpoint) start(preset webhook.Preset, h http.Handler) error {
 	e.preset, e.url = preset, "http://"+listener.Addr().String()
 	e.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}
 	e.server = &http.Server{Handler: h, ReadHeaderTimeout: time.Minute}
-	go func() { _ = e.server.Serve(listener) }() // until it is closed
+	go func() { _ = e.server.Serve(listener) }() // returns on close
 	return nil
 }
 

@@ -22,9 +22,9 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// The presets against the providers' own libraries, which Semel itself does not
-// compile: what we sign they take, what they sign we take, and of both a changed byte
-// is refused.
+// These tests check the presets against the providers' libraries, which the
+// main module does not import. Each side must accept the other's signatures and
+// reject a changed body.
 
 const sdkBody = `{"id":"evt_1","object":"event","api_version":"2025-08-27.basil","type":"charge.succeeded","data":{"object":{"id":"ch_1","note":"çay"}}}`
 
@@ -34,7 +34,7 @@ type sdk struct {
 	preset  webhook.Preset
 	headers map[string]string
 	accepts func(r *http.Request, payload []byte) error
-	sign    func(t *testing.T, r *http.Request, payload []byte) // nil: it has no signer
+	sign    func(t *testing.T, r *http.Request, payload []byte) // nil if the library cannot sign
 }
 
 func sdks(t *testing.T) []sdk {
@@ -110,7 +110,7 @@ func TestSDK(t *testing.T) {
 
 			ours := s.request(sdkBody)
 			require.NoError(t, s.preset.Sign(ours, time.Now()))
-			require.NoError(t, s.accepts(ours, []byte(sdkBody)), "they take what we sign")
+			require.NoError(t, s.accepts(ours, []byte(sdkBody)), "the library accepts the preset's signature")
 			require.Error(t, s.accepts(ours, []byte(changed)))
 
 			var stored []*handler.Message
@@ -128,12 +128,12 @@ func TestSDK(t *testing.T) {
 				return w.Code
 			}
 			if s.sign == nil {
-				t.Log("it has no signer")
+				t.Log("the library cannot sign")
 				return
 			}
 			theirs := s.request(sdkBody)
 			s.sign(t, theirs, []byte(sdkBody))
-			require.Equal(t, http.StatusOK, status(theirs), "we take what they sign")
+			require.Equal(t, http.StatusOK, status(theirs), "the preset accepts the library's signature")
 			require.Len(t, stored, 1)
 			require.Equal(t, sdkBody, string(stored[0].Payload))
 			forged := s.request(changed)
@@ -144,8 +144,8 @@ func TestSDK(t *testing.T) {
 	}
 }
 
-// What a publisher sends, the receiver's own library takes: with the old secret and with
-// the new one, also an id that is no UUID.
+// The Standard Webhooks library accepts the publisher's requests with the old
+// or the new secret, even if the id is not a UUID.
 func TestSDK_Publisher(t *testing.T) {
 	t.Parallel()
 

@@ -1,4 +1,4 @@
-package byhand
+package handwritten
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Inbox copies messages into the table of the inbox, and does nothing else: no
-// claim, so a message that comes twice breaks it.
+// Inbox copies messages into Semel's inbox table. It does not claim them, so a
+// duplicate is an error.
 type Inbox struct {
 	Pool *pgxpool.Pool
 	ID   int32

@@ -1,11 +1,10 @@
-// Package byhand is what a good engineer ships without Semel: the table, the
-// transaction and the insert that decides, written with pgx and nothing else.
-// It is the floor that the benchmarks measure against, so it does no work that
-// such a service would not do, and leaves out none of it.
+// Package handwritten contains the baselines of the benchmarks: the code that a
+// service would use without Semel, written with pgx alone. It does exactly the
+// work that such a service needs.
 //
 // It compares no payloads, retries nothing, keeps no order and has no dead
 // letters.
-package byhand
+package handwritten
 
 import (
 	"context"
@@ -16,8 +15,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Table is what the consumer needs. The narrowest row and the best key order
-// we know of: a slow floor would flatter us.
+// Table creates the consumer's table. It has a minimal row and the fastest
+// known key order, because a slow baseline would favour Semel.
 const Table = `
 CREATE TABLE handled (
     handled_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
@@ -26,7 +25,7 @@ CREATE TABLE handled (
     PRIMARY KEY (consumer_id, message_id)
 )`
 
-// Claim is the statement that decides.
+// Claim records a message. It affects no row for a duplicate.
 const Claim = `INSERT INTO handled (consumer_id, message_id) VALUES ($1, $2) ON CONFLICT DO NOTHING`
 
 // Consumer handles each message once. It is safe for concurrent use.
@@ -36,14 +35,14 @@ type Consumer struct {
 	Work handler.Func
 }
 
-// Handle works on a message unless that was done before: four round trips, two
-// of them for BEGIN and COMMIT.
+// Handle runs Work unless msg is a duplicate, and reports whether it did. It
+// takes four round trips, including BEGIN and COMMIT.
 func (c *Consumer) Handle(ctx context.Context, msg *handler.Message) (fresh bool, err error) {
 	tx, err := c.Pool.Begin(ctx)
 	if err != nil {
 		return false, fmt.Errorf("begin: %w", err)
 	}
-	defer func() { _ = tx.Rollback(ctx) }() // after the commit it does nothing
+	defer func() { _ = tx.Rollback(ctx) }() // no-op after the commit
 	tag, err := tx.Exec(ctx, Claim, c.ID, msg.ID)
 	if err != nil {
 		return false, fmt.Errorf("claim message %q: %w", msg.ID, err)

@@ -13,15 +13,15 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/bench/byhand"
+	"github.com/semel-go/semel/bench/handwritten"
 )
 
-//go:embed pgbench/floor.sql
+//go:embed pgbench/consumer.sql
 var pgbenchScript string
 
-// floor compares the floor of the other benchmarks with pgbench: a floor far
-// below what the database gives would make anything look cheap.
-func (b *bench) floor(ctx context.Context) (result, error) {
+// baselineAgainstPgbench compares the handwritten consumer with pgbench. A slow
+// baseline would hide Semel's overhead.
+func (b *bench) baselineAgainstPgbench(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
@@ -33,11 +33,11 @@ func (b *bench) floor(ctx context.Context) (result, error) {
 	}
 	defer bencher.close()
 
-	handle := handledByHand(&byhand.Consumer{Pool: db.pool, ID: consumerID, Work: work})
+	handle := expectNew(&handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work})
 	if _, err := rate(ctx, workers, b.round, fresh, handle); err != nil {
 		return result{}, fmt.Errorf("warm up: %w", err)
 	}
-	ours := side{"by hand", func(ctx context.Context) (float64, error) {
+	ours := side{"handwritten", func(ctx context.Context) (float64, error) {
 		return rate(ctx, workers, b.round, fresh, handle)
 	}}
 	r, err := b.pairs(ctx, ours, side{"pgbench", bencher.rate})
@@ -50,7 +50,7 @@ type pgbench struct {
 	script, schema string
 	seconds        int
 	config         *pgxpool.Config
-	consumer       int // a new one each round: its ids begin anew
+	consumer       int // changes each round, because the ids restart
 }
 
 func (b *bench) newPgbench(db *database) (*pgbench, error) {
@@ -61,7 +61,7 @@ func (b *bench) newPgbench(db *database) (*pgbench, error) {
 	if err != nil {
 		return nil, err
 	}
-	script := filepath.Join(dir, "floor.sql")
+	script := filepath.Join(dir, "consumer.sql")
 	if err := os.WriteFile(script, []byte(pgbenchScript), 0o600); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (p *pgbench) rate(ctx context.Context) (float64, error) {
 	cmd := exec.CommandContext(ctx, "pgbench", "--no-vacuum", "-M", "prepared", "-c", clients, "-j", "2", "-T", strconv.Itoa(p.seconds),
 		"-D", "n=0", "-D", "consumer="+strconv.Itoa(p.consumer), "-f", p.script)
 	c := p.config.ConnConfig
-	cmd.Env = append(os.Environ(), // not as arguments: everybody can read those
+	cmd.Env = append(os.Environ(), // arguments would be visible to other users
 		"PGHOST="+c.Host, "PGPORT="+strconv.Itoa(int(c.Port)), "PGUSER="+c.User, "PGPASSWORD="+c.Password, "PGDATABASE="+c.Database,
 		"PGOPTIONS=-c search_path="+p.schema)
 	if c.TLSConfig == nil {

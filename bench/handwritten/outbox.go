@@ -1,4 +1,4 @@
-package byhand
+package handwritten
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// OutboxTable is what a relay by hand needs: the narrowest row, an index that
-// holds nothing but what is to be published, and the same vacuuming as ours.
+// OutboxTable creates the relay's table. It has a minimal row, an index of
+// pending events only, and the autovacuum settings of Semel's outbox.
 const OutboxTable = `
 CREATE TABLE outgoing (
     seq            bigint      NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -46,23 +46,23 @@ FOR UPDATE SKIP LOCKED`
 	Mark = `UPDATE outgoing SET published_at = now() WHERE id = ANY ($1)`
 )
 
-// Relay publishes events batch by batch. Any number of goroutines may share
-// one: what one of them has locked the others pass over, and so two events of
-// one aggregate may be published at once, in either order.
+// Relay publishes events in batches. It is safe for concurrent use. Concurrent
+// calls skip each other's locked rows, so events of one aggregate may be
+// published in any order.
 type Relay struct {
 	Pool      *pgxpool.Pool
 	Batch     int
 	Publisher handler.Publisher
 }
 
-// Next publishes the next events and returns how many. Its transaction is open
-// while it talks to the broker: that is what keeps others away from them.
+// Next publishes the next batch and returns its size. The transaction stays
+// open during publishing, to keep the rows locked.
 func (r *Relay) Next(ctx context.Context) (int, error) {
 	tx, err := r.Pool.Begin(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("begin: %w", err)
 	}
-	defer func() { _ = tx.Rollback(ctx) }() // after the commit it does nothing
+	defer func() { _ = tx.Rollback(ctx) }() // no-op after the commit
 	ids, msgs, err := r.take(ctx, tx)
 	if err != nil {
 		return 0, fmt.Errorf("take events: %w", err)
@@ -101,11 +101,10 @@ func (r *Relay) take(ctx context.Context, tx pgx.Tx) ([]pgtype.UUID, []*handler.
 	return ids, msgs, rows.Err()
 }
 
-// Insert writes an event to the outbox as it is filled by hand: the columns
-// that have no default.
+// Insert writes an event to Semel's outbox, setting only the required columns.
 const Insert = `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload) VALUES ($1, $2, $3, $4, $5)`
 
-// Write writes an event in the transaction of the change it tells of.
+// Write writes an event in the caller's transaction.
 func Write(ctx context.Context, tx pgx.Tx, aggregateType string, msg *handler.Message) error {
 	if _, err := tx.Exec(ctx, Insert, msg.ID, aggregateType, string(msg.Key), msg.Type, msg.Payload); err != nil {
 		return fmt.Errorf("write event %s: %w", msg.ID, err)

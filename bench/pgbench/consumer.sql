@@ -1,5 +1,5 @@
--- The work of package byhand, as pgbench does it. Its ids rise together over
--- all clients, as UUIDv7 ids do: one place of the index grows.
+-- The handwritten consumer's transaction, for pgbench. The ids increase across
+-- all clients, as UUIDv7 ids do, so the index grows at one end.
 \set n :n + 1
 \set id :n * 16 + :client_id
 \set account random(1, 10000)

@@ -1,4 +1,4 @@
-package byhand
+package handwritten
 
 import (
 	"crypto/hmac"
@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// WebhookTable is where callbacks wait to be handled: the narrowest row, and an index
-// of those that wait.
+// WebhookTable creates the table of callbacks. It has a minimal row and an
+// index of pending callbacks.
 const WebhookTable = `
 CREATE TABLE callbacks (
     received_at timestamptz NOT NULL DEFAULT clock_timestamp(),
@@ -26,13 +26,13 @@ CREATE TABLE callbacks (
 );
 CREATE INDEX callbacks_received_at_idx ON callbacks (received_at) WHERE handled_at IS NULL`
 
-// StoreWebhook is its one statement.
+// StoreWebhook stores a callback unless it is a duplicate.
 const StoreWebhook = `INSERT INTO callbacks (id, type, payload) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 
-// Webhook receives Stripe's events. It verifies them with the same hash and tolerance as
-// ours and stores them in one INSERT. It does less than we do: it compares no payloads
-// under one id, keeps no headers, takes one secret, and waits for slow bodies and a slow
-// database as long as the server lets it.
+// Webhook receives Stripe's events. It verifies them with Semel's hash and
+// tolerance and stores them in one INSERT. Unlike Semel, it compares no
+// payloads, keeps no headers and accepts one secret. It has no timeouts for
+// slow bodies or a slow database.
 type Webhook struct {
 	Pool   *pgxpool.Pool
 	Secret []byte

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/outbox"
+)
+
+const (
+	// instances is the number of relays that share an outbox, on both sides.
+	instances = 4
+
+	// relayConns is the number of connections that these relays need.
+	relayConns = 4 * instances
+
+	// balanceTimeout is how long the relays may take to divide the shards.
+	balanceTimeout = time.Minute
+)
+
+// relayGroup is a set of relays that share an outbox. They publish between the
+// calls of resume and end.
+type relayGroup struct {
+	relays  []*outbox.Relay
+	run     context.Context //nolint:containedctx // cancelled when a relay fails
+	group   *errgroup.Group
+	stop    context.CancelFunc
+	resumed chan struct{}
+	once    sync.Once
+}
+
+// startRelays starts a paused relay for each publisher. It returns when the
+// shards are evenly divided, so that rebalancing is not measured.
+func (db *database) startRelays(ctx context.Context, pool *pgxpool.Pool, batch int, publishers []handler.Publisher) (*relayGroup, error) {
+	ctx, stop := context.WithCancel(ctx)
+	group, run := errgroup.WithContext(ctx)
+	g := &relayGroup{run: run, group: group, stop: stop, resumed: make(chan struct{})}
+	for i, p := range publishers {
+		r, err := outbox.NewRelay(pool, newPausedPublisher(p, g.resumed), outbox.RelayConfig{
+			Schema: db.schema, Name: fmt.Sprintf("bench %d", i+1), Batch: batch,
+			Window:         confirmWindow / len(publishers),
+			AttemptTimeout: 5 * time.Minute, // the pause can be long
+			Lease:          10 * time.Minute,
+			Logger:         silent(),
+		})
+		if err != nil {
+			return nil, errors.Join(err, g.end())
+		}
+		g.relays = append(g.relays, r)
+		group.Go(func() error { return r.Run(run) })
+	}
+	if err := g.awaitBalance(db); err != nil {
+		return nil, errors.Join(err, g.end())
+	}
+	return g, nil
+}
+
+// awaitBalance waits until all shards are owned and evenly divided.
+func (g *relayGroup) awaitBalance(db *database) error {
+	const owners = `
+		SELECT count(*) FILTER (WHERE owner IS NOT NULL) = $1 AND sum(leases) FILTER (WHERE owner IS NULL) IS NULL AND max(leases) - min(leases) <= 1
+		FROM (SELECT owner, count(*) AS leases FROM relay_leases GROUP BY owner) AS o`
+	ctx, cancel := context.WithTimeoutCause(g.run, balanceTimeout, errors.New("the relays did not divide the shards in time"))
+	defer cancel()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		var shared bool
+		err := db.pool.QueryRow(ctx, owners, len(g.relays)).Scan(&shared)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil:
+			return fmt.Errorf("read the shard owners: %w", err)
+		case shared:
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+	}
+}
+
+// resume lets the relays publish.
+func (g *relayGroup) resume() { g.once.Do(func() { close(g.resumed) }) }
+
+// sent returns the number of events that are published and marked.
+func (g *relayGroup) sent() int64 {
+	var sent int64
+	for _, r := range g.relays {
+		sent += r.Stats().Kinds[aggregateType].Sent
+	}
+	return sent
+}
+
+// end stops the relays and returns their errors. A lost lease, an outage or a
+// failed event is an error too, because it invalidates the rate.
+func (g *relayGroup) end() error {
+	g.resume()
+	g.stop()
+	err := g.group.Wait()
+	for _, r := range g.relays {
+		s := r.Stats()
+		if k := s.Kinds[aggregateType]; s.Outages+s.Stale+s.LeasesLost+k.Failed+k.Quarantined > 0 {
+			err = errors.Join(err, fmt.Errorf("a relay reported failures: %+v", s))
+		}
+	}
+	return err
+}
+
+// null is a publisher that discards all messages.
+type null struct{}
+
+// Publish implements [handler.Publisher].
+func (null) Publish(_ context.Context, msgs []*handler.Message) []error {
+	return make([]error, len(msgs))
+}
+
+// KeepsOrder implements [handler.OrderedPublisher].
+func (null) KeepsOrder() bool { return true }
+
+// nulls returns one null publisher per relay, to measure only the database.
+func nulls() []handler.Publisher {
+	publishers := make([]handler.Publisher, instances)
+	for i := range publishers {
+		publishers[i] = null{}
+	}
+	return publishers
+}
+
+// pausedPublisher blocks Publish until resumed is closed.
+type pausedPublisher struct {
+	handler.Publisher
+	resumed <-chan struct{}
+	ordered bool
+}
+
+func newPausedPublisher(p handler.Publisher, resumed <-chan struct{}) *pausedPublisher {
+	o, ok := p.(handler.OrderedPublisher)
+	return &pausedPublisher{Publisher: p, resumed: resumed, ordered: ok && o.KeepsOrder()}
+}
+
+// Publish implements [handler.Publisher].
+func (p *pausedPublisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
+	select {
+	case <-p.resumed:
+	case <-ctx.Done(): // the wrapped publisher reports the error
+	}
+	return p.Publisher.Publish(ctx, msgs)
+}
+
+// KeepsOrder implements [handler.OrderedPublisher].
+func (p *pausedPublisher) KeepsOrder() bool { return p.ordered }
