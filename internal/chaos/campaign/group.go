@@ -61,7 +61,7 @@ func (g *group) runWithOperator(ctx context.Context) error {
 // run executes all rounds, then shuts down the remaining processes.
 func (g *group) run(ctx context.Context) error {
 	defer g.killAll()
-	for range g.spec.topology.size {
+	for range g.topology.size {
 		if err := g.spawn(); err != nil {
 			return err
 		}
