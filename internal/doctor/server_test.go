@@ -133,6 +133,14 @@ func TestReadServer_SynchronousCommitOfOthers(t *testing.T) {
 	server, err = doctor.ReadServer(t.Context(), tx, db.Schema)
 	require.NoError(t, err)
 	require.Equal(t, append([]string{"ALTER DATABASE " + database}, before...), server.CommitOff)
+
+	if super {
+		_, err = tx.Exec(t.Context(), `ALTER ROLE ALL SET synchronous_commit = off`)
+		require.NoError(t, err)
+		server, err = doctor.ReadServer(t.Context(), tx, db.Schema)
+		require.NoError(t, err)
+		require.Contains(t, server.CommitOff, "ALTER ROLE ALL")
+	}
 }
 
 func TestServer_Durability(t *testing.T) {

@@ -3,7 +3,7 @@
 -- privilege, so only the session user counts among them.
 -- Locks: nothing. Reads the catalog only.
 SELECT
-    CASE WHEN s.setrole = 0 THEN 'ALTER DATABASE ' || quote_ident(d.datname)
+    CASE WHEN s.setrole = 0 THEN coalesce('ALTER DATABASE ' || quote_ident(d.datname), 'ALTER ROLE ALL')
          ELSE 'ALTER ROLE ' || quote_ident(r.rolname) || coalesce(' IN DATABASE ' || quote_ident(d.datname), '')
     END
 FROM pg_catalog.pg_db_role_setting AS s
