@@ -136,6 +136,9 @@ func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.St
 			return "", err
 		}
 		d.why[id] = whyNotResolved(now)
+		if confirmed.asJSON && now.UnderWay {
+			return now.State.String() + ", under way", nil // fixed value: scripts may compare it
+		}
 		return callState(now), nil
 	}
 	err := decide(c, confirmed, d)

@@ -26,6 +26,9 @@ type passage struct {
 	text string
 }
 
+// fixedValue begins a comment that exempts the literals of its line, and gives the reason.
+const fixedValue = "fixed value: "
+
 // listItem also matches headings, which start a paragraph in the same way.
 var listItem = regexp.MustCompile(`^\s*([-*]|\d+\.|#+) `)
 
@@ -57,7 +60,9 @@ func fromGo(name, content string) ([]passage, error) {
 	line := func(node ast.Node) int { return positions.Position(node.Pos()).Line }
 
 	var passages []passage
+	fixed := map[int]bool{} // lines
 	for _, group := range file.Comments {
+		fixed[line(group)] = strings.HasPrefix(group.Text(), fixedValue)
 		if text := group.Text(); !strings.HasPrefix(text, "Output:") {
 			passages = append(passages, paragraphs(line(group), strings.Split(text, "\n"))...)
 		}
@@ -67,7 +72,7 @@ func fromGo(name, content string) ([]passage, error) {
 		case *ast.Ident:
 			passages = append(passages, passage{identifier, line(node), node.Name})
 		case *ast.BasicLit:
-			if text, err := strconv.Unquote(node.Value); err == nil {
+			if text, err := strconv.Unquote(node.Value); err == nil && !fixed[line(node)] {
 				passages = append(passages, passage{literal, line(node), text})
 			}
 		}

@@ -53,6 +53,7 @@ func TestCheck(t *testing.T) {
 	}{
 		{"Comment", "a.go", "package a // Nobody waits.", "name the actor"},
 		{"Literal", "a.go", `package a; const s = "held by somebody"`, "name the actor"},
+		{"FixedValue", "a.go", `package a; const s = "nobody" // fixed value: a system user`, ""},
 		{"Name", "a.go", "package a; func buryMessage() {}", "use the standard term"},
 		{"HashName", "a.go", "package a; func murmur2() {}", ""},
 		{"AcrossLines", "a.sql", "-- Retries while the broker is\n-- away.\nSELECT 1", `write "unavailable"`},
