@@ -1,3 +1,3 @@
-// Package examples is the root of the programs that show Semel at work. They
-// are a module of their own, so that what they need stays out of the library.
+// Package examples is the root of Semel's example programs. They form a
+// separate module to keep their dependencies out of the library.
 package examples

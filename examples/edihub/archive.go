@@ -13,10 +13,10 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// keptYears is for how long the law wants invoices kept.
-const keptYears = 10
+// retentionYears is the legal retention period of invoices.
+const retentionYears = 10
 
-// manifest stands beside each archived interchange and says what it is.
+// manifest describes an archived interchange and is stored next to it.
 type manifest struct {
 	Interchange string    `json:"interchange"`
 	Event       string    `json:"event"`
@@ -30,17 +30,16 @@ type manifest struct {
 	SHA256      string    `json:"sha256"`
 }
 
-// archive is the consumer that keeps an immutable copy of each interchange. Both
-// objects are made of the event alone, so whoever repeats it after a crash writes
-// the same bytes, which the store takes for done.
+// archive is the consumer that keeps an immutable copy of each interchange. The
+// copy and its manifest depend only on the event. A retry after a crash writes
+// the same bytes, which the store accepts.
 type archive struct {
 	claims claims
 	store  outbox.ArchiveStore
 }
 
-// copy is what the consumer does before its transaction begins: nothing in it
-// needs the database, and a slow store holds no connection. It keeps the manifest
-// for note.
+// copy runs before the transaction, so a slow store holds no database
+// connection. It keeps the manifest for record.
 func (a archive) copy(ctx context.Context, msg *handler.Message) error {
 	m, raw, err := a.describe(ctx, msg)
 	if err != nil {
@@ -60,11 +59,11 @@ func (a archive) copy(ctx context.Context, msg *handler.Message) error {
 	return verify(ctx, a.store, m.Object, m.SHA256)
 }
 
-// note is its handler.
-func (archive) note(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+// record is the handler. It writes the row for the archived copy.
+func (archive) record(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 	m, ok := handler.CauseFrom(ctx).Kept().(*manifest)
 	if !ok {
-		return errors.New("note the copy in the archive: none was made")
+		return errors.New("record archived copy: Prepare kept no manifest")
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO archived (interchange, event, object, sha256, retain_until) VALUES ($1, $2, $3, $4, $5)`,
 		m.Interchange, m.Event, m.Object, m.SHA256, m.RetainUntil)
@@ -77,7 +76,7 @@ func (a archive) describe(ctx context.Context, msg *handler.Message) (*manifest,
 		return nil, nil, handler.Permanent(fmt.Errorf("read event %q: %w", msg.ID, err))
 	}
 	if msg.OccurredAt.IsZero() {
-		return nil, nil, handler.Permanent(fmt.Errorf("event %q does not say when it occurred: nobody knows for how long its copy is to be kept", msg.ID))
+		return nil, nil, handler.Permanent(fmt.Errorf("compute retention of event %q: the event has no timestamp", msg.ID))
 	}
 	raw, err := a.claims.redeem(ctx, e.Raw)
 	if err != nil {
@@ -87,16 +86,16 @@ func (a archive) describe(ctx context.Context, msg *handler.Message) (*manifest,
 	return &manifest{
 		Interchange: msg.CorrelationID, Event: msg.ID,
 		UNBRef: e.UNBRef, Sender: e.Sender, Recipient: e.Recipient,
-		ReceivedAt: at, RetainUntil: at.AddDate(keptYears, 0, 0),
+		ReceivedAt: at, RetainUntil: at.AddDate(retentionYears, 0, 0),
 		Object: at.Format("2006/01/02/") + msg.ID + ".edi", Bytes: len(raw), SHA256: hashOf(raw),
 	}, raw, nil
 }
 
-// verify reads an object back.
+// verify reads an object back and checks its hash.
 func verify(ctx context.Context, store outbox.ArchiveStore, object, sha256 string) error {
 	kept, err := store.Read(ctx, object)
 	if err == nil && hashOf(kept) != sha256 {
-		err = errors.New("it is not what was written")
+		err = errors.New("checksum mismatch")
 	}
 	if err != nil {
 		return fmt.Errorf("verify archived object %q: %w", object, err)

@@ -27,9 +27,9 @@ type archiveBundle struct {
 func setupArchive(t *testing.T) *archiveBundle {
 	t.Helper()
 	b := &archiveBundle{folder: t.TempDir()}
-	left := t.TempDir()
-	b.archive = archive{claims: claims{store: outbox.DirectoryArchive(left), base: fileURL(left)}, store: outbox.DirectoryArchive(b.folder)}
-	check, err := b.claims.leave(t.Context(), []byte(invoic))
+	claimDir := t.TempDir()
+	b.archive = archive{claims: claims{store: outbox.DirectoryArchive(claimDir), base: fileURL(claimDir)}, store: outbox.DirectoryArchive(b.folder)}
+	check, err := b.claims.put(t.Context(), []byte(invoic))
 	require.NoError(t, err)
 	payload, err := json.Marshal(received{UNBRef: "778", Sender: "s", Recipient: "r", Raw: check})
 	require.NoError(t, err)
@@ -41,7 +41,7 @@ func setupArchive(t *testing.T) *archiveBundle {
 	return b
 }
 
-// ctx is what the engine gives to Prepare.
+// ctx returns a context like the one that the inbox passes to Prepare.
 func (b *archiveBundle) ctx(t *testing.T) context.Context {
 	t.Helper()
 	return handler.WithCause(t.Context(), &handler.Cause{Consumer: archiving, Message: b.msg})
@@ -52,7 +52,7 @@ func TestArchive(t *testing.T) {
 	b := setupArchive(t)
 
 	require.NoError(t, b.copy(b.ctx(t), b.msg))
-	require.NoError(t, b.copy(b.ctx(t), b.msg), "whoever repeats it after a crash writes the same")
+	require.NoError(t, b.copy(b.ctx(t), b.msg), "a retry after a crash writes the same bytes")
 
 	kept, err := os.ReadFile(b.object)
 	require.NoError(t, err)
@@ -69,11 +69,10 @@ func TestArchive(t *testing.T) {
 
 	info, err := os.Stat(b.object)
 	require.NoError(t, err)
-	require.Zero(t, info.Mode().Perm()&0o222, "nobody writes there again")
+	require.Zero(t, info.Mode().Perm()&0o222, "the object is read-only")
 }
 
-// What stands there with other bytes stays, and the message does not pass for
-// archived.
+// An existing object with different bytes is kept, and archiving fails.
 func TestArchive_Conflict(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".manifest.json"} {
@@ -90,7 +89,7 @@ func TestArchive_Conflict(t *testing.T) {
 	}
 }
 
-// One flipped byte is found.
+// verify detects a single changed byte.
 func TestVerify(t *testing.T) {
 	t.Parallel()
 	b := setupArchive(t)
@@ -103,7 +102,7 @@ func TestVerify(t *testing.T) {
 
 	err = verify(t.Context(), b.store, object, hashOf([]byte(invoic)))
 
-	require.EqualError(t, err, `verify archived object "2028/03/01/0197a0b0-0000-7000-8000-000000000001.edi": it is not what was written`)
+	require.EqualError(t, err, `verify archived object "2028/03/01/0197a0b0-0000-7000-8000-000000000001.edi": checksum mismatch`)
 }
 
 func TestArchive_BadEvent(t *testing.T) {
@@ -114,5 +113,5 @@ func TestArchive_BadEvent(t *testing.T) {
 	require.True(t, handler.IsPermanent(b.copy(b.ctx(t), b.msg)))
 
 	b.msg.Payload = []byte(`{"raw":"file:///elsewhere/1"}`)
-	require.ErrorContains(t, b.copy(b.ctx(t), b.msg), "it is not of the store")
+	require.ErrorContains(t, b.copy(b.ctx(t), b.msg), "URL is outside the store")
 }

@@ -14,35 +14,34 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// errAltered is the error of a claim check for which there are other bytes than
-// were left.
-var errAltered = errors.New("what is there is not what was left")
+// errAltered is returned when a stored object does not match its hash.
+var errAltered = errors.New("stored object does not match its hash")
 
-// claims is the claim-check store: an event carries the check, and whoever needs
-// the interchange redeems it. An object is named by the hash of its bytes, so
-// that leaving it again changes nothing, and what was altered is found out.
+// claims is the claim-check store. An event carries only the check, a URL that
+// consumers redeem for the interchange. Objects are named by their hash, so
+// writes are idempotent and changes are detected.
 //
-// Nothing is deleted here. What no row of interchanges names, because its post
-// went no further, can be deleted when it is some days old.
+// This code deletes nothing. A failed post can leave an object that no row of
+// interchanges refers to. It is safe to delete that after a few days.
 type claims struct {
 	store outbox.ArchiveStore
 	base  string // the URL of the store
 }
 
-// leave leaves raw and returns the check: its URL.
-func (c claims) leave(ctx context.Context, raw []byte) (check string, err error) {
+// put stores raw and returns its URL as the check.
+func (c claims) put(ctx context.Context, raw []byte) (check string, err error) {
 	name := objectName(raw)
 	if err := c.store.Create(ctx, name, raw, time.Time{}); err != nil {
-		return "", fmt.Errorf("leave %d bytes in the claim-check store: %w", len(raw), err)
+		return "", fmt.Errorf("write %d bytes to the claim-check store: %w", len(raw), err)
 	}
 	return c.base + "/" + name, nil
 }
 
-// redeem returns what was left for a check.
+// redeem returns the bytes stored for a check.
 func (c claims) redeem(ctx context.Context, check string) ([]byte, error) {
 	name, ok := strings.CutPrefix(check, c.base+"/")
 	if !ok {
-		return nil, handler.Permanent(fmt.Errorf("redeem claim check %q: it is not of the store %q", check, c.base))
+		return nil, handler.Permanent(fmt.Errorf("redeem claim check %q: URL is outside the store %q", check, c.base))
 	}
 	raw, err := c.store.Read(ctx, name)
 	if err == nil && objectName(raw) != name {

@@ -16,9 +16,9 @@ func TestClaims(t *testing.T) {
 	dir := t.TempDir()
 	c := claims{store: outbox.DirectoryArchive(dir), base: fileURL(dir)}
 
-	check, err := c.leave(t.Context(), []byte(invoic))
+	check, err := c.put(t.Context(), []byte(invoic))
 	require.NoError(t, err)
-	again, err := c.leave(t.Context(), []byte(invoic))
+	again, err := c.put(t.Context(), []byte(invoic))
 	require.NoError(t, err)
 	require.Equal(t, check, again, "the same bytes have the same check")
 	require.Contains(t, check, "file:///")
@@ -27,11 +27,11 @@ func TestClaims(t *testing.T) {
 	require.Equal(t, invoic, string(raw))
 
 	_, err = c.redeem(t.Context(), "file:///elsewhere/ab/cd.edi")
-	require.ErrorContains(t, err, "it is not of the store")
+	require.ErrorContains(t, err, "URL is outside the store")
 	require.True(t, handler.IsPermanent(err))
 	_, err = c.redeem(t.Context(), c.base+"/../../etc/passwd")
 	require.ErrorIs(t, err, outbox.ErrBadObjectName)
-	_, err = c.redeem(t.Context(), c.base+"/"+objectName([]byte("nobody left this")))
+	_, err = c.redeem(t.Context(), c.base+"/"+objectName([]byte("never stored")))
 	require.ErrorIs(t, err, outbox.ErrNotArchived)
 
 	path := filepath.Join(dir, objectName([]byte(invoic)))
@@ -40,6 +40,6 @@ func TestClaims(t *testing.T) {
 	_, err = c.redeem(t.Context(), check)
 	require.ErrorIs(t, err, errAltered)
 	require.True(t, handler.IsPermanent(err))
-	_, err = c.leave(t.Context(), []byte(invoic))
+	_, err = c.put(t.Context(), []byte(invoic))
 	require.ErrorIs(t, err, outbox.ErrArchiveConflict)
 }

@@ -18,25 +18,24 @@ var tablesSQL string
 //go:embed count.sql
 var countSQL string
 
-// counts is what tables and archive tell of the messages.
+// counts holds the message outcomes from the tables and the archive.
 type counts struct {
 	messages, mdns, events, transformed, archived, lost, doubled int64
 
-	mismatches, dead int64 // for people
+	mismatches, dead int64 // only for the report
 }
 
-// countMessages reads the truth from the tables and from the archive: no counter
-// of a process, which may be dead, is trusted. A copy that cannot be read back is
-// lost.
+// countMessages counts from the tables and the archive, because a killed
+// process loses its counters. An unreadable copy counts as lost.
 func countMessages(ctx context.Context, pool *pgxpool.Pool, schemaName string, store outbox.ArchiveStore) (c counts, err error) {
 	err = pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName)).
 		Scan(&c.messages, &c.mdns, &c.events, &c.transformed, &c.archived, &c.lost, &c.doubled, &c.mismatches, &c.dead)
 	if err != nil {
-		return c, fmt.Errorf("count what became of the messages: %w", err)
+		return c, fmt.Errorf("count message outcomes: %w", err)
 	}
 	rows, err := pool.Query(ctx, `SELECT object, sha256 FROM archived`)
 	if err != nil {
-		return c, fmt.Errorf("list what is archived: %w", err)
+		return c, fmt.Errorf("list archived objects: %w", err)
 	}
 	var object, sha256 string
 	_, err = pgx.ForEachRow(rows, []any{&object, &sha256}, func() error {
@@ -46,12 +45,12 @@ func countMessages(ctx context.Context, pool *pgxpool.Pool, schemaName string, s
 		return nil
 	})
 	if err != nil {
-		return c, fmt.Errorf("list what is archived: %w", err)
+		return c, fmt.Errorf("list archived objects: %w", err)
 	}
 	return c, nil
 }
 
-// listDeadLetters says of each dead letter which message it is and what is wrong.
+// listDeadLetters returns the message and error of the first 20 dead letters.
 func listDeadLetters(ctx context.Context, pool *pgxpool.Pool, schemaName string) ([]string, error) {
 	rows, err := pool.Query(ctx, schema.Qualify(`
 		SELECT coalesce(correlation_id, message_text, '') || ': ' || reason || coalesce(': ' || errors[1], '')
@@ -64,14 +63,14 @@ func listDeadLetters(ctx context.Context, pool *pgxpool.Pool, schemaName string)
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// result is the sum of a run. Posts come from the input.
+// result summarizes a run. The input determines posts.
 type result struct {
 	posts int
 	counts
 }
 
-// OK reports that each message is journaled, told, transformed or in front of a
-// person, and archived, once.
+// OK reports whether each message was journaled, published, archived, and
+// transformed or dead-lettered, exactly once.
 func (r result) OK() bool { return r.lost == 0 && r.doubled == 0 }
 
 func (r result) String() string {

@@ -1,14 +1,14 @@
--- What became of the messages, told by the tables and by the MDNs that partners
--- hold.
+-- Counts the message outcomes from the tables and the MDNs that partners hold.
 --
 -- A message is one row of interchanges, with one event, one document or dead
 -- letter of the transform, and one copy in the archive.
 --
--- lost:    messages for which one of these is missing, and MDNs that partners hold
---          whose message is not journaled, or with another MDN.
--- doubled: rows, events, documents, dead letters of the transform and copies
---          beyond one for each message, all of those without a message, and MDNs
---          beyond one that a partner holds for a message.
+-- lost: messages that lack one of these, and MDNs held by partners that do not
+-- match the journal.
+--
+-- doubled: extra rows, events, documents, transform dead letters and copies,
+-- including all those without a message. Also extra MDNs that a partner holds
+-- for one message.
 WITH journal AS (
     SELECT id, count(*) AS n
     FROM interchanges

@@ -28,8 +28,8 @@ func resultLine(t *testing.T, output string) map[string]int {
 	return programtest.Result(t, output, "posts", "messages", "mdn", "events", "transformed", "archived", "lost", "doubled")
 }
 
-// The processes are killed at the moments that matter, the partner sends again, and
-// nothing is lost or doubled. No MDN is without its message: lost counts that too.
+// Processes die at each kill point and partners resend. Nothing is lost or
+// doubled. An MDN without its message would count as lost.
 func TestEdihub(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -42,22 +42,22 @@ func TestEdihub(t *testing.T) {
 		"posts": 225, "messages": 153, "mdn": 153, "events": 153, "transformed": 150, "archived": 153, "lost": 0, "doubled": 0,
 	}, resultLine(t, output))
 	for _, k := range kills {
-		require.Contains(t, output, k.process+" killed with SIGKILL while "+k.says)
+		require.Contains(t, output, k.process+" killed with SIGKILL while "+k.state)
 	}
 	for _, line := range []string{
-		`\n +[1-9]\d*  posted once more`,
-		`the claim-check store is away now`,
+		`\n +[1-9]\d*  retries after a failed request`,
+		`the claim-check store is unavailable`,
 		`\n +19  refused, each with a reason`,
 		`\n +53  answered with the MDN that the partner had already, byte for byte`,
-		`\n +3  dead letters: in front of a person`,
-		`\n +1  dead letters for another content`,
-		`segment 21 \(UNT\), element 1, byte \d+: it says 21 segments, there are 20`,
-		`segment 11 \(QTY\), element 1, byte 300: "A90101" is no number`,
-		`a message of type "ORDERS" is no invoice`,
+		`\n +3  dead letters for invalid messages`,
+		`\n +1  dead letters for a reused Message-ID`,
+		`segment 21 \(UNT\), element 1, byte \d+: declares 21 segments, found 20`,
+		`segment 11 \(QTY\), element 1, byte 300: "A90101" is not a number`,
+		`a message of type "ORDERS" is not an invoice`,
 		`segment 2 \(UNZ\), byte 41: there is no message`,
 		`a second interchange begins`,
-		`nobody of that name`,
-		`an MDN is requested to an address`,
+		`unknown partner`,
+		`asynchronous MDNs are not supported`,
 		`read header Message-ID: it is empty or missing`,
 	} {
 		require.Regexp(t, line, output)
@@ -65,9 +65,8 @@ func TestEdihub(t *testing.T) {
 	p.LeavesNothing(t)
 }
 
-// RESULT must tell when the promise is broken: here the engine takes every copy for
-// the first.
-func TestEdihub_TellsDoubles(t *testing.T) {
+// RESULT must report duplicates when the claim is disabled.
+func TestEdihub_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "no-claim"), "-rate", "100")
@@ -82,8 +81,8 @@ func TestEdihub_TellsDoubles(t *testing.T) {
 
 var listening = regexp.MustCompile(`curl -s (http://\S+/as2)`)
 
-// Anybody can try it: the same Message-ID posted twice by curl gets two MDNs that are
-// equal, headers too, and makes one event.
+// Posting a Message-ID twice with curl yields one event and two identical MDNs,
+// including headers.
 func TestEdihub_Curl(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -96,18 +95,18 @@ func TestEdihub_Curl(t *testing.T) {
 	dir := t.TempDir()
 	post := func(name string) []byte {
 		file := filepath.Join(dir, name)
-		out, err := exec.Command(curl, "-sS", "-i", url, "-o", file, //nolint:gosec // the test's
+		out, err := exec.Command(curl, "-sS", "-i", url, "-o", file, //nolint:gosec // test input
 			"-H", "AS2-From: ACME", "-H", `AS2-To: "SEMEL HUB"`, "-H", "Message-ID: <mine-1@example.com>", "-H", "Disposition-Notification-To: me",
 			"-H", "Content-Type: application/edifact", "--data-binary", "@invoic.edi").CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		mdn, err := os.ReadFile(file) //nolint:gosec // the test's
+		mdn, err := os.ReadFile(file) //nolint:gosec // test input
 		require.NoError(t, err)
 		return mdn
 	}
 
 	first, second := post("mdn.1"), post("mdn.2")
 
-	out, err := exec.Command("cmp", filepath.Join(dir, "mdn.1"), filepath.Join(dir, "mdn.2")).CombinedOutput() //nolint:gosec // the test's
+	out, err := exec.Command("cmp", filepath.Join(dir, "mdn.1"), filepath.Join(dir, "mdn.2")).CombinedOutput() //nolint:gosec // test input
 	require.NoError(t, err, "%s\n%s\n%s", out, first, second)
 	_, message, ok := bytes.Cut(first, []byte("\r\n")) // the status line
 	require.True(t, ok)
@@ -121,7 +120,7 @@ func TestEdihub_Curl(t *testing.T) {
 	p.LeavesNothing(t)
 }
 
-// requireMDN reads an answer with others' parsers.
+// requireMDN checks a response with the standard library's parsers.
 func requireMDN(t *testing.T, answer []byte, id string) {
 	t.Helper()
 	msg, err := mail.ReadMessage(bytes.NewReader(answer))
@@ -135,19 +134,19 @@ func requireMDN(t *testing.T, answer []byte, id string) {
 	part, err := parts.NextPart()
 	require.NoError(t, err)
 	require.Equal(t, "message/disposition-notification", part.Header.Get("Content-Type"))
-	var said strings.Builder
-	_, err = io.Copy(&said, part)
+	var text strings.Builder
+	_, err = io.Copy(&text, part)
 	require.NoError(t, err)
-	require.Contains(t, said.String(), "\r\nOriginal-Message-ID: "+id+"\r\n")
-	require.Contains(t, said.String(), "\r\nDisposition: automatic-action/MDN-sent-automatically; processed\r\n")
-	require.Contains(t, said.String(), "\r\nReceived-Content-MIC: "+as2.MIC("sha-256", []byte(invoic))+"\r\n")
+	require.Contains(t, text.String(), "\r\nOriginal-Message-ID: "+id+"\r\n")
+	require.Contains(t, text.String(), "\r\nDisposition: automatic-action/MDN-sent-automatically; processed\r\n")
+	require.Contains(t, text.String(), "\r\nReceived-Content-MIC: "+as2.MIC("sha-256", []byte(invoic))+"\r\n")
 }
 
 func TestEdihub_Refuses(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
-		"-n is 10":                     {"-n", "10"},
-		"take posts at -listen nobody": {"-listen", "nobody"},
+		"-n is 10":              {"-n", "10"},
+		"serve -listen invalid": {"-listen", "invalid"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -162,14 +161,14 @@ func TestEdihub_Refuses(t *testing.T) {
 	}
 }
 
-// Whatever ends the program, no server and no process of the hub outlives it.
+// No child process outlives the program, however it exits.
 func TestEdihub_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	for name, signal := range map[string]syscall.Signal{"Killed": syscall.SIGKILL, "CtrlC": syscall.SIGINT} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := programtest.Start(t, "env", "TMPDIR="+t.TempDir(), program.Build(t, "")) // nobody else removes the stores
+			p := programtest.Start(t, "env", "TMPDIR="+t.TempDir(), program.Build(t, "")) // a killed program cannot remove its stores
 			p.Until(t, "killed with SIGKILL")
 
 			require.NoError(t, p.Cmd.Process.Signal(signal))
@@ -177,7 +176,7 @@ func TestEdihub_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotZero(t, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 			}
 			p.LeavesNothing(t)
 		})

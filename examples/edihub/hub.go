@@ -20,40 +20,39 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// This file is what to copy: an AS2 endpoint that answers with an MDN when the
-// message is journaled, and with the same one whenever it is sent again.
+// Copy this file: it is an AS2 endpoint that returns an MDN once the message is
+// journaled. Every resend gets the same MDN.
 //
-// What is wrong with the envelope is refused in the answer, and not kept: the
-// sender's software has made it, and the same post gets the same refusal. What
-// is wrong within a message of the interchange is for who reads messages: an MDN
-// says that something arrived unaltered, not that it was understood. It becomes a
-// dead letter of the consumer, with a person in front of it.
+// An invalid envelope is refused in the response and not stored. It is a fault
+// of the sender's software, and a resend gets the same refusal. An invalid
+// message inside the envelope is accepted, because an MDN confirms only intact
+// delivery. The consumer dead-letters it later.
 //
-// Whoever AS2-From names is believed to have sent the message. In the open, put TLS
-// with client certificates before it.
+// The hub trusts AS2-From. On a public network, put TLS with client
+// certificates in front of it.
 
 const (
-	edihub  = "edihub" // the consumer of what partners post
+	edihub  = "edihub" // consumer name for posts
 	hubName = "SEMEL HUB"
 
-	maxBody     = 8 << 20
-	bodyTimeout = 30 * time.Second
-	takeTimeout = 20 * time.Second
+	maxBody       = 8 << 20
+	bodyTimeout   = 30 * time.Second
+	acceptTimeout = 20 * time.Second
 )
 
 var (
-	errTorn         = errors.New("the body did not come to its end")
-	errNotJournaled = errors.New("the message is not journaled yet: it waits in the inbox, or for a person")
+	errTruncated    = errors.New("the body is truncated")
+	errNotJournaled = errors.New("the message is not journaled yet: it waits for a retry or an operator")
 	errMismatch     = &as2.Refusal{
 		Disposition: as2.UnexpectedError,
-		Text:        "another content came under this Message-ID before: that one is kept, this one is in front of a person; give it a Message-ID of its own",
+		Text:        "this Message-ID was already used for different content: the first message is kept and this one is held for review; resend it with a new Message-ID",
 	}
 )
 
-// hub takes what partners post. It is safe for concurrent use.
+// hub receives the partners' posts. It is safe for concurrent use.
 type hub struct {
 	pool      *pgxpool.Pool
-	inbox     *inbox.Inbox // its handler is journal.take
+	inbox     *inbox.Inbox // its handler is journal.accept
 	claims    claims
 	responder as2.Responder
 	logger    *slog.Logger
@@ -61,7 +60,7 @@ type hub struct {
 
 func (h *hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	req, err := as2.ParseRequest(r.Header)
-	if req == nil { // nothing that an MDN could name
+	if req == nil { // not enough valid headers for an MDN
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -80,45 +79,46 @@ func (h *hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, refusal.Text, http.StatusUnprocessableEntity)
 	case errors.As(err, &tooLarge):
 		http.Error(w, fmt.Sprintf("the body has more than %d bytes", tooLarge.Limit), http.StatusRequestEntityTooLarge)
-	case errors.Is(err, errTorn):
+	case errors.Is(err, errTruncated):
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	case err != nil:
-		h.logger.WarnContext(r.Context(), "a message was not taken", slog.String("partner", req.From), slog.String("message_id", req.MessageID), slog.Any("error", err))
+		h.logger.WarnContext(r.Context(), "message not accepted", slog.String("partner", req.From), slog.String("message_id", req.MessageID), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
-		http.Error(w, "the message is not taken now: send it again, under the same Message-ID", http.StatusServiceUnavailable)
+		http.Error(w, "temporarily unable to accept the message: resend it with the same Message-ID", http.StatusServiceUnavailable)
 	}
 	if mdn == nil || !req.WantsMDN() {
 		return
 	}
 	if err := mdn.Send(w); err != nil {
-		h.logger.DebugContext(r.Context(), "an MDN did not arrive", slog.Any("error", err))
+		h.logger.DebugContext(r.Context(), "cannot send MDN", slog.Any("error", err))
 	}
 }
 
-// receive reads the body of a post, if it is from a partner, and takes it.
+// receive checks the partner, reads the body and accepts the message.
 func (h *hub) receive(w http.ResponseWriter, r *http.Request, req *as2.Request) (*as2.MDN, error) {
-	// Who hangs up will ask again, and is answered at once then.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), bodyTimeout+takeTimeout)
+	// Continue if the client disconnects, so that its resend is answered
+	// immediately.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), bodyTimeout+acceptTimeout)
 	defer cancel()
-	if err := h.knows(ctx, req); err != nil {
+	if err := h.checkParties(ctx, req); err != nil {
 		return nil, err
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // a slow body must not hold anything
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // limits slow clients
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	if err != nil {
-		return nil, fmt.Errorf("%w (%w)", errTorn, err)
+		return nil, fmt.Errorf("%w (%w)", errTruncated, err)
 	}
-	return h.take(ctx, req, body)
+	return h.accept(ctx, req, body)
 }
 
-// take journals a message and returns its MDN. An error other than a refusal
-// means that nothing is acknowledged: it must come again.
-func (h *hub) take(ctx context.Context, req *as2.Request, body []byte) (*as2.MDN, error) {
-	d, err := open(req, body)
+// accept journals a message and returns its MDN. After an error other than a
+// refusal, the partner must resend the message.
+func (h *hub) accept(ctx context.Context, req *as2.Request, body []byte) (*as2.MDN, error) {
+	d, err := readEnvelope(req, body)
 	if err != nil {
 		return nil, err
 	}
-	if d.Raw, err = h.claims.leave(ctx, body); err != nil {
+	if d.Raw, err = h.claims.put(ctx, body); err != nil {
 		return nil, err
 	}
 	payload, err := json.Marshal(d)
@@ -128,7 +128,7 @@ func (h *hub) take(ctx context.Context, req *as2.Request, body []byte) (*as2.MDN
 	id := messageID(req)
 	outcome, err := h.inbox.Process(ctx, &handler.Message{
 		ID: id, Type: "as2", ContentType: "application/json", Payload: payload,
-		Stable: []byte(hashOf(body)), // a resend may ask for its MDN in another way; its content is the same
+		Stable: []byte(hashOf(body)), // a resend may have different MDN options
 	})
 	if err != nil {
 		return nil, err
@@ -139,23 +139,23 @@ func (h *hub) take(ctx context.Context, req *as2.Request, body []byte) (*as2.MDN
 	return h.journaled(ctx, id)
 }
 
-// knows refuses strangers, and what is for somebody else.
-func (h *hub) knows(ctx context.Context, req *as2.Request) error {
+// checkParties refuses an unknown sender or a wrong recipient.
+func (h *hub) checkParties(ctx context.Context, req *as2.Request) error {
 	var known bool
 	if err := h.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM partners WHERE as2_name = $1)`, req.From).Scan(&known); err != nil {
-		return fmt.Errorf("look for partner %q: %w", req.From, err)
+		return fmt.Errorf("look up partner %q: %w", req.From, err)
 	}
 	switch {
 	case req.To != hubName:
-		return &as2.Refusal{Disposition: as2.UnexpectedError, Text: fmt.Sprintf("AS2-To is %q: this is %q", req.To, hubName)}
+		return &as2.Refusal{Disposition: as2.UnexpectedError, Text: fmt.Sprintf("AS2-To is %q, expected %q", req.To, hubName)}
 	case !known:
-		return &as2.Refusal{Disposition: as2.AuthenticationFailed, Text: fmt.Sprintf("AS2-From is %q: nobody of that name is a partner", req.From)}
+		return &as2.Refusal{Disposition: as2.AuthenticationFailed, Text: fmt.Sprintf("AS2-From is %q: unknown partner", req.From)}
 	}
 	return nil
 }
 
-// open reads the envelope of an interchange, which is all that is looked at here.
-func open(req *as2.Request, body []byte) (*delivery, error) {
+// readEnvelope validates an interchange's envelope, but not its messages.
+func readEnvelope(req *as2.Request, body []byte) (*delivery, error) {
 	if req.MediaType != "application/edifact" {
 		return nil, &as2.Refusal{Disposition: as2.UnexpectedError, Text: fmt.Sprintf("the Content-Type is %q: send application/edifact", req.MediaType)}
 	}
@@ -167,12 +167,12 @@ func open(req *as2.Request, body []byte) (*delivery, error) {
 		received: received{UNBRef: in.ControlRef, Sender: in.Sender, Recipient: in.Recipient},
 		Request:  *req,
 		MIC:      req.MIC(body),
-		At:       time.Now().UTC().Truncate(time.Second), // as exact as the date of an MDN
+		At:       time.Now().UTC().Truncate(time.Second), // the precision of an MDN's date
 	}, nil
 }
 
-// messageID is under which a message is remembered: its partner's name and the
-// Message-ID, or a hash of them where they are too long together.
+// messageID returns the deduplication ID: the partner's name and the
+// Message-ID, hashed if they are too long.
 func messageID(req *as2.Request) string {
 	id := as2.FormatName(req.From) + " " + req.MessageID
 	if len(id) > dedup.MaxIDBytes {
@@ -189,7 +189,7 @@ func (h *hub) journaled(ctx context.Context, id string) (*as2.MDN, error) {
 		err = errNotJournaled
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look for the MDN of message %q: %w", id, err)
+		return nil, fmt.Errorf("load the MDN of message %q: %w", id, err)
 	}
 	return as2.ParseMDN(b)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// brokenStore is the claim-check store, while err is nil.
+// brokenStore fails writes while err is set.
 type brokenStore struct {
 	outbox.ArchiveStore
 	err atomic.Pointer[error]
@@ -30,9 +30,9 @@ func (s *brokenStore) Create(ctx context.Context, name string, data []byte, reta
 	return s.ArchiveStore.Create(ctx, name, data, retainUntil)
 }
 
-// The claim-check store is full, or read-only. Nothing is journaled and
-// nothing acknowledged: the partner is told to come again, and is taken when the
-// store is well.
+// With a full or read-only claim-check store, nothing is journaled or
+// acknowledged. The partner is asked to retry and succeeds after the store
+// recovers.
 func TestHub_StoreFails(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"Full": syscall.ENOSPC, "ReadOnly": syscall.EROFS} {
@@ -44,7 +44,7 @@ func TestHub_StoreFails(t *testing.T) {
 
 			w := b.post(request(invoic))
 
-			b.requireComeAgain(t, w)
+			b.requireRetryLater(t, w)
 			b.store.err.Store(nil)
 			require.Equal(t, http.StatusOK, b.post(request(invoic)).Code)
 			require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM semel.outbox`))
@@ -52,7 +52,7 @@ func TestHub_StoreFails(t *testing.T) {
 	}
 }
 
-// A folder that is gone is not made anew: it may be a disk that is not mounted.
+// A missing folder is not recreated, because it may be an unmounted disk.
 func TestHub_StoreGone(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -60,23 +60,22 @@ func TestHub_StoreGone(t *testing.T) {
 
 	w := b.post(request(invoic))
 
-	b.requireComeAgain(t, w)
+	b.requireRetryLater(t, w)
 	require.NoError(t, os.Mkdir(b.claims, 0o700))
 	require.Equal(t, http.StatusOK, b.post(request(invoic)).Code)
 }
 
-func (b *testBundle) requireComeAgain(t *testing.T, w *httptest.ResponseRecorder) {
+func (b *testBundle) requireRetryLater(t *testing.T, w *httptest.ResponseRecorder) {
 	t.Helper()
 	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 	require.Equal(t, "1", w.Header().Get("Retry-After"))
 	require.NotContains(t, w.Header().Get("Content-Type"), "report")
-	require.NotContains(t, w.Body.String(), b.claims, "a stranger's business it is not")
+	require.NotContains(t, w.Body.String(), b.claims, "the response must not reveal internal paths")
 	b.requireNothing(t)
 }
 
-// The row, the event or the MDN cannot be written. None of them is, and no
-// MDN leaves; the message waits in the inbox, is journaled from there, and whoever
-// asks again has its MDN.
+// If the journal transaction fails, it writes nothing and no MDN is sent. The
+// inbox retries the stored message, and a later resend gets its MDN.
 func TestHub_JournalFails(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -21,7 +21,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// testBundle is a hub in a schema of its own, with one partner.
+// testBundle is a hub in a new schema, with one partner.
 type testBundle struct {
 	programtest.Schema
 	hub    *hub
@@ -40,7 +40,7 @@ func setup(t *testing.T) *testBundle {
 	}
 	j := journal{events: outbox.NewWriter(b.Name), responder: b.hub.responder}
 	var err error
-	b.hub.inbox, err = inbox.New(b.Pool, edihub, handler.JSON(j.take), inbox.Config{
+	b.hub.inbox, err = inbox.New(b.Pool, edihub, handler.JSON(j.accept), inbox.Config{
 		Schema: b.Name, QuickDelay: time.Millisecond, Retry: inbox.Retry{Delay: time.Millisecond, MaxDelay: 10 * time.Millisecond},
 		Logger: b.hub.logger,
 	})
@@ -48,9 +48,9 @@ func setup(t *testing.T) *testBundle {
 	return b
 }
 
-// request is a post that nothing is wrong with.
+// request returns a valid post with the given header changes.
 func request(body string, changes ...string) *http.Request {
-	r := httptest.NewRequest(http.MethodPost, "/as2", strings.NewReader(body)) //nolint:noctx // nobody cancels it
+	r := httptest.NewRequest(http.MethodPost, "/as2", strings.NewReader(body)) //nolint:noctx // never cancelled
 	for _, kv := range [][2]string{
 		{"AS2-From", as2.FormatName(widget)},
 		{"AS2-To", as2.FormatName(hubName)},
@@ -74,7 +74,7 @@ func (b *testBundle) post(r *http.Request) *httptest.ResponseRecorder {
 	return w
 }
 
-// requireNothing asserts that nothing is journaled, told to others, or kept.
+// requireNothing asserts that there is no journal row and no event.
 func (b *testBundle) requireNothing(t *testing.T) {
 	t.Helper()
 	require.Zero(t, b.Number(t, `SELECT (SELECT count(*) FROM interchanges) + (SELECT count(*) FROM semel.outbox)`))
@@ -113,10 +113,9 @@ func TestHub(t *testing.T) {
 	require.Equal(t, invoic, string(raw))
 }
 
-// A partner that got no MDN sends the message again, while the first copy
-// is still under way or hours later; each copy gets the same bytes, headers too, and
-// there is one event.
-func TestHub_Again(t *testing.T) {
+// A partner resends a message, concurrently and later. Every copy gets the same
+// body and headers, and there is one event.
+func TestHub_Resend(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const copies = 6
@@ -126,7 +125,7 @@ func TestHub_Again(t *testing.T) {
 		posts.Go(func() { answers[i] = b.post(request(invoic)) })
 	}
 	posts.Wait()
-	// As another process of the sender may write it.
+	// Another process of the sender may format the headers differently.
 	last := b.post(request(invoic, "Message-ID", "1@widget.example", "Disposition-Notification-Options", "signed-receipt-micalg=optional, sha-512"))
 
 	for _, w := range append(answers, last) {
@@ -152,8 +151,8 @@ func TestHub_OtherPartner(t *testing.T) {
 	require.Equal(t, 2, b.Number(t, `SELECT count(*) FROM semel.outbox`))
 }
 
-// What is wrong within a message is not the hub's to judge.
-func TestHub_TakesWhatItDoesNotRead(t *testing.T) {
+// The hub does not validate the messages inside an interchange.
+func TestHub_AcceptsInvalidMessages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for i, body := range []string{
@@ -167,7 +166,7 @@ func TestHub_TakesWhatItDoesNotRead(t *testing.T) {
 	require.Equal(t, 3, b.Number(t, `SELECT count(*) FROM semel.outbox`))
 }
 
-// Who wants no MDN gets none, and is journaled all the same.
+// A post that requests no MDN gets none, but is still journaled.
 func TestHub_WithoutMDN(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -179,7 +178,7 @@ func TestHub_WithoutMDN(t *testing.T) {
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM interchanges`))
 }
 
-// Long names and ids are remembered by their hash, and two of them are two.
+// Long IDs are hashed and stay distinct.
 func TestHub_LongMessageID(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

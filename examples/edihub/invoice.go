@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/examples/internal/edifact"
 )
 
-// document is the canonical form of an interchange: whichever delimiters, decimal
-// mark and qualifiers its sender uses, readers find the same.
+// document is the canonical form of an interchange. It is independent of the
+// sender's delimiters, decimal mark and qualifiers.
 type document struct {
 	Interchange string    `json:"interchange"`
 	Sender      string    `json:"sender"`
@@ -18,8 +18,8 @@ type document struct {
 	Invoices    []invoice `json:"invoices"`
 }
 
-// invoice is one message. Numbers are text, as they were written: no binary
-// fraction comes near an amount.
+// invoice is one INVOIC message. Numbers stay strings to avoid floating-point
+// rounding.
 type invoice struct {
 	Number   string        `json:"number"`
 	Type     string        `json:"type,omitempty"` // the code of BGM unless it is 380, an invoice; 381 is a credit note
@@ -48,9 +48,9 @@ type invoiceLine struct {
 	Amount      string `json:"amount,omitempty"`
 }
 
-// canonical makes the document of an interchange. Its errors name the segment.
-// Letters that the syntax does not know are read, as everybody's are; another
-// number of segments than was announced may mean that some got lost.
+// canonical converts an interchange to a document. Its errors name the segment.
+// It accepts undeclared non-ASCII letters, which are common. It refuses a wrong
+// segment count, because segments may have been lost.
 func canonical(raw []byte) (*document, error) {
 	in, err := edifact.Parser{Lenient: true}.Parse(raw)
 	if err != nil {
@@ -64,7 +64,7 @@ func canonical(raw []byte) (*document, error) {
 	d := &document{Interchange: in.ControlRef, Sender: in.Sender, Recipient: in.Recipient}
 	for _, m := range in.Messages {
 		if m.Type != "INVOIC" {
-			return nil, m.Header.Errorf(2, "a message of type %q is no invoice", m.Type)
+			return nil, m.Header.Errorf(2, "a message of type %q is not an invoice", m.Type)
 		}
 		i, err := readInvoice(m)
 		if err != nil {
@@ -178,7 +178,7 @@ func readNumber(s edifact.Segment) (string, error) {
 	return s.Decimal(1, 2)
 }
 
-// check finds what is missing. The message is named by its first segment.
+// check reports a missing required field at the message's UNH segment.
 func (i *invoice) check(unh edifact.Segment) error {
 	switch {
 	case i.Number == "":
@@ -211,7 +211,7 @@ func readDate(s edifact.Segment) (string, error) {
 	layout, ok := map[string]string{"102": "20060102", "203": "200601021504"}[s.Component(1, 3)]
 	date, err := time.Parse(layout, s.Component(1, 2))
 	if !ok || err != nil {
-		return "", s.Errorf(1, "the date is %.40q of format %.10q, which is none", s.Component(1, 2), s.Component(1, 3))
+		return "", s.Errorf(1, "invalid date %.40q for format %.10q", s.Component(1, 2), s.Component(1, 3))
 	}
 	return date.Format(time.DateOnly), nil
 }

@@ -25,7 +25,7 @@ func canonicalText(t *testing.T, raw []byte) string {
 	return string(text)
 }
 
-// Two senders, two sets of delimiters, one form.
+// Interchanges with different delimiters have the same canonical form.
 func TestCanonical(t *testing.T) {
 	t.Parallel()
 
@@ -47,25 +47,25 @@ func TestCanonical(t *testing.T) {
 		canonicalText(t, []byte(una)))
 }
 
-// Whoever looks after the dead letters is told where to look.
+// Errors name the position for the operator.
 func TestCanonical_Refuses(t *testing.T) {
 	t.Parallel()
-	tests := []struct{ name, old, new, says string }{
-		{name: "SegmentCount", old: "UNT+20", new: "UNT+22", says: "segment 21 (UNT), element 1, byte 460: it says 22 segments, there are 20"},
-		{name: "Quantity", old: "QTY+47:1020:", new: "QTY+47:1020A:", says: `segment 11 (QTY), element 1, byte 300: "1020A" is no number`},
-		{name: "NoQuantity", old: "QTY+47:1020:", new: "QTY+47::", says: `segment 11 (QTY), element 1, byte 300: "" is no number`},
-		{name: "Price", old: "INV:1.179", new: "INV:$1.179", says: `segment 13 (PRI), element 1, byte 334: "$1.179" is no number`},
-		{name: "Amount", old: "203:410", new: "203:41.0.0", says: "segment 17 (MOA), element 1"},
-		{name: "Total", old: "39:1612.58", new: "39:1612,", says: "segment 20 (MOA), element 1"},
-		{name: "Date", old: "20260105:102", new: "20260230:102", says: `segment 4 (DTM), element 1, byte 118: the date is "20260230" of format "102", which is none`},
-		{name: "DateFormat", old: "20260105:102", new: "20260105:999", says: "segment 4 (DTM)"},
-		{name: "NoDate", old: "DTM+3:20260105:102'\n", new: "FTX+A'\n", says: "segment 2 (UNH), byte 73: the message has no invoice date"},
-		{name: "NoNumber", old: "BGM+380+342459+9", new: "BGM+380", says: "segment 2 (UNH), byte 73: the message has no invoice number"},
-		{name: "NothingInvoiced", old: "QTY+47:1020:", new: "QTY+46:1020:", says: `line "1" of the message has no invoiced quantity`},
-		{name: "NotAnInvoice", old: "INVOIC:D", new: "ORDERS:D", says: `segment 2 (UNH), element 2, byte 79: a message of type "ORDERS" is no invoice`},
-		{name: "NoTotal", old: "MOA+39", new: "MOA+79", says: "the message has no total"},
-		{name: "PrepaidWithoutTotal", old: "MOA+39:1612.58'\nUNT+20", new: "MOA+9:1'MOA+113:1611.58'UNT+21", says: "the message has no total"},
-		{name: "NoLines", old: "LIN+", new: "LOC+", says: "the message has no lines"},
+	tests := []struct{ name, old, new, wantText string }{
+		{name: "SegmentCount", old: "UNT+20", new: "UNT+22", wantText: "segment 21 (UNT), element 1, byte 460: declares 22 segments, found 20"},
+		{name: "Quantity", old: "QTY+47:1020:", new: "QTY+47:1020A:", wantText: `segment 11 (QTY), element 1, byte 300: "1020A" is not a number`},
+		{name: "NoQuantity", old: "QTY+47:1020:", new: "QTY+47::", wantText: `segment 11 (QTY), element 1, byte 300: "" is not a number`},
+		{name: "Price", old: "INV:1.179", new: "INV:$1.179", wantText: `segment 13 (PRI), element 1, byte 334: "$1.179" is not a number`},
+		{name: "Amount", old: "203:410", new: "203:41.0.0", wantText: "segment 17 (MOA), element 1"},
+		{name: "Total", old: "39:1612.58", new: "39:1612,", wantText: "segment 20 (MOA), element 1"},
+		{name: "Date", old: "20260105:102", new: "20260230:102", wantText: `segment 4 (DTM), element 1, byte 118: invalid date "20260230" for format "102"`},
+		{name: "DateFormat", old: "20260105:102", new: "20260105:999", wantText: "segment 4 (DTM)"},
+		{name: "NoDate", old: "DTM+3:20260105:102'\n", new: "FTX+A'\n", wantText: "segment 2 (UNH), byte 73: the message has no invoice date"},
+		{name: "NoNumber", old: "BGM+380+342459+9", new: "BGM+380", wantText: "segment 2 (UNH), byte 73: the message has no invoice number"},
+		{name: "NothingInvoiced", old: "QTY+47:1020:", new: "QTY+46:1020:", wantText: `line "1" of the message has no invoiced quantity`},
+		{name: "NotAnInvoice", old: "INVOIC:D", new: "ORDERS:D", wantText: `segment 2 (UNH), element 2, byte 79: a message of type "ORDERS" is not an invoice`},
+		{name: "NoTotal", old: "MOA+39", new: "MOA+79", wantText: "the message has no total"},
+		{name: "PrepaidWithoutTotal", old: "MOA+39:1612.58'\nUNT+20", new: "MOA+9:1'MOA+113:1611.58'UNT+21", wantText: "the message has no total"},
+		{name: "NoLines", old: "LIN+", new: "LOC+", wantText: "the message has no lines"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -77,26 +77,26 @@ func TestCanonical_Refuses(t *testing.T) {
 
 			var at *edifact.Error
 			require.ErrorAs(t, err, &at)
-			require.ErrorContains(t, err, tt.says)
+			require.ErrorContains(t, err, tt.wantText)
 		})
 	}
 }
 
-// Invoices of other software, with what is wrong in them.
+// Third-party interchanges, including invalid ones.
 func TestCanonical_Real(t *testing.T) {
 	t.Parallel()
 	const folder = "../../../shared/data/edifact"
 	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 		services.Missing(t, "../shared/data/edifact is absent: put the EDIFACT interchanges there")
 	}
-	for name, want := range map[string]string{ // a number and a total, or an error
+	for name, want := range map[string]string{ // part of the document or of the error
 		"invoic_d97b.edi":         `"name":"BÜTTNER WIDGET COMPANY"`,
 		"invoic_d97b_una.edi":     `"total":"2137.58"`,
 		"wrapped_invoic_d97b.edi": `"total":"2137.58"`,
 		"invoic_d93a_una.edi":     `"total":"901.78"`,
 		"invoic_d97b_bad.edi":     `segment 11 (QTY), element 1`,
-		"orders-with-group.edi":   `segment 20 (UNT), element 1, byte 549: it says 21 segments, there are 18`,
-		"pnrgov.edi":              `is no invoice`,
+		"orders-with-group.edi":   `segment 20 (UNT), element 1, byte 549: declares 21 segments, found 18`,
+		"pnrgov.edi":              `is not an invoice`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,7 +114,7 @@ func TestCanonical_Real(t *testing.T) {
 	}
 }
 
-// Whatever is left in the store, the transform ends with a document or an error.
+// Any input yields a document or an error.
 func FuzzCanonical(f *testing.F) {
 	f.Add([]byte(invoic))
 	f.Add([]byte(una))

@@ -12,13 +12,13 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// The event, as consumers know it.
+// The aggregate type and event type of a received interchange.
 const (
 	interchangeType = "interchange"
 	receivedEvent   = "EdiMessageReceived"
 )
 
-// received is its payload.
+// received is the payload of receivedEvent.
 type received struct {
 	UNBRef    string `json:"unbRef"`
 	Sender    string `json:"sender"`
@@ -26,7 +26,7 @@ type received struct {
 	Raw       string `json:"raw"` // a claim check
 }
 
-// delivery is the message that the hub's inbox gets of a post.
+// delivery is the inbox payload for a post.
 type delivery struct {
 	received
 	Request as2.Request
@@ -34,14 +34,14 @@ type delivery struct {
 	At      time.Time
 }
 
-// journal is the hub's handler. Row, event, MDN and the record that the message
-// was taken commit together: from then on the message is ours, and not before.
+// journal is the hub's handler. The row, the event, the MDN and the claim
+// commit together. Only that commit makes the hub responsible for the message.
 type journal struct {
 	events    outbox.Writer
 	responder as2.Responder
 }
 
-func (j journal) take(ctx context.Context, tx pgx.Tx, d delivery, msg *handler.Message) error {
+func (j journal) accept(ctx context.Context, tx pgx.Tx, d delivery, msg *handler.Message) error {
 	mdn := j.responder.Answer(&d.Request, as2.Answer{Disposition: as2.Processed, MIC: d.MIC, At: d.At})
 	if _, err := tx.Exec(ctx, `
 		INSERT INTO interchanges (id, partner, message_id, unb_ref, sender, recipient, raw, received_at, mdn)
@@ -55,10 +55,10 @@ func (j journal) take(ctx context.Context, tx pgx.Tx, d delivery, msg *handler.M
 	}
 	return j.events.Write(ctx, tx, outbox.Event{
 		AggregateType: interchangeType,
-		AggregateID:   msg.ID, // interchanges wait for no other
+		AggregateID:   msg.ID, // interchanges need no ordering
 		Type:          receivedEvent,
 		Payload:       payload,
 		ContentType:   "application/json",
 		OccurredAt:    d.At,
-	}) // its correlation id is that of the message: it began the conversation
+	}) // the correlation ID defaults to the message ID
 }

@@ -1,6 +1,5 @@
-// Edihub shows a service that takes EDIFACT invoices over AS2 and acknowledges
-// each when it is journaled, with the same MDN whenever it is sent again, while
-// its processes are killed.
+// Edihub receives EDIFACT invoices over AS2 and acknowledges each after it is
+// journaled. Every resend gets the same MDN, even though processes are killed.
 //
 //	go run ./examples/edihub
 package main
@@ -16,38 +15,39 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// The parts that a process of this program can play.
+// Roles of the child processes.
 const (
-	hubPart       = "__hub"
-	relayPart     = "__relay"
-	transformPart = "__transform"
-	archivePart   = "__archive"
+	hubRole       = "__hub"
+	relayRole     = "__relay"
+	transformRole = "__transform"
+	archiveRole   = "__archive"
 )
 
 func main() {
 	example.Main(example.Program{
 		Name: "edihub",
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			hubPart:       example.Plays(serve),
-			relayPart:     example.Plays(relay),
-			transformPart: example.Plays(transform),
-			archivePart:   example.Plays(archiveCopies),
+		Roles: map[string]example.Role{
+			hubRole:       example.Child(serve),
+			relayRole:     example.Child(relay),
+			transformRole: example.Child(transform),
+			archiveRole:   example.Child(archiveCopies),
 		},
 	})
 }
 
-const usage = `Partners post EDIFACT invoices over AS2, some of them twice and some of them wrong,
-while the processes of the hub are killed. Each is journaled once, with one event
-and one MDN, becomes JSON or a dead letter, and is archived for ten years.
+const usage = `Partners post EDIFACT invoices over AS2 while the hub's processes are killed.
+Some posts are duplicates and some are invalid. Each invoice is journaled once,
+with one event and one MDN. It becomes JSON or a dead letter and is archived for
+ten years.
 
   go run ./examples/edihub [flags]
 
 ` + example.Needs + `
-The last line counts, from the tables, the archive, and the MDNs that partners
-hold: RESULT posts=N messages=N mdn=N events=N transformed=N archived=N lost=0
-doubled=0. The exit status is 1 if anything is lost or doubled, or the run fails,
-and 2 for flags that make no sense.
+The last line is counted from the tables, the archive and the partners' MDNs:
+RESULT posts=N messages=N mdn=N events=N transformed=N archived=N lost=0
+doubled=0. The exit status is 1 if anything is lost or doubled or the run fails,
+and 2 for invalid flags.
 `
 
 // options are the flags.
@@ -59,9 +59,9 @@ type options struct {
 
 func parseOptions(args []string, out io.Writer) (o options, err error) {
 	flags := o.Flags("edihub", usage)
-	flags.IntVar(&o.interchanges, "n", 150, "how many good interchanges are posted, 130 to 5000")
-	flags.IntVar(&o.rate, "rate", 25, "how many posts there are in a `second`, 1 to 500")
-	flags.StringVar(&o.address, "listen", "", "afterwards take posts of yours at an `address` like 127.0.0.1:8080, until Ctrl-C")
+	flags.IntVar(&o.interchanges, "n", 150, "number of valid interchanges to post, 130 to 5000")
+	flags.IntVar(&o.rate, "rate", 25, "`number` of posts per second, 1 to 500")
+	flags.StringVar(&o.address, "listen", "", "after the run, accept your own posts at an `address` like 127.0.0.1:8080 until Ctrl-C")
 	if err := flags.Parse(args, out); err != nil {
 		return o, err
 	}
@@ -75,17 +75,17 @@ type run struct {
 
 	claims, archive string // folders
 	partners        *partners
-	configs         map[string]*partConfig // by process
-	interrupted     <-chan struct{}        // Ctrl-C
+	configs         map[string]*childConfig // by process
+	interrupted     <-chan struct{}         // Ctrl-C
 }
 
-// runExample has partners post, and tells what became of it.
+// runExample sends the posts and prints the report.
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	o, err := parseOptions(args, out)
 	if err != nil {
 		return err
 	}
-	r := &run{options: o, partners: newPartners(), configs: make(map[string]*partConfig), interrupted: ctx.Done()}
+	r := &run{options: o, partners: newPartners(), configs: make(map[string]*childConfig), interrupted: ctx.Done()}
 	if o.address != "" {
 		ctx = context.WithoutCancel(ctx) // Ctrl-C ends the listening, not the run
 	}
@@ -96,7 +96,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		Connections: 3,
 		Topic:       "edi.inbound.received",
 		Consumers:   []string{transforming, archiving},
-		Look: []string{
+		Inspect: []string{
 			"go run ./cmd/semel dlq list -schema SCHEMA",
 			`psql "$DATABASE_URL" -c 'SELECT id, unb_ref, raw FROM SCHEMA.interchanges LIMIT 10'`,
 		},
@@ -107,17 +107,17 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	defer func() { err = errors.Join(err, r.Close(ctx)) }()
 	folder, err := os.MkdirTemp("", "semel-edihub-")
 	if err != nil {
-		return fmt.Errorf("make the folders of the stores: %w", err)
+		return fmt.Errorf("create store folders: %w", err)
 	}
 	if !o.Keep {
 		defer os.RemoveAll(folder) //nolint:errcheck // temporary
 	}
 	r.claims, r.archive = filepath.Join(folder, "claims"), filepath.Join(folder, "archive")
 	if err := errors.Join(os.Mkdir(r.claims, 0o700), os.Mkdir(r.archive, 0o700)); err != nil {
-		return fmt.Errorf("make the folders of the stores: %w", err)
+		return fmt.Errorf("create store folders: %w", err)
 	}
 	if _, err := r.Pool.Exec(ctx, `INSERT INTO partners (as2_name) VALUES ($1), ($2)`, acme, widget); err != nil {
-		return fmt.Errorf("note the partners: %w", err)
+		return fmt.Errorf("insert partners: %w", err)
 	}
 	posts := makePosts(o.interchanges)
 	if err := r.work(ctx, posts); err != nil {

@@ -19,53 +19,51 @@ import (
 )
 
 const (
-	// senders are how many posts partners have under way at once, and patience is
-	// how long they wait for an answer.
-	senders  = 8
-	patience = 3 * time.Second
-	again    = 100 * time.Millisecond
+	// senders is the number of concurrent posts.
+	senders        = 8
+	requestTimeout = 3 * time.Second
+	retryDelay     = 100 * time.Millisecond
 )
 
-// partners post interchanges, each until the answer is an MDN or a refusal, and
-// hold the hub to what it says.
+// partners simulates the senders. It retries each post until it gets an MDN or
+// a refusal, and checks the response.
 type partners struct {
 	client *http.Client
 
 	posted, repeated atomic.Int64
 
-	mu   sync.Mutex // guards what follows
-	urls map[string]string
-	next int
-	mdns map[held]int   // MDNs that say that a message is taken, and how often they came
-	said map[string]int // why posts were refused
+	mu       sync.Mutex // guards the fields below
+	urls     map[string]string
+	next     int
+	mdns     map[held]int   // positive MDNs and how often each arrived
+	refusals map[string]int // counts by refusal text
 }
 
-// held is an MDN that a partner holds, headers and all.
+// held is an MDN that a partner received, including its headers.
 type held struct{ id, mdn string }
 
 func newPartners() *partners {
 	return &partners{
-		urls: make(map[string]string), mdns: make(map[held]int), said: make(map[string]int),
-		client: &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: senders}},
+		urls: make(map[string]string), mdns: make(map[held]int), refusals: make(map[string]int),
+		client: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: senders}},
 	}
 }
 
-// found tells where a process of the hub takes posts.
-func (p *partners) found(name, url string) {
+// register records the URL of a hub process.
+func (p *partners) register(name, url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.urls[name] = url
 }
 
-// gone tells that nobody is there any more.
-func (p *partners) gone(name string) {
+// unregister removes a killed hub process.
+func (p *partners) unregister(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.urls, name)
 }
 
-// url is where the next post goes, empty while nobody is there: the turns that a
-// load balancer takes.
+// url picks a hub process round-robin. It returns "" if none is running.
 func (p *partners) url() (url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,7 +76,7 @@ func (p *partners) url() (url string) {
 	return url
 }
 
-// postAll posts all, as many in a second as rate says.
+// postAll sends the posts, rate per second.
 func (p *partners) postAll(ctx context.Context, posts []post, rate int) error {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
@@ -95,7 +93,7 @@ func (p *partners) postAll(ctx context.Context, posts []post, rate int) error {
 	return g.Wait()
 }
 
-// post posts until it is answered.
+// post retries a post until it gets a final response.
 func (p *partners) post(ctx context.Context, post post) error {
 	for {
 		if url := p.url(); url != "" {
@@ -106,13 +104,13 @@ func (p *partners) post(ctx context.Context, post post) error {
 			}
 			p.repeated.Add(1)
 		}
-		if err := example.Wait(ctx, again); err != nil {
+		if err := example.Wait(ctx, retryDelay); err != nil {
 			return err
 		}
 	}
 }
 
-// once posts once. An error is an answer that the partner does not put up with.
+// once makes one attempt. It returns an error for an unexpected response.
 func (p *partners) once(ctx context.Context, url string, post post) (done bool, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(post.body))
 	if err != nil {
@@ -130,22 +128,22 @@ func (p *partners) once(ctx context.Context, url string, post post) (done bool, 
 	}
 	resp, err := p.client.Do(r)
 	if err != nil {
-		return false, nil //nolint:nilerr // nobody there, or it died: again
+		return false, nil //nolint:nilerr // the hub is down: retry
 	}
 	body, err := io.ReadAll(resp.Body)
 	_ = resp.Body.Close()
 	if err != nil || resp.StatusCode == http.StatusServiceUnavailable {
-		return false, nil //nolint:nilerr // again
+		return false, nil //nolint:nilerr // retry
 	}
-	if err := p.judge(post, resp, body); err != nil {
+	if err := p.checkResponse(post, resp, body); err != nil {
 		return true, fmt.Errorf("post message %q: %w", post.id, err)
 	}
 	return true, nil
 }
 
-// judge compares an answer with what was posted.
-func (p *partners) judge(post post, resp *http.Response, body []byte) error {
-	said := string(body)
+// checkResponse compares a response with the post's expectation.
+func (p *partners) checkResponse(post post, resp *http.Response, body []byte) error {
+	text := string(body)
 	if resp.StatusCode == http.StatusOK {
 		receipt, err := as2.ReadReceipt(resp.Header.Get("Content-Type"), body)
 		switch {
@@ -153,25 +151,25 @@ func (p *partners) judge(post post, resp *http.Response, body []byte) error {
 			return err
 		case receipt.MessageID != strings.Trim(post.id, "<>"):
 			return fmt.Errorf("the MDN is for message %q", receipt.MessageID)
-		case receipt.Disposition == as2.Processed && post.other:
-			p.keep(post, resp, body) // and the tables show what it made
+		case receipt.Disposition == as2.Processed && post.mismatch:
+			p.keep(post, resp, body) // count.sql detects the effect
 			return nil
-		case receipt.Disposition == as2.Processed && !post.taken:
-			return fmt.Errorf("it is taken, but %s", post.says)
+		case receipt.Disposition == as2.Processed && !post.accepted:
+			return fmt.Errorf("accepted, but expected the refusal %q", post.wantText)
 		case receipt.Disposition == as2.Processed && receipt.MIC != as2.MIC("sha-256", []byte(post.body)):
-			return fmt.Errorf("the MDN has the MIC %q, which is not of what was sent", receipt.MIC)
+			return fmt.Errorf("the MDN's MIC %q does not match the sent body", receipt.MIC)
 		case receipt.Disposition == as2.Processed:
 			p.keep(post, resp, body)
 			return nil
 		}
-		said = receipt.Text
+		text = receipt.Text
 	}
-	if post.taken || !strings.Contains(said, post.says) || (post.status != 0 && post.status != resp.StatusCode) {
-		return fmt.Errorf("the answer is %d %.200s", resp.StatusCode, said)
+	if post.accepted || !strings.Contains(text, post.wantText) || (post.status != 0 && post.status != resp.StatusCode) {
+		return fmt.Errorf("unexpected response %d: %.200s", resp.StatusCode, text)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.said[strings.TrimSpace(said)]++
+	p.refusals[strings.TrimSpace(text)]++
 	return nil
 }
 
@@ -182,8 +180,7 @@ func (p *partners) keep(post post, resp *http.Response, body []byte) {
 	p.mdns[mdn]++
 }
 
-// store puts the MDNs that partners hold beside the other tables, to be counted
-// with them.
+// store copies the partners' MDNs into a table for count.sql.
 func (p *partners) store(ctx context.Context, pool *pgxpool.Pool) error {
 	var rows [][]any
 	for held := range p.mdns {

@@ -10,8 +10,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// guarded is a store behind a breaker. With that as a gate of its inbox, a consumer
-// waits while the store is away: no message spends an attempt, none is dead.
+// guarded is a store behind a breaker. With the breaker in Config.Gates, a
+// consumer pauses while the store is unavailable, and messages spend no
+// attempts.
 type guarded struct {
 	outbox.ArchiveStore
 	breaker *breaker.Breaker
@@ -19,19 +20,19 @@ type guarded struct {
 
 func guard(name string, store outbox.ArchiveStore) guarded {
 	return guarded{store, breaker.New(name, breaker.Config{
-		OpenFor:   500 * time.Millisecond, // sooner than by default, as all is in an example
-		IsFailure: func(err error) bool { return !isAnswer(err) },
+		OpenFor:   500 * time.Millisecond, // shorter than the default, to keep the example quick
+		IsFailure: func(err error) bool { return !isDefinite(err) },
 	})}
 }
 
-// isAnswer reports that a store has done its part: what it says will be the same the
-// next time.
-func isAnswer(err error) bool {
+// isDefinite reports whether err comes from a working store and would recur on
+// a retry.
+func isDefinite(err error) bool {
 	return errors.Is(err, outbox.ErrNotArchived) || errors.Is(err, outbox.ErrArchiveConflict) || errors.Is(err, outbox.ErrBadObjectName)
 }
 
 func (g guarded) Create(ctx context.Context, name string, data []byte, retainUntil time.Time) error {
-	return final(g.breaker.Do(ctx, func(ctx context.Context) error {
+	return classify(g.breaker.Do(ctx, func(ctx context.Context) error {
 		return g.ArchiveStore.Create(ctx, name, data, retainUntil)
 	}))
 }
@@ -41,12 +42,12 @@ func (g guarded) Read(ctx context.Context, name string) (data []byte, err error)
 		data, err = g.ArchiveStore.Read(ctx, name)
 		return err
 	})
-	return data, final(err)
+	return data, classify(err)
 }
 
-// final marks what no attempt can mend.
-func final(err error) error {
-	if isAnswer(err) {
+// classify marks definite errors as permanent.
+func classify(err error) error {
+	if isDefinite(err) {
 		return handler.Permanent(err)
 	}
 	return err

@@ -17,20 +17,20 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// The store is away for longer than all attempts of a message would last. None is
-// spent, and nothing is dead; when it is back the message is transformed.
-func TestTransformer_StoreAway(t *testing.T) {
+// A store outage outlasts the attempt limit but spends no attempts. The message
+// is transformed after the store recovers.
+func TestTransformer_StoreUnavailable(t *testing.T) {
 	t.Parallel()
 	b := program.Schema(t, tablesSQL)
 	dir := t.TempDir()
-	left := guard("claim checks", outbox.DirectoryArchive(dir))
-	c := claims{store: left, base: fileURL(dir)}
-	check, err := c.leave(t.Context(), []byte(invoic))
+	claimStore := guard("claim checks", outbox.DirectoryArchive(dir))
+	c := claims{store: claimStore, base: fileURL(dir)}
+	check, err := c.put(t.Context(), []byte(invoic))
 	require.NoError(t, err)
 	payload, err := json.Marshal(received{UNBRef: "778", Raw: check})
 	require.NoError(t, err)
 	in, err := inbox.New(b.Pool, transforming, transformer{c}.handle, inbox.Config{
-		Schema: b.Name, Gates: []*breaker.Breaker{left.breaker},
+		Schema: b.Name, Gates: []*breaker.Breaker{claimStore.breaker},
 		QuickDelay: time.Millisecond, Retry: inbox.Retry{Attempts: 3}, Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
@@ -39,8 +39,8 @@ func TestTransformer_StoreAway(t *testing.T) {
 
 	for range 5 {
 		_, err := in.Process(t.Context(), msg)
-		var away *inbox.DependencyError
-		require.ErrorAs(t, err, &away)
+		var unavailable *inbox.DependencyError
+		require.ErrorAs(t, err, &unavailable)
 	}
 	require.Zero(t, b.Number(t, `SELECT count(*) FROM semel.dead_letters`))
 
@@ -52,7 +52,7 @@ func TestTransformer_StoreAway(t *testing.T) {
 	require.Equal(t, []string{"m1"}, b.Texts(t, `SELECT interchange FROM documents`))
 }
 
-// What a store says for good is no outage, and no attempt mends it.
+// Definite errors are permanent and do not open the breaker.
 func TestGuard(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"Missing": outbox.ErrNotArchived, "Conflict": outbox.ErrArchiveConflict} {

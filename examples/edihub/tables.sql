@@ -1,25 +1,25 @@
--- The tables of the hub. Nothing in them is unique per message or per event but
--- whom we know: what took effect twice shows.
+-- The hub's tables. They have no unique constraint per message or event, so a
+-- duplicate effect is visible.
 
 CREATE TABLE partners (
     as2_name text NOT NULL PRIMARY KEY
 );
 
 CREATE TABLE interchanges (
-    id          text        NOT NULL, -- of the message: partner and Message-ID
+    id          text        NOT NULL, -- partner and Message-ID
     partner     text        NOT NULL,
     message_id  text        NOT NULL,
     unb_ref     text        NOT NULL,
     sender      text        NOT NULL,
     recipient   text        NOT NULL,
-    raw         text        NOT NULL, -- where the claim check is redeemed
+    raw         text        NOT NULL, -- claim check: the URL of the original bytes
     received_at timestamptz NOT NULL,
-    mdn         bytea       NOT NULL  -- as it goes out, however often it is asked for
+    mdn         bytea       NOT NULL  -- returned unchanged for every resend
 );
 
 CREATE INDEX interchanges_id_idx ON interchanges (id);
 
--- What the consumers made of the events.
+-- The consumers' effects.
 
 CREATE TABLE documents (
     interchange text NOT NULL,
@@ -35,8 +35,7 @@ CREATE TABLE archived (
     retain_until timestamptz NOT NULL
 );
 
--- The MDNs that partners hold at the end, as they got them: a row for each
--- message that they were told is taken. For the count only.
+-- For the count only: the positive MDNs as the partners received them.
 CREATE TABLE partner_mdns (
     id  text  NOT NULL,
     mdn bytea NOT NULL

@@ -9,11 +9,11 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// transformer makes canonical JSON of interchanges.
+// transformer converts interchanges to canonical JSON.
 type transformer struct{ claims claims }
 
-// handle is its handler. What is wrong within an interchange no attempt can mend:
-// it is a dead letter at once, and its error says where to look.
+// handle stores the document of an interchange. A retry cannot fix invalid
+// content, so that error is permanent. It names the position.
 func (t transformer) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	var e received
 	if err := json.Unmarshal(msg.Payload, &e); err != nil {

@@ -15,15 +15,15 @@ import (
 // documentType is the type of the messages that senders handle.
 const documentType = "document.requested"
 
-// adapter maps orders to documents. It calls nobody: a provider that is away must
-// not hold up what comes from the ERP.
+// adapter maps orders to documents. It makes no external calls, so an
+// unavailable provider does not block the ERP's events.
 type adapter struct {
 	senderOf func(order) *inbox.Inbox
 }
 
-// request asks for the document that an order needs now. The request, the message
-// to the sender and the claim of the event are in one transaction. The order's id is
-// the message's key: a credit note never overtakes its invoice.
+// request returns a handler that requests a document for an order. The request,
+// the sender's message and the event's claim share one transaction. The message
+// key is the order ID, so a credit note never overtakes its invoice.
 func (a adapter) request(documentOf func(order) provider.Invoice) handler.Func {
 	return handler.JSON(func(ctx context.Context, tx pgx.Tx, o order, msg *handler.Message) error {
 		document := documentOf(o)
@@ -43,7 +43,7 @@ func (a adapter) request(documentOf func(order) provider.Invoice) handler.Func {
 			Payload:       payload,
 		})
 		if err == nil && outcome != handler.Stored {
-			return handler.Permanent(fmt.Errorf("request document %q: it was requested before (%s)", document.Number, outcome))
+			return handler.Permanent(fmt.Errorf("request document %q: already requested (%s)", document.Number, outcome))
 		}
 		return err
 	})

@@ -27,11 +27,11 @@ type api struct {
 	breaker *breaker.Breaker
 }
 
-// account is what we have with a provider.
+// account holds the settings for one provider.
 type account struct {
 	Name string
 	URL  string
-	Keys bool // it knows idempotency keys
+	Keys bool // supports idempotency keys
 }
 
 // opensAfter is how many failures in a row open the breaker of a provider.
@@ -40,13 +40,13 @@ const opensAfter = 3
 func newAPI(a account, logger *slog.Logger) api {
 	t := httpbreaker.New(httpbreaker.Config{
 		Name:    func(*http.Request) string { return a.Name },
-		Breaker: breaker.Config{Failures: opensAfter, OpenFor: 500 * time.Millisecond}, // sooner than by default, as all is in an example
+		Breaker: breaker.Config{Failures: opensAfter, OpenFor: 500 * time.Millisecond}, // shorter than the default, to keep the example quick
 		Logger:  logger,
 	})
 	return api{account: a, client: t.Client(), breaker: t.Breaker(a.Name)}
 }
 
-// create has the provider make a document, and returns its id there.
+// create creates a document and returns the provider's ID for it.
 func (a api) create(ctx context.Context, key, number string, document []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader(document))
 	if err != nil {
@@ -61,12 +61,12 @@ func (a api) create(ctx context.Context, key, number string, document []byte) ([
 		return nil, fmt.Errorf("send document %q to %s: %w", number, a.Name, err)
 	}
 	if made.Number != number {
-		return nil, fmt.Errorf("send document %q to %s: the answer is about another one", number, a.Name)
+		return nil, fmt.Errorf("send document %q to %s: response is for a different document", number, a.Name)
 	}
 	return []byte(made.ID), nil
 }
 
-// find asks the provider for the document of a number.
+// find looks up a document by its number.
 func (a api) find(ctx context.Context, number string) ([]byte, calls.Answer, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.URL+"?number="+url.QueryEscape(number), nil)
 	if err != nil {
@@ -80,25 +80,25 @@ func (a api) find(ctx context.Context, number string) ([]byte, calls.Answer, err
 	case len(made) == 0:
 		return nil, calls.No, nil
 	case made[0].Number != number:
-		return nil, calls.Unclear, fmt.Errorf("ask %s for document %q: the answer is about another one", a.Name, number)
+		return nil, calls.Unclear, fmt.Errorf("ask %s for document %q: response is for a different document", a.Name, number)
 	}
 	return []byte(made[0].ID), calls.Yes, nil
 }
 
-// do sends a request and reads the answer. Its error says whose fault it is.
+// do sends a request, decodes the response and classifies errors for retries.
 func (a api) do(req *http.Request, answer any) error {
 	resp, err := a.client.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()  //nolint:errcheck // it was only read
-	switch resp.StatusCode { // what its documentation says
+	switch resp.StatusCode { // as documented by the provider
 	case http.StatusConflict:
-		return handler.InFlight(errors.New("a call under this key is still being worked on"))
+		return handler.InFlight(errors.New("a call with this key is still in progress"))
 	case http.StatusUnprocessableEntity:
 		var refusal struct{ Error string }
-		_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<10)).Decode(&refusal) // without a reason it is refused as well
-		return handler.Permanent(fmt.Errorf("it refuses the %.64q", refusal.Error))
+		_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<10)).Decode(&refusal) // the reason is optional
+		return handler.Permanent(fmt.Errorf("provider rejected %.64q", refusal.Error))
 	}
 	if err := httpbreaker.Check(resp); err != nil {
 		return err

@@ -19,15 +19,15 @@ var tablesSQL string
 //go:embed count.sql
 var countSQL string
 
-// counts is what tables and ledger files tell of the orders.
+// counts holds the order outcomes from the tables and ledger files.
 type counts struct {
 	orders, invoices, missing, lost, doubled, dead int64
 
-	notes, repeated int64 // for people
+	notes, repeated int64 // only for the report
 }
 
-// countOrders reads the truth from the tables and from what the providers have
-// written down: no counter of a process, which may be dead, is trusted.
+// countOrders counts from the tables and the providers' ledgers, because a
+// killed process loses its counters.
 func countOrders(ctx context.Context, pool *pgxpool.Pool, schemaName string, orders []order) (c counts, err error) {
 	var ids, fail []string
 	for _, o := range orders {
@@ -39,12 +39,12 @@ func countOrders(ctx context.Context, pool *pgxpool.Pool, schemaName string, ord
 	err = pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName), ids, fail).
 		Scan(&c.orders, &c.invoices, &c.notes, &c.missing, &c.lost, &c.doubled, &c.dead, &c.repeated)
 	if err != nil {
-		return c, fmt.Errorf("count what became of the orders: %w", err)
+		return c, fmt.Errorf("count order outcomes: %w", err)
 	}
 	return c, nil
 }
 
-// storeEffects puts what the providers did beside the tables, to be counted with them.
+// storeEffects copies the providers' effects into a table for count.sql.
 func storeEffects(ctx context.Context, pool *pgxpool.Pool, ledgers map[string][]provider.Entry) error {
 	var rows [][]any
 	for _, entries := range ledgers {
@@ -55,15 +55,16 @@ func storeEffects(ctx context.Context, pool *pgxpool.Pool, ledgers map[string][]
 		}
 	}
 	if _, err := pool.CopyFrom(ctx, pgx.Identifier{"provider_effects"}, []string{"number", "id"}, pgx.CopyFromRows(rows)); err != nil {
-		return fmt.Errorf("store what the providers did: %w", err)
+		return fmt.Errorf("store provider effects: %w", err)
 	}
 	return nil
 }
 
-// attemptsIn counts the attempts that messages to the providers have spent on an
-// outage that began, and that every sender knows, by the database's clock: all since
-// then, and before those of a message that has failed as often as opens a breaker and
-// never before it. While it lasts all of them wait, so none is gone.
+// attemptsIn counts the attempts spent on an outage. The outage starts at
+// began, and all senders have detected it at known, both by the database's
+// clock. A message counts if it failed after known, or if it first failed after
+// began and reached opensAfter attempts. Call it during the outage, while these
+// messages are still stored.
 func attemptsIn(ctx context.Context, pool *pgxpool.Pool, schemaName string, began, known time.Time) (n int64, err error) {
 	err = pool.QueryRow(ctx, schema.Qualify(`
 		SELECT coalesce(sum(attempts), 0)
@@ -76,19 +77,19 @@ func attemptsIn(ctx context.Context, pool *pgxpool.Pool, schemaName string, bega
 		WHERE c.name LIKE $4 || '%'
 		  AND (last_failed_at > $2 OR first_failed_at > $1 AND attempts >= $3)`, schemaName), began, known, opensAfter, senderPrefix).Scan(&n)
 	if err != nil {
-		return 0, fmt.Errorf("look for attempts that the maintenance cost: %w", err)
+		return 0, fmt.Errorf("count attempts during maintenance: %w", err)
 	}
 	return n, nil
 }
 
-// result is the sum of a run.
+// result summarizes a run.
 type result struct {
 	counts
 	attemptsInOutage int64
 }
 
-// OK reports that each order has one invoice or is in front of a person, and that
-// the maintenance cost nobody an attempt.
+// OK reports whether each order has one invoice or waits for an operator, and
+// the maintenance used no attempts.
 func (r result) OK() bool {
 	return r.missing == 0 && r.lost == 0 && r.doubled == 0 && r.attemptsInOutage == 0
 }

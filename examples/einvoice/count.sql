@@ -1,17 +1,18 @@
--- What became of the orders, told by the tables and by the providers' ledger files.
--- $1: the ids of all orders of the input. $2: of those whose payment fails.
+-- Counts the order outcomes from the tables and the providers' ledger files.
+-- $1: all order ids of the input.
+-- $2: the ids of orders whose payment fails.
 --
--- An order has one invoice at a provider. If its payment fails it is cancelled, and has
--- a credit note there too. A document that is in front of a person, dead or behind
--- one that is, is neither missing nor lost.
+-- An order has one invoice at a provider. If its payment fails, it is cancelled
+-- and also has a credit note. A dead document, or one that waits behind it, is
+-- neither missing nor lost.
 --
 -- missing: orders without an invoice.
--- lost:    orders that are not in the tables as they must be: not confirmed, not charged,
---          not cancelled though the payment failed; a document that was not requested, a
---          credit note that no provider has, one that a provider has and of which the
---          adapter does not know, or knows something else.
--- doubled: documents beyond one for each request of each order, at the providers and in
---          the requests; payments beyond one for each order.
+--
+-- lost: orders not confirmed, not charged, or not cancelled after a failed
+-- payment. Also orders with an absent credit note, an unrequested document, or
+-- a missing or wrong provider id.
+--
+-- doubled: extra documents, requests and payments per order.
 WITH input AS (
     SELECT id, id = ANY ($2::text[]) AS fails
     FROM unnest($1::text[]) AS id
@@ -31,21 +32,21 @@ WITH input AS (
     SELECT order_id, count(*) AS times, min(status) AS status
     FROM payments
     GROUP BY order_id
-), person AS ( -- what one looks at
+), parked AS ( -- documents that wait for an operator
     SELECT message_text AS number FROM semel.dead_letters
     UNION
-    SELECT message_text FROM semel.inbox_messages WHERE ready_at IS NULL -- parked, or behind one that is
+    SELECT message_text FROM semel.inbox_messages WHERE ready_at IS NULL -- parked, or behind a parked message
 ), state AS (
     SELECT d.id, d.note,
            effect.number IS NULL AS absent,
-           person.number IS NOT NULL AS person,
+           parked.number IS NOT NULL AS parked,
            coalesce(request.provider_id = ANY (effect.provider_ids), false) AS known
     FROM document AS d
     LEFT JOIN effect USING (number)
     LEFT JOIN request USING (number)
-    LEFT JOIN person USING (number)
+    LEFT JOIN parked USING (number)
 ), wrong AS (
-    SELECT id FROM state WHERE NOT person AND CASE WHEN absent THEN note ELSE NOT known END
+    SELECT id FROM state WHERE NOT parked AND CASE WHEN absent THEN note ELSE NOT known END
     UNION
     SELECT i.id
     FROM input AS i
@@ -57,7 +58,7 @@ WITH input AS (
 SELECT (SELECT count(*) FROM input)                                                    AS orders,
        (SELECT count(*) FROM state WHERE NOT note AND NOT absent)                      AS invoices,
        (SELECT count(*) FROM state WHERE note AND NOT absent)                          AS notes,
-       (SELECT count(*) FROM state WHERE NOT note AND absent AND NOT person)           AS missing,
+       (SELECT count(*) FROM state WHERE NOT note AND absent AND NOT parked)           AS missing,
        (SELECT count(*) FROM wrong)                                                    AS lost,
        (SELECT coalesce(sum(times), 0) - count(*) FILTER (WHERE number IN (SELECT number FROM document)) FROM effect)::bigint
        + (SELECT coalesce(sum(times), 0) - count(*) FROM request)::bigint

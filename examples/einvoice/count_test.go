@@ -10,14 +10,15 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// The sum of a run must show every way in which it can be wrong.
+// The result must detect every kind of missing, lost or duplicate effect.
 func TestCountOrders(t *testing.T) {
 	t.Parallel()
 
-	// o1 has its invoice, o2 was cancelled and has a credit note too, o3 is dead for
-	// its tax number, and so is o4, whose credit note waits behind its invoice.
+	// o1 has its invoice. o2 was cancelled and also has a credit note. o3 and
+	// o4 are dead because of their tax numbers. The credit note of o4 waits
+	// behind its invoice.
 	orders := []order{{ID: "o1"}, {ID: "o2", Card: declined}, {ID: "o3"}, {ID: "o4", Card: declined}}
-	const wellDone = `
+	const correctState = `
 		INSERT INTO orders (id, customer, tax_number, amount, card, status)
 		VALUES ('o1', '', '', 1, '', 'CONFIRMED'), ('o2', '', '', 1, 'declined', 'CANCELLED'),
 		       ('o3', '', '', 1, '', 'CONFIRMED'), ('o4', '', '', 1, 'declined', 'CANCELLED');
@@ -39,34 +40,34 @@ func TestCountOrders(t *testing.T) {
 
 	tests := []struct {
 		name                   string
-		plant                  string          // what goes wrong in the tables
-		also                   *provider.Entry // at a provider
+		plant                  string          // SQL that corrupts the tables
+		also                   *provider.Entry // extra effect at a provider
 		missing, lost, doubled int64
 	}{
 		{name: "NothingWrong"},
 		{name: "TwoInvoices", also: &provider.Entry{Kind: provider.Made, Number: "INV-o1", ID: "i4"}, doubled: 1},
 		{name: "TwoCreditNotes", also: &provider.Entry{Kind: provider.Made, Number: "CN-o2", ID: "i4"}, doubled: 1},
-		{name: "NotesOfNobody", also: &provider.Entry{Kind: provider.Made, Number: "CN-o1", ID: "i4"}, doubled: 1},
+		{name: "UnexpectedCreditNote", also: &provider.Entry{Kind: provider.Made, Number: "CN-o1", ID: "i4"}, doubled: 1},
 		{name: "RequestedTwice", plant: `INSERT INTO invoice_requests SELECT * FROM invoice_requests WHERE number = 'INV-o1'`, doubled: 1},
 		{name: "ChargedTwice", plant: `INSERT INTO payments VALUES ('o1', 'PAID')`, doubled: 1},
 		{name: "NoInvoice", plant: `DELETE FROM provider_effects WHERE number = 'INV-o1'`, missing: 1},
 		{name: "NoInvoiceNorRequest", plant: `DELETE FROM provider_effects WHERE number = 'INV-o1'; DELETE FROM invoice_requests WHERE number = 'INV-o1'`, missing: 1},
 		{name: "NoCreditNote", plant: `DELETE FROM provider_effects WHERE number = 'CN-o2'`, lost: 1},
 		{name: "NoDeadLetter", plant: `DELETE FROM semel.dead_letters WHERE message_text = 'INV-o3'`, missing: 1},
-		{name: "NobodyWaits", plant: `DELETE FROM semel.inbox_messages`, lost: 1},
-		{name: "NotKnownToBeSent", plant: `UPDATE invoice_requests SET provider_id = NULL, status = 'PENDING' WHERE number = 'INV-o1'`, lost: 1},
-		{name: "KnownAsAnother", plant: `UPDATE invoice_requests SET provider_id = 'i9' WHERE number = 'INV-o1'`, lost: 1},
+		{name: "NoWaitingMessage", plant: `DELETE FROM semel.inbox_messages`, lost: 1},
+		{name: "NotMarkedSent", plant: `UPDATE invoice_requests SET provider_id = NULL, status = 'PENDING' WHERE number = 'INV-o1'`, lost: 1},
+		{name: "WrongProviderID", plant: `UPDATE invoice_requests SET provider_id = 'i9' WHERE number = 'INV-o1'`, lost: 1},
 		{name: "NotRequested", plant: `DELETE FROM invoice_requests WHERE number = 'INV-o2'`, lost: 1},
 		{name: "NotConfirmed", plant: `DELETE FROM orders WHERE id = 'o1'`, lost: 1},
 		{name: "NotCancelled", plant: `UPDATE orders SET status = 'CONFIRMED' WHERE id = 'o2'`, lost: 1},
-		{name: "CancelledForNothing", plant: `UPDATE orders SET status = 'CANCELLED' WHERE id = 'o1'`, lost: 1},
+		{name: "CancelledThoughPaid", plant: `UPDATE orders SET status = 'CANCELLED' WHERE id = 'o1'`, lost: 1},
 		{name: "NotCharged", plant: `DELETE FROM payments WHERE order_id = 'o1'`, lost: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			b.Exec(t, wellDone)
+			b.Exec(t, correctState)
 			ledger := done
 			if tt.also != nil {
 				ledger = append(ledger[:len(ledger):len(ledger)], *tt.also)
@@ -87,7 +88,7 @@ func TestCountOrders(t *testing.T) {
 	}
 }
 
-// Attempts that an outage cost must show, those of before must not.
+// Only attempts spent during the outage count.
 func TestAttemptsIn(t *testing.T) {
 	t.Parallel()
 	began := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
@@ -102,11 +103,11 @@ func TestAttemptsIn(t *testing.T) {
 		want        int64
 	}{
 		{name: "Before", consumer: "query", attempts: 5, first: before, last: before},
-		{name: "BeforeAndAsItBegan", consumer: "query", attempts: 5, first: before, last: between},
-		{name: "AsItBegan", consumer: "query", attempts: 2, first: between, last: between},
-		{name: "AsOftenAsOpens", consumer: "query", attempts: 3, first: between, last: between, want: 3},
-		{name: "SinceAllKnow", consumer: "keys", attempts: 1, first: after, last: after, want: 1},
-		{name: "BeforeAndSinceAllKnow", consumer: "keys", attempts: 4, first: before, last: after, want: 4},
+		{name: "BeforeAndAtStart", consumer: "query", attempts: 5, first: before, last: between},
+		{name: "AtStart", consumer: "query", attempts: 2, first: between, last: between},
+		{name: "AtBreakerThreshold", consumer: "query", attempts: 3, first: between, last: between, want: 3},
+		{name: "AfterDetection", consumer: "keys", attempts: 1, first: after, last: after, want: 1},
+		{name: "BeforeAndAfterDetection", consumer: "keys", attempts: 4, first: before, last: after, want: 4},
 		{name: "Others", attempts: 4, first: after, last: after},
 	}
 	for _, tt := range tests {

@@ -21,7 +21,7 @@ func resultLine(t *testing.T, output string) map[string]int {
 	return programtest.Result(t, output, "orders", "invoices", "missing", "lost", "doubled", "dead", "attempts_in_outage")
 }
 
-var atProvider = regexp.MustCompile(`idempotency keys: (\d+) calls and (\d+) questions, (\d+) effects`)
+var atProvider = regexp.MustCompile(`idempotency keys: (\d+) calls and (\d+) queries, (\d+) effects`)
 
 func TestEInvoice(t *testing.T) {
 	t.Parallel()
@@ -37,13 +37,13 @@ func TestEInvoice(t *testing.T) {
 	for _, line := range []string{
 		`sender-1 killed with SIGKILL`,
 		`sender-2 killed with SIGKILL`,
-		`the providers are down for maintenance now, for 5s`,
-		`sender-\d finds provider "query" away: its breaker opens`,
-		`sender-\d finds provider "keys" away: its breaker opens`,
-		`the maintenance is over; it has cost 0 attempts`,
+		`the providers are down for maintenance for 5s`,
+		`sender-\d finds provider "query" unavailable: its breaker opens`,
+		`sender-\d finds provider "keys" unavailable: its breaker opens`,
+		`the maintenance is over; it cost 0 attempts`,
 		`\n +10  were cancelled`,
-		`\n +\d+  INV-ord-\d+ +permanent +\d  +ord-\d+ +billing +einvoice-sender-query +send document "INV-ord-\d+" to query: it refuses the "tax_number"`,
-		`einvoice-sender-keys +send document "INV-ord-\d+" to keys: it refuses the "tax_number"`,
+		`\n +\d+  INV-ord-\d+ +permanent +\d  +ord-\d+ +billing +einvoice-sender-query +send document "INV-ord-\d+" to query: provider rejected "tax_number"`,
+		`einvoice-sender-keys +send document "INV-ord-\d+" to keys: provider rejected "tax_number"`,
 	} {
 		require.Regexp(t, line, output)
 	}
@@ -55,7 +55,7 @@ func TestEInvoice(t *testing.T) {
 		require.Greater(t, calls, made)
 		effects += made
 	}
-	require.Positive(t, number(t, providers[0][2]), "without keys one has to ask")
+	require.Positive(t, number(t, providers[0][2]), "a provider without keys must be queried")
 	require.Equal(t, 238, effects, "228 invoices and 10 credit notes")
 	p.LeavesNothing(t)
 }
@@ -67,9 +67,8 @@ func number(t *testing.T, text string) int {
 	return n
 }
 
-// RESULT must tell when the promise is broken: here each attempt of a call has a key of
-// its own, and the provider takes it for another call.
-func TestEInvoice_TellsDoubles(t *testing.T) {
+// RESULT must report duplicates when each attempt uses a new idempotency key.
+func TestEInvoice_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "new-key-per-attempt"), "-variant", "keys", "-n", "120", "-maintenance", "2s")
@@ -83,7 +82,8 @@ func TestEInvoice_TellsDoubles(t *testing.T) {
 	require.Zero(t, n["missing"])
 }
 
-// Orders of somebody's own; -keep leaves the tables, and says how to look at them.
+// -input reads the user's orders. -keep keeps the tables and prints how to
+// inspect them.
 func TestEInvoice_InputAndKeep(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -99,7 +99,7 @@ func TestEInvoice_InputAndKeep(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"orders": 3, "invoices": 2, "missing": 0, "lost": 0, "doubled": 0, "dead": 1, "attempts_in_outage": 0,
 	}, resultLine(t, output))
-	require.Regexp(t, `\n +1  were cancelled`, output, "the credit note of a1 waits behind its invoice, which nobody has")
+	require.Regexp(t, `\n +1  were cancelled`, output, "the credit note of a1 waits behind its dead invoice")
 	require.Contains(t, output, "semel dlq list -schema semel_einvoice_")
 	require.Contains(t, output, "semel calls list -state all -schema semel_einvoice_")
 	require.Contains(t, output, "export DATABASE_URL='postgres://")
@@ -114,17 +114,17 @@ func TestEInvoice_InputAndKeep(t *testing.T) {
 func TestEInvoice_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name   string
-		args   []string
-		status int
-		says   string
+		name     string
+		args     []string
+		status   int
+		wantText string
 	}{
-		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.jsonl"}, status: 1, says: "open /nowhere/orders.jsonl: no such file"},
-		{name: "NoOrders", args: []string{"-n", "0"}, status: 2, says: "-n is 0, it must be between"},
-		{name: "Variant", args: []string{"-variant", "fax"}, status: 2, says: `-variant is "fax", it is one of both, query, keys`},
-		{name: "NoMaintenance", args: []string{"-maintenance", "0s"}, status: 2, says: "-maintenance is 0s, it must be between 2s and 10m"},
-		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, says: "-nonsense"},
-		{name: "Argument", args: []string{"orders.jsonl"}, status: 2, says: `unknown argument "orders.jsonl"`},
+		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.jsonl"}, status: 1, wantText: "open /nowhere/orders.jsonl: no such file"},
+		{name: "NoOrders", args: []string{"-n", "0"}, status: 2, wantText: "-n is 0, it must be between"},
+		{name: "Variant", args: []string{"-variant", "fax"}, status: 2, wantText: `-variant is "fax", it must be one of both, query, keys`},
+		{name: "NoMaintenance", args: []string{"-maintenance", "0s"}, status: 2, wantText: "-maintenance is 0s, it must be between 2s and 10m"},
+		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, wantText: "-nonsense"},
+		{name: "Argument", args: []string{"orders.jsonl"}, status: 2, wantText: `unknown argument "orders.jsonl"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -134,12 +134,12 @@ func TestEInvoice_Refuses(t *testing.T) {
 			_, status := p.End(t)
 
 			require.Equal(t, tt.status, status)
-			require.Contains(t, p.ErrOut.String(), tt.says)
+			require.Contains(t, p.ErrOut.String(), tt.wantText)
 		})
 	}
 }
 
-// Whatever ends the program, no server, no sender and no provider outlives it.
+// No child process outlives the program, however it exits.
 func TestEInvoice_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -158,7 +158,7 @@ func TestEInvoice_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotEqual(t, 0, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 				require.NoDirExists(t, folder[1])
 			}
 			p.LeavesNothing(t)

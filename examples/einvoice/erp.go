@@ -15,8 +15,8 @@ import (
 // erp confirms orders and, when their payment fails, cancels them.
 type erp struct{ events outbox.Writer }
 
-// confirm writes an order and the event that tells of it, in one transaction. One
-// that is known already is left as it is.
+// confirm writes an order and its event in one transaction. It ignores an
+// existing order.
 func (e erp) confirm(ctx context.Context, pool *pgxpool.Pool, o order) error {
 	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, `
@@ -26,7 +26,7 @@ func (e erp) confirm(ctx context.Context, pool *pgxpool.Pool, o order) error {
 		if err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
-		return e.tell(ctx, tx, o, orderConfirmed)
+		return e.emit(ctx, tx, o, orderConfirmed)
 	})
 	if err != nil {
 		return fmt.Errorf("confirm order %q: %w", o.ID, err)
@@ -34,8 +34,7 @@ func (e erp) confirm(ctx context.Context, pool *pgxpool.Pool, o order) error {
 	return nil
 }
 
-// cancel is the compensation: it handles [paymentFailed], a transaction and an
-// event of its own.
+// cancel compensates for [paymentFailed], with its own transaction and event.
 func (e erp) cancel(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message) error {
 	err := tx.QueryRow(ctx, `
 		UPDATE orders
@@ -43,15 +42,15 @@ func (e erp) cancel(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message)
 		WHERE id = $1 AND status = 'CONFIRMED'
 		RETURNING customer, tax_number, amount, card`, o.ID).Scan(&o.Customer, &o.TaxNumber, &o.Amount, &o.Card)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return handler.Permanent(fmt.Errorf("cancel order %q: there is none that is confirmed", o.ID))
+		return handler.Permanent(fmt.Errorf("cancel order %q: no such confirmed order", o.ID))
 	}
 	if err != nil {
 		return err
 	}
-	return e.tell(ctx, tx, o, orderCancelled)
+	return e.emit(ctx, tx, o, orderCancelled)
 }
 
-func (e erp) tell(ctx context.Context, tx pgx.Tx, o order, kind string) error {
+func (e erp) emit(ctx context.Context, tx pgx.Tx, o order, kind string) error {
 	event, err := o.event("order", kind)
 	if err != nil {
 		return err

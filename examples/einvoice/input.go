@@ -14,12 +14,12 @@ import (
 const maxLine = 1 << 20
 
 const (
-	refusedEvery  = 40 // orders to one whose tax number is invalid
-	declinedEvery = 25 // orders to one whose payment fails
+	refusedEvery  = 40 // period of orders with an invalid tax number
+	declinedEvery = 25 // period of orders whose payment fails
 )
 
-// readOrders returns the orders of what -input names, or those that come with it. An
-// order that is there twice is one.
+// readOrders reads the -input file, or generates orders if there is none. It
+// skips repeated IDs.
 func (o options) readOrders() ([]order, error) {
 	switch o.input {
 	case "":
@@ -49,7 +49,7 @@ func decodeOrders(name string, r io.Reader) (orders []order, err error) {
 			err = o.check()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the input: %s line %d is no order: %w", name, number, err)
+			return nil, fmt.Errorf("read the input: %s line %d is not a valid order: %w", name, number, err)
 		}
 		if !known[o.ID] {
 			known[o.ID] = true
@@ -57,7 +57,7 @@ func decodeOrders(name string, r io.Reader) (orders []order, err error) {
 		}
 	}
 	if err = lines.Err(); err == nil && len(orders) == 0 {
-		err = errors.New("it holds no order")
+		err = errors.New("no orders found")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the input: %s: %w", name, err)
@@ -65,7 +65,7 @@ func decodeOrders(name string, r io.Reader) (orders []order, err error) {
 	return orders, nil
 }
 
-// generateOrders returns so many orders, the same every time.
+// generateOrders returns n deterministic orders.
 func generateOrders(n int) (orders []order) {
 	names, towns := [...]string{"Huber", "Martin", "Schmitz", "Bernard", "Wolf"}, [...]string{"Ulm", "Lyon", "Graz", "Lille", "Trier", "Metz", "Jena"}
 	for i := range n {
@@ -79,7 +79,7 @@ func generateOrders(n int) (orders []order) {
 			o.TaxNumber = fmt.Sprintf("FR%011d", 10_000_000_000+i)
 		}
 		switch {
-		case i%refusedEvery == refusedEvery/2 || i%refusedEvery == refusedEvery/4+1: // of both countries
+		case i%refusedEvery == refusedEvery/2 || i%refusedEvery == refusedEvery/4+1: // one per country
 			o.TaxNumber = o.TaxNumber[:2] + " unknown"
 		case i%declinedEvery == declinedEvery/2:
 			o.Card = declined

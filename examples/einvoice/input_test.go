@@ -16,14 +16,14 @@ func TestDecodeOrders(t *testing.T) {
 		wrong       string
 	}{
 		{name: "Order", input: `{"id":"o-1","customer":"c","tax_number":"DE1","amount":5}`, want: []order{{ID: "o-1", Customer: "c", TaxNumber: "DE1", Amount: 5}}},
-		{name: "TwiceIsOne", input: "\ufeff" + `{"id":"o","amount":5}` + "\r\n\n" + `{"id":"o","amount":7}`, want: []order{{ID: "o", Amount: 5}}},
-		{name: "Nothing", input: "\n", wrong: "x: it holds no order"},
-		{name: "BrokenOff", input: `{"id":"o","amount":5}` + "\n{", wrong: "x line 2 is no order"},
+		{name: "Duplicate", input: "\ufeff" + `{"id":"o","amount":5}` + "\r\n\n" + `{"id":"o","amount":7}`, want: []order{{ID: "o", Amount: 5}}},
+		{name: "Nothing", input: "\n", wrong: "x: no orders found"},
+		{name: "Truncated", input: `{"id":"o","amount":5}` + "\n{", wrong: "x line 2 is not a valid order"},
 		{name: "NoID", input: `{"amount":5}`, wrong: "letters, digits and .-_ only"},
 		{name: "Control", input: `{"id":"\u001b[2J","amount":5}`, wrong: "letters, digits and .-_ only"},
 		{name: "Long", input: `{"id":"` + strings.Repeat("o", 65) + `","amount":5}`, wrong: "1 to 64"},
-		{name: "ForNothing", input: `{"id":"o"}`, wrong: `order "o" is over 0 cents`},
-		{name: "Fraction", input: `{"id":"o","amount":1.5}`, wrong: "line 1 is no order"},
+		{name: "ZeroAmount", input: `{"id":"o"}`, wrong: `order "o" has amount 0`},
+		{name: "Fraction", input: `{"id":"o","amount":1.5}`, wrong: "line 1 is not a valid order"},
 		{name: "LongLine", input: strings.Repeat(" ", maxLine+1), wrong: "token too long"},
 	}
 	for _, tt := range tests {
@@ -42,7 +42,7 @@ func TestDecodeOrders(t *testing.T) {
 	}
 }
 
-// What comes with the example is orders, some of which go wrong at each provider.
+// Generated orders pass validation and include failures for each provider.
 func TestGenerateOrders(t *testing.T) {
 	t.Parallel()
 	orders := generateOrders(240)

@@ -1,6 +1,6 @@
-// Einvoice shows an ERP whose orders become documents at somebody else's provider,
-// each once, though the provider times out behind its work, resets connections and is
-// down for maintenance, and the processes that call it are killed.
+// Einvoice creates one invoice per ERP order at an external provider. The
+// provider times out after doing the work, resets connections and goes down for
+// maintenance. The calling processes are killed.
 //
 //	go run ./examples/einvoice
 package main
@@ -17,11 +17,11 @@ func main() {
 	example.Main(example.Program{
 		Name: "einvoice",
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			relayPart:    example.Plays(runRelay),
-			servicesPart: example.Plays(runServices),
-			senderPart:   example.Plays(runSender),
-			providerPart: playProvider,
+		Roles: map[string]example.Role{
+			relayRole:    example.Child(runRelay),
+			servicesRole: example.Child(runServices),
+			senderRole:   example.Child(runSender),
+			providerRole: runProvider,
 		},
 	})
 }
@@ -37,7 +37,7 @@ type run struct {
 	attemptsInOutage int64
 }
 
-// runExample has the orders confirmed, and tells what became of them.
+// runExample confirms the orders and prints the report.
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	o, err := parseOptions(args, out)
 	if err != nil {
@@ -53,7 +53,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		Tables:      tablesSQL,
 		Connections: 4,
 		Consumers:   topicConsumers(),
-		Look: []string{
+		Inspect: []string{
 			"go run ./cmd/semel dlq list -schema SCHEMA",
 			"go run ./cmd/semel calls list -state all -schema SCHEMA",
 		},
@@ -66,7 +66,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		return err
 	}
 	defer r.providers.close()
-	r.Say("providers of documents, each a process; their ledger files are in %s", r.providers.folder)
+	r.Logf("provider processes started; their ledger files are in %s", r.providers.folder)
 	if err := r.work(ctx); err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) { program.Main(m) }
 
 type testBundle struct{ programtest.Schema }
 
-// setup makes the services' tables in a schema of their own.
+// setup creates the services' tables in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	return &testBundle{program.Schema(t, tablesSQL)}
@@ -32,6 +32,6 @@ func (b *testBundle) consumer(t *testing.T, name string, h handler.Func) *inbox.
 	return in
 }
 
-func (b *testBundle) config(accounts ...account) partConfig {
-	return partConfig{example.Services{Name: "test", Schema: b.Name}, accounts}
+func (b *testBundle) config(accounts ...account) childConfig {
+	return childConfig{example.Services{Name: "test", Schema: b.Name}, accounts}
 }

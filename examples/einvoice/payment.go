@@ -12,8 +12,8 @@ import (
 // cashier takes the payment of each order.
 type cashier struct{ events outbox.Writer }
 
-// charge handles [orderConfirmed]. A payment that fails is told to others, who know
-// what to undo.
+// charge handles [orderConfirmed]. If the payment fails, it writes an event so
+// that other services can compensate.
 func (c cashier) charge(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message) error {
 	status := "PAID"
 	if o.Card == declined {

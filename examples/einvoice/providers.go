@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// chances is what goes wrong at a provider all the time, beside its maintenance. With
-// all but the last two, the document is made and nobody is told.
+// chances returns the probability of each provider fault. All but the last two
+// create the document without confirming it.
 func chances() map[provider.Fault]float64 {
 	return map[provider.Fault]float64{
 		provider.Silent: 0.04, provider.Late: 0.03, provider.ResetAfter: 0.04, provider.ErrorAfter: 0.02, provider.Die: 0.01,
@@ -24,37 +24,37 @@ func chances() map[provider.Fault]float64 {
 	}
 }
 
-// lateBy is how long late work takes: the client has given up by then, and the
-// answer to the question whether it was done would still be no.
+// lateBy delays late work beyond the client's timeout. A query right after the
+// timeout would not find the document yet.
 const lateBy = callTimeout + callGrace/2
 
-// providers are those that make documents: somebody else's, each a process with a
-// ledger file of its own.
+// providers simulates the external providers. Each is a process with its own
+// ledger file.
 type providers struct {
 	folder   string
-	kept     map[string]*provider.Keeper // by name
+	keepers  map[string]*provider.Keeper // by name
 	accounts []account
 }
 
-// playProvider is the process of a provider.
-func playProvider(args []string) error {
+// runProvider is the entry point of a provider process.
+func runProvider(args []string) error {
 	signal.Ignore(os.Interrupt) // Ctrl-C is for the parent
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	return provider.Main(ctx, args, os.Stdin, os.Stdout, os.Stderr)
 }
 
-// startProviders starts one that knows no idempotency keys, one that does, or both.
+// startProviders starts the providers that variant selects.
 func startProviders(variant string) (p *providers, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	var chance []string
-	for fault, likely := range chances() {
-		chance = append(chance, fmt.Sprintf("%s=%g", fault, likely))
+	for fault, probability := range chances() {
+		chance = append(chance, fmt.Sprintf("%s=%g", fault, probability))
 	}
-	p = &providers{kept: make(map[string]*provider.Keeper)}
+	p = &providers{keepers: make(map[string]*provider.Keeper)}
 	if p.folder, err = os.MkdirTemp("", "semel-einvoice-"); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func startProviders(variant string) (p *providers, err error) {
 			continue
 		}
 		keeper, err := provider.Keep(func(addr string) *exec.Cmd {
-			return exec.Command(program, providerPart, "-attended", "-addr", addr, "-ledger", p.ledger(a.Name), //nolint:gosec // ourselves
+			return exec.Command(program, providerRole, "-attended", "-addr", addr, "-ledger", p.ledger(a.Name), //nolint:gosec // runs this program
 				"-chance", strings.Join(chance, ","), "-late-by", lateBy.String(), "-seed", fmt.Sprint(3+i))
 		})
 		if err != nil {
@@ -74,15 +74,15 @@ func startProviders(variant string) (p *providers, err error) {
 		if a.Keys {
 			a.URL = keeper.URL() + "/keyed/invoices"
 		}
-		p.kept[a.Name], p.accounts = keeper, append(p.accounts, a)
+		p.keepers[a.Name], p.accounts = keeper, append(p.accounts, a)
 	}
 	return p, nil
 }
 
-// ledger is the file of a provider.
+// ledger returns the path of a provider's ledger file.
 func (p *providers) ledger(name string) string { return filepath.Join(p.folder, name+".jsonl") }
 
-// entries is all that reached the providers, and what they did.
+// entries returns the recorded requests and effects of each provider.
 func (p *providers) entries() (map[string][]provider.Entry, error) {
 	all := make(map[string][]provider.Entry)
 	for _, a := range p.accounts {
@@ -98,15 +98,15 @@ func (p *providers) entries() (map[string][]provider.Entry, error) {
 // maintain begins the maintenance of all providers.
 func (p *providers) maintain(ctx context.Context, d time.Duration) error {
 	var errs []error
-	for _, keeper := range p.kept {
+	for _, keeper := range p.keepers {
 		errs = append(errs, keeper.SetFaults(ctx, provider.Faults{Chance: chances(), LateBy: lateBy, Until: time.Now().Add(d)}))
 	}
 	return errors.Join(errs...)
 }
 
-// stop ends the providers, once all that they have begun is done.
+// stop shuts down the providers after their work in progress.
 func (p *providers) stop() {
-	for _, keeper := range p.kept {
+	for _, keeper := range p.keepers {
 		keeper.Close()
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// report tells a person what was asked for and what became of it, from the tables
-// and the providers' ledger files, and ends with the RESULT line.
+// report prints the providers' ledgers, the order outcomes and the RESULT line.
 func (r *run) report(ctx context.Context) error {
 	res := result{attemptsInOutage: r.attemptsInOutage}
 	r.providers.stop() // late work counts too
@@ -31,28 +30,28 @@ func (r *run) report(ctx context.Context) error {
 		return err
 	}
 
-	fmt.Fprintln(r.Out, "\nWhat the providers have written down")
+	fmt.Fprintln(r.Out, "\nProvider ledgers")
 	for _, a := range r.providers.accounts {
-		r.tellProvider(a, ledgers[a.Name])
+		r.printProvider(a, ledgers[a.Name])
 	}
-	r.Table("What became of the orders",
+	r.Table("Order outcomes",
 		example.Count(res.orders, "orders"),
 		example.Count(res.invoices, "have an invoice"),
-		example.Count(res.notes, "were cancelled, as their payment failed, and have a credit note too"),
+		example.Count(res.notes, "were cancelled after a failed payment and also have a credit note"),
 		example.Count(res.repeated, "documents took more than one call"),
 		example.Count(r.kills, "senders killed with SIGKILL"),
-		example.Count(res.dead, "dead letters: in front of a person"),
+		example.Count(res.dead, "dead letters waiting for an operator"),
 		example.Count(r.attemptsInOutage, "attempts were spent on the maintenance"),
 		example.Count(res.missing, "missing"),
 		example.Count(res.lost, "lost"),
 		example.Count(res.doubled, "doubled"),
 	)
-	r.tellLetters(letters)
+	r.printLetters(letters)
 	return r.Conclude(ctx, res)
 }
 
-// tellProvider tells what one provider got and did: more calls than effects.
-func (r *run) tellProvider(a account, entries []provider.Entry) {
+// printProvider prints the calls, effects and faults of one provider.
+func (r *run) printProvider(a account, entries []provider.Entry) {
 	kinds, faults := map[provider.Kind]int{}, map[provider.Fault]int{}
 	for _, e := range entries {
 		kinds[e.Kind]++
@@ -62,8 +61,8 @@ func (r *run) tellProvider(a account, entries []provider.Entry) {
 	if a.Keys {
 		keys = "idempotency keys"
 	}
-	fmt.Fprintf(r.Out, "  %s, which has %s: %d calls and %d questions, %d effects, %d deaths\n    it did", a.Name, keys,
-		kinds[provider.Called], kinds[provider.Asked], kinds[provider.Made], r.providers.kept[a.Name].Deaths())
+	fmt.Fprintf(r.Out, "  %s, which has %s: %d calls and %d queries, %d effects, %d crashes\n    faults:", a.Name, keys,
+		kinds[provider.Called], kinds[provider.Asked], kinds[provider.Made], r.providers.keepers[a.Name].Deaths())
 	for _, fault := range append(provider.AllFaults(), provider.Maintenance) {
 		if n := faults[fault]; n > 0 {
 			fmt.Fprintf(r.Out, " %s %d", fault, n)
@@ -72,8 +71,8 @@ func (r *run) tellProvider(a account, entries []provider.Entry) {
 	fmt.Fprintln(r.Out)
 }
 
-// tellLetters tells what waits for a person, as "semel dlq list" does.
-func (r *run) tellLetters(letters []dlq.Letter) {
+// printLetters prints dead letters like "semel dlq list".
+func (r *run) printLetters(letters []dlq.Letter) {
 	if len(letters) == 0 {
 		return
 	}

@@ -12,8 +12,8 @@ import (
 
 const events = `SELECT concat_ws(' ', aggregatetype, aggregateid, type) FROM semel.outbox ORDER BY seq`
 
-// A payment that fails undoes the order: each step a transaction and an event of its
-// own, all in one conversation, and each once however often its message comes.
+// A failed payment cancels the order. Each step has its own transaction and
+// event, shares the correlation ID, and runs once despite redelivery.
 func TestSaga(t *testing.T) {
 	t.Parallel()
 
@@ -50,14 +50,14 @@ func TestSaga(t *testing.T) {
 			shop := b.consumer(t, erpName, handler.Mux(map[string]handler.Func{paymentFailed: handler.JSON(erp{writer}.cancel)}, handler.Skip))
 			o := order{ID: "o1", Customer: "Wolf, Jena", TaxNumber: "DE123", Amount: 100, Card: tt.card}
 
-			for range 2 { // all comes twice
+			for range 2 { // deliver everything twice
 				require.NoError(t, erp{writer}.confirm(t.Context(), b.Pool, o))
-				for told, all := 0, 1; told < all; told++ {
+				for next, all := 0, 1; next < all; next++ {
 					kinds := b.Texts(t, `SELECT type FROM semel.outbox ORDER BY seq`)
 					ids := b.Texts(t, `SELECT id::text FROM semel.outbox ORDER BY seq`)
 					payloads := b.Texts(t, `SELECT convert_from(payload, 'UTF8') FROM semel.outbox ORDER BY seq`)
 					for _, in := range []*inbox.Inbox{adapter, cashier, shop} {
-						_, err := in.Process(t.Context(), &handler.Message{ID: ids[told], Type: kinds[told], CorrelationID: o.ID, Payload: []byte(payloads[told])})
+						_, err := in.Process(t.Context(), &handler.Message{ID: ids[next], Type: kinds[next], CorrelationID: o.ID, Payload: []byte(payloads[next])})
 						require.NoError(t, err)
 					}
 					all = len(b.Texts(t, events))
@@ -75,8 +75,8 @@ func TestSaga(t *testing.T) {
 	}
 }
 
-// An order that is cancelled already, or that never was, is nobody's to cancel.
-func TestERP_CancelsNothing(t *testing.T) {
+// Cancelling an order that is not confirmed yields a dead letter.
+func TestERP_CancelUnknownOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	shop := b.consumer(t, erpName, handler.JSON(erp{outbox.NewWriter(b.Name)}.cancel))

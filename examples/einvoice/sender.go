@@ -13,19 +13,19 @@ import (
 	"github.com/semel-go/semel/internal/provider"
 )
 
-// This file is what to copy: a call to somebody else that takes effect once,
-// whatever happens to the answer and to this process.
+// Copy this file: it makes an external call take effect once, even if the
+// response is lost or the process crashes.
 
 const (
 	createStep = "create-document"
 
-	// callTimeout is how long a provider may take, callGrace how long after it a
-	// request may still be worked on there: asked sooner, it could not know.
+	// callTimeout limits a call. The provider may keep working on the request
+	// for callGrace after that, so an earlier query is unreliable.
 	callTimeout = time.Second
 	callGrace   = time.Second
 )
 
-// sender has one provider make documents.
+// sender creates documents at one provider.
 type sender struct {
 	api    api
 	ledger *calls.Ledger
@@ -48,8 +48,8 @@ func newSender(api api, ledger *calls.Ledger) (sender, error) {
 	return s, ledger.Check(createStep, s.call)
 }
 
-// prepare makes the call: before the transaction begins, on no connection. The
-// ledger knows whether it was made, and what it came to.
+// prepare makes the call before the transaction begins, without holding a
+// connection. The ledger records the call and its result.
 func (s sender) prepare(ctx context.Context, msg *handler.Message) error {
 	_, err := s.ledger.Do(ctx, msg, createStep, func(ctx context.Context, key string) ([]byte, error) {
 		return s.api.create(ctx, key, msg.ID, msg.Payload)
@@ -57,8 +57,7 @@ func (s sender) prepare(ctx context.Context, msg *handler.Message) error {
 	return err
 }
 
-// sent notes the provider's id of the document, in the transaction that settles the
-// message.
+// sent records the provider's document ID in the message's transaction.
 func (s sender) sent(ctx context.Context, tx pgx.Tx, document provider.Invoice, msg *handler.Message) error {
 	id, err := s.ledger.Result(ctx, tx, msg, createStep)
 	if err != nil {
@@ -69,9 +68,9 @@ func (s sender) sent(ctx context.Context, tx pgx.Tx, document provider.Invoice, 
 		SET status = 'SENT', provider_id = $2
 		WHERE number = $1 AND status = 'PENDING'`, document.Number, string(id))
 	if err == nil && tag.RowsAffected() != 1 {
-		err = handler.Permanent(fmt.Errorf("note that document %q was sent: %w", document.Number, errNotRequested))
+		err = handler.Permanent(fmt.Errorf("mark document %q as sent: %w", document.Number, errNotRequested))
 	}
 	return err
 }
 
-var errNotRequested = errors.New("it was not requested, or is noted already")
+var errNotRequested = errors.New("not requested, or already marked")

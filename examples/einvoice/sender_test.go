@@ -33,8 +33,8 @@ func serveProvider(t *testing.T, keys bool, script ...provider.Fault) (a account
 	return a, p, server.Close
 }
 
-// Whatever happens to the first call, there is one document at the provider, and
-// we know it: with idempotency keys and without.
+// After any fault in the first call, the provider has one document and its ID
+// is recorded. This holds with and without idempotency keys.
 func TestSender_Faults(t *testing.T) {
 	t.Parallel()
 
@@ -73,8 +73,8 @@ func TestSender_Faults(t *testing.T) {
 	}
 }
 
-// A tax number that the provider refuses goes to a person at once, and says who
-// they are and whom to ask.
+// A rejected tax number yields a dead letter after one attempt, with
+// correlation ID and owner.
 func TestSender_Refused(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -108,7 +108,7 @@ func TestSender_RefusedAfterLostRequest(t *testing.T) {
 	require.Positive(t, p.Counts().Queries)
 }
 
-// Who does not know of a request must not note that it was sent.
+// A document that was never requested must not be marked as sent.
 func TestSender_NotRequested(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -122,8 +122,8 @@ func TestSender_NotRequested(t *testing.T) {
 	require.Equal(t, handler.Dead, outcome)
 }
 
-// The answer to another question is none.
-func TestAPI_OtherAnswer(t *testing.T) {
+// A response for a different document is an error.
+func TestAPI_WrongDocument(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
@@ -136,7 +136,7 @@ func TestAPI_OtherAnswer(t *testing.T) {
 	a := newAPI(account{Name: variantQuery, URL: server.URL}, slog.New(slog.DiscardHandler))
 
 	_, err := a.create(t.Context(), "k", "INV-o1", []byte(`{}`))
-	require.ErrorContains(t, err, "another one")
+	require.ErrorContains(t, err, "a different document")
 	_, _, err = a.find(t.Context(), "INV-o1")
-	require.ErrorContains(t, err, "another one")
+	require.ErrorContains(t, err, "a different document")
 }

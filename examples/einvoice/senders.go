@@ -15,7 +15,7 @@ import (
 )
 
 // runSender sends documents to all providers.
-func runSender(ctx context.Context, c partConfig) error {
+func runSender(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 12)
 	if err != nil {
 		return err
@@ -36,9 +36,9 @@ func runSender(ctx context.Context, c partConfig) error {
 	return g.Wait()
 }
 
-// newSenderInbox returns the inbox of the sender to one provider, as the adapter
-// stores into it and as senders work it.
-func newSenderInbox(pool *pgxpool.Pool, c partConfig, api api) (*inbox.Inbox, error) {
+// newSenderInbox returns the inbox for one provider. The adapter stores
+// messages in it, and senders process them.
+func newSenderInbox(pool *pgxpool.Pool, c childConfig, api api) (*inbox.Inbox, error) {
 	ledger, err := calls.New(pool, calls.Config{Schema: c.Schema, Grace: callGrace, Logger: c.Logger()})
 	if err != nil {
 		return nil, err
@@ -53,30 +53,29 @@ func newSenderInbox(pool *pgxpool.Pool, c partConfig, api api) (*inbox.Inbox, er
 		Prepare:         s.prepare,
 		Gates:           []*breaker.Breaker{api.breaker},
 		Ordering:        inbox.Strict,
-		HandlerTimeout:  3 * callTimeout, // it asks, and calls
-		Lease:           6 * callTimeout, // what a killed process had waits that long
+		HandlerTimeout:  3 * callTimeout, // covers a query and a call
+		Lease:           6 * callTimeout, // delay before a killed process's messages are taken over
 		DrainTimeout:    5 * time.Second,
 		DeadLetterOwner: "billing",
-		Observer:        gateNotes{pool, c.Name, api.Name},
+		Observer:        gateRecorder{pool, c.Name, api.Name},
 		Logger:          c.Logger(),
 	})
 }
 
-// gateNotes notes when a sender pauses and goes on, for the report.
-type gateNotes struct {
+// gateRecorder records when a sender pauses and resumes, for the report.
+type gateRecorder struct {
 	pool             *pgxpool.Pool
 	sender, provider string
 }
 
 // Observe implements [inbox.Observer].
-func (n gateNotes) Observe(ctx context.Context, e inbox.Event) {
+func (r gateRecorder) Observe(ctx context.Context, e inbox.Event) {
 	if e.Kind == inbox.Paused || e.Kind == inbox.Resumed {
-		_, _ = n.pool.Exec(ctx, `INSERT INTO gates (sender, provider, away) VALUES ($1, $2, $3)`, n.sender, n.provider, e.Kind == inbox.Paused)
+		_, _ = r.pool.Exec(ctx, `INSERT INTO gates (sender, provider, paused) VALUES ($1, $2, $3)`, r.sender, r.provider, e.Kind == inbox.Paused)
 	}
 }
 
-// providerOf is where the document of an order goes: by the customer's country, if
-// there is a choice.
+// providerOf selects an order's provider by the customer's country.
 func providerOf(o order, accounts []account) account {
 	if strings.HasPrefix(o.TaxNumber, "FR") {
 		return accounts[len(accounts)-1]

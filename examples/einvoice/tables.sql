@@ -1,7 +1,7 @@
--- The tables of the services. Nothing in them is unique per invoice, payment or
--- message: what took effect twice shows.
+-- The services' tables. They have no unique constraint per invoice, payment or
+-- message, so a duplicate effect is visible.
 
--- The ERP's.
+-- Owned by the ERP.
 CREATE TABLE orders (
     id         text   NOT NULL PRIMARY KEY,
     customer   text   NOT NULL,
@@ -11,28 +11,28 @@ CREATE TABLE orders (
     status     text   NOT NULL DEFAULT 'CONFIRMED' -- or CANCELLED
 );
 
--- The payment service's.
+-- Owned by the payment service.
 CREATE TABLE payments (
     order_id text NOT NULL,
     status   text NOT NULL -- PAID or FAILED
 );
 
--- The adapter's: what the provider is asked for, and what it said.
+-- Owned by the adapter: the requested documents and their provider ids.
 CREATE TABLE invoice_requests (
     order_id    text  NOT NULL,
-    number      text  NOT NULL, -- our own number of the document
+    number      text  NOT NULL, -- document number assigned by the ERP
     payload     jsonb NOT NULL,
     status      text  NOT NULL DEFAULT 'PENDING', -- or SENT
     provider_id text
 );
 
--- For the report only: when a sender found its provider away, and back.
+-- For the report only: changes in provider availability, per sender.
 CREATE TABLE gates (
     seq      bigint      NOT NULL GENERATED ALWAYS AS IDENTITY,
     at       timestamptz NOT NULL DEFAULT clock_timestamp(),
     sender   text        NOT NULL,
     provider text        NOT NULL,
-    away     boolean     NOT NULL
+    paused   boolean     NOT NULL
 );
 
 -- For the count only: the effects in the providers' ledger files, a row each.

@@ -5,39 +5,39 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/examples/internal/crew"
 	"github.com/semel-go/semel/examples/internal/example"
+	"github.com/semel-go/semel/examples/internal/procs"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
-// pace is between two orders.
+// pace is the interval between orders.
 const pace = 50 * time.Millisecond
 
 // senders are the processes that call the providers.
 func senders() []string { return []string{"sender-1", "sender-2"} }
 
-// work has the orders confirmed while the providers do what they do and senders are
-// killed, and returns when all that follows from the orders has happened.
+// work confirms the orders while it injects faults. It returns when all
+// resulting messages are processed.
 func (r *run) work(ctx context.Context) error {
-	member := func(name, part string) crew.Member {
-		return crew.Member{Name: name, Part: part, Config: partConfig{r.Services(name), r.providers.accounts}}
+	member := func(name, role string) procs.Member {
+		return procs.Member{Name: name, Role: role, Config: childConfig{r.Services(name), r.providers.accounts}}
 	}
-	members := []crew.Member{member("relay", relayPart), member("services", servicesPart)}
+	members := []procs.Member{member("relay", relayRole), member("services", servicesRole)}
 	for _, name := range senders() {
-		members = append(members, member(name, senderPart))
+		members = append(members, member(name, senderRole))
 	}
-	c, err := r.Crew(members...)
+	c, err := r.Start(members...)
 	if err != nil {
 		return err
 	}
-	var news int64
+	var lastSeq int64
 	return r.Work(ctx, example.Work{
-		Crew:  c,
-		Tasks: []func(context.Context) error{r.confirm, func(ctx context.Context) error { return r.disturb(ctx, c) }},
+		Procs: c,
+		Tasks: []func(context.Context) error{r.confirm, func(ctx context.Context) error { return r.injectFaults(ctx, c) }},
 		Progress: func(ctx context.Context) (string, error) {
 			var err error
-			if news, err = r.tellGates(ctx, news); err != nil {
+			if lastSeq, err = r.logGates(ctx, lastSeq); err != nil {
 				return "", err
 			}
 			return r.progress(ctx)
@@ -45,7 +45,7 @@ func (r *run) work(ctx context.Context) error {
 	})
 }
 
-// confirm is the ERP at work.
+// confirm confirms the orders at a fixed rate.
 func (r *run) confirm(ctx context.Context) error {
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
@@ -62,7 +62,6 @@ func (r *run) confirm(ctx context.Context) error {
 	return nil
 }
 
-// progress says how far the work is.
 func (r *run) progress(ctx context.Context) (string, error) {
 	var orders, sent, waiting, dead int64
 	if err := r.Pool.QueryRow(ctx, schema.Qualify(`
@@ -70,7 +69,7 @@ func (r *run) progress(ctx context.Context) (string, error) {
 		       (SELECT count(*) FROM invoice_requests WHERE status = 'SENT'),
 		       (SELECT count(*) FROM semel.inbox_messages WHERE ready_at IS NOT NULL),
 		       (SELECT count(*) FROM semel.dead_letters)`, r.Schema)).Scan(&orders, &sent, &waiting, &dead); err != nil {
-		return "", fmt.Errorf("look how far the work is: %w", err)
+		return "", fmt.Errorf("query progress: %w", err)
 	}
-	return fmt.Sprintf("%5d orders confirmed %5d documents sent %5d wait %3d dead", orders, sent, waiting, dead), nil
+	return fmt.Sprintf("%5d orders confirmed %5d documents sent %5d waiting %3d dead", orders, sent, waiting, dead), nil
 }

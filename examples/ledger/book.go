@@ -11,23 +11,22 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// This file is what to copy: the books and the events that tell of them change
-// together, in few round trips for many postings.
+// Copy this file: it writes entries and their events in one transaction, with a
+// few round trips per batch.
 
 // ledger books postings. It is safe for concurrent use.
 type ledger struct {
 	pool   *pgxpool.Pool
 	events outbox.Writer
-	wake   func() // the relays
+	wake   func() // wakes the relays
 }
 
-// account is a row that is ours until the transaction ends.
+// account is a row that is locked until the transaction ends.
 type account struct{ balance, sequence int64 }
 
-// book books all of the postings or, with an error, none, in one transaction. The
-// accounts are locked first, in the order of their ids, so that two writers can wait
-// for each other and never both at once. That lock is also what puts the events of
-// an account in order: who writes next waits, and draws later numbers.
+// book books all postings in one transaction. It first locks the accounts in ID
+// order, which prevents deadlocks. The locks also order an account's events:
+// the next writer waits and gets higher sequence numbers.
 func (l *ledger) book(ctx context.Context, postings []posting) error {
 	err := pgx.BeginFunc(ctx, l.pool, func(tx pgx.Tx) error {
 		accounts, err := lock(ctx, tx, postings)
@@ -74,15 +73,15 @@ func lock(ctx context.Context, tx pgx.Tx, postings []posting) (map[string]*accou
 	return accounts, nil
 }
 
-// errOverdrawn is returned for a posting that would take what is not there.
+// errOverdrawn is returned for a posting that would make a balance negative.
 var errOverdrawn = errors.New("account is overdrawn")
 
-// enter enters both legs of each posting in their accounts. It returns what is to be
-// written, and the events that tell of it.
+// enter applies both legs of each posting to the accounts. It returns the rows
+// and events to write.
 func enter(accounts map[string]*account, postings []posting) (*changes, []outbox.Event, error) {
 	c := &changes{}
-	events := make([]outbox.Event, 0, eventsOfPosting*len(postings))
-	orders := make(map[string]posting, len(postings)) // what came of each in the end
+	events := make([]outbox.Event, 0, eventsPerPosting*len(postings))
+	orders := make(map[string]posting, len(postings)) // last posting of each order
 	for _, p := range postings {
 		for _, leg := range [...]struct {
 			account string

@@ -41,16 +41,16 @@ func TestLedger_Book(t *testing.T) {
 		ORDER BY seq`))
 }
 
-// What cannot be booked leaves nothing behind, and nobody is told.
+// A failed batch leaves no rows and no events.
 func TestLedger_Book_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name string
-		bad  posting
-		says string
+		name     string
+		bad      posting
+		wantText string
 	}{
-		{name: "Overdrawn", bad: payment("order-2", "seller-2/pending", "seller-2/available", 1), says: `account is overdrawn: "seller-2/pending"`},
-		{name: "NoAccount", bad: payment("order-2", "buyer-1", "nobody", 1), says: `account "nobody" does not exist`},
+		{name: "Overdrawn", bad: payment("order-2", "seller-2/pending", "seller-2/available", 1), wantText: `account is overdrawn: "seller-2/pending"`},
+		{name: "NoAccount", bad: payment("order-2", "buyer-1", "unknown", 1), wantText: `account "unknown" does not exist`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestLedger_Book_Refuses(t *testing.T) {
 
 			err := b.book(t.Context(), []posting{payment("order-1", "buyer-1", "seller-1/pending", 100), tt.bad})
 
-			require.ErrorContains(t, err, tt.says)
+			require.ErrorContains(t, err, tt.wantText)
 			require.Zero(t, b.Number(t, `
 				SELECT (SELECT count(*) FROM postings) + (SELECT count(*) FROM entries) + (SELECT count(*) FROM orders)
 				     + (SELECT count(*) FROM semel.outbox) + (SELECT count(*) FROM accounts WHERE sequence > 0 OR balance <> opening)`))
@@ -67,9 +67,9 @@ func TestLedger_Book_Refuses(t *testing.T) {
 	}
 }
 
-// Many who write to the same few accounts wait for each other, never in a circle,
-// and the events of each account are drawn in the order of its entries.
-func TestLedger_Book_ManyAtOnce(t *testing.T) {
+// Concurrent writers to the same accounts do not deadlock. Each account's
+// events follow the order of its entries.
+func TestLedger_Book_Concurrent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const many, batches, size = 6, 40, 5
@@ -98,7 +98,7 @@ func TestLedger_Book_ManyAtOnce(t *testing.T) {
 	counted, err := countEvents(t.Context(), b.Pool, b.Name, many*batches*size)
 	require.NoError(t, err)
 	require.EqualValues(t, many*batches*size, counted.postings)
-	require.EqualValues(t, many*batches*size*eventsOfPosting, counted.events)
+	require.EqualValues(t, many*batches*size*eventsPerPosting, counted.events)
 	require.True(t, result{counts: counted}.OK(), "%+v", counted)
 	require.NoError(t, result{counts: counted}.check())
 }

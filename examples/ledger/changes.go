@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// changes are the rows of many postings, column by column: a statement for each
-// table, however many there are, and one round trip for all of them.
+// changes holds the rows of a batch as column arrays. Writing them takes one
+// statement per table and a single round trip.
 type changes struct {
 	postings postingColumns
 	entries  entryColumns
@@ -70,7 +70,7 @@ func (c *changes) send(ctx context.Context, tx pgx.Tx) error {
 		ON CONFLICT (id) DO UPDATE SET status = excluded.status, sequence = excluded.sequence`,
 		c.orders.ids, c.orders.statuses, c.orders.sequences)
 	if err := tx.SendBatch(ctx, b).Close(); err != nil {
-		return fmt.Errorf("write the books: %w", err)
+		return fmt.Errorf("write ledger rows: %w", err)
 	}
 	return nil
 }

@@ -15,23 +15,23 @@ import (
 //go:embed count.sql
 var countSQL string
 
-// counts is what tables and topic tell of a run.
+// counts holds the outcomes from the tables and the topic.
 type counts struct {
 	postings, written, published, attempts int64
-	records, events                        int64 // on the topic; of copies one
+	records, events                        int64 // on the topic; events excludes copies
 	lost, doubled, reordered, off          int64
 
-	took time.Duration // from the first event that was published to the last
+	took time.Duration // from the first published event to the last
 	lag  []time.Duration
 }
 
-// countEvents reads the truth from the tables: no counter of a process, which may be
-// dead, is trusted. Committed is how many postings the writer was told are.
+// countEvents counts from the tables, because a killed process loses its
+// counters. The writer saw successful commits for the given number of postings.
 func countEvents(ctx context.Context, pool *pgxpool.Pool, schemaName string, committed int64) (c counts, err error) {
 	var seconds float64
 	var lag []float64
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		// It is one large query: memory for it is well spent, compiling it is not.
+		// This large query benefits from memory, but not from JIT compilation.
 		if _, err := tx.Exec(ctx, `SET LOCAL work_mem = '128MB'; SET LOCAL jit = off`); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func countEvents(ctx context.Context, pool *pgxpool.Pool, schemaName string, com
 			Scan(&c.postings, &c.written, &c.published, &c.attempts, &seconds, &lag, &c.records, &c.events, &c.lost, &c.doubled, &c.reordered, &c.off)
 	})
 	if err != nil {
-		return c, fmt.Errorf("count what became of the postings: %w", err)
+		return c, fmt.Errorf("count posting outcomes: %w", err)
 	}
 	c.took = inSeconds(seconds)
 	for _, l := range lag {
@@ -50,35 +50,36 @@ func countEvents(ctx context.Context, pool *pgxpool.Pool, schemaName string, com
 
 func inSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// result is the sum of a run.
+// result summarizes a run.
 type result struct {
 	counts
 	offered int           // events a second
-	length  time.Duration // for which they were
-	failed  int64         // attempts, as the relays told
+	length  time.Duration // duration of the offered load
+	failed  int64         // failed attempts reported by the relays
 	kills   int           // of relays
 }
 
-// achieved is how many events a second were published, over the time in which they
-// were, or were offered if that is longer.
+// achieved returns the published events per second. It divides by the
+// publishing time or the load duration, whichever is longer.
 func (r result) achieved() int {
 	return int(float64(r.published)/max(r.took, r.length).Seconds() + 0.5)
 }
 
-// OK reports that each fact is told once.
+// OK reports whether each change has exactly one event.
 func (r result) OK() bool { return r.lost == 0 && r.doubled == 0 }
 
-// check returns an error unless they are told in order, and the books balance: no
-// number of RESULT says so.
+// check returns an error if events are out of order or the ledger does not
+// balance. RESULT has no field for these.
 func (r result) check() error {
 	if r.reordered > 0 || r.off > 0 {
-		return fmt.Errorf("%d events are out of the order of their account or order, %d postings and accounts do not balance", r.reordered, r.off)
+		return fmt.Errorf("%d events are out of order within their aggregate, %d postings and accounts do not balance", r.reordered, r.off)
 	}
 	return nil
 }
 
-// sendFail is how many attempts failed, or found no broker: what the relays told, or
-// what is noted with the events, if that is more: a relay that was killed cannot tell.
+// sendFail counts attempts that failed or could not reach the broker. It takes
+// the larger of the reported and stored counts, because a killed relay's report
+// is incomplete.
 func (r result) sendFail() int64 { return max(r.failed, r.attempts) }
 
 func (r result) String() string {

@@ -1,17 +1,20 @@
--- What became of what was booked, told by the tables and by what was on the topic.
--- $1: how many postings the writer was told are committed.
+-- Counts the posting outcomes from the tables and the topic's records.
+-- $1: the number of postings that the writer saw committed.
 --
--- Each entry is a fact of its account, each change of an order one of the order, by
--- the number that the account or the order gave it. A fact has one event on the
--- topic. Copies of an event have its id: a consumer knows them by that, and they
--- are none here.
+-- A fact is an account entry or an order change, identified by its sequence
+-- number. Each fact has one event on the topic. Copies share the event's id, so
+-- consumers recognize them and they count once.
 --
--- lost:      facts without an event, and what was told as committed and is not there.
--- doubled:   events beyond one for each fact, and those of what is no fact.
--- reordered: events whose first copy is on the topic behind that of a later one of
---            the same account or order.
--- off:       postings whose legs are not two of their amount that sum to zero, and
---            accounts whose balance or sequence is not what their entries make it.
+-- lost: facts without an event, and the events of committed postings that are
+-- missing.
+--
+-- doubled: extra events per fact, and events without a fact.
+--
+-- reordered: events whose first copy follows a later event of the same
+-- aggregate.
+--
+-- off: postings without two opposite legs of the right amount. Also accounts
+-- whose balance or sequence does not match their entries.
 WITH fact AS (
     SELECT kind, aggregate, version, count(*) AS times
     FROM (
@@ -27,7 +30,7 @@ WITH fact AS (
     SELECT kind, aggregate, version, message, min(place) AS place
     FROM topic_records
     GROUP BY kind, aggregate, version, message
-), told AS (
+), emitted AS (
     SELECT kind, aggregate, version, count(*) AS times
     FROM event
     GROUP BY kind, aggregate, version
@@ -35,7 +38,7 @@ WITH fact AS (
     SELECT coalesce(sum(greatest(coalesce(f.times, 0) - coalesce(t.times, 0), 0)), 0)::bigint AS lost,
            coalesce(sum(greatest(coalesce(t.times, 0) - coalesce(f.times, 0), 0)), 0)::bigint AS doubled
     FROM fact AS f
-    FULL JOIN told AS t USING (kind, aggregate, version)
+    FULL JOIN emitted AS t USING (kind, aggregate, version)
 ), behind AS (
     SELECT version < lag(version) OVER (PARTITION BY kind, aggregate ORDER BY place) AS earlier
     FROM event

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// The sum of a run must show every way in which it can be wrong.
+// The result must detect every kind of lost or duplicate effect.
 func TestCountEvents(t *testing.T) {
 	t.Parallel()
 	const one = `kind = 'account' AND aggregate = 'buyer-1' AND version = 1`
@@ -17,7 +17,7 @@ func TestCountEvents(t *testing.T) {
 	tests := []struct {
 		name                          string
 		plant                         string
-		committed                     int64 // beyond what is
+		committed                     int64 // reported commits minus stored postings
 		lost, doubled, reordered, off int64
 	}{
 		{name: "NothingWrong"},
@@ -28,7 +28,7 @@ func TestCountEvents(t *testing.T) {
 		{name: "CommitGone", committed: 1, lost: 3},
 		{name: "EventWithAnotherID", plant: `INSERT INTO topic_records SELECT kind, aggregate, version, gen_random_uuid(), place FROM topic_records WHERE ` + one, doubled: 1},
 		{name: "RolledBackYetPublished", plant: `INSERT INTO topic_records VALUES ('account', 'buyer-1', 3, 'another', 100)`, doubled: 1},
-		{name: "OfNobody", plant: `INSERT INTO topic_records VALUES ('account', 'nobody', 1, 'another', 100)`, doubled: 1},
+		{name: "UnknownAccount", plant: `INSERT INTO topic_records VALUES ('account', 'unknown', 1, 'another', 100)`, doubled: 1},
 		{name: "UnknownType", plant: `UPDATE topic_records SET kind = '' WHERE ` + one, lost: 1, doubled: 1},
 		{name: "Reordered", plant: `UPDATE topic_records SET place = 100 WHERE ` + one, reordered: 1},
 		{name: "CopyOnlyReordered", plant: `INSERT INTO topic_records SELECT kind, aggregate, version, message, 100 FROM topic_records WHERE ` + one},
@@ -68,7 +68,7 @@ func TestCountEvents(t *testing.T) {
 	}
 }
 
-// An event that no relay has published is lost where it counts, and no success.
+// An unpublished event counts as lost and not as sent.
 func TestCountEvents_Unpublished(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -82,8 +82,8 @@ func TestCountEvents_Unpublished(t *testing.T) {
 	require.Zero(t, counted.published)
 }
 
-// Lag and rate are those of the table: of 100 events one waited for 5 s, all others
-// for 1 s, and they were published within 10 s.
+// Lag and rate come from the table. One event waited 5 s and the other 100
+// waited 1 s. All were published within 10 s.
 func TestCountEvents_Times(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -105,7 +105,7 @@ func TestCountEvents_Times(t *testing.T) {
 	b.Exec(t, `UPDATE semel.outbox SET attempts = 1 WHERE seq <= 3`)
 	sum.counts, err = countEvents(t.Context(), b.Pool, b.Name, 0)
 	require.NoError(t, err)
-	require.EqualValues(t, 3, sum.sendFail(), "the relay that knew was killed")
+	require.EqualValues(t, 3, sum.sendFail(), "stored attempts count if the relay did not report them")
 	sum.length = 20 * time.Second
-	require.Equal(t, 5, sum.achieved(), "it cannot be more than was offered")
+	require.Equal(t, 5, sum.achieved(), "a longer load duration lowers the rate")
 }

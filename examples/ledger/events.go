@@ -6,7 +6,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// The aggregates, each with its events in order, and what happens to them.
+// Aggregate types and their event types. Events are ordered per aggregate.
 const (
 	accountKind     = "account"
 	entryPostedType = "EntryPosted"
@@ -15,14 +15,14 @@ const (
 	orderChangedType = "OrderStatusChanged"
 )
 
-// eventsOfPosting: an entry in each of two accounts, and an order.
-const eventsOfPosting = 3
+// eventsPerPosting counts one event for each account and one for the order.
+const eventsPerPosting = 3
 
-// entryPosted is what is told of an account: enough to keep a statement of it.
+// entryPosted is an account event. It has enough data to build a statement.
 type entryPosted struct {
 	Account string `json:"account"`
 	Amount  int64  `json:"amount"`
-	Balance int64  `json:"balance"` // behind it
+	Balance int64  `json:"balance"` // after this entry
 	Posting string `json:"posting"`
 	Order   string `json:"order"`
 }
@@ -34,7 +34,7 @@ func (e entryPosted) event(sequence int64) outbox.Event {
 	}
 }
 
-// orderChanged is what is told of an order.
+// orderChanged is an order event.
 type orderChanged struct {
 	Order  string `json:"order"`
 	Status string `json:"status"`
@@ -51,7 +51,7 @@ func (e orderChanged) event(sequence int64) outbox.Event {
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // not of strings and numbers
+		panic(err) // strings and numbers always encode
 	}
 	return b
 }

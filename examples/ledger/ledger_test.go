@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// The rate that a machine reaches is its own; that nothing is lost, doubled or out of
-// order is not.
+// The rate depends on the machine. No machine may lose, double or reorder
+// events.
 func TestLedger(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -37,17 +37,17 @@ func TestLedger(t *testing.T) {
 		`relay-1 killed with SIGKILL`,
 		`\n +1  relays killed`,
 		`\n +0  postings and accounts do not balance`,
-		`\n +0  out of the order`,
-		`\n +[1-9]\d*  all that ran on the machine`,
+		`\n +0  out of order`,
+		`\n +[1-9]\d*  whole machine`,
 	} {
 		require.Regexp(t, line, output)
 	}
 	p.LeavesNothing(t)
 }
 
-// The example must tell when the promise is broken: here the relays take for
-// published what they have only begun to send, and so send the next as well.
-func TestLedger_TellsDisorder(t *testing.T) {
+// The example must report reordering. The planted bug marks an event as
+// published before its confirmation, so the next one is sent too early.
+func TestLedger_ReportsReordering(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "mark-before-confirm"), "-rate", "3000", "-for", "5s", "-relays", "2", "-kill")
@@ -55,23 +55,23 @@ func TestLedger_TellsDisorder(t *testing.T) {
 	output, status := p.End(t)
 
 	require.Equal(t, 1, status)
-	require.Regexp(t, `\n +[1-9]\d*  out of the order`, output)
-	require.Contains(t, p.ErrOut.String(), "are out of the order of their account or order")
+	require.Regexp(t, `\n +[1-9]\d*  out of order`, output)
+	require.Contains(t, p.ErrOut.String(), "are out of order within their aggregate")
 }
 
 func TestLedger_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name string
-		args []string
-		says string
+		name     string
+		args     []string
+		wantText string
 	}{
-		{name: "NoRate", args: []string{"-rate", "0"}, says: "-rate is 0, it must be between 30 and 100000"},
-		{name: "NoTime", args: []string{"-for", "0s"}, says: "-for is 0s, it must be between 1s and 1h0m0s"},
-		{name: "NoRelays", args: []string{"-relays", "0"}, says: "-relays is 0, it must be between 1 and 16"},
-		{name: "NoBatch", args: []string{"-batch", "0"}, says: "-batch is 0, it must be between 1 and 1000"},
-		{name: "UnknownFlag", args: []string{"-nonsense"}, says: "-nonsense"},
-		{name: "Argument", args: []string{"ledger.csv"}, says: `unknown argument "ledger.csv"`},
+		{name: "NoRate", args: []string{"-rate", "0"}, wantText: "-rate is 0, it must be between 30 and 100000"},
+		{name: "NoTime", args: []string{"-for", "0s"}, wantText: "-for is 0s, it must be between 1s and 1h0m0s"},
+		{name: "NoRelays", args: []string{"-relays", "0"}, wantText: "-relays is 0, it must be between 1 and 16"},
+		{name: "NoBatch", args: []string{"-batch", "0"}, wantText: "-batch is 0, it must be between 1 and 1000"},
+		{name: "UnknownFlag", args: []string{"-nonsense"}, wantText: "-nonsense"},
+		{name: "Argument", args: []string{"ledger.csv"}, wantText: `unknown argument "ledger.csv"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -81,12 +81,12 @@ func TestLedger_Refuses(t *testing.T) {
 			_, status := p.End(t)
 
 			require.Equal(t, 2, status)
-			require.Contains(t, p.ErrOut.String(), tt.says)
+			require.Contains(t, p.ErrOut.String(), tt.wantText)
 		})
 	}
 }
 
-// Whatever ends the program, no server, no relay and no writer outlives it.
+// No child process outlives the program, however it exits.
 func TestLedger_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -102,34 +102,34 @@ func TestLedger_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotEqual(t, 0, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 			}
 			p.LeavesNothing(t)
 		})
 	}
 }
 
-// Times of a process are those that it has itself.
+// CPU times from /proc match getrusage.
 func TestReadProcess(t *testing.T) {
 	t.Parallel()
-	computed := func() time.Duration {
+	cpuTime := func() time.Duration {
 		var spent syscall.Rusage
 		require.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &spent))
 		return time.Duration(spent.Utime.Nano() + spent.Stime.Nano())
 	}
-	for computed() < 20*tick {
+	for cpuTime() < 20*tick {
 	}
 
-	before := computed()
+	before := cpuTime()
 	p, ok := readProcess(os.Getpid())
-	after := computed()
+	after := cpuTime()
 
 	require.True(t, ok)
 	require.Equal(t, os.Getppid(), p.parent)
 	require.GreaterOrEqual(t, p.own, before-2*tick)
 	require.LessOrEqual(t, p.own, after+2*tick)
-	require.GreaterOrEqual(t, computedBy(os.Getppid()), p.own)
-	require.GreaterOrEqual(t, computedByAll(), p.own)
+	require.GreaterOrEqual(t, treeCPUTime(os.Getppid()), p.own)
+	require.GreaterOrEqual(t, machineCPUTime(), p.own)
 	_, ok = readProcess(-1)
 	require.False(t, ok)
 }

@@ -1,24 +1,25 @@
-// Ledger shows a double-entry ledger that tells of each entry, and of each order,
-// through an outbox that several relays share, thousands of events a second.
+// Ledger is a double-entry ledger that publishes an event for each entry and
+// order change. Several relays share the outbox and publish thousands of events
+// a second.
 //
 //	go run ./examples/ledger
 package main
 
 import "github.com/semel-go/semel/examples/internal/example"
 
-// The parts that a process of this program can play.
+// Roles of the child processes.
 const (
-	writerPart = "__writer"
-	relayPart  = "__relay"
+	writerRole = "__writer"
+	relayRole  = "__relay"
 )
 
 func main() {
 	example.Main(example.Program{
 		Name: name,
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			writerPart: example.Plays(write),
-			relayPart:  example.Plays(relay),
+		Roles: map[string]example.Role{
+			writerRole: example.Child(write),
+			relayRole:  example.Child(relay),
 		},
 	})
 }

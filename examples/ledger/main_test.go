@@ -16,14 +16,14 @@ type testBundle struct {
 	*ledger
 }
 
-// setup makes a ledger in a schema of its own.
+// setup creates a ledger in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	s := program.Schema(t, tablesSQL)
 	return &testBundle{Schema: s, ledger: &ledger{pool: s.Pool, events: outbox.NewWriter(s.Name), wake: func() {}}}
 }
 
-// publish puts on the topic what is in the outbox, as relays that make no mistake.
+// publish simulates correct relays by copying the outbox to topic_records.
 func (b *testBundle) publish(t *testing.T) {
 	t.Helper()
 	b.Exec(t, `

@@ -12,28 +12,27 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// meter measures who computes how long while postings come, as far as /proc tells.
-// Make one with [newMeter], and let it run.
+// meter samples CPU time per component from /proc during the load. Create one
+// with [newMeter] and call run.
 type meter struct {
-	desk        *desk
-	database    int // the process whose children serve connections; 0: elsewhere
+	collector   *collector
+	database    int // PID of the postmaster; 0 if it is on another machine
 	first, last reading
 }
 
-// reading is how long everybody has computed until a moment.
+// reading holds the cumulative CPU times at one instant.
 type reading struct {
-	at                      time.Time
-	machine, database, here time.Duration
-	crew                    map[int]time.Duration
+	at                        time.Time
+	machine, database, parent time.Duration
+	children                  map[int]time.Duration
 }
 
-// newMeter returns a meter of this process, the crew, and the database, if that is on
-// this machine.
-func newMeter(ctx context.Context, pool *pgxpool.Pool, d *desk) (*meter, error) {
-	m := &meter{desk: d}
+// newMeter returns a meter for this process, its children and a local database.
+func newMeter(ctx context.Context, pool *pgxpool.Pool, c *collector) (*meter, error) {
+	m := &meter{collector: c}
 	var backend int
 	if err := pool.QueryRow(ctx, `SELECT pg_backend_pid()`).Scan(&backend); err != nil {
-		return nil, fmt.Errorf("ask which process serves us: %w", err)
+		return nil, fmt.Errorf("query backend PID: %w", err)
 	}
 	if p, ok := readProcess(backend); ok && strings.HasPrefix(p.name, "postgres") {
 		m.database = p.parent
@@ -44,7 +43,7 @@ func newMeter(ctx context.Context, pool *pgxpool.Pool, d *desk) (*meter, error) 
 // run measures until ctx ends.
 func (m *meter) run(ctx context.Context) error {
 	for example.Wait(ctx, 500*time.Millisecond) == nil {
-		if m.desk.sum().Began.IsZero() {
+		if m.collector.sum().Began.IsZero() {
 			continue
 		}
 		m.last = m.read()
@@ -56,52 +55,52 @@ func (m *meter) run(ctx context.Context) error {
 }
 
 func (m *meter) read() reading {
-	r := reading{at: time.Now(), machine: computedByAll(), crew: make(map[int]time.Duration)}
+	r := reading{at: time.Now(), machine: machineCPUTime(), children: make(map[int]time.Duration)}
 	if m.database != 0 {
-		r.database = computedBy(m.database)
+		r.database = treeCPUTime(m.database)
 	}
-	here, _ := readProcess(os.Getpid())
-	r.here = here.own
-	writers, relays := m.desk.processes()
+	parent, _ := readProcess(os.Getpid())
+	r.parent = parent.own
+	writers, relays := m.collector.processes()
 	for _, pid := range append(writers, relays...) {
-		r.crew[pid] = m.last.crew[pid] // of one that was killed since
+		r.children[pid] = m.last.children[pid] // a killed process keeps its last value
 		if p, ok := readProcess(pid); ok {
-			r.crew[pid] = p.own
+			r.children[pid] = p.own
 		}
 	}
 	return r
 }
 
-// share is how much of one processor somebody used.
+// share is a component's CPU usage in percent of one core.
 type share struct {
-	who     string
+	name    string
 	percent int64
 }
 
-// shares are how much of one processor each part used: first all of the machine, then
-// the parts of it. None: there is no /proc.
+// shares returns the CPU usage of the whole machine, followed by that of each
+// component. It returns nil without /proc.
 func (m *meter) shares(ownKafka bool) []share {
 	took := m.last.at.Sub(m.first.at)
 	if took <= 0 || m.last.machine == 0 {
 		return nil
 	}
-	writers, relays := m.desk.processes()
-	crew := func(pids []int) (spent time.Duration) {
+	writers, relays := m.collector.processes()
+	children := func(pids []int) (spent time.Duration) {
 		for _, pid := range pids {
-			spent += m.last.crew[pid] - m.first.crew[pid]
+			spent += m.last.children[pid] - m.first.children[pid]
 		}
 		return spent
 	}
-	watching, others := "the example, which watches", "everything else, Kafka too if it is here"
+	self, others := "the parent process", "everything else, including a local Kafka"
 	if ownKafka {
-		watching, others = "Kafka and the example, which watches", "everything else"
+		self, others = "Kafka and the parent process", "everything else"
 	}
 	shares := []share{
-		{"all that ran on the machine", percent(m.last.machine-m.first.machine, took)},
+		{"whole machine", percent(m.last.machine-m.first.machine, took)},
 		{"PostgreSQL", percent(m.last.database-m.first.database, took)},
-		{"the relays", percent(crew(relays), took)},
-		{"the writer", percent(crew(writers), took)},
-		{watching, percent(m.last.here-m.first.here, took)},
+		{"the relays", percent(children(relays), took)},
+		{"the writer", percent(children(writers), took)},
+		{self, percent(m.last.parent-m.first.parent, took)},
 	}
 	rest := shares[0].percent
 	for _, s := range shares[1:] {

@@ -10,26 +10,28 @@ import (
 
 const name = "ledger"
 
-const usage = `A ledger books postings, each an entry in two accounts and a step in the life of
-an order, and writes the events that tell of them in the same transaction: three a
-posting. Several relays, each a process of its own, share the outbox and publish
-them. All that is on the topic is compared with the tables in the end.
+const usage = `A ledger books postings. Each adds an entry to two accounts, advances an order,
+and writes three events in the same transaction. Several relay processes share
+the outbox and publish the events. At the end, the topic is compared with the
+tables.
 
   go run ./examples/ledger [flags]
 
-It takes a little more than a minute (-for). Postings come at an even pace, whether
-or not anybody keeps up. A writer waits until -batch of them have come, for 10 ms
-at most, and books them in one transaction.
+It takes a little more than a minute (-for). Postings arrive at a fixed rate,
+even if the writer falls behind. The writer waits up to 10 ms for -batch
+postings and books them in one transaction.
 
 ` + example.Needs + `
-The last line: RESULT offered=N achieved=N send_success=N send_fail=N lag_p99_ms=N
-lost=0 doubled=0. Offered and achieved are events a second; achieved counts those
-that are published, over the time in which they were. send_success is how many
-events are, send_fail how many attempts failed or found no broker. 99 of 100 events
-were published, and known to be, within lag_p99_ms of being written. Where less is
-achieved than offered it says what the machine did meanwhile. The exit status is 1
-if anything is lost, doubled or out of order, the books do not balance, or the run
-fails, and 2 for flags that make no sense.
+The last line is RESULT offered=N achieved=N send_success=N send_fail=N
+lag_p99_ms=N lost=0 doubled=0. Offered and achieved are events per second;
+achieved counts published events over the publishing time. send_success counts
+published events, and send_fail counts attempts that failed or could not reach
+the broker. lag_p99_ms is the 99th percentile of the time from writing an event
+to marking it as published. If achieved is below offered, the report names the
+bottleneck.
+
+The exit status is 1 if anything is lost, doubled or out of order, the ledger
+does not balance, or the run fails. It is 2 for invalid flags.
 `
 
 // options are the flags.
@@ -46,11 +48,11 @@ type options struct {
 func parseOptions(args []string, out io.Writer) (options, error) {
 	var o options
 	flags := o.Flags(name, usage)
-	flags.IntVar(&o.rate, "rate", 6500, "how many events a `second` are written, 30 to 100000")
-	flags.DurationVar(&o.length, "for", time.Minute, "for how long, 1s to 1h")
+	flags.IntVar(&o.rate, "rate", 6500, "`number` of events written per second, 30 to 100000")
+	flags.DurationVar(&o.length, "for", time.Minute, "duration of the load, 1s to 1h")
 	flags.IntVar(&o.relays, "relays", 3, "how many relays share the work, 1 to 16")
 	flags.IntVar(&o.batch, "batch", 10, "how many postings one transaction books at most, 1 to 1000")
-	flags.BoolVar(&o.kill, "kill", false, "kill a relay with SIGKILL half way: its events wait until its lease runs out")
+	flags.BoolVar(&o.kill, "kill", false, "kill a relay with SIGKILL halfway through: its events wait until its lease expires")
 	if err := flags.Parse(args, out); err != nil {
 		return o, err
 	}

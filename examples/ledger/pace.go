@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// linger is how long a posting waits at most for others to be booked with.
+	// linger is the longest time a posting waits for its batch to fill.
 	linger = 10 * time.Millisecond
 
-	// overtime is how long after the last one has come postings are booked. What is
-	// left then never is.
+	// overtime is how long booking continues after the last arrival. Postings
+	// still waiting then are dropped.
 	overtime = 5 * time.Second
 )
 
-// pace is when postings come: one after the other, evenly, whether or not anybody
-// keeps up. Make one with [newPace].
+// pace schedules postings at a fixed rate, even if the writer falls behind.
+// Create one with [newPace].
 type pace struct {
 	every time.Duration
 	total int64
@@ -26,26 +26,26 @@ type pace struct {
 	taken atomic.Int64
 }
 
-// newPace lets the postings of a rate of events come for a time, from now on.
+// newPace starts a schedule that yields rate events per second for length.
 func newPace(rate int, length time.Duration, batch int) *pace {
-	every := time.Second * eventsOfPosting / time.Duration(rate)
+	every := time.Second * eventsPerPosting / time.Duration(rate)
 	return &pace{every: every, total: int64(length / every), batch: int64(batch), began: time.Now()}
 }
 
-// at is when the n-th posting comes.
+// at returns the arrival time of the n-th posting.
 func (p *pace) at(n int64) time.Time { return p.began.Add(time.Duration(n) * p.every) }
 
-// come is how many postings have come.
-func (p *pace) come(now time.Time) int64 {
+// arrived counts the postings due by now.
+func (p *pace) arrived(now time.Time) int64 {
 	return max(0, min(p.total, int64(now.Sub(p.began)/p.every)))
 }
 
-// waiting is how many postings have come and nobody has taken.
-func (p *pace) waiting() int64 { return p.come(time.Now()) - p.taken.Load() }
+// waiting counts arrived postings that are not dispatched yet.
+func (p *pace) waiting() int64 { return p.arrived(time.Now()) - p.taken.Load() }
 
-// deal deals the postings out in batches, by their number, until all are or the time
-// is over. It closes batches then.
-func (p *pace) deal(ctx context.Context, batches chan<- int) {
+// dispatch sends batch sizes until all postings are dispatched or overtime
+// ends. It then closes batches.
+func (p *pace) dispatch(ctx context.Context, batches chan<- int) {
 	defer close(batches)
 	end := time.NewTimer(time.Until(p.at(p.total).Add(overtime)))
 	defer end.Stop()
@@ -57,7 +57,7 @@ func (p *pace) deal(ctx context.Context, batches chan<- int) {
 		case <-ctx.Done():
 			return
 		}
-		n := min(p.batch, p.come(time.Now())-taken)
+		n := min(p.batch, p.arrived(time.Now())-taken)
 		if n <= 0 {
 			continue
 		}

@@ -9,16 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// taken are the batches that were dealt, and when.
+// taken records the sizes and times of dispatched batches.
 type taken struct {
 	sizes []int
 	at    []time.Duration
 }
 
-// takeAll takes what is dealt, each time after a while.
+// takeAll receives all batches and sleeps after each.
 func takeAll(ctx context.Context, p *pace, each time.Duration) (all taken) {
 	batches := make(chan int)
-	go p.deal(ctx, batches)
+	go p.dispatch(ctx, batches)
 	for n := range batches {
 		all.sizes, all.at = append(all.sizes, n), append(all.at, time.Since(p.began))
 		time.Sleep(each)
@@ -33,7 +33,7 @@ func sum(sizes []int) (n int) {
 	return n
 }
 
-// Who keeps up gets full batches as soon as they are, one after the other.
+// A fast writer gets each batch as soon as it is full.
 func TestPace_KeepsUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestPace_KeepsUp(t *testing.T) {
 	})
 }
 
-// Where few come none waits long for the others.
+// At a low rate, a partial batch is dispatched after linger.
 func TestPace_Lingers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -63,20 +63,20 @@ func TestPace_Lingers(t *testing.T) {
 	})
 }
 
-// They come whether or not anybody keeps up, and whoever does not is not waited for.
+// Arrivals do not slow down for a slow writer.
 func TestPace_Behind(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPace(3*2000, 2*time.Second, 10)
 
-		got := takeAll(t.Context(), p, 10*time.Millisecond) // half as fast as they come
+		got := takeAll(t.Context(), p, 10*time.Millisecond) // half the arrival rate
 
 		require.Less(t, got.at[len(got.at)-1], 2*time.Second+overtime+20*time.Millisecond)
-		require.Equal(t, 4000, sum(got.sizes), "there was time enough afterwards")
+		require.Equal(t, 4000, sum(got.sizes), "the backlog fits into overtime")
 
 		p = newPace(3*2000, 20*time.Second, 10)
 		got = takeAll(t.Context(), p, 10*time.Millisecond)
-		require.InDelta(t, 25_000, sum(got.sizes), 20, "and here there was not")
+		require.InDelta(t, 25_000, sum(got.sizes), 20, "the backlog exceeds overtime")
 		require.EqualValues(t, 40_000-sum(got.sizes), p.waiting())
 	})
 }
@@ -93,14 +93,14 @@ func TestPace_Stopped(t *testing.T) {
 	})
 }
 
-// Half of what is booked settles what was paid before, and nothing is settled twice.
-func TestTill(t *testing.T) {
+// Half of the postings settle earlier payments, and none is settled twice.
+func TestGenerator(t *testing.T) {
 	t.Parallel()
 	w := &writer{}
-	till := till{orders: &w.orders}
+	gen := generator{orders: &w.orders}
 	open := map[string]posting{}
 	for range 100 {
-		postings := till.next(10)
+		postings := gen.next(10)
 		require.Len(t, postings, 10)
 		for _, p := range postings {
 			if p.status == paid {
@@ -113,7 +113,7 @@ func TestTill(t *testing.T) {
 			require.EqualValues(t, 2, p.sequence)
 			delete(open, p.order)
 		}
-		till.committed(postings)
+		gen.committed(postings)
 		for _, p := range postings {
 			if p.status == paid {
 				require.NotContains(t, open, p.order)

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// What the tables of the ledger hold, see tables.sql.
+// Numbers of buyers and sellers. They must match tables.sql.
 const (
 	buyers  = 10_000
 	sellers = 2_000
@@ -25,7 +25,8 @@ type posting struct {
 	amount   int64
 }
 
-// The life of an order: what is paid belongs to the seller once it is settled.
+// Order statuses and the suffixes of a seller's accounts. Settlement moves a
+// payment from pending to available.
 const (
 	paid    = "paid"
 	settled = "settled"
@@ -34,27 +35,27 @@ const (
 	available = "/available"
 )
 
-// till makes the postings of orders. It is one connection's; the numbers are
-// everybody's.
-type till struct {
-	orders *atomic.Int64 // numbers that are given
+// generator creates the postings of one connection. All generators share the
+// order counter.
+type generator struct {
+	orders *atomic.Int64 // last order number
 	paid   []posting     // committed, and not settled
 }
 
-// next returns n postings: half of them settle what was paid before.
-func (t *till) next(n int) []posting {
-	settling := min((n+1)/2, len(t.paid))
+// next returns n postings. Up to half of them settle earlier payments.
+func (g *generator) next(n int) []posting {
+	settling := min((n+1)/2, len(g.paid))
 	postings := make([]posting, 0, n)
-	for _, p := range t.paid[:settling] {
+	for _, p := range g.paid[:settling] {
 		postings = append(postings, posting{
 			id: outbox.NewID(), order: p.order, status: settled, sequence: p.sequence + 1,
 			from: p.to, to: strings.TrimSuffix(p.to, pending) + available, amount: p.amount,
 		})
 	}
-	t.paid = t.paid[settling:]
+	g.paid = g.paid[settling:]
 	for len(postings) < n {
 		postings = append(postings, posting{
-			id: outbox.NewID(), order: fmt.Sprintf("order-%d", t.orders.Add(1)), status: paid, sequence: 1,
+			id: outbox.NewID(), order: fmt.Sprintf("order-%d", g.orders.Add(1)), status: paid, sequence: 1,
 			from:   fmt.Sprintf("buyer-%d", 1+rand.IntN(buyers)),
 			to:     fmt.Sprintf("seller-%d", 1+rand.IntN(sellers)) + pending,
 			amount: 1 + rand.Int64N(20_000),
@@ -63,11 +64,11 @@ func (t *till) next(n int) []posting {
 	return postings
 }
 
-// committed is told what was booked.
-func (t *till) committed(postings []posting) {
+// committed makes booked payments eligible for settlement.
+func (g *generator) committed(postings []posting) {
 	for _, p := range postings {
 		if p.status == paid {
-			t.paid = append(t.paid, p)
+			g.paid = append(g.paid, p)
 		}
 	}
 }

@@ -12,23 +12,23 @@ import (
 // tick is the unit of times in /proc, on every Linux.
 const tick = time.Second / 100
 
-// process is what /proc says of one.
+// process holds fields of /proc/PID/stat.
 type process struct {
 	name   string
 	parent int
-	own    time.Duration // how long it has computed
-	waited time.Duration // how long its children have that have ended
+	own    time.Duration // CPU time
+	waited time.Duration // CPU time of exited children
 }
 
 // readProcess returns false where there is no such process, or no /proc.
 func readProcess(pid int) (p process, ok bool) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	text := string(b)
-	from, to := strings.IndexByte(text, '('), strings.LastIndexByte(text, ')') // a name may hold anything
+	from, to := strings.IndexByte(text, '('), strings.LastIndexByte(text, ')') // the name may contain parentheses
 	if err != nil || from < 0 || to < from {
 		return p, false
 	}
-	fields := strings.Fields(text[to+1:]) // the third of proc(5) is the first
+	fields := strings.Fields(text[to+1:]) // starts at field 3 of proc(5)
 	const parent, user, childrenSystem = 4 - 3, 14 - 3, 17 - 3
 	if len(fields) <= childrenSystem {
 		return p, false
@@ -43,8 +43,8 @@ func readProcess(pid int) (p process, ok bool) {
 	return p, true
 }
 
-// computedBy is how long a process and its children have computed.
-func computedBy(pid int) time.Duration {
+// treeCPUTime returns the CPU time of a process and its children.
+func treeCPUTime(pid int) time.Duration {
 	head, _ := readProcess(pid)
 	sum := head.own + head.waited
 	all, _ := filepath.Glob("/proc/[0-9]*") // fails on a bad pattern only
@@ -57,12 +57,11 @@ func computedBy(pid int) time.Duration {
 	return sum
 }
 
-// computedByAll is how long all processors together have computed; 0 where there is
-// no /proc.
-func computedByAll() (sum time.Duration) {
+// machineCPUTime returns the busy time of all cores, or 0 without /proc.
+func machineCPUTime() (sum time.Duration) {
 	b, _ := os.ReadFile("/proc/stat")
 	first, _, _ := strings.Cut(string(b), "\n")
-	const idle, waitingForDisk, guests = 4, 5, 9 // what guests compute is in the others
+	const idle, waitingForDisk, guests = 4, 5, 9 // other fields already include guest time
 	for i, field := range strings.Fields(first) {
 		if n, err := strconv.ParseInt(field, 10, 64); err == nil && i != idle && i != waitingForDisk && i < guests {
 			sum += tick * time.Duration(n)

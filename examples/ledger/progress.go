@@ -8,54 +8,54 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// look is how far the work is at a moment.
-type look struct {
-	at   time.Time
-	news news
-	left outbox.KindStatus // to be sent
+// snapshot is the progress at one instant.
+type snapshot struct {
+	at    time.Time
+	stats childStats
+	left  outbox.KindStatus // unpublished events
 }
 
-// init is how many events are written, and not known to be published.
-func (l look) init() int64 { return l.left.Pending + l.left.Waiting + l.left.Quarantined }
+// unpublished counts events that are not marked as published.
+func (s snapshot) unpublished() int64 { return s.left.Pending + s.left.Waiting + s.left.Quarantined }
 
-// sent is how many events are published, and known to be.
-func (l look) sent() int64 { return max(0, l.news.Postings*eventsOfPosting-l.init()) }
+// sent counts events that are marked as published.
+func (s snapshot) sent() int64 { return max(0, s.stats.Postings*eventsPerPosting-s.unpublished()) }
 
-func (r *run) look(ctx context.Context) (look, error) {
-	l := look{at: time.Now(), news: r.desk.sum()} // first: it must not know of postings that the status does not
+func (r *run) snapshot(ctx context.Context) (snapshot, error) {
+	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that status includes all counted postings
 	status, err := outbox.NewStore(r.Schema).Status(ctx, r.Pool)
 	if err != nil {
-		return l, err
+		return s, err
 	}
-	l.left = status.Total()
-	return l, nil
+	s.left = status.Total()
+	return s, nil
 }
 
-// progress says how far the work is. It is asked more often than once a second; the
-// rates are those of the last one.
+// progress returns the status line. It is called several times a second; the
+// rates cover the last second.
 func (r *run) progress(ctx context.Context) (string, error) {
-	now, err := r.look(ctx)
+	now, err := r.snapshot(ctx)
 	switch {
 	case err != nil:
 		return "", err
-	case now.news.Began.IsZero():
-		return "the relays come to share the work", nil
-	case r.looks == nil:
-		r.looks = []look{{at: now.news.Began}}
+	case now.stats.Began.IsZero():
+		return "waiting for the relays to acquire their leases", nil
+	case r.snapshots == nil:
+		r.snapshots = []snapshot{{at: now.stats.Began}}
 	}
-	r.looks = append(r.looks, now)
-	for len(r.looks) > 2 && now.at.Sub(r.looks[1].at) >= time.Second {
-		r.looks = r.looks[1:]
+	r.snapshots = append(r.snapshots, now)
+	for len(r.snapshots) > 2 && now.at.Sub(r.snapshots[1].at) >= time.Second {
+		r.snapshots = r.snapshots[1:]
 	}
-	before := r.looks[0]
+	before := r.snapshots[0]
 	seconds := now.at.Sub(before.at).Seconds()
 	return fmt.Sprintf("init %5d  send_success %7d  send_fail %d  lag %4d ms  rate %5.0f/s  (%.0f transactions/s; %d postings wait to be booked)",
-		now.init(), now.sent(), now.news.Failed, now.left.Oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
-		float64(now.news.Transactions-before.news.Transactions)/seconds, now.news.Waiting), nil
+		now.unpublished(), now.sent(), now.stats.Failed, now.left.Oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
+		float64(now.stats.Transactions-before.stats.Transactions)/seconds, now.stats.Waiting), nil
 }
 
-// published reports that nothing is left to be sent.
+// published reports whether all events are published.
 func (r *run) published(ctx context.Context) (bool, error) {
-	l, err := r.look(ctx)
-	return l.init() == 0, err
+	s, err := r.snapshot(ctx)
+	return s.unpublished() == 0, err
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The events of a killed relay wait for as long as its lease: by default a minute.
-// An attempt takes no longer than half of it.
+// The events of a killed relay wait until its lease expires, by default after a
+// minute. An attempt may take at most half the lease.
 const (
 	lease          = 10 * time.Second
 	attemptTimeout = lease / 2
 )
 
-// relay publishes what is in the outbox, with others, and tells how it goes.
+// relay publishes its share of the outbox and prints its stats.
 func relay(ctx context.Context, c example.Services) error {
 	pool, err := c.Pool(ctx, 5)
 	if err != nil {
@@ -41,9 +41,9 @@ func relay(ctx context.Context, c example.Services) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return relay.Run(ctx) })
 	g.Go(func() error {
-		return tell(ctx, os.Stdout, func() news {
+		return printStats(ctx, os.Stdout, func() childStats {
 			stats := relay.Stats()
-			n := news{Failed: stats.Outages, Contended: stats.Stale + stats.LeasesLost}
+			n := childStats{Failed: stats.Outages, Contended: stats.Stale + stats.LeasesLost}
 			for _, kind := range stats.Kinds {
 				n.Failed += kind.Failed
 			}

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/semel-go/semel/examples/internal/crew"
 	"github.com/semel-go/semel/examples/internal/example"
+	"github.com/semel-go/semel/examples/internal/procs"
 )
 
 //go:embed tables.sql
@@ -18,10 +18,10 @@ var tablesSQL string
 type run struct {
 	*example.Run
 	options
-	desk  desk
-	meter *meter
-	looks []look // of the last second
-	kills int
+	collector collector
+	meter     *meter
+	snapshots []snapshot // of the last second
+	kills     int
 }
 
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
@@ -31,7 +31,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	}
 	base, err := example.Open(ctx, out, example.Setup{
 		Options: o.Options, Name: name, Tables: tablesSQL, Connections: 4, Partitions: 8,
-		Look: []string{`psql "$DATABASE_URL" -c 'SELECT * FROM SCHEMA.entries ORDER BY account, sequence LIMIT 20'`},
+		Inspect: []string{`psql "$DATABASE_URL" -c 'SELECT * FROM SCHEMA.entries ORDER BY account, sequence LIMIT 20'`},
 	})
 	if err != nil {
 		return err
@@ -45,20 +45,20 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 }
 
 func (r *run) work(ctx context.Context) error {
-	r.Say("%d events a second for %s: %d postings a second, at most %d a transaction; %d relays",
-		r.rate, r.length, r.rate/eventsOfPosting, r.batch, r.relays)
+	r.Logf("%d events a second for %s: %d postings a second, at most %d a transaction; %d relays",
+		r.rate, r.length, r.rate/eventsPerPosting, r.batch, r.relays)
 	var err error
-	if r.meter, err = newMeter(ctx, r.Pool, &r.desk); err != nil {
+	if r.meter, err = newMeter(ctx, r.Pool, &r.collector); err != nil {
 		return err
 	}
-	members := []crew.Member{{
-		Name: "writer", Part: writerPart, Prints: r.desk.hear,
+	members := []procs.Member{{
+		Name: "writer", Role: writerRole, OnLine: r.collector.addLine,
 		Config: writerConfig{Services: r.Services("writer"), Rate: r.rate, Batch: r.batch, Relays: r.relays, For: r.length},
 	}}
 	for i := range r.relays {
-		members = append(members, crew.Member{Name: relayName(i), Part: relayPart, Prints: r.desk.hear, Config: r.Services(relayName(i))})
+		members = append(members, procs.Member{Name: relayName(i), Role: relayRole, OnLine: r.collector.addLine, Config: r.Services(relayName(i))})
 	}
-	c, err := r.Crew(members...)
+	c, err := r.Start(members...)
 	if err != nil {
 		return err
 	}
@@ -67,35 +67,35 @@ func (r *run) work(ctx context.Context) error {
 		tasks = append(tasks, func(ctx context.Context) error { return r.killHalfWay(ctx, c) })
 	}
 	return r.Work(ctx, example.Work{
-		Crew: c, Tasks: tasks, Beside: []func(context.Context) error{r.meter.run}, Progress: r.progress, Settled: r.published,
+		Procs: c, Tasks: tasks, Background: []func(context.Context) error{r.meter.run}, Progress: r.progress, Settled: r.published,
 	})
 }
 
 func relayName(i int) string { return fmt.Sprintf("relay-%d", i+1) }
 
-// booked returns when all that comes is booked, or will never be.
+// booked waits until the writer has finished.
 func (r *run) booked(ctx context.Context) error {
-	return r.await(ctx, func(n news) bool { return n.Done })
+	return r.await(ctx, func(n childStats) bool { return n.Done })
 }
 
-func (r *run) await(ctx context.Context, until func(news) bool) error {
-	for !until(r.desk.sum()) {
-		if err := example.Wait(ctx, newsEvery); err != nil {
+func (r *run) await(ctx context.Context, until func(childStats) bool) error {
+	for !until(r.collector.sum()) {
+		if err := example.Wait(ctx, statsEvery); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// killHalfWay kills a relay with SIGKILL while it has much to do.
-func (r *run) killHalfWay(ctx context.Context, c *crew.Crew) error {
-	if err := r.await(ctx, func(n news) bool { return !n.Began.IsZero() }); err != nil {
+// killHalfWay kills a relay with SIGKILL in the middle of the load.
+func (r *run) killHalfWay(ctx context.Context, c *procs.Group) error {
+	if err := r.await(ctx, func(n childStats) bool { return !n.Began.IsZero() }); err != nil {
 		return err
 	}
 	if err := example.Wait(ctx, r.length/2); err != nil {
 		return err
 	}
 	r.kills++
-	r.Say("%s killed with SIGKILL; its events wait until its lease runs out, in at most %s", relayName(0), lease)
+	r.Logf("%s killed with SIGKILL; its events wait until its lease expires, in at most %s", relayName(0), lease)
 	return c.Replace(relayName(0), func() {})
 }

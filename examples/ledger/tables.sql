@@ -2,9 +2,9 @@
 
 CREATE TABLE accounts (
     id       text   NOT NULL PRIMARY KEY,
-    opening  bigint NOT NULL, -- what was in it before the first entry
+    opening  bigint NOT NULL, -- balance before the first entry
     balance  bigint NOT NULL,
-    sequence bigint NOT NULL DEFAULT 0 -- of its entries; an event's version
+    sequence bigint NOT NULL DEFAULT 0 -- entry counter, used as the event version
 ) WITH (fillfactor = 50);
 
 -- An amount that leaves one account and arrives in another, for an order.
@@ -14,8 +14,8 @@ CREATE TABLE postings (
     amount   bigint NOT NULL
 );
 
--- The two legs of each posting, and the balance behind each. Nothing in here is
--- unique: an entry that was booked twice shows.
+-- The two legs of each posting, with the resulting balance. There is no unique
+-- constraint, so a duplicate entry is visible.
 CREATE TABLE entries (
     posting  uuid   NOT NULL,
     account  text   NOT NULL,
@@ -27,10 +27,11 @@ CREATE TABLE entries (
 CREATE TABLE orders (
     id       text   NOT NULL PRIMARY KEY,
     status   text   NOT NULL,
-    sequence bigint NOT NULL -- of its changes; an event's version
+    sequence bigint NOT NULL -- change counter, used as the event version
 ) WITH (fillfactor = 80);
 
--- Who buys has money. Who sells has what was paid and is not theirs yet, and what is.
+-- Buyers start with funds. Sellers have one account for unsettled payments and
+-- one for settled ones.
 INSERT INTO accounts (id, opening, balance)
 SELECT 'buyer-' || n, 100000000, 100000000
 FROM generate_series(1, 10000) AS n;
@@ -39,12 +40,11 @@ INSERT INTO accounts (id, opening, balance)
 SELECT 'seller-' || n || kind, 0, 0
 FROM generate_series(1, 2000) AS n, unnest(ARRAY['/pending', '/available']) AS kind;
 
--- What was on the topic at the end: a row for each record, copies too. For the
--- count only.
+-- For the count only: one row per record of the topic, including copies.
 CREATE TABLE topic_records (
     kind      text   NOT NULL,
     aggregate text   NOT NULL,
     version   bigint NOT NULL,
     message   text   NOT NULL,
-    place     bigint NOT NULL -- in its partition, which all records of an aggregate share
+    place     bigint NOT NULL -- offset; all records of an aggregate share a partition
 );

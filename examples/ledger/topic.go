@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// record is what a consumer sees of an event.
+// record is an event as read from the topic.
 type record struct {
 	kind, aggregate string
 	version         int64
@@ -20,7 +20,7 @@ type record struct {
 	place           int64
 }
 
-// kindOf is the aggregate of an event, by its type.
+// kindOf maps event types to aggregate types.
 var kindOf = map[string]string{entryPostedType: accountKind, orderChangedType: orderKind}
 
 // readTopic reads all n records of a topic.
@@ -50,13 +50,13 @@ func recordOf(r *kgo.Record) record {
 		case handler.HeaderType:
 			read.kind = kindOf[string(h.Value)]
 		case handler.HeaderVersion:
-			read.version, _ = strconv.ParseInt(string(h.Value), 10, 64) // 0 is the version of nothing
+			read.version, _ = strconv.ParseInt(string(h.Value), 10, 64) // version 0 matches no fact
 		}
 	}
 	return read
 }
 
-// store puts what was read beside the other tables, to be counted with them.
+// store copies the records into a table for count.sql.
 func store(ctx context.Context, pool *pgxpool.Pool, records []record) error {
 	_, err := pool.CopyFrom(ctx, pgx.Identifier{"topic_records"}, []string{"kind", "aggregate", "version", "message", "place"},
 		pgx.CopyFromSlice(len(records), func(i int) ([]any, error) {
@@ -64,7 +64,7 @@ func store(ctx context.Context, pool *pgxpool.Pool, records []record) error {
 			return []any{r.kind, r.aggregate, r.version, r.message, r.place}, nil
 		}))
 	if err != nil {
-		return fmt.Errorf("store what is on the topic: %w", err)
+		return fmt.Errorf("store topic records: %w", err)
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// connections are how many transactions book postings at once.
+// connections is the number of concurrent booking transactions.
 const connections = 4
 
-// writerConfig is what the process that books is told.
+// writerConfig configures the writer process.
 type writerConfig struct {
 	example.Services
 
@@ -24,7 +24,7 @@ type writerConfig struct {
 	For                 time.Duration
 }
 
-// write books what comes, and tells how far it is.
+// write books the postings and prints its stats.
 func write(ctx context.Context, c writerConfig) error {
 	pool, err := c.Pool(ctx, connections+2)
 	if err != nil {
@@ -42,12 +42,12 @@ func write(ctx context.Context, c writerConfig) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return w.work(ctx) })
 	g.Go(func() error { return notifier.Run(ctx) })
-	g.Go(func() error { return tell(ctx, os.Stdout, w.news) })
+	g.Go(func() error { return printStats(ctx, os.Stdout, w.stats) })
 	return g.Wait()
 }
 
-// awaitRelays waits until the relays share the work: what is measured is a system
-// that runs.
+// awaitRelays waits until the relays share all shards. This keeps startup out
+// of the measurement.
 func (c writerConfig) awaitRelays(ctx context.Context, pool *pgxpool.Pool) error {
 	for {
 		status, err := outbox.NewStore(c.Schema).Status(ctx, pool)
@@ -69,22 +69,22 @@ func (c writerConfig) awaitRelays(ctx context.Context, pool *pgxpool.Pool) error
 	}
 }
 
-// writer books what comes.
+// writer books postings as they arrive.
 type writer struct {
 	ledger *ledger
 	pace   *pace
 
-	orders                 atomic.Int64 // numbers that are given
+	orders                 atomic.Int64 // last order number
 	postings, transactions atomic.Int64
-	busy, took             atomic.Int64 // nanoseconds; took: 0 until all is done
+	busy, took             atomic.Int64 // nanoseconds; took is 0 until the writer finishes
 }
 
-// work books until nothing comes any more.
+// work books postings until the schedule ends.
 func (w *writer) work(ctx context.Context) error {
 	batches := make(chan int)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		w.pace.deal(ctx, batches)
+		w.pace.dispatch(ctx, batches)
 		return nil
 	})
 	for range connections {
@@ -97,14 +97,14 @@ func (w *writer) work(ctx context.Context) error {
 
 // book books one batch after the other on one connection.
 func (w *writer) book(ctx context.Context, batches <-chan int) error {
-	till := till{orders: &w.orders}
+	gen := generator{orders: &w.orders}
 	for n := range batches {
 		began := time.Now()
-		postings := till.next(n)
+		postings := gen.next(n)
 		if err := w.ledger.book(ctx, postings); err != nil {
 			return err
 		}
-		till.committed(postings)
+		gen.committed(postings)
 		w.busy.Add(int64(time.Since(began)))
 		w.transactions.Add(1)
 		w.postings.Add(int64(n))
@@ -112,9 +112,9 @@ func (w *writer) book(ctx context.Context, batches <-chan int) error {
 	return nil
 }
 
-func (w *writer) news() news {
-	took := time.Duration(w.took.Load()) // first: if all is done, the counts are of all
-	n := news{Began: w.pace.began, Done: took > 0, Took: took}
+func (w *writer) stats() childStats {
+	took := time.Duration(w.took.Load()) // read first: if it is set, the counts are final
+	n := childStats{Began: w.pace.began, Done: took > 0, Took: took}
 	if !n.Done {
 		n.Took = time.Since(w.pace.began)
 	}

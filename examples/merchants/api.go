@@ -10,17 +10,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// everyLost is how many first calls there are to one whose answer is lost.
-const everyLost = 9
+// dropEvery makes the API drop the response to every ninth first call.
+const dropEvery = 9
 
-// configuration is what the configuration API is asked to make.
+// configuration is the request body of the configuration API.
 type configuration struct {
 	MerchantID string `json:"merchant_id"`
 }
 
-// api is the configuration API: somebody else's. It remembers idempotency
-// keys; a call without one makes a configuration each time. Now and then a call
-// does its work and its answer is lost.
+// api simulates an external configuration API with idempotency keys. A call
+// without a key always creates a configuration. Some calls do the work and then
+// drop the response.
 type api struct {
 	pool   *pgxpool.Pool
 	firsts atomic.Int64
@@ -29,7 +29,7 @@ type api struct {
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var c configuration
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<10)).Decode(&c); err != nil || c.MerchantID == "" {
-		http.Error(w, "name a merchant_id", http.StatusBadRequest)
+		http.Error(w, "merchant_id is required", http.StatusBadRequest)
 		return
 	}
 	first, err := a.configure(r.Context(), c, r.Header.Get("Idempotency-Key"))
@@ -37,13 +37,13 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "try again", http.StatusServiceUnavailable)
 		return
 	}
-	if first && a.firsts.Add(1)%everyLost == 0 {
+	if first && a.firsts.Add(1)%dropEvery == 0 {
 		panic(http.ErrAbortHandler) // cuts the connection
 	}
 	w.WriteHeader(http.StatusCreated)
 }
 
-// configure makes a configuration, unless the key was seen before.
+// configure creates a configuration unless the key was seen before.
 func (a *api) configure(ctx context.Context, c configuration, key string) (first bool, err error) {
 	err = pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
 		first = true

@@ -10,8 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The key is what makes a repeated call one: without it there are two
-// configurations, and the count must say so.
+// A repeated call creates a second configuration unless it has a key.
 func TestAPI(t *testing.T) {
 	t.Parallel()
 
@@ -39,12 +38,12 @@ func TestAPI(t *testing.T) {
 	}
 }
 
-// An answer that is lost is no refusal: the call comes again, with the key.
-func TestConfigure_LostAnswer(t *testing.T) {
+// A lost response is retryable, and the retry uses the same key.
+func TestConfigure_LostResponse(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	a := &api{pool: b.Pool}
-	a.firsts.Store(everyLost - 1) // the next one
+	a.firsts.Store(dropEvery - 1) // drop the next response
 	server := httptest.NewServer(a)
 	t.Cleanup(server.Close)
 	msg := &handler.Message{ID: "evt_1", Payload: []byte(`{"merchant_id":"mer_1"}`)}

@@ -13,22 +13,22 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// This file is what to copy: a change and the event that tells of it, in one
-// transaction. No broker has a part in it.
+// Copy this file: it writes a change and its event in one transaction, without
+// contacting the broker.
 
 var (
 	errNoMerchant   = errors.New("no such merchant")
-	errStale        = errors.New("the merchant has changed since you looked at it")
+	errStale        = errors.New("the merchant has changed since it was read")
 	errAccountTaken = errors.New("the payout account belongs to another merchant")
 )
 
-// The event, as consumers know it.
+// The aggregate type and event type of an approval.
 const (
 	merchantType  = "merchant"
 	approvedEvent = "merchant.approved"
 )
 
-// approved is its payload.
+// approved is the payload of approvedEvent.
 type approved struct {
 	MerchantID string `json:"merchant_id"`
 	Name       string `json:"name"`
@@ -41,15 +41,16 @@ func aggregateID(merchant string) string { return "merchant:" + merchant }
 type approvals struct {
 	pool   *pgxpool.Pool
 	events outbox.Writer
-	wake   func() // tells the relays that there is something to publish
+	wake   func() // wakes the relays
 }
 
-// approve approves a merchant whose reviewer has seen it at a sequence number.
-// It reports false for one that was approved already, which changes nothing.
+// approve approves a merchant if it still has the sequence number that the
+// reviewer saw. If it is already approved, approve changes nothing and returns
+// false.
 //
-// The update holds the merchant's row to the end of the transaction: no other
-// event of this merchant can come between.
-func (a approvals) approve(ctx context.Context, id string, seen int64) (now bool, err error) {
+// The update locks the merchant's row until the transaction ends, which keeps
+// the merchant's events in order.
+func (a approvals) approve(ctx context.Context, id string, seen int64) (changed bool, err error) {
 	err = pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
 		var name, iban string
 		var sequence int64
@@ -75,26 +76,26 @@ func (a approvals) approve(ctx context.Context, id string, seen int64) (now bool
 		}); err != nil {
 			return err
 		}
-		// If the account is taken, status and event go with the transaction.
+		// If the account is taken, the status and the event are rolled back.
 		_, err = tx.Exec(ctx, `INSERT INTO payout_accounts (iban, merchant_id) VALUES ($1, $2)`, iban, id)
 		return err
 	})
 	var refused *pgconn.PgError
 	switch {
 	case err == nil:
-		a.wake() // only now: before the commit there is nothing to see
+		a.wake() // after the commit, when the event is visible
 		return true, nil
 	case errors.Is(err, pgx.ErrNoRows):
-		return false, a.whyNot(ctx, id)
+		return false, a.explainMismatch(ctx, id)
 	case errors.As(err, &refused) && refused.ConstraintName == "payout_accounts_pkey":
 		err = errAccountTaken
 	}
 	return false, fmt.Errorf("approve merchant %q: %w", id, err)
 }
 
-// whyNot says why a merchant was not at the sequence number that its reviewer
-// had seen. Nil: somebody has approved it already.
-func (a approvals) whyNot(ctx context.Context, id string) error {
+// explainMismatch returns the reason why the update matched no row, or nil if
+// the merchant is already approved.
+func (a approvals) explainMismatch(ctx context.Context, id string) error {
 	var status string
 	err := a.pool.QueryRow(ctx, `SELECT status FROM merchants WHERE id = $1`, id).Scan(&status)
 	switch {

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ask sends an approval, as a reviewer does, and returns the status.
-func ask(t *testing.T, b *testBundle, merchant, seen string) int {
+// postApproval sends an approval request and returns the status.
+func postApproval(t *testing.T, b *testBundle, merchant, seen string) int {
 	t.Helper()
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/merchants/"+merchant+"/approval", nil)
 	req.Header.Set("If-Match", seen)
@@ -38,7 +38,7 @@ func TestEndpoint(t *testing.T) {
 		{name: "Approves", seen: `"1"`, status: http.StatusCreated, events: 1, approved: 1},
 		{name: "SecondChangesNothing", seen: `"1"`, twice: true, status: http.StatusOK, events: 1, approved: 1},
 		{name: "Changed", seen: `"1"`, before: `UPDATE merchants SET sequence = 5`, status: http.StatusPreconditionFailed},
-		{name: "NotSeen", seen: ``, status: http.StatusPreconditionRequired},
+		{name: "NoIfMatch", seen: ``, status: http.StatusPreconditionRequired},
 		{name: "Unknown", seen: `"1"`, before: `DELETE FROM merchants`, status: http.StatusNotFound},
 		{name: "AccountTaken", seen: `"1"`, before: `INSERT INTO payout_accounts SELECT iban, 'mer_9' FROM merchants`, status: http.StatusConflict},
 	}
@@ -50,10 +50,10 @@ func TestEndpoint(t *testing.T) {
 			require.NoError(t, err)
 			b.Exec(t, tt.before)
 			if tt.twice {
-				require.Equal(t, http.StatusCreated, ask(t, b, "mer_00001", tt.seen))
+				require.Equal(t, http.StatusCreated, postApproval(t, b, "mer_00001", tt.seen))
 			}
 
-			status := ask(t, b, "mer_00001", tt.seen)
+			status := postApproval(t, b, "mer_00001", tt.seen)
 
 			require.Equal(t, tt.status, status)
 			require.Equal(t, tt.events, b.Number(t, countEvents))

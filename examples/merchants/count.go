@@ -17,32 +17,32 @@ var tablesSQL string
 //go:embed count.sql
 var countSQL string
 
-// counts is what tables and topic tell of the approvals.
+// counts holds the approval outcomes from the tables and the topic.
 type counts struct {
 	approvals, published, configs, indexed, lost, doubled int64
 
-	records, calls, attempts, dead int64 // for people
+	records, calls, attempts, dead int64 // only for the report
 }
 
-// countApprovals reads the truth from the tables: no counter of a process,
-// which may be dead, is trusted. Told are the merchants whose reviewers were
-// told that they are approved.
-func countApprovals(ctx context.Context, pool *pgxpool.Pool, schemaName string, told []string) (c counts, err error) {
-	err = pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName), told).
+// countApprovals counts from the tables, because a killed process loses its
+// counters. The confirmed merchants are those that the endpoint reported as
+// approved.
+func countApprovals(ctx context.Context, pool *pgxpool.Pool, schemaName string, confirmed []string) (c counts, err error) {
+	err = pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName), confirmed).
 		Scan(&c.approvals, &c.published, &c.configs, &c.indexed, &c.lost, &c.doubled, &c.records, &c.calls, &c.attempts, &c.dead)
 	if err != nil {
-		return c, fmt.Errorf("count what became of the approvals: %w", err)
+		return c, fmt.Errorf("count approval outcomes: %w", err)
 	}
 	return c, nil
 }
 
-// result is the sum of a run. How long things took comes from a clock.
+// result summarizes a run. The parent process measures the durations.
 type result struct {
 	counts
 	p99, down time.Duration
 }
 
-// OK reports that everybody learned of each approval, once.
+// OK reports whether every consumer handled each approval once.
 func (r result) OK() bool { return r.lost == 0 && r.doubled == 0 }
 
 func (r result) String() string {

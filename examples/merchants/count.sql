@@ -1,13 +1,14 @@
--- What became of the approvals, told by the tables and by what was on the topic.
--- $1: the merchants whose reviewers were told that they are approved.
+-- Counts the approval outcomes from the tables and the topic's records.
+-- $1: the merchants that the endpoint reported as approved.
 --
--- A merchant is approved once in the merchants table, with one event on the
--- topic (copies of it are none), one configuration and one entry in the index.
+-- An approved merchant has one event on the topic, one configuration and one
+-- index entry. Copies of an event count once.
 --
--- lost:    approved merchants for whom one of the three is missing, and those
---          whose approval was told and is not in the table.
--- doubled: events, configurations and entries beyond one for each approved
---          merchant, and all of those for a merchant that is not approved.
+-- lost: approved merchants that lack one of the three, and confirmed approvals
+-- that are not in the table.
+--
+-- doubled: extra events, configurations and entries, including all those of
+-- merchants that are not approved.
 WITH approval AS (
     SELECT id AS merchant_id, 1 AS approvals
     FROM merchants
@@ -34,7 +35,7 @@ WITH approval AS (
     FULL JOIN event USING (merchant_id)
     FULL JOIN configuration USING (merchant_id)
     FULL JOIN entry USING (merchant_id)
-), told AS (
+), confirmed AS (
     SELECT unnest($1::text[]) AS merchant_id
 )
 SELECT coalesce(sum(approvals), 0)::bigint                                                   AS approvals,
@@ -42,7 +43,7 @@ SELECT coalesce(sum(approvals), 0)::bigint                                      
        coalesce(sum(configs), 0)::bigint                                                     AS configs,
        coalesce(sum(entries), 0)::bigint                                                     AS indexed,
        (count(*) FILTER (WHERE approvals = 1 AND least(events, configs, entries) = 0)
-        + (SELECT count(*) FROM told WHERE merchant_id NOT IN (SELECT merchant_id FROM approval)))::bigint AS lost,
+        + (SELECT count(*) FROM confirmed WHERE merchant_id NOT IN (SELECT merchant_id FROM approval)))::bigint AS lost,
        coalesce(sum(greatest(events - approvals, 0)
                     + greatest(configs - approvals, 0)
                     + greatest(entries - approvals, 0)), 0)::bigint                          AS doubled,

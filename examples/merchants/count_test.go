@@ -6,13 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The sum of a run must show every way in which it can be wrong.
+// The result must detect every kind of lost or duplicate effect.
 func TestCountApprovals(t *testing.T) {
 	t.Parallel()
 
-	// Two of three merchants are approved, and everybody has learned of it; an
-	// event was published twice, as relays do.
-	const wellDone = `
+	// Two of three merchants are approved and fully processed. One event was
+	// published twice, which is normal for a relay.
+	const correctState = `
 		INSERT INTO merchants (id, name, iban, status)
 		VALUES ('m1', '', '', 'approved'), ('m2', '', '', 'approved'), ('m3', '', '', 'submitted');
 		INSERT INTO topic_records (message, merchant_id) VALUES ('e1', 'm1'), ('e2', 'm2'), ('e2', 'm2');
@@ -22,7 +22,7 @@ func TestCountApprovals(t *testing.T) {
 	tests := []struct {
 		name          string
 		plant         string
-		told          []string
+		confirmed     []string
 		lost, doubled int64
 	}{
 		{name: "NothingWrong"},
@@ -31,7 +31,7 @@ func TestCountApprovals(t *testing.T) {
 		{name: "EntryLost", plant: `DELETE FROM search_index WHERE merchant_id = 'm1'`, lost: 1},
 		{name: "AllLost", plant: `DELETE FROM topic_records; DELETE FROM configurations; DELETE FROM search_index`, lost: 2},
 		{name: "LostInDifferentPlaces", plant: `DELETE FROM topic_records WHERE merchant_id = 'm1'; DELETE FROM search_index WHERE merchant_id = 'm2'`, lost: 2},
-		{name: "ApprovalGone", told: []string{"m1", "m3"}, lost: 1},
+		{name: "ApprovalGone", confirmed: []string{"m1", "m3"}, lost: 1},
 		{name: "TwoEvents", plant: `INSERT INTO topic_records (message, merchant_id) VALUES ('e3', 'm1')`, doubled: 1},
 		{name: "TwoConfigurations", plant: `INSERT INTO configurations (merchant_id) VALUES ('m1')`, doubled: 1},
 		{name: "TwoEntries", plant: `INSERT INTO search_index (merchant_id, words, version, message) VALUES ('m2', '', 2, 'e2')`, doubled: 1},
@@ -42,14 +42,14 @@ func TestCountApprovals(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			b.Exec(t, wellDone)
+			b.Exec(t, correctState)
 			b.Exec(t, tt.plant)
-			told := tt.told
-			if told == nil {
-				told = []string{"m1", "m2"}
+			confirmed := tt.confirmed
+			if confirmed == nil {
+				confirmed = []string{"m1", "m2"}
 			}
 
-			counted, err := countApprovals(t.Context(), b.Pool, b.Name, told)
+			counted, err := countApprovals(t.Context(), b.Pool, b.Name, confirmed)
 
 			require.NoError(t, err)
 			sum := result{counts: counted}

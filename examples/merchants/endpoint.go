@@ -8,27 +8,27 @@ import (
 	"strings"
 )
 
-// newEndpoint is the service's HTTP side:
+// newEndpoint returns the service's HTTP handler:
 //
 //	POST /merchants/{id}/approval
 //	If-Match: "1"
 //
-// with the sequence number that the reviewer has seen.
+// If-Match is the sequence number that the reviewer saw.
 func newEndpoint(a approvals) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /merchants/{id}/approval", func(w http.ResponseWriter, r *http.Request) {
 		seen, err := strconv.ParseInt(strings.Trim(r.Header.Get("If-Match"), `"`), 10, 64)
 		if err != nil {
-			http.Error(w, `name the sequence number that you have seen, as in If-Match: "1"`, http.StatusPreconditionRequired)
+			http.Error(w, `the merchant's sequence number is required, as in If-Match: "1"`, http.StatusPreconditionRequired)
 			return
 		}
-		now, err := a.approve(r.Context(), r.PathValue("id"), seen)
+		changed, err := a.approve(r.Context(), r.PathValue("id"), seen)
 		switch {
-		case err == nil && now:
+		case err == nil && changed:
 			w.WriteHeader(http.StatusCreated)
 		case err == nil:
 			w.WriteHeader(http.StatusOK)
-			fmt.Fprintln(w, "it was approved before")
+			fmt.Fprintln(w, "already approved")
 		case errors.Is(err, errNoMerchant):
 			http.Error(w, err.Error(), http.StatusNotFound)
 		case errors.Is(err, errStale):

@@ -1,5 +1,5 @@
-// Merchants shows a service that approves merchants and tells others, each
-// approval once, while the broker is away and relays are killed.
+// Merchants publishes approvals through an outbox. Each takes effect once,
+// although the broker is unavailable and relays are killed.
 //
 //	go run ./examples/merchants
 package main
@@ -18,15 +18,15 @@ func main() {
 	example.Main(example.Program{
 		Name: "merchants",
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			relayPart:        example.Plays(runRelay),
-			provisioningPart: example.Plays(runProvisioning),
-			searchIndexPart:  example.Plays(runSearchIndex),
+		Roles: map[string]example.Role{
+			relayRole:        example.Child(runRelay),
+			provisioningRole: example.Child(runProvisioning),
+			searchIndexRole:  example.Child(runSearchIndex),
 		},
 	})
 }
 
-// connections are those of the service that approves.
+// connections is the pool size of the approval service.
 const connections = 12
 
 // run is one run of the example.
@@ -34,15 +34,15 @@ type run struct {
 	*example.Run
 	options
 
-	gate      *broker.Gate
-	reader    *topic
-	reviewers *reviewers
-	away      time.Duration // how long the broker was
-	waited    int64         // the most events that waited for it
-	kills     int
+	proxy       *broker.Proxy
+	reader      *topic
+	reviewers   *reviewers
+	outage      time.Duration // measured duration of the broker outage
+	peakPending int64         // peak number of unpublished events
+	kills       int
 }
 
-// runExample has merchants approved, and tells what became of it.
+// runExample approves the merchants and prints the report.
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	o, err := parseOptions(args, out)
 	if err != nil {
@@ -55,7 +55,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		Tables:      tablesSQL,
 		Connections: connections,
 		Consumers:   []string{provisioning, searchIndex},
-		Look: []string{
+		Inspect: []string{
 			"go run ./cmd/semel outbox list -state all -schema SCHEMA",
 			"go run ./cmd/semel dlq list -schema SCHEMA",
 		},
@@ -64,11 +64,11 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close(ctx)) }()
-	r.Say("this takes about %.0f seconds, %.0f of which the broker is away", (lead + r.down + trail + 5*time.Second).Seconds(), r.down.Seconds())
-	if r.gate, err = broker.OpenGate(); err != nil {
+	r.Logf("this takes about %.0f seconds, including a broker outage of %.0f seconds", (lead + r.down + trail + 5*time.Second).Seconds(), r.down.Seconds())
+	if r.proxy, err = broker.OpenProxy(); err != nil {
 		return err
 	}
-	defer r.gate.Close()
+	defer r.proxy.Close()
 	if r.reader, err = openTopic(r.Kafka.Brokers, r.Topic); err != nil {
 		return err
 	}

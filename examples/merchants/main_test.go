@@ -15,10 +15,10 @@ type testBundle struct {
 	programtest.Schema
 	approvals
 
-	woken int // how often the relays were
+	woken int // number of wake calls
 }
 
-// setup makes the service in a schema of its own.
+// setup creates the service in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	b := &testBundle{Schema: program.Schema(t, tablesSQL)}

@@ -26,13 +26,13 @@ func TestMerchants(t *testing.T) {
 
 	require.Equal(t, 0, status)
 	n := resultLine(t, output)
-	// An endpoint that waited for the broker would take seconds. 300 ms are for
-	// a machine that has time.
+	// An endpoint that waited for the broker would take seconds. The 300 ms
+	// target holds only on an idle machine.
 	require.Less(t, n["p99_ms"], 2000)
 	require.GreaterOrEqual(t, n["broker_down_s"], 4)
 	delete(n, "p99_ms")
 	delete(n, "broker_down_s")
-	require.Equal(t, map[string]int{ // of 240 merchants, one in ten has another's account
+	require.Equal(t, map[string]int{ // of 240 merchants, one in ten has a taken account
 		"approvals": 216, "published": 216, "configs": 216, "indexed": 216, "lost": 0, "doubled": 0,
 	}, n)
 	for _, line := range []string{
@@ -41,7 +41,7 @@ func TestMerchants(t *testing.T) {
 		`\n +24  refused`,
 		`\n +2  relays killed`,
 		`\n +0  attempts were spent`,
-		`\n +[1-9]\d*  further copies of them`, // the relay was killed before it could know
+		`\n +[1-9]\d*  duplicate records`, // the relay was killed before the confirmation
 		`\n +216  configurations, after 2[2-9]\d calls`,
 		`\n +0  dead letters`,
 	} {
@@ -50,9 +50,9 @@ func TestMerchants(t *testing.T) {
 	p.LeavesNothing(t)
 }
 
-// RESULT must tell when the promise is broken: here the engine takes every copy
-// for the first. The configurations stay single, for the API knows the key.
-func TestMerchants_TellsDoubles(t *testing.T) {
+// RESULT must report duplicates when the claim is disabled. The idempotency key
+// still prevents duplicate configurations.
+func TestMerchants_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "no-claim"), "-down", "1s")
@@ -70,14 +70,14 @@ func TestMerchants_TellsDoubles(t *testing.T) {
 func TestMerchants_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name string
-		args []string
-		says string
+		name     string
+		args     []string
+		wantText string
 	}{
-		{name: "NoOutage", args: []string{"-down", "0s"}, says: "-down is 0s, it must be between 1s and 10m"},
-		{name: "NoRate", args: []string{"-rate", "0"}, says: "-rate is 0, it must be between 1 and 200"},
-		{name: "UnknownFlag", args: []string{"-nonsense"}, says: "-nonsense"},
-		{name: "Argument", args: []string{"merchants.csv"}, says: `unknown argument "merchants.csv"`},
+		{name: "NoOutage", args: []string{"-down", "0s"}, wantText: "-down is 0s, it must be between 1s and 10m"},
+		{name: "NoRate", args: []string{"-rate", "0"}, wantText: "-rate is 0, it must be between 1 and 200"},
+		{name: "UnknownFlag", args: []string{"-nonsense"}, wantText: "-nonsense"},
+		{name: "Argument", args: []string{"merchants.csv"}, wantText: `unknown argument "merchants.csv"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -87,12 +87,12 @@ func TestMerchants_Refuses(t *testing.T) {
 			_, status := p.End(t)
 
 			require.Equal(t, 2, status)
-			require.Contains(t, p.ErrOut.String(), tt.says)
+			require.Contains(t, p.ErrOut.String(), tt.wantText)
 		})
 	}
 }
 
-// Whatever ends the program, no server, no relay and no consumer outlives it.
+// No child process outlives the program, however it exits.
 func TestMerchants_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -100,7 +100,7 @@ func TestMerchants_LeavesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := programtest.Start(t, program.Build(t, ""))
-			p.Until(t, "the broker is away now")
+			p.Until(t, "the broker is unavailable for")
 			require.GreaterOrEqual(t, len(p.Processes(t)), 7, "the program, a supervisor, a server, two relays and two consumers")
 
 			require.NoError(t, p.Cmd.Process.Signal(signal))
@@ -108,7 +108,7 @@ func TestMerchants_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotEqual(t, 0, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 			}
 			p.LeavesNothing(t)
 		})

@@ -18,26 +18,26 @@ import (
 // callTimeout bounds a call to the configuration API.
 const callTimeout = 2 * time.Second
 
-// runProvisioning is the consumer that configures each approved merchant with
-// somebody else's API.
+// runProvisioning is the consumer that configures each approved merchant
+// through an external API.
 //
-// The call is no part of the transaction, so it can be made more than once: it
-// is made again if this process dies before the commit, and if the answer is
-// lost on the way. The merchant's id as idempotency key makes all of them one.
-func runProvisioning(ctx context.Context, c partConfig) error {
+// The call is not part of the transaction. It is repeated if the response is
+// lost or the process dies before the commit. The merchant ID as idempotency
+// key makes repeats harmless.
+func runProvisioning(ctx context.Context, c childConfig) error {
 	client := &http.Client{Timeout: callTimeout}
 	return consume(ctx, c, provisioning, inbox.Config{
 		HandlerTimeout: 2 * callTimeout,
 		Prepare:        func(ctx context.Context, msg *handler.Message) error { return configure(ctx, client, c.API, msg) },
-	}, handler.JSON(noteProvisioned))
+	}, handler.JSON(recordProvisioned))
 }
 
-// configure asks for the configuration of a merchant. It runs before the
-// transaction begins: no connection waits for the API.
+// configure requests a merchant's configuration. It runs before the
+// transaction, so no database connection waits for the API.
 func configure(ctx context.Context, client *http.Client, api string, msg *handler.Message) error {
 	var e approved
 	if err := json.Unmarshal(msg.Payload, &e); err != nil || e.MerchantID == "" {
-		return nil // for the handler to refuse
+		return nil // the handler rejects the event
 	}
 	body, err := json.Marshal(configuration{MerchantID: e.MerchantID})
 	if err != nil {
@@ -58,16 +58,16 @@ func configure(ctx context.Context, client *http.Client, api string, msg *handle
 	case resp.StatusCode < 300:
 		return nil
 	case resp.StatusCode < 500:
-		return handler.Permanent(fmt.Errorf("configure merchant %q: the API refuses with %s", e.MerchantID, resp.Status))
+		return handler.Permanent(fmt.Errorf("configure merchant %q: API rejected the request with %s", e.MerchantID, resp.Status))
 	default:
-		return handler.Unavailable(fmt.Errorf("configure merchant %q: the API answers %s", e.MerchantID, resp.Status))
+		return handler.Unavailable(fmt.Errorf("configure merchant %q: API returned %s", e.MerchantID, resp.Status))
 	}
 }
 
-// noteProvisioned notes that a merchant is configured.
-func noteProvisioned(ctx context.Context, tx pgx.Tx, e approved, msg *handler.Message) error {
+// recordProvisioned records that a merchant is configured.
+func recordProvisioned(ctx context.Context, tx pgx.Tx, e approved, msg *handler.Message) error {
 	if e.MerchantID == "" {
-		return handler.Permanent(fmt.Errorf("provision a merchant: the event names none"))
+		return handler.Permanent(fmt.Errorf("provision merchant: the event has no merchant_id"))
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO provisioned (merchant_id, message) VALUES ($1, $2)`, e.MerchantID, msg.ID)
 	return err

@@ -12,33 +12,33 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// answerLimit is how long the endpoint may take, whatever the broker does.
-const answerLimit = 300 * time.Millisecond
+// latencyLimit is the endpoint's latency target, even during an outage.
+const latencyLimit = 300 * time.Millisecond
 
-// impatient is how many reviewers there are to one that sends twice at once.
-const impatient = 5
+// doubleClickEvery makes every fifth reviewer send two concurrent requests.
+const doubleClickEvery = 5
 
-// reviewers approve merchants over HTTP, as many a second as they are told.
+// reviewers approve merchants over HTTP at a fixed rate.
 type reviewers struct {
 	endpoint string
 	client   *http.Client
 
-	mu       sync.Mutex // guards what follows
-	away     bool       // the broker
-	approved []string   // merchants that were told to be approved
-	again    int        // approvals of one that was approved already
+	mu       sync.Mutex // guards the fields below
+	outage   bool       // the broker is unavailable
+	approved []string   // merchants that the endpoint reported as approved
+	repeats  int        // requests for an already approved merchant
 	refused  int        // approvals that were rolled back
 	up, down []time.Duration
 }
 
-// work approves the merchants of these ids.
+// work approves the given merchants, rate per second.
 func (r *reviewers) work(ctx context.Context, ids []string, rate int) error {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
 	g, ctx := errgroup.WithContext(ctx)
 	for i, id := range ids {
 		times := 1
-		if i%impatient == 0 {
+		if i%doubleClickEvery == 0 {
 			times = 2
 		}
 		for range times {
@@ -62,17 +62,17 @@ func (r *reviewers) approve(ctx context.Context, id string) error {
 	began := time.Now()
 	resp, err := r.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("ask for the approval of merchant %q: %w", id, err)
+		return fmt.Errorf("request approval of merchant %q: %w", id, err)
 	}
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
 	_ = resp.Body.Close()
-	return r.note(id, resp.StatusCode, time.Since(began), said)
+	return r.record(id, resp.StatusCode, time.Since(began), body)
 }
 
-func (r *reviewers) note(id string, status int, took time.Duration, said []byte) error {
+func (r *reviewers) record(id string, status int, took time.Duration, body []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.away {
+	if r.outage {
 		r.down = append(r.down, took)
 	} else {
 		r.up = append(r.up, took)
@@ -81,34 +81,34 @@ func (r *reviewers) note(id string, status int, took time.Duration, said []byte)
 	case http.StatusCreated:
 		r.approved = append(r.approved, id)
 	case http.StatusOK:
-		r.again++
+		r.repeats++
 	case http.StatusConflict:
 		r.refused++
 	default:
-		return fmt.Errorf("ask for the approval of merchant %q: the answer is %d %s", id, status, said)
+		return fmt.Errorf("request approval of merchant %q: status %d: %s", id, status, body)
 	}
 	return nil
 }
 
-// brokerIs tells whether the broker is away.
-func (r *reviewers) brokerIs(away bool) {
+// setOutage records whether the broker is unavailable.
+func (r *reviewers) setOutage(outage bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.away = away
+	r.outage = outage
 }
 
-// answers is how long answers took.
-type answers []time.Duration
+// latencies are the endpoint's response times.
+type latencies []time.Duration
 
-// all are all answers so far.
-func (r *reviewers) all() answers {
+// all returns the latencies measured so far.
+func (r *reviewers) all() latencies {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Concat(r.up, r.down)
 }
 
-// p99 is the time within which 99 of 100 answers came.
-func (a answers) p99() time.Duration {
+// p99 returns the 99th percentile.
+func (a latencies) p99() time.Duration {
 	if len(a) == 0 {
 		return 0
 	}
@@ -116,19 +116,19 @@ func (a answers) p99() time.Duration {
 	return sorted[(len(sorted)*99+99)/100-1]
 }
 
-// late counts the answers that took too long.
-func (a answers) late() (n int) {
+// late counts the latencies above latencyLimit.
+func (a latencies) late() (n int) {
 	for _, took := range a {
-		if took > answerLimit {
+		if took > latencyLimit {
 			n++
 		}
 	}
 	return n
 }
 
-func (a answers) String() string {
+func (a latencies) String() string {
 	if len(a) == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%d answers, 99 of 100 within %s, the slowest %s", len(a), a.p99().Round(time.Millisecond), slices.Max(a).Round(time.Millisecond))
+	return fmt.Sprintf("%d responses, p99 %s, max %s", len(a), a.p99().Round(time.Millisecond), slices.Max(a).Round(time.Millisecond))
 }

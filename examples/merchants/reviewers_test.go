@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnswers(t *testing.T) {
+func TestLatencies(t *testing.T) {
 	t.Parallel()
 
-	upTo := func(n int) (a answers) {
+	upTo := func(n int) (a latencies) {
 		for i := n; i >= 1; i-- {
 			a = append(a, time.Duration(i)*time.Millisecond)
 		}
@@ -18,7 +18,7 @@ func TestAnswers(t *testing.T) {
 	}
 	tests := []struct {
 		name string
-		a    answers
+		a    latencies
 		p99  time.Duration
 		late int
 	}{

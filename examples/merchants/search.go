@@ -10,12 +10,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// runSearchIndex is the consumer that makes approved merchants findable.
-func runSearchIndex(ctx context.Context, c partConfig) error {
+// runSearchIndex is the consumer that indexes approved merchants.
+func runSearchIndex(ctx context.Context, c childConfig) error {
 	return consume(ctx, c, searchIndex, inbox.Config{}, handler.JSON(index))
 }
 
-// index adds a merchant to the index. Done twice, it would be there twice.
+// index adds a merchant to the index. It is not idempotent.
 func index(ctx context.Context, tx pgx.Tx, e approved, msg *handler.Message) error {
 	_, err := tx.Exec(ctx, `INSERT INTO search_index (merchant_id, words, version, message) VALUES ($1, $2, $3, $4)`,
 		e.MerchantID, strings.ToLower(e.Name), msg.Version, msg.ID)

@@ -8,11 +8,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// takenEvery is how many merchants there are to one whose payout account
-// belongs to another merchant already.
+// takenEvery gives every tenth merchant a payout account that is already taken.
 const takenEvery = 10
 
-// submit makes merchants that wait for a reviewer.
+// submit creates n merchants that await review.
 func submit(ctx context.Context, pool *pgxpool.Pool, n int) (ids []string, err error) {
 	const taken = "DE02120300000000202051"
 	if _, err := pool.Exec(ctx, `INSERT INTO payout_accounts (iban, merchant_id) VALUES ($1, 'mer_00000')`, taken); err != nil {

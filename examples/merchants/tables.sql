@@ -5,7 +5,7 @@ CREATE TABLE merchants (
     name     text   NOT NULL,
     iban     text   NOT NULL,
     status   text   NOT NULL DEFAULT 'submitted',
-    sequence bigint NOT NULL DEFAULT 1 -- of its changes; an event's version
+    sequence bigint NOT NULL DEFAULT 1 -- change counter, used as the event version
 );
 
 -- No two merchants are paid to the same account.
@@ -14,8 +14,8 @@ CREATE TABLE payout_accounts (
     merchant_id text NOT NULL
 );
 
--- The tables of the consumers. Nothing in them is unique per merchant or per
--- message: an event that took effect twice shows.
+-- The consumers' tables. They have no unique constraint per merchant or
+-- message, so a duplicate effect is visible.
 
 CREATE TABLE provisioned (
     merchant_id text NOT NULL,
@@ -29,8 +29,7 @@ CREATE TABLE search_index (
     message     text   NOT NULL
 );
 
--- The tables of whoever offers the configuration API. In real life they are
--- elsewhere.
+-- The configuration API's tables. In production they belong to another system.
 
 CREATE TABLE configurations (
     id          bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -42,8 +41,7 @@ CREATE TABLE idempotency_keys (
     calls int  NOT NULL
 );
 
--- What was on the topic at the end: a row for each record, copies too. For the
--- count only.
+-- For the count only: one row per record of the topic, including copies.
 CREATE TABLE topic_records (
     message     text NOT NULL,
     merchant_id text NOT NULL

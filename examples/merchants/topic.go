@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// topic reads all that is on the topic, beside the consumers, to count it.
+// topic reads all records for the count, independently of the consumers.
 type topic struct {
 	client *kgo.Client
 
@@ -50,14 +50,14 @@ func (t *topic) read(ctx context.Context) error {
 	return nil
 }
 
-// len is how many records were read.
+// len returns the number of records read.
 func (t *topic) len() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return int64(len(t.records))
 }
 
-// messages are the ids of all records read.
+// messages returns the message IDs of all records read.
 func (t *topic) messages() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -68,7 +68,7 @@ func (t *topic) messages() []string {
 	return ids
 }
 
-// store puts what was read beside the other tables, to be counted with them.
+// store copies the records into a table for count.sql.
 func (t *topic) store(ctx context.Context, pool *pgxpool.Pool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,7 +77,7 @@ func (t *topic) store(ctx context.Context, pool *pgxpool.Pool) error {
 			return []any{t.records[i].message, t.records[i].merchant}, nil
 		}))
 	if err != nil {
-		return fmt.Errorf("store what is on the topic: %w", err)
+		return fmt.Errorf("store topic records: %w", err)
 	}
 	return nil
 }

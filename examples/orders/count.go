@@ -20,22 +20,22 @@ var tablesSQL string
 //go:embed count.sql
 var countSQL string
 
-// came is what came in, from the input alone.
-type came struct {
+// inputCounts summarizes the input files.
+type inputCounts struct {
 	files    int
-	distinct int      // interchanges; the same bytes are the same one
-	orders   []string // of those that are in order
+	distinct int      // interchanges with different bytes
+	orders   []string // order IDs in valid interchanges
 }
 
-// countInput reads the input with the eyes of the intake.
-func countInput(ctx context.Context, pool *pgxpool.Pool, files []file, lenient bool) (c came, err error) {
+// countInput parses the input with the intake's rules.
+func countInput(ctx context.Context, pool *pgxpool.Pool, files []file, lenient bool) (c inputCounts, err error) {
 	rows, err := pool.Query(ctx, `SELECT id FROM partners`)
 	if err != nil {
-		return c, fmt.Errorf("look who the partners are: %w", err)
+		return c, fmt.Errorf("list partners: %w", err)
 	}
 	partners, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return c, fmt.Errorf("look who the partners are: %w", err)
+		return c, fmt.Errorf("list partners: %w", err)
 	}
 	seen := make(map[[sha256.Size]byte]bool)
 	i := intake{parser: edifact.Parser{Lenient: lenient, MaxBytes: maxFile}}
@@ -55,29 +55,29 @@ func countInput(ctx context.Context, pool *pgxpool.Pool, files []file, lenient b
 	return c, nil
 }
 
-// result is the sum of a run.
+// result summarizes a run.
 type result struct {
 	interchanges int
 	accepted, refused, orders, erp, warehouse, notified,
 	lost, doubled int64
 
-	others int64 // dead letters of the consumers, for people
+	consumerDead int64 // dead letters of the consumers, only for the report
 }
 
-// countOrders reads the truth from the tables: no counter of a process, which may be
-// dead, is trusted.
-func countOrders(ctx context.Context, pool *pgxpool.Pool, schemaName string, c came) (result, error) {
+// countOrders counts from the tables, because a killed process loses its
+// counters.
+func countOrders(ctx context.Context, pool *pgxpool.Pool, schemaName string, c inputCounts) (result, error) {
 	r := result{interchanges: c.distinct}
 	err := pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName), c.distinct, c.orders, intakeName).
-		Scan(&r.accepted, &r.refused, &r.orders, &r.erp, &r.warehouse, &r.notified, &r.lost, &r.doubled, &r.others)
+		Scan(&r.accepted, &r.refused, &r.orders, &r.erp, &r.warehouse, &r.notified, &r.lost, &r.doubled, &r.consumerDead)
 	if err != nil {
-		return r, fmt.Errorf("count what became of the orders: %w", err)
+		return r, fmt.Errorf("count order outcomes: %w", err)
 	}
 	return r, nil
 }
 
-// OK reports that every interchange was accepted or is in front of a person, and
-// every order was done once by everybody.
+// OK reports whether every interchange was accepted or dead-lettered, and every
+// consumer handled each order once.
 func (r result) OK() bool { return r.lost == 0 && r.doubled == 0 }
 
 func (r result) String() string {

@@ -1,19 +1,22 @@
--- What became of the interchanges and their orders, told by the tables.
--- $1: how many different interchanges came in. $2: the orders in those of them that
--- are in order. $3: the intake.
+-- Counts the outcomes of interchanges and orders from the tables.
+-- $1: the number of distinct interchanges.
+-- $2: the order ids in valid interchanges.
+-- $3: the intake's consumer name.
 --
--- Of each order there is one row, one event, and one thing done by each consumer.
+-- Each order has one row, one event and one effect per consumer.
 --
--- lost:    interchanges that are neither accepted nor in front of a person, and orders
---          of which one of these is missing.
--- doubled: interchanges and orders beyond that, and all of an order nobody sent.
+-- lost: interchanges that are neither accepted nor dead, and orders that lack
+-- one of these.
+--
+-- doubled: extra interchanges, rows, events and effects, including all those of
+-- orders that are not in the input.
 WITH expected AS (
     SELECT unnest($2::text[]) AS id, 1 AS wanted
 ), received AS (
     SELECT id, count(*) AS rows
     FROM orders
     GROUP BY id
-), told AS (
+), emitted AS (
     SELECT aggregateid AS id, count(*) AS events
     FROM semel.outbox
     WHERE type = 'OrderReceived'
@@ -39,7 +42,7 @@ WITH expected AS (
            coalesce(notes, 0)  AS notes
     FROM expected
     FULL JOIN received USING (id)
-    FULL JOIN told USING (id)
+    FULL JOIN emitted USING (id)
     FULL JOIN erp USING (id)
     FULL JOIN picked USING (id)
     FULL JOIN notified USING (id)

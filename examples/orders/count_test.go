@@ -6,13 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The sum of a run must show every way in which it can be wrong.
+// The result must detect every kind of lost or duplicate effect.
 func TestCountOrders(t *testing.T) {
 	t.Parallel()
 
-	// Three interchanges came: one with two orders, one with one, and one that is
+	// Of three interchanges, one has two orders, one has one, and one is
 	// refused.
-	const wellDone = `
+	const correctState = `
 		INSERT INTO interchanges (id, partner, orders, warnings) VALUES ('p/1', 'p', 2, '{}'), ('p/2', 'p', 1, '{}');
 		INSERT INTO orders (id, partner, number, currency, total, raw, interchange_id)
 		SELECT o, 'p', o, 'EUR', 1, '', 'p/1' FROM unnest('{o1,o2,o3}'::text[]) AS o;
@@ -41,17 +41,17 @@ func TestCountOrders(t *testing.T) {
 		{name: "TwiceInTheERP", plant: `INSERT INTO erp_orders SELECT * FROM erp_orders WHERE order_id = 'o1'`, doubled: 1},
 		{name: "PickedTwice", plant: `INSERT INTO pick_lists SELECT * FROM pick_lists WHERE order_id = 'o1'`, doubled: 1},
 		{name: "NotifiedTwice", plant: `INSERT INTO notifications SELECT * FROM notifications WHERE order_id = 'o1'`, doubled: 1},
-		{name: "NobodySentIt", plant: `INSERT INTO notifications (event, order_id, text) VALUES ('e', 'o9', '')`, doubled: 1},
+		{name: "OrderNotInInput", plant: `INSERT INTO notifications (event, order_id, text) VALUES ('e', 'o9', '')`, doubled: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, false)
-			b.take(t, "no interchange")
-			b.Exec(t, wellDone)
+			b.process(t, "no interchange")
+			b.Exec(t, correctState)
 			b.Exec(t, tt.plant)
 
-			sum, err := countOrders(t.Context(), b.Pool, b.Name, came{distinct: 3, orders: []string{"o1", "o2", "o3"}})
+			sum, err := countOrders(t.Context(), b.Pool, b.Name, inputCounts{distinct: 3, orders: []string{"o1", "o2", "o3"}})
 
 			require.NoError(t, err)
 			require.Equal(t, tt.lost, sum.lost, "%s", sum)

@@ -21,63 +21,63 @@ const (
 	workFolder = "work"
 	doneFolder = "done"
 
-	// hidden is how the name of a file begins that a partner is still writing.
+	// hidden is the name prefix of a file that a partner is still writing.
 	hidden = "."
 
-	lookEvery = 100 * time.Millisecond
+	pollEvery = 100 * time.Millisecond
 
-	// maxFile bounds what is read of a file; the engine has the same limit, and a
-	// larger one goes to the dead letters.
+	// maxFile limits the bytes read from a file. The inbox has the same limit
+	// and dead-letters a larger file.
 	maxFile = 16 << 20
 )
 
-// folder is a source of messages: the files that partners put into it. Each is taken
-// out of the partners' reach under a name that no other has, so that what is
-// acknowledged is what was read, also where a partner puts another file under the
-// same name meanwhile. What is settled is moved away; what is not is delivered again.
+// folder is a source that delivers the files that partners put into a folder.
+// It first moves each file to workFolder under a unique name. A partner that
+// reuses the name therefore cannot replace the file before it is acknowledged.
+// Settled files move to doneFolder; others are delivered again.
 type folder struct {
 	path   string
 	logger *slog.Logger
 
-	mu     sync.Mutex // guards inHand
-	inHand map[string]bool
+	mu       sync.Mutex // guards inFlight
+	inFlight map[string]bool
 }
 
 func newFolder(path string, logger *slog.Logger) *folder {
-	return &folder{path: path, logger: logger, inHand: make(map[string]bool)}
+	return &folder{path: path, logger: logger, inFlight: make(map[string]bool)}
 }
 
 // Run implements [handler.Source].
 func (f *folder) Run(ctx context.Context, sink handler.Sink) error {
-	var out sync.WaitGroup
-	defer out.Wait()
+	var pending sync.WaitGroup
+	defer pending.Wait()
 	for _, name := range []string{workFolder, doneFolder} {
 		if err := os.MkdirAll(filepath.Join(f.path, name), 0o700); err != nil {
-			return fmt.Errorf("make a folder for interchanges: %w", err)
+			return fmt.Errorf("create interchange folder: %w", err)
 		}
 	}
-	// What is in work at the start may have been in hand when a process died.
-	for found := true; ctx.Err() == nil; found = false {
-		if !found {
-			if err := f.takeIn(); err != nil {
+	// Files in workFolder at startup may have been in progress during a crash.
+	for redelivered := true; ctx.Err() == nil; redelivered = false {
+		if !redelivered {
+			if err := f.collect(); err != nil {
 				return err
 			}
 		}
-		if err := f.deliver(ctx, sink, found, &out); err != nil {
+		if err := f.deliver(ctx, sink, redelivered, &pending); err != nil {
 			return err
 		}
-		if !found && example.Wait(ctx, lookEvery) != nil {
+		if !redelivered && example.Wait(ctx, pollEvery) != nil {
 			break
 		}
 	}
 	return nil
 }
 
-// takeIn moves what partners have put into the folder to where nobody else writes.
-func (f *folder) takeIn() error {
+// collect moves new files to workFolder, where partners do not write.
+func (f *folder) collect() error {
 	entries, err := os.ReadDir(f.path)
 	if err != nil {
-		return fmt.Errorf("look for interchanges: %w", err)
+		return fmt.Errorf("list interchanges: %w", err)
 	}
 	for _, entry := range entries {
 		name := entry.Name()
@@ -86,39 +86,39 @@ func (f *folder) takeIn() error {
 		}
 		to := filepath.Join(f.path, workFolder, name+"."+rand.Text()[:8])
 		if err := os.Rename(filepath.Join(f.path, name), to); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("take an interchange: %w", err)
+			return fmt.Errorf("move interchange to the work folder: %w", err)
 		}
 	}
 	return nil
 }
 
-// deliver delivers what is in work and in nobody's hand.
-func (f *folder) deliver(ctx context.Context, sink handler.Sink, found bool, out *sync.WaitGroup) error {
+// deliver delivers the files in workFolder that are not in flight.
+func (f *folder) deliver(ctx context.Context, sink handler.Sink, redelivered bool, pending *sync.WaitGroup) error {
 	entries, err := os.ReadDir(filepath.Join(f.path, workFolder))
 	if err != nil {
-		return fmt.Errorf("look for interchanges: %w", err)
+		return fmt.Errorf("list interchanges: %w", err)
 	}
 	for _, entry := range entries {
 		name := entry.Name()
-		if !f.take(name) {
+		if !f.acquire(name) {
 			continue
 		}
-		d, err := f.delivery(name, found, out)
+		d, err := f.delivery(name, redelivered, pending)
 		if err == nil {
-			out.Add(1)
+			pending.Add(1)
 			if err = sink.Deliver(ctx, d); err != nil {
-				out.Done()
+				pending.Done()
 			}
 		}
 		if err != nil {
-			f.letGo(name)
-			f.logger.DebugContext(ctx, "file is not delivered now", slog.String("file", name), slog.Any("error", err))
+			f.release(name)
+			f.logger.DebugContext(ctx, "file delivery postponed", slog.String("file", name), slog.Any("error", err))
 		}
 	}
 	return nil
 }
 
-func (f *folder) delivery(name string, found bool, out *sync.WaitGroup) (*handler.Delivery, error) {
+func (f *folder) delivery(name string, redelivered bool, pending *sync.WaitGroup) (*handler.Delivery, error) {
 	file, err := os.Open(filepath.Join(f.path, workFolder, name))
 	if err != nil {
 		return nil, err
@@ -130,56 +130,56 @@ func (f *folder) delivery(name string, found bool, out *sync.WaitGroup) (*handle
 	}
 	msg := &handler.Message{
 		Payload: data, Source: strings.TrimSuffix(name, filepath.Ext(name)), ContentType: "application/edifact",
-		Origin: handler.Origin{Transport: "folder", Topic: f.path, Redelivered: found},
+		Origin: handler.Origin{Transport: "folder", Topic: f.path, Redelivered: redelivered},
 	}
-	msg.CorrelationID, _ = interchangeID(msg) // for people; without one it goes to them
+	msg.CorrelationID, _ = interchangeID(msg) // for operators; a file without an ID is dead-lettered
 	return &handler.Delivery{
 		Message: msg,
 		Settled: func() {
-			f.moveAway(name)
-			out.Done()
+			f.acknowledge(name)
+			pending.Done()
 		},
 		Returned: func(error) {
-			f.letGo(name)
-			out.Done()
+			f.release(name)
+			pending.Done()
 		},
 	}, nil
 }
 
-// moveAway is the acknowledgement. If we die before it, the file comes again, as a
-// copy. If it fails, the file stays in hand until somebody has mended that and
-// started the process anew.
-func (f *folder) moveAway(name string) {
+// acknowledge moves a file to doneFolder. After a crash before the move, the
+// file is redelivered as a duplicate. If the move fails, the file stays in
+// flight until an operator fixes the cause and restarts the process.
+func (f *folder) acknowledge(name string) {
 	if err := os.Rename(filepath.Join(f.path, workFolder, name), filepath.Join(f.path, doneFolder, name)); err != nil {
-		f.logger.Error("file is handled and cannot be moved away", slog.String("file", name), slog.Any("error", err))
+		f.logger.Error("cannot move handled file", slog.String("file", name), slog.Any("error", err))
 		return
 	}
-	f.letGo(name)
+	f.release(name)
 }
 
-// take reports that a file is in nobody's hand, and takes it.
-func (f *folder) take(name string) bool {
+// acquire marks a file as in flight. It returns false if it already was.
+func (f *folder) acquire(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.inHand[name] {
+	if f.inFlight[name] {
 		return false
 	}
-	f.inHand[name] = true
+	f.inFlight[name] = true
 	return true
 }
 
-func (f *folder) letGo(name string) {
+func (f *folder) release(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.inHand, name)
+	delete(f.inFlight, name)
 }
 
-// holds reports whether a file in the folder is not settled yet.
-func holds(path string) (bool, error) {
-	for _, folder := range []string{path, filepath.Join(path, workFolder)} { // in the order in which a file is in them
+// hasPending reports whether the folder contains an unsettled file.
+func hasPending(path string) (bool, error) {
+	for _, folder := range []string{path, filepath.Join(path, workFolder)} { // in the order of the moves, so that no file is missed
 		entries, err := os.ReadDir(folder)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return false, fmt.Errorf("look for interchanges: %w", err)
+			return false, fmt.Errorf("list interchanges: %w", err)
 		}
 		for _, entry := range entries {
 			if entry.Type().IsRegular() && !strings.HasPrefix(entry.Name(), hidden) {
@@ -190,7 +190,7 @@ func holds(path string) (bool, error) {
 	return false, nil
 }
 
-// put is how a partner delivers a file: nobody sees half of it.
+// put delivers a file atomically, as a partner must.
 func put(path, name string, data []byte) error {
 	draft := filepath.Join(path, hidden+name)
 	if err := os.WriteFile(draft, data, 0o600); err != nil {

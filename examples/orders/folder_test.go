@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// sink keeps what it is given, unless it refuses it.
+// sink records deliveries, or rejects them if refuse is set.
 type sink struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	refuse  bool
 	refused int
 	got     []*handler.Delivery
@@ -39,7 +39,7 @@ func (s *sink) deliveries() []*handler.Delivery {
 	return append([]*handler.Delivery(nil), s.got...)
 }
 
-// runFolder runs the source of a folder of a test's own.
+// runFolder runs a folder source until stop is called.
 func runFolder(t *testing.T, path string, s *sink) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -63,8 +63,8 @@ func newPath(t *testing.T) string {
 	return t.TempDir()
 }
 
-// A file is kept until it is settled, comes again if it was returned, and is moved away
-// only then. One that is still written is nobody's.
+// A returned file is delivered again, and only a settled file is moved. A file
+// that is still being written is ignored.
 func TestFolder(t *testing.T) {
 	t.Parallel()
 	path, s := newPath(t), &sink{}
@@ -86,9 +86,9 @@ func TestFolder(t *testing.T) {
 	require.FileExists(t, filepath.Join(path, hidden+"2.edi"))
 }
 
-// A partner puts another file under the name of one that is in hand: what is
-// acknowledged is what was read, and the other one is delivered too.
-func TestFolder_AnotherOfTheName(t *testing.T) {
+// A partner reuses the name of a file in flight. The source acknowledges the
+// file that it read and also delivers the new one.
+func TestFolder_NameReused(t *testing.T) {
 	t.Parallel()
 	path, s := newPath(t), &sink{}
 	require.NoError(t, put(path, "1.edi", []byte(order1)))
@@ -104,8 +104,8 @@ func TestFolder_AnotherOfTheName(t *testing.T) {
 	require.ElementsMatch(t, []string{order1, "another one"}, contents(t, path, doneFolder))
 }
 
-// What was in hand when a process died is delivered by the next one, and said to be.
-func TestFolder_LeftInHand(t *testing.T) {
+// A file left by a crashed process is delivered with Redelivered set.
+func TestFolder_RedeliversAfterCrash(t *testing.T) {
 	t.Parallel()
 	path, s := newPath(t), &sink{}
 	require.NoError(t, os.Mkdir(filepath.Join(path, workFolder), 0o700))
@@ -117,20 +117,21 @@ func TestFolder_LeftInHand(t *testing.T) {
 	stop()
 }
 
-// contents are those of the files in a folder.
+// contents returns the contents of the files in a folder.
 func contents(t *testing.T, path, folder string) (all []string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(path, folder, "*"))
 	require.NoError(t, err)
 	for _, name := range names {
-		data, err := os.ReadFile(name) //nolint:gosec // the test's
+		data, err := os.ReadFile(name) //nolint:gosec // test input
 		require.NoError(t, err)
 		all = append(all, string(data))
 	}
 	return all
 }
 
-// What the engine refuses stays, and Run waits for what it took.
+// Run waits for accepted deliveries. A file that the sink rejects stays in
+// workFolder.
 func TestFolder_Drains(t *testing.T) {
 	t.Parallel()
 	path, s := newPath(t), &sink{}
@@ -145,8 +146,8 @@ func TestFolder_Drains(t *testing.T) {
 	}()
 	select {
 	case <-ended:
-		require.Fail(t, "it did not wait")
-	case <-time.After(3 * lookEvery): // can only pass too early, never fail too early
+		require.Fail(t, "Run returned with a delivery in flight")
+	case <-time.After(3 * pollEvery): // a slow machine cannot cause a false failure
 	}
 	d.Settled()
 	<-ended

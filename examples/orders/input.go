@@ -8,29 +8,28 @@ import (
 	"strings"
 )
 
-// written are interchanges that somebody wrote: one is good, one counts its segments
-// wrong.
+// samples holds a valid interchange and one with a wrong segment count.
 //
 //go:embed interchanges/*.edi
-var written embed.FS
+var samples embed.FS
 
-// file is what a partner delivers.
+// file is one delivery from a partner.
 type file struct {
 	name string
 	data []byte
 }
 
-// us is our own id, as partners know it.
-const us = "4399902000005"
+// recipientID identifies this service to partners.
+const recipientID = "4399902000005"
 
 const (
-	againEvery = 6  // interchanges to one that is delivered twice
-	wrongEvery = 25 // to one with a quantity that is none
-	mostOrders = 5  // of an interchange
+	duplicateEvery = 6  // period of interchanges that are delivered twice
+	invalidEvery   = 25 // period of interchanges with an invalid quantity
+	maxOrders      = 5  // per interchange
 )
 
-// readFiles returns what -input names, a file or a folder of files, or the
-// interchanges that come with the example.
+// readFiles reads the -input file or folder, or generates interchanges if there
+// is none.
 func (o options) readFiles() ([]file, error) {
 	if o.input == "" {
 		return generateFiles(o.interchanges)
@@ -59,44 +58,44 @@ func (o options) readFiles() ([]file, error) {
 	return files, nil
 }
 
-// generateFiles returns so many good interchanges, some of them twice, and between
-// them those that must be refused. They are the same for every run.
+// generateFiles returns n valid interchanges mixed with duplicates and invalid
+// ones. The output is deterministic.
 func generateFiles(n int) (files []file, err error) {
 	add := func(data string) {
 		files = append(files, file{fmt.Sprintf("%05d.edi", len(files)+1), []byte(data)})
 	}
-	good, err := written.ReadFile("interchanges/good.edi")
+	good, err := samples.ReadFile("interchanges/good.edi")
 	if err != nil {
 		return nil, err
 	}
-	wrong, err := written.ReadFile("interchanges/wrong-count.edi")
+	wrong, err := samples.ReadFile("interchanges/wrong-count.edi")
 	if err != nil {
 		return nil, err
 	}
 	add(string(good))
 	add(string(wrong))
-	odd := oddities(string(good))
-	every := n/len(odd) + 1
+	invalid := invalidInterchanges(string(good))
+	every := n/len(invalid) + 1
 	var again []string
 	for i := 1; i <= n; i++ {
 		ref := fmt.Sprintf("G%06d", i)
-		data := generate(senderOf(i), ref, fmt.Sprintf("PO-%d", 1000+i), 1+i%mostOrders)
+		data := generate(senderOf(i), ref, fmt.Sprintf("PO-%d", 1000+i), 1+i%maxOrders)
 		add(data)
-		if i%againEvery == 0 {
-			if again = append(again, data); len(again) > 1 { // a copy comes some time later
+		if i%duplicateEvery == 0 {
+			if again = append(again, data); len(again) > 1 { // delay the duplicate
 				add(again[0])
 				again = again[1:]
 			}
 		}
-		if i%wrongEvery == 0 {
+		if i%invalidEvery == 0 {
 			add(strings.NewReplacer("QTY+21:3'", "QTY+21:1020A'", ref, fmt.Sprintf("W%06d", i)).Replace(data))
 		}
 		if i%every == 0 {
-			add(odd[0])
-			odd = odd[1:]
+			add(invalid[0])
+			invalid = invalid[1:]
 		}
 	}
-	for _, data := range append(again, odd...) {
+	for _, data := range append(again, invalid...) {
 		add(data)
 	}
 	return files, nil
@@ -105,7 +104,7 @@ func generateFiles(n int) (files []file, err error) {
 // sender is a partner, and the character set it writes in.
 type sender struct{ id, syntax, street string }
 
-// senderOf is who sends the i-th interchange: they take turns.
+// senderOf picks the sender of the i-th interchange round-robin.
 func senderOf(i int) sender {
 	return [...]sender{
 		{"4012345000009", "UNOC", "M\xfchlweg 2"},
@@ -114,10 +113,10 @@ func senderOf(i int) sender {
 	}[i%3]
 }
 
-// generate writes an interchange of a number of orders.
+// generate returns an interchange with the given number of orders.
 func generate(from sender, ref, number string, orders int) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "UNB+%s:3+%s:14+%s:14+261130:0930+%s'\n", from.syntax, from.id, us, ref)
+	fmt.Fprintf(&out, "UNB+%s:3+%s:14+%s:14+261130:0930+%s'\n", from.syntax, from.id, recipientID, ref)
 	for n := 1; n <= orders; n++ {
 		segments := []string{
 			fmt.Sprintf("UNH+%d+ORDERS:D:96A:UN:EAN008", n),
@@ -135,15 +134,15 @@ func generate(from sender, ref, number string, orders int) string {
 	return out.String()
 }
 
-// oddities are interchanges that must be refused, each for a reason of its own. The
-// last two are about the order of the good one: under its reference with another
-// quantity, and once more under another reference.
-func oddities(good string) []string {
+// invalidInterchanges returns interchanges that are each refused for a
+// different reason. The last two are variants of good: one changes a quantity,
+// the other the reference.
+func invalidInterchanges(good string) []string {
 	one := func(ref string) string { return generate(senderOf(2), ref, "X", 1) }
 	return []string{
 		"",
 		`{"order": 1}`,
-		"UNB+UNOA:3+7300010000003:14+" + us + ":14+261130:0930+X1'UNZ+0+X1'",
+		"UNB+UNOA:3+7300010000003:14+" + recipientID + ":14+261130:0930+X1'UNZ+0+X1'",
 		one("X2") + one("X3"),
 		generate(sender{id: "9999999000000", syntax: "UNOA"}, "X4", "X", 1),
 		one("X5")[:200],

@@ -16,16 +16,16 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// This file is what to copy: the handler that takes an interchange. It guards against
-// nothing that comes twice; its engine does.
+// Copy this file: it is the handler for interchanges. It has no duplicate
+// check, because the inbox deduplicates.
 
-// The event that tells others of an order.
+// The aggregate type and event type of a received order.
 const (
 	orderAggregate    = "Order"
 	orderReceivedType = "OrderReceived"
 )
 
-// orderReceived is its payload.
+// orderReceived is the payload of that event.
 type orderReceived struct {
 	OrderID  string `json:"order_id"`
 	Partner  string `json:"partner"`
@@ -35,16 +35,15 @@ type orderReceived struct {
 	Lines    int    `json:"lines"`
 }
 
-// intake takes interchanges.
+// intake turns interchanges into orders and events.
 type intake struct {
 	parser edifact.Parser
 	events outbox.Writer
 }
 
-// interchangeID is the id of a message: what the partner calls its interchange, to us
-// or to another one that we receive for. One
-// that is sent again is a copy; another one under the same reference is a mismatch,
-// and in front of a person.
+// interchangeID builds the message ID from sender, recipient and control
+// reference. A resent interchange is a duplicate. Different content with the
+// same reference is a mismatch and becomes a dead letter.
 func interchangeID(msg *handler.Message) (string, error) {
 	in, err := edifact.ParseHeader(msg.Payload)
 	if err != nil {
@@ -53,8 +52,8 @@ func interchangeID(msg *handler.Message) (string, error) {
 	return url.PathEscape(in.Sender) + "/" + url.PathEscape(in.Recipient) + "/" + url.PathEscape(in.ControlRef), nil
 }
 
-// receive takes an interchange as a whole or not at all. The orders, their events and
-// the claim of the interchange are one transaction.
+// receive stores an interchange atomically. The orders, their events and the
+// claim share one transaction.
 func (i intake) receive(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	in, orders, err := i.read(msg.Payload)
 	if err != nil {
@@ -63,7 +62,7 @@ func (i intake) receive(ctx context.Context, tx pgx.Tx, msg *handler.Message) er
 	var partner string
 	err = tx.QueryRow(ctx, `SELECT name FROM partners WHERE id = $1`, in.Sender).Scan(&partner)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return handler.Permanent(in.Header.Errorf(2, "%q is no partner: make it one and replay this, or discard it", in.Sender))
+		return handler.Permanent(in.Header.Errorf(2, "%q is not a partner: add the partner and replay this message, or discard it", in.Sender))
 	}
 	if err != nil {
 		return err
@@ -100,13 +99,12 @@ func (i intake) read(data []byte) (*edifact.Interchange, []order, error) {
 		}
 		orders, errs = append(orders, o), append(errs, err)
 	}
-	// All interchanges lock orders in one sequence, so that none waits for another
-	// that waits for it.
+	// Lock orders in ID order to prevent deadlocks between interchanges.
 	slices.SortFunc(orders, func(a, b order) int { return strings.Compare(a.ID, b.ID) })
 	return in, orders, errors.Join(errs...)
 }
 
-// store stores an order and tells others of it.
+// store writes an order and its event.
 func (i intake) store(ctx context.Context, tx pgx.Tx, interchange, partner string, o order) error {
 	// The same order may be in two interchanges at once: one of them waits here.
 	if err := outbox.Lock(ctx, tx, orderAggregate, o.ID); err != nil {

@@ -16,19 +16,19 @@ import (
 
 func goodInterchange(t *testing.T) string {
 	t.Helper()
-	data, err := written.ReadFile("interchanges/good.edi")
+	data, err := samples.ReadFile("interchanges/good.edi")
 	require.NoError(t, err)
 	return string(data)
 }
 
-// The order, its event and the claim are one transaction, and a copy is a copy.
+// The order, its event and the claim commit together. A resend is a duplicate.
 func TestIntake(t *testing.T) {
 	t.Parallel()
 	b := setup(t, false)
 	good := goodInterchange(t)
 
-	require.Equal(t, handler.Processed, b.take(t, good))
-	require.Equal(t, handler.Duplicate, b.take(t, good))
+	require.Equal(t, handler.Processed, b.process(t, good))
+	require.Equal(t, handler.Duplicate, b.process(t, good))
 
 	require.Equal(t, []string{"ORD-4012345000009-PO-77001 144.55 EUR RECEIVED"}, b.Texts(t, `SELECT concat_ws(' ', id, total, currency, status) FROM orders`))
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM orders WHERE raw LIKE 'UNH+1+%Saddle 12?+1%UNT+20+1''' AND partner = '4012345000009'`))
@@ -39,47 +39,48 @@ func TestIntake(t *testing.T) {
 	require.Empty(t, b.errors(t))
 }
 
-// Whatever is refused is in front of a person with its place, and has no effect.
+// An invalid interchange has no effect. Its dead letter names the position of
+// the error.
 func TestIntake_Refuses(t *testing.T) {
 	t.Parallel()
 	good := goodInterchange(t)
-	wrongCount, err := written.ReadFile("interchanges/wrong-count.edi")
+	wrongCount, err := samples.ReadFile("interchanges/wrong-count.edi")
 	require.NoError(t, err)
 	replace := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(good) }
 
 	tests := []struct {
 		name, data string
-		says       []string
+		wantText   []string
 	}{
-		{name: "Nothing", says: []string{"bad_id: ", "byte 0: there is no interchange: it is empty"}},
-		{name: "OtherFormat", data: "<order/>", says: []string{"bad_id: ", "segment 1, byte 0: the segment has no end"}},
-		{name: "SegmentCount", data: string(wrongCount), says: []string{"undecodable: ", "segment 14 (UNT), element 1, byte 295: it says 21 segments, there are 13"}},
-		{name: "Empty", data: "UNB+UNOA:3+4012345000009+X+261130:0915+1'UNZ+0+1'", says: []string{"undecodable: ", "segment 2 (UNZ)", "there is no message"}},
-		{name: "Two", data: good + good, says: []string{"undecodable: ", "a second interchange begins"}},
-		{name: "Quantity", data: replace("21:24'", "21:1020A'"), says: []string{"undecodable: ", `segment 13 (QTY), element 1, byte 416: "1020A" is no number`}},
-		{name: "NegativeQuantity", data: replace("21:24'", "21:-24'"), says: []string{`segment 13 (QTY), element 1`, `"-24" is less than nothing`}},
-		{name: "Price", data: replace("AAA:3.95", "AAA:"), says: []string{`segment 14 (PRI), element 1`, `"" is no number`}},
-		{name: "All", data: replace("21:24'", "21:x'", "AAA:19.90", "AAA:y"), says: []string{"segment 13 (QTY)", "segment 18 (PRI)"}},
-		{name: "NoQuantity", data: replace("QTY+21:24", "QTY+59:24"), says: []string{"segment 11 (LIN), byte ", "the line has no quantity"}},
-		{name: "NoPrice", data: replace("PRI+AAA:3", "PRI+AAB:3"), says: []string{"segment 11 (LIN), byte ", "the line has no price"}},
-		{name: "LineCount", data: replace("CNT+2:2", "CNT+2:3"), says: []string{"segment 20 (CNT), element 1", `it says "3" lines, there are 2`}},
-		{name: "NoNumber", data: replace("BGM+220+PO-77001", "BGM+220+"), says: []string{"segment 2 (UNH)", "no order number"}},
-		{name: "NoLine", data: replace("LIN+", "XIN+", "CNT+2:2", "CNT+2:0"), says: []string{"segment 2 (UNH)", "has no line"}},
-		{name: "OtherType", data: replace("ORDERS", "INVOIC"), says: []string{"segment 2 (UNH), element 2", `"INVOIC"`}},
-		{name: "UnknownPartner", data: replace("UNB+UNOC:3+4012345000009", "UNB+UNOC:3+9999999000000"), says: []string{"permanent: segment 1 (UNB), element 2, byte 21", `"9999999000000" is no partner`}},
-		{name: "TwiceInOne", data: replace("UNZ+1", "UNH+2+ORDERS:D:96A'BGM+220+PO-77001'LIN+1'QTY+21:1'PRI+AAA:1'UNS+S'UNT+7+2'UNZ+2"), says: []string{"segment 22 (UNH)", "in the interchange twice"}},
+		{name: "Nothing", wantText: []string{"bad_id: ", "byte 0: the interchange is empty"}},
+		{name: "OtherFormat", data: "<order/>", wantText: []string{"bad_id: ", "segment 1, byte 0: the segment has no terminator"}},
+		{name: "SegmentCount", data: string(wrongCount), wantText: []string{"undecodable: ", "segment 14 (UNT), element 1, byte 295: declares 21 segments, found 13"}},
+		{name: "Empty", data: "UNB+UNOA:3+4012345000009+X+261130:0915+1'UNZ+0+1'", wantText: []string{"undecodable: ", "segment 2 (UNZ)", "there is no message"}},
+		{name: "Two", data: good + good, wantText: []string{"undecodable: ", "a second interchange begins"}},
+		{name: "Quantity", data: replace("21:24'", "21:1020A'"), wantText: []string{"undecodable: ", `segment 13 (QTY), element 1, byte 416: "1020A" is not a number`}},
+		{name: "NegativeQuantity", data: replace("21:24'", "21:-24'"), wantText: []string{`segment 13 (QTY), element 1`, `"-24" is negative`}},
+		{name: "Price", data: replace("AAA:3.95", "AAA:"), wantText: []string{`segment 14 (PRI), element 1`, `"" is not a number`}},
+		{name: "All", data: replace("21:24'", "21:x'", "AAA:19.90", "AAA:y"), wantText: []string{"segment 13 (QTY)", "segment 18 (PRI)"}},
+		{name: "NoQuantity", data: replace("QTY+21:24", "QTY+59:24"), wantText: []string{"segment 11 (LIN), byte ", "the line has no quantity"}},
+		{name: "NoPrice", data: replace("PRI+AAA:3", "PRI+AAB:3"), wantText: []string{"segment 11 (LIN), byte ", "the line has no price"}},
+		{name: "LineCount", data: replace("CNT+2:2", "CNT+2:3"), wantText: []string{"segment 20 (CNT), element 1", `declares "3" lines, found 2`}},
+		{name: "NoNumber", data: replace("BGM+220+PO-77001", "BGM+220+"), wantText: []string{"segment 2 (UNH)", "no order number"}},
+		{name: "NoLine", data: replace("LIN+", "XIN+", "CNT+2:2", "CNT+2:0"), wantText: []string{"segment 2 (UNH)", "has no line"}},
+		{name: "OtherType", data: replace("ORDERS", "INVOIC"), wantText: []string{"segment 2 (UNH), element 2", `"INVOIC"`}},
+		{name: "UnknownPartner", data: replace("UNB+UNOC:3+4012345000009", "UNB+UNOC:3+9999999000000"), wantText: []string{"permanent: segment 1 (UNB), element 2, byte 21", `"9999999000000" is not a partner`}},
+		{name: "TwiceInOne", data: replace("UNZ+1", "UNH+2+ORDERS:D:96A'BGM+220+PO-77001'LIN+1'QTY+21:1'PRI+AAA:1'UNS+S'UNT+7+2'UNZ+2"), wantText: []string{"segment 22 (UNH)", "in the interchange twice"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, false)
 
-			require.Equal(t, handler.Dead, b.take(t, tt.data))
+			require.Equal(t, handler.Dead, b.process(t, tt.data))
 
 			refused := b.errors(t)
 			require.Len(t, refused, 1)
-			for _, says := range tt.says {
-				require.Contains(t, refused[0], says)
+			for _, wantText := range tt.wantText {
+				require.Contains(t, refused[0], wantText)
 			}
 			require.Zero(t, b.Number(t, `SELECT (SELECT count(*) FROM orders) + (SELECT count(*) FROM interchanges) + (SELECT count(*) FROM semel.outbox)`))
 			require.Equal(t, tt.data, b.Texts(t, `SELECT convert_from(payload, 'UTF8') FROM semel.dead_letters`)[0])
@@ -108,21 +109,21 @@ func TestIntake_SameOrder(t *testing.T) {
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM semel.outbox`))
 }
 
-// A partner that uses a reference twice is not ignored.
+// A reused reference with different content is reported as a mismatch.
 func TestIntake_ReferenceUsedTwice(t *testing.T) {
 	t.Parallel()
 	b := setup(t, false)
 	good := goodInterchange(t)
-	require.Equal(t, handler.Processed, b.take(t, good))
+	require.Equal(t, handler.Processed, b.process(t, good))
 
-	require.Equal(t, handler.Mismatch, b.take(t, strings.Replace(good, "PO-77001", "PO-77009", 1)))
+	require.Equal(t, handler.Mismatch, b.process(t, strings.Replace(good, "PO-77001", "PO-77009", 1)))
 
 	require.Len(t, b.errors(t), 1)
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM orders`))
 }
 
-// The ORDERS of somebody else: it says that it has 21 segments, and has 18. Refused
-// strictly; accepted, with a warning, where we are lenient.
+// This third-party ORDERS message declares 21 segments but has 18. A strict
+// intake refuses it, and a lenient one warns.
 func TestIntake_Shared(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("../../../shared/data/edifact/orders-with-group.edi")
@@ -131,17 +132,18 @@ func TestIntake_Shared(t *testing.T) {
 	}
 
 	strict := setup(t, false)
-	require.Equal(t, handler.Dead, strict.take(t, string(data)))
-	require.Contains(t, strict.errors(t)[0], "segment 20 (UNT), element 1, byte 549: it says 21 segments, there are 18")
+	require.Equal(t, handler.Dead, strict.process(t, string(data)))
+	require.Contains(t, strict.errors(t)[0], "segment 20 (UNT), element 1, byte 549: declares 21 segments, found 18")
 
 	lenient := setup(t, true)
-	require.Equal(t, handler.Processed, lenient.take(t, string(data)))
+	require.Equal(t, handler.Processed, lenient.process(t, string(data)))
 	require.Empty(t, lenient.errors(t))
 	require.Equal(t, []string{"ORD-5400110000009-C1441747 3686.40"}, lenient.Texts(t, `SELECT id || ' ' || total FROM orders`))
-	require.Equal(t, []string{"segment 20 (UNT), element 1, byte 549: it says 21 segments, there are 18"}, lenient.Texts(t, `SELECT unnest(warnings) FROM interchanges`))
+	require.Equal(t, []string{"segment 20 (UNT), element 1, byte 549: declares 21 segments, found 18"}, lenient.Texts(t, `SELECT unnest(warnings) FROM interchanges`))
 }
 
-// What comes with the example is what it says of itself.
+// The generated files have the documented mix of valid and invalid
+// interchanges.
 func TestGenerateFiles(t *testing.T) {
 	t.Parallel()
 	files, err := generateFiles(60)
@@ -161,12 +163,13 @@ func TestGenerateFiles(t *testing.T) {
 	}
 
 	require.Len(t, files, 2+60+10+2+10)
-	require.Equal(t, 1+60+10+3, good, "good ones, copies, and three of the odd that only the tables can tell")
+	require.Equal(t, 1+60+10+3, good, "valid files, duplicates, and three that are refused only after parsing")
 	require.Equal(t, 1, total.Sign())
 	require.Greater(t, orders, 180)
 }
 
-// A name that a partner would write under is none to deliver under.
+// A leading dot is removed from input names, because the source ignores hidden
+// files.
 func TestReadFiles_HiddenName(t *testing.T) {
 	t.Parallel()
 	name := t.TempDir() + "/.orders.edi"

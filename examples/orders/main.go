@@ -1,6 +1,6 @@
-// Orders shows how a partner's orders, EDIFACT interchanges in a folder, become rows
-// and events, and are done once by three others, though interchanges come twice, some
-// are wrong, and the processes are killed.
+// Orders turns EDIFACT interchanges in a folder into rows and events. Three
+// consumers handle each order once, despite duplicates, invalid interchanges
+// and killed processes.
 //
 //	go run ./examples/orders
 package main
@@ -15,21 +15,21 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// The parts that a process of this program can play.
+// Roles of the child processes.
 const (
-	intakePart   = "__intake"
-	relayPart    = "__relay"
-	consumerPart = "__consumer"
+	intakeRole   = "__intake"
+	relayRole    = "__relay"
+	consumerRole = "__consumer"
 )
 
 func main() {
 	example.Main(example.Program{
 		Name: "orders",
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			intakePart:   example.Plays(runIntake),
-			relayPart:    example.Plays(runRelay),
-			consumerPart: example.Plays(runConsumer),
+		Roles: map[string]example.Role{
+			intakeRole:   example.Child(runIntake),
+			relayRole:    example.Child(runRelay),
+			consumerRole: example.Child(runConsumer),
 		},
 	})
 }
@@ -44,7 +44,7 @@ type run struct {
 	kills  int
 }
 
-// runExample delivers the interchanges, and tells what became of them.
+// runExample delivers the interchanges and prints the report.
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	o, err := parseOptions(args, out)
 	if err != nil {
@@ -61,7 +61,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		Connections: 3,
 		Topic:       "edi.order.events",
 		Consumers:   topicConsumers(),
-		Look: []string{
+		Inspect: []string{
 			"go run ./cmd/semel dlq list -schema SCHEMA",
 			`psql "$DATABASE_URL" -c 'SELECT id, total, status FROM SCHEMA.orders LIMIT 10'`,
 		},
@@ -71,10 +71,10 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.Close(ctx)) }()
 	if r.folder, err = os.MkdirTemp("", "semel-orders-"); err != nil {
-		return fmt.Errorf("make a folder for the interchanges: %w", err)
+		return fmt.Errorf("create interchange folder: %w", err)
 	}
-	defer os.RemoveAll(r.folder) //nolint:errcheck // in the folder for what is temporary
-	r.Say("partners put their interchanges into %s", r.folder)
+	defer os.RemoveAll(r.folder) //nolint:errcheck // temporary
+	r.Logf("partners put their interchanges into %s", r.folder)
 	if err := r.work(ctx); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type testBundle struct {
 	in *inbox.Inbox
 }
 
-// setup makes an intake in a schema of its own.
+// setup creates an intake in a new schema.
 func setup(t *testing.T, lenient bool) *testBundle {
 	t.Helper()
 	b := &testBundle{Schema: program.Schema(t, tablesSQL)}
@@ -39,8 +39,8 @@ func setup(t *testing.T, lenient bool) *testBundle {
 	return b
 }
 
-// take has the intake take an interchange.
-func (b *testBundle) take(t *testing.T, data string) handler.Outcome {
+// process passes an interchange to the intake.
+func (b *testBundle) process(t *testing.T, data string) handler.Outcome {
 	t.Helper()
 	msg := &handler.Message{Payload: []byte(data)}
 	msg.CorrelationID, _ = interchangeID(msg)
@@ -49,7 +49,7 @@ func (b *testBundle) take(t *testing.T, data string) handler.Outcome {
 	return outcome
 }
 
-// errors are those of the dead letters, in their order.
+// errors returns the reason and first error of each dead letter.
 func (b *testBundle) errors(t *testing.T) []string {
 	t.Helper()
 	return b.Texts(t, `SELECT reason || ': ' || errors[1] FROM semel.dead_letters ORDER BY id`)

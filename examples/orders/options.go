@@ -6,20 +6,20 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-const usage = `Partners put their orders, EDIFACT interchanges, into a folder. Some come twice,
-some are wrong. An intake makes of each a row and an event, or refuses it, and the
-ERP, the warehouse and a notifier each learn of every order once, though the
-processes of all of them are killed.
+const usage = `Partners put orders into a folder as EDIFACT interchanges. Some are duplicates
+and some are invalid. An intake turns each order into a row and an event, or
+refuses it. The ERP, the warehouse and a notifier each handle every order once,
+although processes are killed.
 
   go run ./examples/orders [flags]
 
 It takes about 25 seconds.
 
 ` + example.Needs + `
-The last line counts, interchanges from the input, the rest from the tables: RESULT
-interchanges=N accepted=N refused=N orders=N erp=N warehouse=N notified=N lost=0
-doubled=0. The exit status is 1 if anything is lost or doubled, or the run fails,
-and 2 for flags that make no sense.
+The last line is RESULT interchanges=N accepted=N refused=N orders=N erp=N
+warehouse=N notified=N lost=0 doubled=0. Interchanges are counted from the
+input, the rest from the tables. The exit status is 1 if anything is lost or
+doubled or the run fails, and 2 for invalid flags.
 `
 
 // options are the flags.
@@ -32,9 +32,9 @@ type options struct {
 
 func parseOptions(args []string, out io.Writer) (o options, err error) {
 	flags := o.Flags("orders", usage)
-	flags.StringVar(&o.input, "input", "", "take the interchanges of `FILE`, or of all files of a folder, instead of the ones that come with it")
-	flags.IntVar(&o.interchanges, "n", 300, "how many good interchanges come with it, 1 to 100000; 25 are delivered in a second")
-	flags.BoolVar(&o.lenient, "lenient", false, "accept a message with another number of segments than it says (UNT), and characters beyond ASCII, with a warning")
+	flags.StringVar(&o.input, "input", "", "read interchanges from `FILE`, or from all files of a folder, instead of generating them")
+	flags.IntVar(&o.interchanges, "n", 300, "number of valid interchanges to generate, 1 to 100000; 25 are delivered per second")
+	flags.BoolVar(&o.lenient, "lenient", false, "accept a wrong segment count (UNT) and undeclared non-ASCII characters, with a warning")
 	if err := flags.Parse(args, out); err != nil {
 		return o, err
 	}

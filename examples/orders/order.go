@@ -10,10 +10,10 @@ import (
 	"github.com/semel-go/semel/examples/internal/edifact"
 )
 
-// order is what a partner orders, read from one ORDERS message.
+// order is the content of one ORDERS message.
 type order struct {
-	ID       string // ours: of partner and number, the same however often it is sent
-	Number   string // the partner's
+	ID       string // derived from partner and number, so it is stable across resends
+	Number   string // assigned by the partner
 	Currency string
 	Total    *big.Rat
 	Lines    int
@@ -23,8 +23,8 @@ type order struct {
 // reader reads an ORDERS message.
 type reader struct {
 	order
-	line  *line // the one whose segments come
-	wrong findings
+	line     *line // the current line
+	problems findings
 }
 
 // line is one line of an order.
@@ -32,14 +32,14 @@ type line struct {
 	segment         edifact.Segment
 	quantity, price *big.Rat
 	unit, priceUnit string
-	spoilt          bool // and what is missing in it is no news
+	invalid         bool // has an error already; missing values are not reported again
 }
 
-// readOrder reads an ORDERS message of a partner. The error tells all that is wrong
-// with it, each with its segment and place.
+// readOrder reads a partner's ORDERS message. The error lists the problems with
+// their segments and positions.
 func readOrder(partner string, m edifact.Message) (order, error) {
 	if m.Type != "ORDERS" {
-		return order{}, m.Header.Errorf(2, "it is of type %.10q, what is taken here is ORDERS", m.Type)
+		return order{}, m.Header.Errorf(2, "message type is %.10q, expected ORDERS", m.Type)
 	}
 	r := reader{order: order{Total: new(big.Rat), Raw: m.Text()}}
 	for _, s := range m.Segments {
@@ -47,14 +47,14 @@ func readOrder(partner string, m edifact.Message) (order, error) {
 	}
 	r.endLine()
 	if r.Number == "" || len(r.Number) > 35 {
-		r.wrong.add(m.Header.Errorf(0, "the message has no order number of 1 to 35 characters (BGM)"))
+		r.problems.add(m.Header.Errorf(0, "the message has no order number of 1 to 35 characters (BGM)"))
 	}
 	if r.Lines == 0 {
-		r.wrong.add(m.Header.Errorf(0, "the message has no line (LIN)"))
+		r.problems.add(m.Header.Errorf(0, "the message has no line (LIN)"))
 	}
 	r.Currency = cmp.Or(r.Currency, "EUR")
 	r.ID = "ORD-" + partner + "-" + r.Number
-	return r.order, r.wrong.err()
+	return r.order, r.problems.err()
 }
 
 func (r *reader) read(s edifact.Segment) {
@@ -65,7 +65,7 @@ func (r *reader) read(s edifact.Segment) {
 	case s.Tag == "CUX" && (qualifier == "2" || r.Currency == ""):
 		currency := s.Component(1, 2)
 		if r.Currency != "" && r.Currency != currency {
-			r.wrong.add(s.Errorf(1, "the order has two currencies, %.10q and %.10q", r.Currency, currency))
+			r.problems.add(s.Errorf(1, "the order has two currencies, %.10q and %.10q", r.Currency, currency))
 		}
 		r.Currency = currency
 	case s.Tag == "LIN":
@@ -78,10 +78,10 @@ func (r *reader) read(s edifact.Segment) {
 	case s.Tag == "PRI" && qualifier == "AAA" && r.line != nil: // net
 		r.refuseSecond(s, r.line.price)
 		r.line.price, r.line.priceUnit = r.unitPrice(s), s.Component(1, 6)
-	case s.Tag == "UNS": // the sums follow
+	case s.Tag == "UNS": // the summary section follows
 		r.endLine()
 	case s.Tag == "CNT" && qualifier == "2" && s.Component(1, 2) != fmt.Sprint(r.Lines):
-		r.wrong.add(s.Errorf(1, "it says %.10q lines, there are %d", s.Component(1, 2), r.Lines))
+		r.problems.add(s.Errorf(1, "declares %.10q lines, found %d", s.Component(1, 2), r.Lines))
 	}
 }
 
@@ -90,13 +90,13 @@ func (r *reader) endLine() {
 	l := r.line
 	r.line = nil
 	switch {
-	case l == nil || l.spoilt:
+	case l == nil || l.invalid:
 	case l.quantity == nil:
-		r.wrong.add(l.segment.Errorf(0, "the line has no quantity (QTY+21)"))
+		r.problems.add(l.segment.Errorf(0, "the line has no quantity (QTY+21)"))
 	case l.price == nil:
-		r.wrong.add(l.segment.Errorf(0, "the line has no price (PRI+AAA)"))
+		r.problems.add(l.segment.Errorf(0, "the line has no price (PRI+AAA)"))
 	case !sameUnit(l.unit, l.priceUnit):
-		r.wrong.add(l.segment.Errorf(0, "the quantity is in %.10q and the price is per %.10q: use one unit", cmp.Or(l.unit, "PCE"), l.priceUnit))
+		r.problems.add(l.segment.Errorf(0, "the quantity is in %.10q and the price is per %.10q: use one unit", cmp.Or(l.unit, "PCE"), l.priceUnit))
 	default:
 		r.Total.Add(r.Total, new(big.Rat).Mul(l.quantity, l.price))
 	}
@@ -112,7 +112,7 @@ func sameUnit(ofQuantity, ofPrice string) bool {
 // refuseSecond refuses a value that the line already has: the total would be a guess.
 func (r *reader) refuseSecond(s edifact.Segment, first *big.Rat) {
 	if first != nil {
-		r.wrong.add(s.Errorf(1, "the line has a second %s+%s: use one line for each", s.Tag, s.Component(1, 1)))
+		r.problems.add(s.Errorf(1, "the line has a second %s+%s: use one line for each", s.Tag, s.Component(1, 1)))
 	}
 }
 
@@ -121,7 +121,7 @@ func (r *reader) unitPrice(s edifact.Segment) *big.Rat {
 	price := r.decimal(s)
 	text, err := s.PriceBasis()
 	if err != nil {
-		r.wrong.add(err)
+		r.problems.add(err)
 	}
 	if basis, ok := new(big.Rat).SetString(text); ok && price != nil {
 		price.Quo(price, basis)
@@ -129,29 +129,30 @@ func (r *reader) unitPrice(s edifact.Segment) *big.Rat {
 	return price
 }
 
-// decimal is the number behind the qualifier of a segment of the line.
+// decimal returns the number after the qualifier in a segment of the current
+// line.
 func (r *reader) decimal(s edifact.Segment) *big.Rat {
 	text, err := s.Decimal(1, 2)
 	number, ok := new(big.Rat).SetString(text)
 	if err == nil && (!ok || number.Sign() < 0) {
-		err = s.Errorf(1, "%.20q is less than nothing", text)
+		err = s.Errorf(1, "%.20q is negative", text)
 	}
 	if err != nil {
-		r.line.spoilt = true
-		r.wrong.add(err)
+		r.line.invalid = true
+		r.problems.add(err)
 	}
 	return number
 }
 
-// findings are the errors of a message, as many as a person reads.
+// findings keeps the first five errors of a message and counts the rest.
 type findings struct {
 	errs []error
 	more int
 }
 
 func (f *findings) add(err error) {
-	const most = 5
-	if len(f.errs) < most {
+	const limit = 5
+	if len(f.errs) < limit {
 		f.errs = append(f.errs, err)
 	} else {
 		f.more++

@@ -25,34 +25,35 @@ func TestOrders(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"interchanges": 324, "accepted": 301, "refused": 23, "orders": 901, "erp": 901, "warehouse": 901, "notified": 901, "lost": 0, "doubled": 0,
 	}, resultLine(t, output))
-	require.Contains(t, output, "intake killed with SIGKILL in the middle of")
-	require.Contains(t, output, "segment 14 (UNT), element 1, byte 295: it says 21 segments, there are 13")
-	require.Contains(t, output, `"1020A" is no number`)
+	require.Contains(t, output, "intake killed with SIGKILL during")
+	require.Contains(t, output, "segment 14 (UNT), element 1, byte 295: declares 21 segments, found 13")
+	require.Contains(t, output, `"1020A" is not a number`)
 	p.LeavesNothing(t)
 }
 
-// With a wrong count it is the lenient switch that decides. Files of somebody's own.
+// -lenient decides whether an -input file with a wrong segment count is
+// accepted.
 func TestOrders_Lenient(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	folder := t.TempDir()
 	for _, name := range []string{"good.edi", "wrong-count.edi"} {
-		data, err := written.ReadFile("interchanges/" + name)
+		data, err := samples.ReadFile("interchanges/" + name)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), data, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(folder, "copy-of-"+name), data, 0o600))
 	}
 	for name, tt := range map[string]struct {
-		args []string
-		says string
-		want map[string]int
+		args     []string
+		wantText string
+		want     map[string]int
 	}{
 		"Strict": {
-			args: []string{"-input", folder}, says: "undecodable  payload cannot be decoded: segment 14 (UNT)",
+			args: []string{"-input", folder}, wantText: "undecodable  payload cannot be decoded: segment 14 (UNT)",
 			want: map[string]int{"interchanges": 2, "accepted": 1, "refused": 1, "orders": 1, "erp": 1, "warehouse": 1, "notified": 1, "lost": 0, "doubled": 0},
 		},
 		"Lenient": {
-			args: []string{"-input", folder, "-lenient"}, says: "Accepted with a warning: 4012345000009/4399902000005/1000002: segment 14 (UNT)",
+			args: []string{"-input", folder, "-lenient"}, wantText: "Accepted with a warning: 4012345000009/4399902000005/1000002: segment 14 (UNT)",
 			want: map[string]int{"interchanges": 2, "accepted": 2, "refused": 0, "orders": 2, "erp": 2, "warehouse": 2, "notified": 2, "lost": 0, "doubled": 0},
 		},
 	} {
@@ -64,14 +65,14 @@ func TestOrders_Lenient(t *testing.T) {
 
 			require.Equal(t, 0, status)
 			require.Equal(t, tt.want, resultLine(t, output))
-			require.Contains(t, output, tt.says)
+			require.Contains(t, output, tt.wantText)
 		})
 	}
 }
 
-// RESULT must tell when the promise is broken: here the engine takes every copy for
-// the first, and a good interchange that comes again is refused.
-func TestOrders_TellsDoubles(t *testing.T) {
+// RESULT must report duplicates when the claim is disabled. A resent
+// interchange is then both accepted and refused.
+func TestOrders_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "no-claim"), "-n", "60")
@@ -86,16 +87,16 @@ func TestOrders_Refuses(t *testing.T) {
 	t.Parallel()
 	empty := t.TempDir()
 	tests := []struct {
-		name   string
-		args   []string
-		status int
-		says   string
+		name     string
+		args     []string
+		status   int
+		wantText string
 	}{
-		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.edi"}, status: 1, says: "stat /nowhere/orders.edi: no such file"},
-		{name: "EmptyFolder", args: []string{"-input", empty}, status: 1, says: "there is no file in " + empty},
-		{name: "NoInterchanges", args: []string{"-n", "0"}, status: 2, says: "-n is 0, it must be between 1 and 100000"},
-		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, says: "-nonsense"},
-		{name: "Argument", args: []string{"orders.edi"}, status: 2, says: `unknown argument "orders.edi"`},
+		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.edi"}, status: 1, wantText: "stat /nowhere/orders.edi: no such file"},
+		{name: "EmptyFolder", args: []string{"-input", empty}, status: 1, wantText: "there is no file in " + empty},
+		{name: "NoInterchanges", args: []string{"-n", "0"}, status: 2, wantText: "-n is 0, it must be between 1 and 100000"},
+		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, wantText: "-nonsense"},
+		{name: "Argument", args: []string{"orders.edi"}, status: 2, wantText: `unknown argument "orders.edi"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -105,12 +106,12 @@ func TestOrders_Refuses(t *testing.T) {
 			_, status := p.End(t)
 
 			require.Equal(t, tt.status, status)
-			require.Contains(t, p.ErrOut.String(), tt.says)
+			require.Contains(t, p.ErrOut.String(), tt.wantText)
 		})
 	}
 }
 
-// Whatever ends the program, no server and no process of the services outlives it.
+// No child process outlives the program, however it exits.
 func TestOrders_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -125,7 +126,7 @@ func TestOrders_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotEqual(t, 0, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 			}
 			p.LeavesNothing(t)
 		})

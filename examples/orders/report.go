@@ -12,14 +12,13 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// report tells a person what came in and what became of it, from the tables, and ends
-// with the RESULT line.
+// report prints the input counts, the outcomes and the RESULT line.
 func (r *run) report(ctx context.Context) error {
-	came, err := countInput(ctx, r.Pool, r.files, r.lenient)
+	input, err := countInput(ctx, r.Pool, r.files, r.lenient)
 	if err != nil {
 		return err
 	}
-	res, err := countOrders(ctx, r.Pool, r.Schema, came)
+	res, err := countOrders(ctx, r.Pool, r.Schema, input)
 	if err != nil {
 		return err
 	}
@@ -27,32 +26,32 @@ func (r *run) report(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Table("What came in",
-		example.Count(came.files, "files"),
-		example.Count(came.distinct, "different interchanges"),
-		example.Count(len(came.orders), "orders in those of them that are in order"),
+	r.Table("Input",
+		example.Count(input.files, "files"),
+		example.Count(input.distinct, "distinct interchanges"),
+		example.Count(len(input.orders), "orders in valid interchanges"),
 		example.Count(r.kills, "processes killed with SIGKILL"),
 	)
-	r.Table("What became of it",
-		example.Count(res.accepted, "interchanges accepted: their orders, events and the record that they came in one transaction"),
-		example.Count(res.refused, "refused: in front of a person, as they came, with what is wrong"),
+	r.Table("Outcomes",
+		example.Count(res.accepted, "interchanges accepted: orders, events and claim in one transaction"),
+		example.Count(res.refused, "refused: dead letters with the original bytes and the error"),
 		example.Count(res.orders, "orders"),
 		example.Count(res.erp, "in the ERP"),
 		example.Count(res.warehouse, "in the warehouse"),
 		example.Count(res.notified, "notifications"),
-		example.Count(res.others, "events in the dead letters of these three"),
+		example.Count(res.consumerDead, "dead letters of these three consumers"),
 		example.Count(res.lost, "lost"),
 		example.Count(res.doubled, "doubled"),
 	)
-	r.tellLetters(letters)
-	if err := r.tellWarnings(ctx); err != nil {
+	r.printLetters(letters)
+	if err := r.printWarnings(ctx); err != nil {
 		return err
 	}
 	return r.Conclude(ctx, res)
 }
 
-// tellLetters tells what was refused, as "semel dlq list" does.
-func (r *run) tellLetters(letters []dlq.Letter) {
+// printLetters prints dead letters like "semel dlq list".
+func (r *run) printLetters(letters []dlq.Letter) {
 	if len(letters) == 0 {
 		return
 	}
@@ -65,8 +64,8 @@ func (r *run) tellLetters(letters []dlq.Letter) {
 	_ = w.Flush()
 }
 
-// tellWarnings tells what a lenient intake has let pass.
-func (r *run) tellWarnings(ctx context.Context) error {
+// printWarnings prints the problems that -lenient accepted.
+func (r *run) printWarnings(ctx context.Context) error {
 	rows, err := r.Pool.Query(ctx, `SELECT id, unnest(warnings) FROM interchanges ORDER BY id LIMIT 20`)
 	if err == nil {
 		var id, warning string
@@ -76,7 +75,7 @@ func (r *run) tellWarnings(ctx context.Context) error {
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("look for warnings: %w", err)
+		return fmt.Errorf("list warnings: %w", err)
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
--- The tables of the services. Nothing in them is unique per order or message: what
--- took effect twice shows.
+-- The services' tables. They have no unique constraint per order or message, so
+-- a duplicate effect is visible.
 
--- The intake's: whom it takes orders from, what it took, and the orders.
+-- Owned by the intake.
 CREATE TABLE partners (
     id   text NOT NULL PRIMARY KEY,
     name text NOT NULL
@@ -13,16 +13,16 @@ VALUES ('4012345000009', 'Fahrradhandel Pedal'),
        ('7300010000003', 'Cykel AB');
 
 CREATE TABLE interchanges (
-    id       text    NOT NULL, -- of the message: partner and control reference
+    id       text    NOT NULL, -- message id: sender, recipient and control reference
     partner  text    NOT NULL,
     orders   integer NOT NULL,
-    warnings text[]  NOT NULL  -- what a strict reader would not have accepted
+    warnings text[]  NOT NULL  -- problems that a strict parser would refuse
 );
 
 CREATE TABLE orders (
     id             text    NOT NULL,
     partner        text    NOT NULL,
-    number         text    NOT NULL, -- the partner's own
+    number         text    NOT NULL, -- assigned by the partner
     currency       text    NOT NULL,
     total          numeric NOT NULL,
     status         text    NOT NULL DEFAULT 'RECEIVED',
@@ -31,7 +31,7 @@ CREATE TABLE orders (
 );
 CREATE INDEX orders_id_idx ON orders (id);
 
--- The consumers': each its own, in real life in databases of their own.
+-- One table per consumer. In production they would be in separate databases.
 CREATE TABLE erp_orders (
     event    text    NOT NULL,
     order_id text    NOT NULL,

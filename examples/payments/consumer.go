@@ -12,30 +12,30 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Who wants to know of a paid order: the consumers' names, and what each does for
-// one. Both hear of the same events; each remembers for itself what it has done.
+// The consumers of paid orders. Both receive the same events and deduplicate
+// them independently.
 const (
 	shipping  = "shipping"
 	invoicing = "invoicing"
 )
 
-var noted = map[string]string{
+var insertSQL = map[string]string{
 	shipping:  `INSERT INTO shipments (event, order_id) VALUES ($1, $2)`,
 	invoicing: `INSERT INTO invoices (event, order_id) VALUES ($1, $2)`,
 }
 
-// consume is one of these consumers.
-func consume(ctx context.Context, c partConfig) error {
+// consume runs the shipping or the invoicing consumer.
+func consume(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, workers+2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	note := handler.JSON(func(ctx context.Context, tx pgx.Tx, e orderPaid, msg *handler.Message) error {
-		_, err := tx.Exec(ctx, noted[c.Name], msg.ID, e.OrderID)
+	insert := handler.JSON(func(ctx context.Context, tx pgx.Tx, e orderPaid, msg *handler.Message) error {
+		_, err := tx.Exec(ctx, insertSQL[c.Name], msg.ID, e.OrderID)
 		return err
 	})
-	in, err := inbox.New(pool, c.Name, handler.Mux(map[string]handler.Func{orderPaidType: note}, nil), inbox.Config{
+	in, err := inbox.New(pool, c.Name, handler.Mux(map[string]handler.Func{orderPaidType: insert}, nil), inbox.Config{
 		Schema: c.Schema, DrainTimeout: 2 * time.Second, Logger: c.Logger(),
 	})
 	if err != nil {
@@ -44,10 +44,10 @@ func consume(ctx context.Context, c partConfig) error {
 	return in.Run(ctx, kafka.NewSource(
 		kafka.SourceConfig{Group: c.Group(c.Name), Topics: []string{c.Topic}, DrainTimeout: time.Second, Logger: c.Logger()},
 		kgo.SeedBrokers(c.Brokers...),
-		// A process that takes a killed one's place under its name has its
-		// partitions at once; without a name they wait for the session to end.
+		// With a static instance ID, a restarted process gets its partitions
+		// back without waiting for the session timeout.
 		kgo.InstanceID(c.Name),
-		kgo.SessionTimeout(6*time.Second), // the least that brokers allow by default
+		kgo.SessionTimeout(6*time.Second), // the brokers' default minimum
 		kgo.HeartbeatInterval(500*time.Millisecond),
 		kgo.FetchMaxWait(250*time.Millisecond),
 	))

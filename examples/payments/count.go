@@ -18,36 +18,36 @@ var tablesSQL string
 //go:embed count.sql
 var countSQL string
 
-// counts is what the database tells about the messages.
+// counts holds the message outcomes recorded in the database.
 type counts struct {
 	handled, superseded, dead, doubled, shipped, invoiced int64
 
-	forged int64 // callbacks with a wrong signature that were taken for right
+	forged int64 // callbacks accepted despite a wrong signature
 }
 
-// countMessages reads the truth from the tables: no counter of a process, which
-// may be dead, is trusted.
+// countMessages counts from the tables, because a killed process loses its
+// counters.
 func countMessages(ctx context.Context, pool *pgxpool.Pool, schemaName string) (c counts, err error) {
 	err = pool.QueryRow(ctx, schema.Qualify(countSQL, schemaName), payments, endpoint+":"+forgedID).
 		Scan(&c.handled, &c.superseded, &c.dead, &c.doubled, &c.shipped, &c.invoiced, &c.forged)
 	if err != nil {
-		return c, fmt.Errorf("count what became of the messages: %w", err)
+		return c, fmt.Errorf("count message outcomes: %w", err)
 	}
 	return c, nil
 }
 
-// result is the sum of a run. Produced and distinct come from the input, refused from
-// what the provider was answered.
+// result summarizes a run. The input determines produced and distinct; the HTTP
+// responses determine refused.
 type result struct {
 	produced, distinct, refused int64
 	counts
 }
 
-// lost are the messages that are neither handled nor in front of a person.
+// lost counts messages that are not handled, superseded or dead.
 func (r result) lost() int64 { return r.distinct - r.handled - r.superseded - r.dead }
 
-// OK reports that every message took effect once or is in front of a person, and that
-// nothing else had any.
+// OK reports whether no message was lost or doubled and no forged callback was
+// accepted.
 func (r result) OK() bool { return r.lost() == 0 && r.doubled == 0 && r.forged == 0 }
 
 func (r result) String() string {
@@ -56,7 +56,7 @@ func (r result) String() string {
 		r.refused-r.forged, r.superseded, r.shipped, r.invoiced)
 }
 
-// deadLetters is one line of the report: those of one reason, and one of them.
+// deadLetters is a report line: the count for one reason, with an example.
 type deadLetters struct {
 	Reason, Example, Error string
 	Count                  int64
@@ -82,8 +82,8 @@ func listDeadLetters(ctx context.Context, pool *pgxpool.Pool, schemaName string)
 	return found, nil
 }
 
-// refundsFirst counts the orders of which the refund came before the payment, and
-// those of them that did not become paid again.
+// refundsFirst counts orders whose refund arrived before the payment, and how
+// many of them stayed refunded.
 func refundsFirst(ctx context.Context, pool *pgxpool.Pool, schemaName string) (n, refunded int64, err error) {
 	err = pool.QueryRow(ctx, schema.Qualify(`
 		SELECT count(*), count(*) FILTER (WHERE o.status = 'refunded')
@@ -91,7 +91,7 @@ func refundsFirst(ctx context.Context, pool *pgxpool.Pool, schemaName string) (n
 		WHERE o.refunded > 0
 		  AND NOT EXISTS (SELECT FROM effects AS e WHERE e.order_id = o.id AND e.type = 'payment_intent.succeeded')`, schemaName)).Scan(&n, &refunded)
 	if err != nil {
-		return 0, 0, fmt.Errorf("look for refunds that came first: %w", err)
+		return 0, 0, fmt.Errorf("count early refunds: %w", err)
 	}
 	return n, refunded, nil
 }

@@ -1,11 +1,12 @@
--- What became of the messages of consumer $1, told by the tables alone.
+-- Counts the message outcomes of consumer $1 from the tables.
 --
--- handled: recorded as processed, with an effect, and where that is a payment with an
---          event of which everybody has learned. A record without one of these is in
---          no column and so comes out as lost.
--- doubled: effects beyond one per handled message, each account or order that is off
---          by more than the rows missing or in excess explain, events beyond one
---          per message, and shipments and invoices beyond one per event.
+-- handled: recorded as processed and has an effect. A payment also needs an
+-- event that both consumers handled. An incomplete message is in no column, so
+-- it counts as lost.
+--
+-- doubled: extra effects or events per message, and extra shipments or invoices
+-- per event. Also counts wrong account and order totals that missing or extra
+-- rows do not explain.
 WITH recorded AS (
     SELECT message, outcome
     FROM semel.processed
@@ -22,26 +23,26 @@ WITH recorded AS (
     SELECT event, count(*) AS times
     FROM invoices
     GROUP BY event
-), told AS (
-    SELECT o.causation_id AS message, count(*) AS times, bool_and(shipped.times > 0 AND invoiced.times > 0) AS learned
+), emitted AS (
+    SELECT o.causation_id AS message, count(*) AS times, bool_and(shipped.times > 0 AND invoiced.times > 0) AS consumed
     FROM semel.outbox AS o
     LEFT JOIN shipped ON shipped.event = o.id::text
     LEFT JOIN invoiced ON invoiced.event = o.id::text
     GROUP BY o.causation_id
 ), handled AS (
-    SELECT count(*) FILTER (WHERE effect.message IS NOT NULL AND (NOT effect.paid OR told.learned)) AS messages,
+    SELECT count(*) FILTER (WHERE effect.message IS NOT NULL AND (NOT effect.paid OR emitted.consumed)) AS messages,
            count(*) FILTER (WHERE effect.message IS NOT NULL)                                       AS with_effect,
            count(*) FILTER (WHERE effect.message IS NULL)                                           AS missing
     FROM recorded
     LEFT JOIN effect USING (message)
-    LEFT JOIN told USING (message)
+    LEFT JOIN emitted USING (message)
     WHERE outcome = 'processed'
 ), excess AS (
     SELECT coalesce(sum(times), 0) - (SELECT with_effect FROM handled) AS effects
     FROM effect
 ), again AS (
     SELECT coalesce(sum(times - 1), 0) AS times
-    FROM (SELECT times FROM told UNION ALL SELECT times FROM shipped UNION ALL SELECT times FROM invoiced) AS all_of_them
+    FROM (SELECT times FROM emitted UNION ALL SELECT times FROM shipped UNION ALL SELECT times FROM invoiced) AS repeats
 ), off AS (
     SELECT count(*) AS accounts
     FROM accounts AS a

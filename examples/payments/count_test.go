@@ -25,7 +25,7 @@ type testBundle struct {
 	in *inbox.Inbox
 }
 
-// setup makes the service in a schema of its own.
+// setup creates the service in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	b := &testBundle{Schema: program.Schema(t, tablesSQL)}
@@ -40,7 +40,7 @@ func (b *testBundle) process(t *testing.T, id, kind, payload string) handler.Out
 	return b.processAt(t, id, kind, payload, time.Time{})
 }
 
-// processAt handles an event that was made at a time.
+// processAt handles an event with the given timestamp.
 func (b *testBundle) processAt(t *testing.T, id, kind, payload string, at time.Time) handler.Outcome {
 	t.Helper()
 	outcome, err := b.in.Process(t.Context(), &handler.Message{ID: id, Type: kind, Payload: []byte(payload), OccurredAt: at})
@@ -48,21 +48,21 @@ func (b *testBundle) processAt(t *testing.T, id, kind, payload string, at time.T
 	return outcome
 }
 
-// everybodyLearns does what the consumers of the events do.
-func (b *testBundle) everybodyLearns(t *testing.T) {
+// consumeEvents simulates both consumers.
+func (b *testBundle) consumeEvents(t *testing.T) {
 	t.Helper()
 	for _, table := range []string{"shipments", "invoices"} {
 		b.Exec(t, `INSERT INTO `+table+` (event, order_id) SELECT id::text, aggregateid FROM outbox`)
 	}
 }
 
-// The sum of a run must show every way in which it can be wrong.
+// The result must detect every kind of lost or duplicate effect.
 func TestCountMessages(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
 		name          string
-		plant         string // what goes wrong behind the engine's back
+		plant         string // SQL that corrupts the tables
 		lost, doubled int64
 	}{
 		{name: "NothingWrong"},
@@ -101,7 +101,7 @@ func TestCountMessages(t *testing.T) {
 				b.process(t, "evt_2", "payment_intent.succeeded", payment2)
 				b.process(t, "evt_3", "payment_intent.succeeded", "{")
 			}
-			b.everybodyLearns(t)
+			b.consumeEvents(t)
 
 			if tt.plant != "" {
 				b.Exec(t, tt.plant)
@@ -117,8 +117,8 @@ func TestCountMessages(t *testing.T) {
 	}
 }
 
-// In whatever order the events of a payment come, the order and the balance end the
-// same. Who ships is told unless the order was refunded before.
+// The final order and balance do not depend on the order of the events.
+// OrderPaid is published unless a refund supersedes the payment.
 func TestHandler_AnyOrder(t *testing.T) {
 	t.Parallel()
 
@@ -132,17 +132,17 @@ func TestHandler_AnyOrder(t *testing.T) {
 	refunded := step{"evt_2", "charge.refunded", refund1, 3, handler.Processed}
 	late := func(s step) step { s.want = handler.Superseded; return s }
 	again := func(s step) step { s.want = handler.Duplicate; return s }
-	unknown := func(s step) step { s.at = 0; return s } // nobody says when it was
+	unknown := func(s step) step { s.at = 0; return s } // no timestamp
 
 	tests := []struct {
 		name   string
 		steps  []step
 		events int
 	}{
-		{name: "AsItWas", steps: []step{declined, paid, refunded, again(paid), again(refunded), again(declined)}, events: 1},
+		{name: "InOrder", steps: []step{declined, paid, refunded, again(paid), again(refunded), again(declined)}, events: 1},
 		{name: "RefundedFirst", steps: []step{refunded, again(refunded), late(paid), again(paid), late(declined)}},
 		{name: "DeclinedLast", steps: []step{paid, refunded, late(declined)}, events: 1},
-		{name: "NobodySaysWhen", steps: []step{unknown(refunded), unknown(paid), unknown(declined)}, events: 1},
+		{name: "NoTimestamps", steps: []step{unknown(refunded), unknown(paid), unknown(declined)}, events: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -14,27 +14,28 @@ import (
 //go:embed events.jsonl
 var fixtures string
 
-// Kinds of events. From torn on they are poison. A refund was made later than its
-// payment, a refusal earlier, in whatever order they are told.
+// Kinds of events. Those from truncatedEvent on are invalid. A refund has a
+// later timestamp than its payment and a decline an earlier one, regardless of
+// delivery order.
 const (
-	paidEvent     = iota
-	refundedEvent // of one order in five
-	declinedEvent // a card that was refused first, of one order in eight
-	tornEvent     // the body breaks off: undecodable
-	unknownEvent  // a type that the handler has no route for
-	zeroEvent     // an amount that the handler refuses
-	mismatchEvent // the id of the order's payment with another amount
+	paidEvent      = iota
+	refundedEvent  // one order in five
+	declinedEvent  // one order in eight
+	truncatedEvent // undecodable body
+	unknownEvent   // a type that the handler has no route for
+	zeroEvent      // an amount that the handler refuses
+	mismatchEvent  // the id of the order's payment with another amount
 )
 
 const (
-	copies    = 3   // of each line: a provider sends again until it gets an answer
-	poisonOne = 100 // one order in so many has one poison of each kind
-	customers = 40  // few, so that orders meet on the balance of an account
+	copies      = 3   // per event: a provider retries until it gets a response
+	poisonEvery = 100 // one order in this many gets each kind of invalid event
+	customers   = 40  // few, so that orders contend for account rows
 )
 
-// generateEvents returns the events of so many orders as JSON Lines: each three
-// times, shuffled, so that refunds come before their payments. It is the same
-// for every run.
+// generateEvents returns the events of the orders as JSON Lines. Each appears
+// three times, shuffled so that some refunds precede their payments. The output
+// is deterministic.
 func generateEvents(orders int) []byte {
 	kinds := strings.Split(strings.TrimSpace(fixtures), "\n")
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the same every time
@@ -50,7 +51,7 @@ func generateEvents(orders int) []byte {
 		)
 		add := func(kind, times int) {
 			line := order.Replace(kinds[kind])
-			for left := range times { // how many endpoints the provider waits for changes from copy to copy
+			for left := range times { // pending_webhooks differs between copies
 				lines = append(lines, strings.Replace(line, `"pending_webhooks":9`, fmt.Sprintf(`"pending_webhooks":%d`, left+1), 1))
 			}
 		}
@@ -61,8 +62,8 @@ func generateEvents(orders int) []byte {
 		if n%8 == 0 {
 			add(declinedEvent, copies)
 		}
-		if n%poisonOne == 7 {
-			for kind := tornEvent; kind <= mismatchEvent; kind++ {
+		if n%poisonEvery == 7 {
+			for kind := truncatedEvent; kind <= mismatchEvent; kind++ {
 				add(kind, copies)
 			}
 		}

@@ -112,7 +112,7 @@ func (f *file) readLine() (line []byte, size int, err error) {
 		}
 	}
 	if size > maxLine {
-		return line[:keptOfLonger], size, nil
+		return line[:truncatedSize], size, nil
 	}
 	line = bytes.Trim(line, "\ufeff\x1a") // joined files contain byte order marks and DOS end-of-file marks
 	return line, len(line), nil

@@ -13,24 +13,24 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// This file is what to copy, too: the handler of a service that books payments. It
-// guards against nothing that comes twice; its engine does.
+// Copy this file: it is the handler of a service that books payments. It has no
+// duplicate check, because the inbox deduplicates.
 
-// The event that tells others of a paid order.
+// orderPaidType is the type of the event published for a paid order.
 const orderPaidType = "OrderPaid"
 
-// orderPaid is its payload.
+// orderPaid is the payload of that event.
 type orderPaid struct {
 	OrderID string `json:"order_id"`
 	Amount  int64  `json:"amount"`
 }
 
-// newHandler routes the provider's events. Others handles every other type.
+// newHandler routes the provider's events. Unknown types go to fallback.
 //
-// Each event carries the whole of its payment as it was then, and they come in any
-// order. So the guard lets what is older than what was booked end as superseded: a
-// payment that was refunded does not become paid again.
-func newHandler(schemaName string, events outbox.Writer, others handler.Func) handler.Func {
+// Each event carries a full snapshot of its payment, and events arrive in any
+// order. The version guard marks outdated events as superseded, so a refunded
+// payment never becomes paid again.
+func newHandler(schemaName string, events outbox.Writer, fallback handler.Func) handler.Func {
 	newest := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{Kind: "payment", Entity: paymentOf, Version: dedup.ByTime})
 	paid := func(ctx context.Context, tx pgx.Tx, e event, msg *handler.Message) error {
 		return bookPaid(ctx, tx, events, e.object(), msg)
@@ -48,11 +48,11 @@ func newHandler(schemaName string, events outbox.Writer, others handler.Func) ha
 		"invoice.payment_succeeded":     trackInvoice("paid"),
 		"invoice.paid":                  trackInvoice("paid"),
 		malformedType:                   handler.JSON(refuseLine),
-	}, others)
+	}, fallback)
 }
 
-// bookPaid books a payment: the order becomes paid, the customer's balance goes up,
-// and an event tells who ships and who writes the invoice.
+// bookPaid marks the order as paid, credits the customer and writes the event
+// for shipping and invoicing.
 func bookPaid(ctx context.Context, tx pgx.Tx, events outbox.Writer, p payment, msg *handler.Message) error {
 	order, sequence, err := book(ctx, tx, msg, p, state{paid: p.Amount})
 	if err != nil {
@@ -67,28 +67,28 @@ func bookPaid(ctx context.Context, tx pgx.Tx, events outbox.Writer, p payment, m
 	})
 }
 
-// bookRefunded books a refund, and its payment with it if that has not come yet.
-// Nobody ships then.
+// bookRefunded books a refund. If the payment has not arrived yet, it books
+// that too, and the order is not shipped.
 func bookRefunded(ctx context.Context, tx pgx.Tx, e event, msg *handler.Message) error {
 	p := e.object()
 	_, _, err := book(ctx, tx, msg, p, state{paid: max(p.Amount, p.AmountRefunded), refunded: p.AmountRefunded})
 	return err
 }
 
-// bookDeclined notes a payment that failed. No money moves.
+// bookDeclined records a failed payment. No money moves.
 func bookDeclined(ctx context.Context, tx pgx.Tx, e event, msg *handler.Message) error {
 	_, _, err := book(ctx, tx, msg, e.object(), state{declined: 1})
 	return err
 }
 
-// state is what is known of a payment.
+// state is a snapshot of a payment.
 type state struct{ paid, refunded, declined int64 }
 
-// book notes what is known of a payment, and adds what is new to the order and to the
-// balance. It returns the order, and the number of its change.
+// book records the state of a payment and applies the difference to the order
+// and the balance. It returns the order's ID and new sequence number.
 func book(ctx context.Context, tx pgx.Tx, msg *handler.Message, p payment, now state) (order string, sequence int64, err error) {
 	if now.declined == 0 && max(now.paid, now.refunded) <= 0 {
-		return "", 0, handler.Permanent(fmt.Errorf("book a %s: its amount must be positive", msg.Type))
+		return "", 0, handler.Permanent(fmt.Errorf("book %s: amount must be positive", msg.Type))
 	}
 	order = cmp.Or(p.Metadata.OrderID, p.OrderID, p.PaymentIntent, p.ID, msg.ID)
 	account := cmp.Or(p.Customer, "guest")
@@ -126,11 +126,11 @@ func book(ctx context.Context, tx pgx.Tx, msg *handler.Message, p payment, now s
 	return order, sequence, err
 }
 
-// refuseType sends an event of another type to the dead letters at once. Without a
-// handler for it the engine would leave it to a newer version of this service, for a
-// day.
+// refuseType dead-letters an event of an unknown type immediately. Without a
+// fallback, the inbox would keep it for a day for a newer version of the
+// service.
 func refuseType(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
-	return handler.Permanent(fmt.Errorf("this service books no %.80s", msg.Type))
+	return handler.Permanent(fmt.Errorf("unsupported event type %.80s", msg.Type))
 }
 
 // event is the part of a provider's event that this service reads. Stripe wraps
@@ -155,11 +155,11 @@ type payment struct {
 
 func (e event) object() payment { return e.Data.Object }
 
-// id is the payment's: a charge names the one that it belongs to.
+// id returns the payment's ID. For a charge, that is its payment intent.
 func (p payment) id() string { return cmp.Or(p.PaymentIntent, p.ID) }
 
-// paymentOf is the payment that a message is about. What cannot be read the handler
-// refuses.
+// paymentOf returns the payment ID of a message. It ignores decoding errors,
+// which the handler reports.
 func paymentOf(msg *handler.Message) []byte {
 	var e event
 	_ = json.Unmarshal(msg.Payload, &e)

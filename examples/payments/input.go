@@ -17,27 +17,26 @@ import (
 )
 
 const (
-	// maxLine is the longest line that travels whole, keptOfLonger what
-	// travels of a longer one.
-	maxLine      = 16 << 20
-	keptOfLonger = 1 << 20
+	// A line longer than maxLine is truncated to truncatedSize.
+	maxLine       = 16 << 20
+	truncatedSize = 1 << 20
 
-	// malformedType marks a line that is no message. It is sent under a name made
-	// of file and line, and refused by the handler: so the engine itself puts it in
-	// front of a person.
+	// malformedType marks a line that is not a valid message. Its ID is the
+	// file name and line number. The handler refuses it, so it becomes a dead
+	// letter.
 	malformedType = "malformed line"
 
 	// maxBody is the largest callback: a line in base64.
 	maxBody = 24 << 20
 )
 
-// input makes callbacks of the records of a file.
+// input converts the records of a file to callbacks.
 type input struct {
 	file
 
 	unparsable []byte // the body of one more callback, after the last line
 
-	empty     int64 // lines without anything
+	empty     int64 // blank lines
 	malformed int64
 	tally     tally
 }
@@ -50,8 +49,8 @@ func newInput(name string, r io.Reader) *input {
 	return &input{file: newFile(name, r)}
 }
 
-// next returns the next callback. Every line is one, whatever is wrong with it,
-// unless it is empty. The error is io.EOF at the end.
+// next returns the next callback, or io.EOF. Every non-blank line yields a
+// callback, even a malformed one.
 func (in *input) next() (callback, error) {
 	for {
 		line, size, err := in.read()
@@ -73,35 +72,35 @@ func (in *input) next() (callback, error) {
 		if wrong != nil {
 			in.malformed++
 			m = message{id: from, kind: malformedType}
-			m.body, err = json.Marshal(malformedLine{Wrong: from + ": " + wrong.Error(), Line: line[:min(len(line), keptOfLonger)]})
+			m.body, err = json.Marshal(malformedLine{Wrong: from + ": " + wrong.Error(), Line: line[:min(len(line), truncatedSize)]})
 		}
 		var c callback
 		if err == nil {
 			c, err = m.callback(from)
 		}
 		if err != nil {
-			return c, fmt.Errorf("make a callback of %s: %w", from, err)
+			return c, fmt.Errorf("build callback from %s: %w", from, err)
 		}
 		in.tally.add(c)
 		return c, nil
 	}
 }
 
-// message is what a line says.
+// message is a decoded line.
 type message struct {
 	id, kind string
 	body     json.RawMessage
 }
 
-// malformedLine is the body of one that says nothing.
+// malformedLine is the callback body for a line that cannot be decoded.
 type malformedLine struct {
 	Wrong string `json:"wrong"`
 	Line  []byte `json:"line"`
 }
 
-// decodeLine reads {"id": text, "type": text, "body": anything}. An id or a type that
-// is missing is for the engine to judge. The error quotes nothing: it is shown to
-// people and logged.
+// decodeLine reads {"id": text, "type": text, "body": anything}. It leaves a
+// missing id or type for the service to reject. Errors are logged, so they
+// never quote the input.
 func decodeLine(line []byte, size int) (m message, err error) {
 	var l struct {
 		ID   string          `json:"id"`
@@ -111,24 +110,24 @@ func decodeLine(line []byte, size int) (m message, err error) {
 	}
 	switch {
 	case size > maxLine:
-		return m, fmt.Errorf("it has %d bytes, at most %d are taken; only its beginning is kept", size, maxLine)
+		return m, fmt.Errorf("line has %d bytes, limit %d; only its beginning is kept", size, maxLine)
 	case !utf8.Valid(line):
-		return m, errors.New("it is not UTF-8")
+		return m, errors.New("invalid UTF-8")
 	}
 	if err := json.Unmarshal(line, &l); err != nil {
 		var syntax *json.SyntaxError
 		var mistyped *json.UnmarshalTypeError
 		switch {
 		case errors.As(err, &syntax):
-			return m, fmt.Errorf("it is not JSON at byte %d of %d", syntax.Offset, size)
+			return m, fmt.Errorf("invalid JSON at byte %d of %d", syntax.Offset, size)
 		case errors.As(err, &mistyped) && mistyped.Field != "":
-			return m, fmt.Errorf("its %s is a JSON %s where text is needed", mistyped.Field, mistyped.Value)
+			return m, fmt.Errorf("field %s is a JSON %s, expected a string", mistyped.Field, mistyped.Value)
 		default:
-			return m, errors.New("it is not a JSON object")
+			return m, errors.New("not a JSON object")
 		}
 	}
 	if bytes.Equal(line, []byte("null")) {
-		return m, errors.New("it is not a JSON object")
+		return m, errors.New("not a JSON object")
 	}
 	if l.Body == nil && l.Data != nil { // a provider's event without our envelope
 		l.Body = line
@@ -136,17 +135,17 @@ func decodeLine(line []byte, size int) (m message, err error) {
 	return message{id: l.ID, kind: l.Type, body: l.Body}, nil
 }
 
-// callback is what a provider sends.
+// callback is one webhook request.
 type callback struct {
-	id   string // of the message that the service makes of it, empty where it can make none
+	id   string // message ID that the service derives; empty if invalid
 	kind string
 	body []byte
 }
 
-// callback makes one of a message: its body, where that is the event of a provider;
-// else an event with its id and type, and with that body in it, or what that has in
-// data. One without a usable id names its line, so that it is not taken for a copy of
-// another.
+// callback converts m to a callback. A body that is already a provider event is
+// sent unchanged. Otherwise the body, or its data field, is wrapped in an event
+// with m's id and type. An event without a valid id includes its line number,
+// so that it is not mistaken for a duplicate.
 func (m message) callback(line string) (c callback, err error) {
 	c = callback{id: endpoint + ":" + m.id, kind: m.kind, body: m.body}
 	if m.id == "" || dedup.CheckID(c.id) != nil {
@@ -180,18 +179,18 @@ func refuseLine(_ context.Context, _ pgx.Tx, e lineEvent, _ *handler.Message) er
 	return handler.Permanent(fmt.Errorf("%w: %s", handler.ErrUndecodable, e.Data.Object.Wrong))
 }
 
-// lineEvent is the event that a malformed line comes in.
+// lineEvent wraps a malformed line.
 type lineEvent struct {
 	Data struct {
 		Object malformedLine `json:"object"`
 	} `json:"data"`
 }
 
-// recordOnly handles an event of a type that moves no money: it only notes
-// that it was there. It is for files of the user's own, which may hold any.
+// recordOnly records an event that moves no money. Files given with -input may
+// contain any type.
 func recordOnly(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	if msg.Type == "" {
-		return handler.Permanent(errors.New("the event says no type"))
+		return handler.Permanent(errors.New("the event has no type"))
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO effects (message, type, amount) VALUES ($1, $2, 0)`, msg.ID, msg.Type)
 	return err

@@ -21,22 +21,22 @@ func TestInput_Lines(t *testing.T) {
 		id      string
 		kind    string
 		payload string
-		wrong   string // of a malformed line; its payload is the line
+		wrong   string // expected error for a malformed line
 	}{
 		{name: "Object", line: `{"id":"e","type":"t","body":{"a": 1}}`, id: "e", kind: "t", payload: `{"a": 1}`},
 		{name: "Text", line: `{"id":"e","type":"t","body":"a\nb"}`, id: "e", kind: "t", payload: `"a\nb"`},
 		{name: "Null", line: `{"id":"e","type":"t","body":null}`, id: "e", kind: "t", payload: "null"},
-		{name: "NoBody", line: `{"id":"e","type":"t"}`, id: "e", kind: "t"},
+		{name: "MissingBody", line: `{"id":"e","type":"t"}`, id: "e", kind: "t"},
 		{name: "NoID", line: `{"type":"t","body":1}`, kind: "t", payload: "1"},
 		{name: "NoType", line: `{"id":"e","body":[]}`, id: "e", payload: "[]"},
 		{name: "CarriageReturn", line: "{\"id\":\"e\",\"type\":\"t\",\"body\":1}\r", id: "e", kind: "t", payload: "1"},
 		{name: "BOM", line: "\ufeff" + `{"id":"e","type":"t","body":1}`, id: "e", kind: "t", payload: "1"},
-		{name: "BrokenOff", line: `{"id":"e","type":`, wrong: "it is not JSON at byte 17 of 17"},
-		{name: "Two", line: `{"id":"e"}{"id":"f"}`, wrong: "it is not JSON at byte 11 of 20"},
-		{name: "List", line: `[1]`, wrong: "it is not a JSON object"},
-		{name: "JustNull", line: `null`, wrong: "it is not a JSON object"},
-		{name: "NumberAsID", line: `{"id":7,"type":"t"}`, wrong: "its id is a JSON number where text is needed"},
-		{name: "NotUTF8", line: "{\"id\":\"e\xff\"}", wrong: "it is not UTF-8"},
+		{name: "Truncated", line: `{"id":"e","type":`, wrong: "invalid JSON at byte 17 of 17"},
+		{name: "Two", line: `{"id":"e"}{"id":"f"}`, wrong: "invalid JSON at byte 11 of 20"},
+		{name: "List", line: `[1]`, wrong: "not a JSON object"},
+		{name: "JustNull", line: `null`, wrong: "not a JSON object"},
+		{name: "NumberAsID", line: `{"id":7,"type":"t"}`, wrong: "field id is a JSON number, expected a string"},
+		{name: "NotUTF8", line: "{\"id\":\"e\xff\"}", wrong: "invalid UTF-8"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestInput_Lines(t *testing.T) {
 			}
 			require.EqualError(t, err, tt.wrong)
 
-			// It is sent all the same, for the service to refuse.
+			// The line is still sent, and the service refuses it.
 			in = newInput("a/b.jsonl", strings.NewReader(tt.line+"\n"))
 			c, err := in.next()
 			require.NoError(t, err)
@@ -70,7 +70,7 @@ func TestInput_Lines(t *testing.T) {
 	}
 }
 
-// A body that is a provider's event is sent as it stands, any other in one.
+// A provider event is sent unchanged. Any other body is wrapped in an event.
 func TestCallback(t *testing.T) {
 	t.Parallel()
 
@@ -82,7 +82,7 @@ func TestCallback(t *testing.T) {
 		{name: "OtherID", line: `{"id":"e","type":"t","body":{"id":"f","type":"t"}}`, id: "stripe:e", body: `{"id":"e","type":"t","data":{"object":{"id":"f","type":"t"}}}`},
 		{name: "Unnamed", line: `{"id":"e","type":"t","body":{"data":{"object":{"id":"f"}}}}`, id: "stripe:e", body: `{"id":"e","type":"t","data":{"object":{"id":"f"}}}`},
 		{name: "Text", line: `{"id":"e","type":"t","body":"a"}`, id: "stripe:e", body: `{"id":"e","type":"t","data":{"object":"a"}}`},
-		{name: "NoBody", line: `{"id":"e","type":"t"}`, id: "stripe:e", body: `{"id":"e","type":"t","data":{"object":null}}`},
+		{name: "MissingBody", line: `{"id":"e","type":"t"}`, id: "stripe:e", body: `{"id":"e","type":"t","data":{"object":null}}`},
 		{name: "NoID", line: `{"type":"t","body":1}`, body: `{"id":"","type":"t","line":"f line 1","data":{"object":1}}`},
 		{name: "LongID", line: `{"id":"` + strings.Repeat("x", 250) + `","body":1}`, body: `{"id":"` + strings.Repeat("x", 250) + `","type":"","line":"f line 1","data":{"object":1}}`},
 	}
@@ -133,7 +133,7 @@ func TestInput_UnreadableFile(t *testing.T) {
 	require.ErrorContains(t, err, "read line 2 of orders")
 }
 
-// Distinct counts contents, and each message that nothing tells from others.
+// Copies count once, except messages without a valid id.
 func TestTally(t *testing.T) {
 	t.Parallel()
 
@@ -172,7 +172,7 @@ func TestGenerateEvents(t *testing.T) {
 		kinds[c.kind]++
 	}
 	require.Equal(t, map[string]int{
-		"payment_intent.succeeded":        3 * (300 + 3 + 3 + 3), // torn, refused and mismatched ones too
+		"payment_intent.succeeded":        3 * (300 + 3 + 3 + 3), // includes truncated, refused and mismatched events
 		"charge.refunded":                 3 * 60,
 		"payment_intent.payment_failed":   3 * 37,
 		"payout.reconciliation_completed": 3 * 3,

@@ -1,6 +1,6 @@
-// Payments shows a service that takes a payment provider's callbacks, books each
-// once, and tells others of it, while callbacks come three times, in any order, and
-// its processes are killed.
+// Payments books each callback of a payment provider once and publishes paid
+// orders. Callbacks arrive three times, in any order, while processes are
+// killed.
 //
 //	go run ./examples/payments
 package main
@@ -13,19 +13,19 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// The parts that a process of this program can play.
+// Roles of the child processes.
 const (
-	servicePart  = "__service"
-	consumerPart = "__consumer"
+	serviceRole  = "__service"
+	consumerRole = "__consumer"
 )
 
 func main() {
 	example.Main(example.Program{
 		Name: "payments",
 		Run:  runExample,
-		Parts: map[string]example.Part{
-			servicePart:  example.Plays(serve),
-			consumerPart: example.Plays(consume),
+		Roles: map[string]example.Role{
+			serviceRole:  example.Child(serve),
+			consumerRole: example.Child(consume),
 		},
 	})
 }
@@ -35,13 +35,13 @@ type run struct {
 	*example.Run
 	options
 
-	input    *input
-	provider *provider
-	kills    int
-	torn     int // transactions of the processes that were killed
+	input       *input
+	provider    *provider
+	kills       int
+	interrupted int // transactions open at the kills
 }
 
-// runExample handles the input, and tells what became of it.
+// runExample processes the input and prints the report.
 func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 	o, err := parseOptions(args, out)
 	if err != nil {
@@ -59,7 +59,7 @@ func runExample(ctx context.Context, args []string, out io.Writer) (err error) {
 		Tables:      tablesSQL,
 		Connections: 3,
 		Consumers:   []string{shipping, invoicing},
-		Look: []string{
+		Inspect: []string{
 			"go run ./cmd/semel dlq list -schema SCHEMA",
 			`psql "$DATABASE_URL" -c 'SELECT * FROM SCHEMA.processed LIMIT 10'`,
 		},

@@ -11,17 +11,17 @@ import (
 )
 
 const usage = `A payment provider sends signed callbacks over HTTP, three times each and in any
-order, some of them poison, while the processes of the service are killed. Each
-takes effect once, or is in the dead letters. What is paid is told through an
-outbox and Kafka to two others, who ship and write the invoice, once.
+order. Some are invalid, and the service's processes are killed. Each callback
+takes effect once or becomes a dead letter. Paid orders go through an outbox and
+Kafka to two consumers, which ship and invoice them once.
 
   go run ./examples/payments [flags]
 
 ` + example.Needs + `
-The last line counts, from the tables: RESULT produced=N distinct=N handled=N
+The last line is counted from the tables: RESULT produced=N distinct=N handled=N
 duplicates=N dead=N lost=0 doubled=0 forged_refused=N superseded=N shipped=N
-invoiced=N. The exit status is 1 if anything is lost or doubled, or the run fails,
-and 2 for flags that make no sense.
+invoiced=N. The exit status is 1 if anything is lost or doubled or the run
+fails, and 2 for invalid flags.
 `
 
 // options are the flags.
@@ -33,22 +33,22 @@ type options struct {
 
 func parseOptions(args []string, out io.Writer) (o options, err error) {
 	flags := o.Flags("payments", usage)
-	flags.StringVar(&o.input, "input", "", "read callbacks from `FILE`, - for standard input, instead of the ones that come with it: JSON Lines\n"+
-		"{\"id\": text, \"type\": text, \"body\": anything}; a line that is none becomes a dead letter with its number.\n"+
+	flags.StringVar(&o.input, "input", "", "read callbacks from `FILE`, - for standard input, instead of generating them: JSON Lines\n"+
+		"{\"id\": text, \"type\": text, \"body\": anything}; a malformed line becomes a dead letter with its line number.\n"+
 		"Types that move no money here are only recorded")
-	flags.IntVar(&o.orders, "n", 1200, "how many orders the events are about, 1 to 90000")
+	flags.IntVar(&o.orders, "n", 1200, "number of orders to generate, 1 to 90000")
 	if err := flags.Parse(args, out); err != nil {
 		return o, err
 	}
 	return o, example.Between("n", o.orders, 1, 90_000)
 }
 
-// open opens what -input names, or makes the events that come with it.
+// open opens the -input file, or generates events if there is none.
 func (o options) open() (*input, io.Closer, error) {
 	switch o.input {
 	case "":
 		in := newInput("events.jsonl", bytes.NewReader(generateEvents(o.orders)))
-		in.unparsable = []byte(`{"id":"evt_3SmL00000B7WZ01zgkWhalf","object":"event","data":`) // signed as it is
+		in.unparsable = []byte(`{"id":"evt_3SmL00000B7WZ01zgkWhalf","object":"event","data":`) // truncated, but correctly signed
 		return in, io.NopCloser(nil), nil
 	case "-":
 		return newInput("stdin", os.Stdin), io.NopCloser(nil), nil

@@ -24,7 +24,7 @@ func TestPayments(t *testing.T) {
 
 	require.Equal(t, 0, status)
 	n := resultLine(t, output)
-	// Which ones are superseded, and with them which orders are shipped, is chance.
+	// Timing decides which events are superseded, and so which orders ship.
 	require.Equal(t, 1590, n["handled"]+n["superseded"])
 	require.Greater(t, n["superseded"], 50)
 	require.Equal(t, n["shipped"], n["invoiced"])
@@ -41,25 +41,25 @@ func TestPayments(t *testing.T) {
 	p.LeavesNothing(t)
 }
 
-// What is older must not run: here the version guard lets it, and orders that were
-// refunded before their payment came are shipped.
-func TestPayments_TellsWhatTheGuardIsFor(t *testing.T) {
+// With a broken version guard, outdated events run. Orders whose refund arrived
+// first are then shipped.
+func TestPayments_BrokenVersionGuard(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	p := programtest.Start(t, program.Build(t, "guard-lets-older-run"), "-n", "100")
 
 	output, status := p.End(t)
 
-	require.Equal(t, 0, status, "all is handled once")
+	require.Equal(t, 0, status, "each message is still handled once")
 	n := resultLine(t, output)
 	require.Zero(t, n["superseded"])
 	require.Equal(t, 100, n["shipped"])
 }
 
-// RESULT must tell when the promise is broken: here the engine takes every copy for
-// the first. Those that come to the killed consumer again are shipped again, unless it
-// had acknowledged all but what it had in hand.
-func TestPayments_TellsDoubles(t *testing.T) {
+// RESULT must report duplicates when the claim is disabled. The killed consumer
+// ships redelivered events again. A run has none if it had acknowledged all
+// committed events, so the test retries.
+func TestPayments_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 	for range 3 {
@@ -85,14 +85,14 @@ func TestPayments_Input(t *testing.T) {
 		"\ufeff" + `{"id":"evt_1","type":"payment_intent.succeeded","body":{"data":{"object":{"id":"pi_1","amount":100}}}}` + "\r",
 		`{"id":"evt_1","type":"payment_intent.succeeded","body":{"data":{"object":{"id":"pi_1","amount":100}}}}`, // a copy
 		`{"id":"evt_2", "type":`, // malformed
-		``,                       // nothing
+		``,                       // blank
 		`[1, 2]`,                 // no object
 		`{"id":"evt_3","type":"payout.paid","body":"a text"}`,                                                  // any type
 		`{"type":"payout.paid","body":1}`,                                                                      // no id
 		`{"id":"evt_4","body":1}`,                                                                              // no type
 		`{"id":"evt_5","type":"big","body":"` + strings.Repeat("x", 10<<20) + `"}`,                             // 10 MB
 		`{"id":"evt_1","type":"payment_intent.succeeded","body":{"data":{"object":{"id":"pi_1","amount":7}}}}`, // a mismatch
-		strings.Repeat("x", maxLine+1),                                                                         // too long to travel
+		strings.Repeat("x", maxLine+1),                                                                         // too long
 		`{"id":"evt_6","type":"charge.refunded","body":{"amount_refunded":5}}`,                                 // bare, and no line end
 	}
 	file := filepath.Join(t.TempDir(), "orders.jsonl")
@@ -106,25 +106,25 @@ func TestPayments_Input(t *testing.T) {
 		"produced": 11, "distinct": 10, "handled": 4, "duplicates": 1, "dead": 6, "lost": 0, "doubled": 0,
 		"forged_refused": 1, "superseded": 0, "shipped": 1, "invoiced": 1,
 	}, resultLine(t, output))
-	require.Regexp(t, `3  undecodable +for example stripe:orders.jsonl line \d+ +payload cannot be decoded: orders.jsonl line \d+: it (is|has)`, output)
+	require.Regexp(t, `3  undecodable +for example stripe:orders.jsonl line \d+ +payload cannot be decoded: orders.jsonl line \d+: (invalid JSON|not a JSON object|line has)`, output)
 	require.Regexp(t, `1  bad_id +for example stripe `, output)
-	require.Regexp(t, `1  permanent +for example stripe:evt_4 +the event says no type`, output)
-	require.Contains(t, output, "1  empty lines, passed over")
+	require.Regexp(t, `1  permanent +for example stripe:evt_4 +the event has no type`, output)
+	require.Contains(t, output, "1  empty lines skipped")
 }
 
 func TestPayments_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name   string
-		args   []string
-		status int
-		says   string
+		name     string
+		args     []string
+		status   int
+		wantText string
 	}{
-		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.jsonl"}, status: 1, says: "open /nowhere/orders.jsonl: no such file"},
-		{name: "Folder", args: []string{"-input", "/"}, status: 1, says: "/ is a folder"},
-		{name: "NoOrders", args: []string{"-n", "0"}, status: 2, says: "-n is 0, it must be between"},
-		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, says: "-nonsense"},
-		{name: "Argument", args: []string{"orders.jsonl"}, status: 2, says: `unknown argument "orders.jsonl"`},
+		{name: "MissingFile", args: []string{"-input", "/nowhere/orders.jsonl"}, status: 1, wantText: "open /nowhere/orders.jsonl: no such file"},
+		{name: "Folder", args: []string{"-input", "/"}, status: 1, wantText: "/ is a folder"},
+		{name: "NoOrders", args: []string{"-n", "0"}, status: 2, wantText: "-n is 0, it must be between"},
+		{name: "UnknownFlag", args: []string{"-nonsense"}, status: 2, wantText: "-nonsense"},
+		{name: "Argument", args: []string{"orders.jsonl"}, status: 2, wantText: `unknown argument "orders.jsonl"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -134,12 +134,12 @@ func TestPayments_Refuses(t *testing.T) {
 			_, status := p.End(t)
 
 			require.Equal(t, tt.status, status)
-			require.Contains(t, p.ErrOut.String(), tt.says)
+			require.Contains(t, p.ErrOut.String(), tt.wantText)
 		})
 	}
 }
 
-// Whatever ends the program, no server and no process of the service outlives it.
+// No child process outlives the program, however it exits.
 func TestPayments_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -155,14 +155,14 @@ func TestPayments_LeavesNothing(t *testing.T) {
 			_, status := p.End(t)
 			require.NotEqual(t, 0, status)
 			if signal != syscall.SIGKILL {
-				require.Contains(t, p.ErrOut.String(), "stopped before the end")
+				require.Contains(t, p.ErrOut.String(), ": interrupted (")
 			}
 			p.LeavesNothing(t)
 		})
 	}
 }
 
-// -keep leaves the tables, and says how to look at them.
+// -keep keeps the tables and prints how to inspect them.
 func TestPayments_Keep(t *testing.T) {
 	t.Parallel()
 	p := programtest.Start(t, program.Build(t, ""), "-keep", "-n", "20")

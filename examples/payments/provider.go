@@ -18,28 +18,26 @@ import (
 )
 
 const (
-	// senders are how many callbacks the provider has under way at once, and
-	// patience is how long it waits for an answer.
-	senders  = 16
-	patience = 2 * time.Second
-	again    = 50 * time.Millisecond
+	// senders is the number of concurrent requests.
+	senders        = 16
+	requestTimeout = 2 * time.Second
+	retryDelay     = 50 * time.Millisecond
 
-	// Callbacks come in small groups. The first ones come at the pace of a busy
-	// endpoint, so that there is something to see; the rest of a large input as
-	// fast as they are answered.
+	// The first callbacks are sent in paced groups, so that the progress is
+	// visible. The rest of a large input is sent at full speed.
 	groupSize  = 64
 	groupPause = 50 * time.Millisecond
 	paced      = 8000
 )
 
-// forgedID is the event of the callback that somebody else has signed.
+// forgedID is the event ID of the callback with a wrong signature.
 const forgedID = "evt_forged"
 
-// errNobody is why a callback cannot be sent yet.
-var errNobody = errors.New("the service has not started")
+// errNotStarted is returned by post before the service's URL is known.
+var errNotStarted = errors.New("the service has not started")
 
-// provider is a payment provider: it signs each callback and sends it until it is
-// answered that it arrived.
+// provider simulates a payment provider. It signs each callback and retries
+// until it gets a 2xx response.
 type provider struct {
 	secret string
 	client *http.Client
@@ -47,7 +45,7 @@ type provider struct {
 	sent, answered, repeated atomic.Int64
 	refused                  int64 // forged callbacks
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	urls map[string]string
 	next int
 }
@@ -55,21 +53,21 @@ type provider struct {
 func newProvider() *provider {
 	return &provider{
 		secret: newSecret(), urls: make(map[string]string),
-		client: &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: senders}},
+		client: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: senders}},
 	}
 }
 
 func newSecret() string { return "whsec_" + rand.Text() }
 
-// found tells where a process of the service takes callbacks.
-func (p *provider) found(name, url string) {
+// register records the webhook URL of a service process.
+func (p *provider) register(name, url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.urls[name] = url
 }
 
-// url is where the next callback goes, empty while nobody is there: the turns that a
-// load balancer takes.
+// url picks a service process round-robin. It returns "" if that process has
+// not started.
 func (p *provider) url() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,7 +97,7 @@ func (p *provider) sendAll(ctx context.Context, in *input) error {
 	}
 }
 
-// send sends a callback until it is answered.
+// send retries a callback until it gets a 2xx response.
 func (p *provider) send(ctx context.Context, body []byte) error {
 	for {
 		status, err := p.post(ctx, p.secret, body)
@@ -107,13 +105,13 @@ func (p *provider) send(ctx context.Context, body []byte) error {
 			p.answered.Add(1)
 			return nil
 		}
-		if !errors.Is(err, errNobody) {
+		if !errors.Is(err, errNotStarted) {
 			p.repeated.Add(1)
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(again):
+		case <-time.After(retryDelay):
 		}
 	}
 }
@@ -129,9 +127,9 @@ func (p *provider) forge(ctx context.Context) error {
 			p.refused++
 			return nil
 		case err == nil && status/100 == 2:
-			return nil // the tables will show it
+			return nil // countMessages detects the accepted forgery
 		}
-		time.Sleep(again)
+		time.Sleep(retryDelay)
 	}
 	return ctx.Err()
 }
@@ -140,7 +138,7 @@ func (p *provider) forge(ctx context.Context) error {
 func (p *provider) post(ctx context.Context, secret string, body []byte) (status int, err error) {
 	url := p.url()
 	if url == "" {
-		return 0, errNobody
+		return 0, errNotStarted
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {

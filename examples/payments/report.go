@@ -8,8 +8,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-// report tells a person what came in and what happened to it, from the tables,
-// and ends with the RESULT line.
+// report prints the input counts, the outcomes and the RESULT line.
 func (r *run) report(ctx context.Context) error {
 	res := result{produced: r.input.tally.produced, distinct: r.input.tally.distinct, refused: r.provider.refused}
 	var err error
@@ -25,29 +24,29 @@ func (r *run) report(ctx context.Context) error {
 		return err
 	}
 
-	came := []example.Row{
+	received := []example.Row{
 		example.Count(res.produced, "callbacks, signed by the provider"),
-		example.Count(res.distinct, "different ones"),
-		example.Count(res.produced-res.distinct, "further copies of them"),
+		example.Count(res.distinct, "distinct"),
+		example.Count(res.produced-res.distinct, "duplicates"),
 	}
 	if r.input.malformed > 0 {
-		came = append(came, example.Count(r.input.malformed, "lines that are no message"))
+		received = append(received, example.Count(r.input.malformed, "malformed lines"))
 	}
 	if r.input.empty > 0 {
-		came = append(came, example.Count(r.input.empty, "empty lines, passed over"))
+		received = append(received, example.Count(r.input.empty, "empty lines skipped"))
 	}
-	r.Table("What came in", append(came,
-		example.Count(r.provider.repeated.Load(), "sent once more, since no answer came"),
-		example.Count(res.refused, "forged, and refused"),
-		example.Count(r.kills, "processes killed, in the middle of %d transactions", r.torn),
+	r.Table("Input", append(received,
+		example.Count(r.provider.repeated.Load(), "retries after a failed request"),
+		example.Count(res.refused, "forged and refused"),
+		example.Count(r.kills, "processes killed, interrupting %d transactions", r.interrupted),
 	)...)
-	r.Table("What happened to it",
-		example.Count(res.handled, "handled: order, balance, event and the record that it was, in one transaction"),
-		example.Count(res.superseded, "superseded: something newer of the payment had been booked"),
-		example.Count(res.dead, "dead letters: in front of a person, nothing booked"),
-		example.Count(first, "orders refunded before their payment came; %d of them stayed so", refunded),
-		example.Count(res.shipped, "orders shipped, by a consumer of the events"),
-		example.Count(res.invoiced, "invoices written, by another"),
+	r.Table("Outcomes",
+		example.Count(res.handled, "handled: order, balance, event and claim in one transaction"),
+		example.Count(res.superseded, "superseded: a newer event of the payment was already booked"),
+		example.Count(res.dead, "dead letters: not booked, waiting for an operator"),
+		example.Count(first, "orders refunded before their payment arrived; %d stayed refunded", refunded),
+		example.Count(res.shipped, "orders shipped by the shipping consumer"),
+		example.Count(res.invoiced, "invoices written by the invoicing consumer"),
 		example.Count(res.lost(), "lost"),
 		example.Count(res.doubled, "doubled"),
 	)

@@ -17,8 +17,9 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// This file is what to copy: a service that takes callbacks, answers at once,
-// handles them later, and tells others. Any number of its processes share the work.
+// Copy this file: it is a service that stores callbacks, responds immediately,
+// handles them later and publishes events. Any number of processes can share
+// the work.
 
 const (
 	// payments is the consumer of the callbacks.
@@ -27,16 +28,16 @@ const (
 	// endpoint is the first part of every message's id: the provider's name.
 	endpoint = "stripe"
 
-	// workers handle callbacks at once in each process.
+	// workers is the handler concurrency of each process.
 	workers = 4
 
-	// A process that is killed takes what it had in hand with it: how long until
-	// others take that over. By default it is a minute.
+	// lease is the delay before other processes take over the messages of a
+	// killed one. The default is a minute.
 	lease = 4 * time.Second
 )
 
 // serve is the service. It runs until ctx ends, and then drains.
-func serve(ctx context.Context, c partConfig) error {
+func serve(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 3*workers)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func serve(ctx context.Context, c partConfig) error {
 	defer client.Close()
 
 	notifier := outbox.NewNotifier(pool, c.Schema)
-	h := newHandler(c.Schema, outbox.NewWriter(c.Schema).AfterCommit(notifier.Wake), c.others())
+	h := newHandler(c.Schema, outbox.NewWriter(c.Schema).AfterCommit(notifier.Wake), c.fallback())
 	in, err := inbox.New(pool, payments, handler.Chain(h, handler.Log(c.Logger())), inbox.Config{
 		Schema: c.Schema, Workers: workers,
 		HandlerTimeout: lease / 2, Lease: lease, DrainTimeout: 2 * time.Second, Logger: c.Logger(),
@@ -84,8 +85,8 @@ func serve(ctx context.Context, c partConfig) error {
 	return g.Wait()
 }
 
-// others handles the types that the service has no route for.
-func (c partConfig) others() handler.Func {
+// fallback returns the handler for types without a route.
+func (c childConfig) fallback() handler.Func {
 	if c.AnyType {
 		return recordOnly
 	}

@@ -1,5 +1,5 @@
--- The tables of the service. Nothing in them is unique per message: a message
--- that took effect twice shows.
+-- The service's tables. They have no unique constraint per message, so a
+-- duplicate effect is visible.
 
 CREATE TABLE orders (
     id       text   NOT NULL PRIMARY KEY,
@@ -17,7 +17,7 @@ CREATE TABLE orders (
     ) STORED
 );
 
--- What is known of each payment, and what was before the last event.
+-- The state of each payment, after and before its last event.
 CREATE TABLE payments (
     id           text   NOT NULL PRIMARY KEY,
     paid         bigint NOT NULL,
@@ -48,7 +48,7 @@ CREATE TABLE effects (
     amount   bigint NOT NULL
 );
 
--- What the two do who hear of paid orders.
+-- The effects of the two consumers of paid orders.
 CREATE TABLE shipments (
     event    text NOT NULL,
     order_id text NOT NULL

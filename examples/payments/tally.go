@@ -6,21 +6,21 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// tally counts what is sent, without looking at what becomes of it.
+// tally counts sent callbacks, regardless of their outcome.
 type tally struct {
 	produced, distinct int64
 	seen               map[content]struct{}
 }
 
-// content is what makes two callbacks copies of each other: id, type and what of the
-// body is the same in each.
+// content is equal for copies of a callback. It covers the id, the type and the
+// stable part of the body.
 type content struct {
 	id          dedup.ID
 	fingerprint int64
 }
 
-// add counts a callback. One without a usable id is one of its own: nothing tells its
-// copies from others.
+// add counts a callback. One without a valid id always counts as distinct,
+// because its copies cannot be recognized.
 func (t *tally) add(c callback) {
 	t.produced++
 	if c.id == "" {

@@ -2,13 +2,13 @@ package as2
 
 import "fmt"
 
-// Disposition is what became of a message, as an MDN says it (RFC 4130, section
-// 7.4.3).
+// Disposition is the outcome of a message as stated in an MDN (RFC 4130,
+// section 7.4.3).
 type Disposition string
 
-// The dispositions. Processed says that the message arrived as it was sent and
-// is kept. An error says that it is not taken, a failure that the MDN cannot be
-// as it was asked for, and so the message is not taken either.
+// Processed means that the message arrived intact and is stored. An error means
+// that it was rejected. A failure means that the requested MDN cannot be
+// produced, which also rejects the message.
 const (
 	Processed            Disposition = "processed"
 	AuthenticationFailed Disposition = "processed/error: authentication-failed"
@@ -19,12 +19,11 @@ const (
 	UnsupportedMIC       Disposition = "failed/failure: unsupported MIC-algorithms"
 )
 
-// Refusal is the error of a message that is not taken and can be told so in an
-// MDN.
+// Refusal is an error that can be reported to the sender in an MDN.
 type Refusal struct {
 	Disposition Disposition
 
-	// Text says why, for people at the sender's.
+	// Text is the human-readable reason.
 	Text string
 }
 

@@ -12,31 +12,33 @@ import (
 	"time"
 )
 
-// Responder makes MDNs in the name of a system.
+// Responder builds the MDNs of one system.
 type Responder struct {
 	// ReportingUA names the system and its software: "edi.example.com; edihub".
 	ReportingUA string
 
-	// Domain is that of the MDNs' own Message-IDs.
+	// Domain is the domain part of the MDNs' Message-IDs.
 	Domain string
 }
 
-// Answer is what an MDN says.
+// Answer is the content of an MDN.
 type Answer struct {
 	Disposition Disposition
 
-	// Text says it to people. Defaults to a sentence about the disposition.
+	// Text is the human-readable part. Defaults to a sentence about the
+	// disposition.
 	Text string
 
-	// MIC is what [Request.MIC] returned. Empty: none is told.
+	// MIC is the result of [Request.MIC]. If empty, the field is omitted.
 	MIC string
 
-	// At is when the message was taken, and the date of the MDN. Zero: none.
+	// At is the time of acceptance and the MDN's Date. If zero, the header is
+	// omitted.
 	At time.Time
 }
 
-// MDN is a message disposition notification, ready to be sent. Its headers are
-// those of the HTTP answer.
+// MDN is a message disposition notification. Its headers become the HTTP
+// response headers.
 type MDN struct {
 	Header []Field
 	Body   []byte
@@ -45,9 +47,9 @@ type MDN struct {
 // Field is a header field.
 type Field struct{ Name, Value string }
 
-// Answer makes the MDN of a request. The same values make the same bytes: what
-// other software draws at random, the boundary and the Message-ID, is a hash of
-// who sent what to whom.
+// Answer builds the MDN for a request. The result is deterministic: its
+// boundary and Message-ID are a hash of sender, recipient, message ID and
+// disposition.
 func (r Responder) Answer(req *Request, a Answer) *MDN {
 	name := hashParts(req.From, req.To, req.MessageID, string(a.Disposition))
 	boundary := "mdn-" + name
@@ -87,16 +89,16 @@ func (r Responder) Answer(req *Request, a Answer) *MDN {
 	return m
 }
 
-// text is the part for people: one line, so that nothing in it can look like the
-// next part.
+// text returns the human-readable part as one line, so that it cannot inject a
+// MIME boundary.
 func (a Answer) text(req *Request) string {
 	text := a.Text
 	switch {
 	case text != "":
 	case a.Disposition == Processed:
-		text = fmt.Sprintf("The message %s arrived and is kept. That it was understood is not said by this.", req.Original)
+		text = fmt.Sprintf("The message %s was received and stored. Its content has not been validated.", req.Original)
 	default:
-		text = fmt.Sprintf("The message %s is not taken.", req.Original)
+		text = fmt.Sprintf("The message %s was rejected.", req.Original)
 	}
 	return strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " ")
 }
@@ -110,8 +112,8 @@ func hashParts(parts ...string) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Bytes is the MDN as a file: its headers, an empty line, its body. Keep that,
-// and the next one who asks gets it byte for byte.
+// Bytes serializes the MDN as headers, an empty line and the body. Store the
+// result to answer resends identically.
 func (m *MDN) Bytes() []byte {
 	var b bytes.Buffer
 	for _, f := range m.Header {
@@ -122,24 +124,24 @@ func (m *MDN) Bytes() []byte {
 	return b.Bytes()
 }
 
-// ParseMDN reads what [MDN.Bytes] wrote.
+// ParseMDN parses the output of [MDN.Bytes].
 func ParseMDN(b []byte) (*MDN, error) {
 	head, body, ok := bytes.Cut(b, []byte("\r\n\r\n"))
 	if !ok {
-		return nil, fmt.Errorf("read an MDN of %d bytes: its headers do not end", len(b))
+		return nil, fmt.Errorf("read an MDN of %d bytes: no empty line after the headers", len(b))
 	}
 	m := &MDN{Body: body}
 	for line := range strings.SplitSeq(string(head), "\r\n") {
 		name, value, ok := strings.Cut(line, ": ")
 		if !ok {
-			return nil, fmt.Errorf("read an MDN of %d bytes: header %d is none", len(b), len(m.Header)+1)
+			return nil, fmt.Errorf("read an MDN of %d bytes: header %d is malformed", len(b), len(m.Header)+1)
 		}
 		m.Header = append(m.Header, Field{name, value})
 	}
 	return m, nil
 }
 
-// ReceiveMDN is the MDN of an HTTP answer, as it was before [MDN.Send].
+// ReceiveMDN rebuilds an MDN from an HTTP response written by [MDN.Send].
 func ReceiveMDN(h http.Header, body []byte) *MDN {
 	m := &MDN{Body: body}
 	for _, name := range [...]string{"AS2-From", "AS2-To", "AS2-Version", "Content-Type", "Message-ID", "MIME-Version", "Date"} {

@@ -39,8 +39,8 @@ func processed(t *testing.T, changes ...string) *as2.MDN {
 	return hub.Answer(req, as2.Answer{Disposition: as2.Processed, MIC: req.MIC([]byte(interchange)), At: at})
 }
 
-// The vectors are what openssl dgst -sha256 -binary | base64 makes of the
-// content, and of nothing else.
+// The vectors are the output of openssl dgst -sha256 -binary | base64 for the
+// content without headers.
 func TestMIC(t *testing.T) {
 	t.Parallel()
 	for algorithm, want := range map[string]string{
@@ -54,8 +54,7 @@ func TestMIC(t *testing.T) {
 	}
 }
 
-// An MDN is read here by others' parsers: that of mail for the whole, that of
-// MIME for its parts.
+// net/mail and mime/multipart can parse an MDN.
 func TestAnswer_Parses(t *testing.T) {
 	t.Parallel()
 	mdn := processed(t, "AS2-From", `"Partner GmbH"`)
@@ -80,7 +79,7 @@ func TestAnswer_Parses(t *testing.T) {
 	require.Equal(t, "text/plain; charset=utf-8", human.Header.Get("Content-Type"))
 	text, err := io.ReadAll(human)
 	require.NoError(t, err)
-	require.Contains(t, string(text), "<1@partner.example> arrived and is kept")
+	require.Contains(t, string(text), "<1@partner.example> was received and stored")
 	machine, err := parts.NextPart()
 	require.NoError(t, err)
 	require.Equal(t, "message/disposition-notification", machine.Header.Get("Content-Type"))
@@ -97,8 +96,8 @@ Received-Content-MIC: Cc1srKqlZr4RPpMISOACLbM6bbkh2TZnjPr00GkbIUs=, sha-256
 	require.ErrorIs(t, err, io.EOF)
 }
 
-// Nothing in an MDN is drawn at random or read from a clock: a resent message
-// gets the bytes that the first one got, and no other message does.
+// An MDN uses no randomness and no clock. A resend gets the same bytes, and
+// other messages get different ones.
 func TestAnswer_Deterministic(t *testing.T) {
 	t.Parallel()
 	first := processed(t).Bytes()
@@ -111,7 +110,7 @@ func TestAnswer_Deterministic(t *testing.T) {
 	}
 }
 
-func TestMDN_KeptAndSent(t *testing.T) {
+func TestMDN_RoundTrip(t *testing.T) {
 	t.Parallel()
 	mdn := processed(t)
 
@@ -134,7 +133,7 @@ func TestMDN_KeptAndSent(t *testing.T) {
 	}
 }
 
-// What is said to people cannot become a part of its own.
+// The human-readable text cannot inject a MIME part.
 func TestReadReceipt(t *testing.T) {
 	t.Parallel()
 	req, err := as2.ParseRequest(headers())
@@ -150,7 +149,7 @@ func TestReadReceipt(t *testing.T) {
 			Text: "segment 4 (QTY): --" + boundary + " Disposition: x; processed", Disposition: as2.Processed, MIC: "Cc1srKqlZr4RPpMISOACLbM6bbkh2TZnjPr00GkbIUs=, sha-256",
 		}},
 		{name: "Failed", answer: as2.Answer{Disposition: as2.UnsupportedFormat}, want: as2.Receipt{
-			Text: "The message <1@partner.example> is not taken.", Disposition: as2.UnsupportedFormat,
+			Text: "The message <1@partner.example> was rejected.", Disposition: as2.UnsupportedFormat,
 		}},
 	}
 	for _, tt := range tests {
@@ -173,14 +172,14 @@ func TestReadReceipt_Broken(t *testing.T) {
 	part := func(content string) string {
 		return "--b\r\nContent-Type: message/disposition-notification\r\n\r\n" + content + "\r\n--b--\r\n"
 	}
-	tests := []struct{ name, contentType, body, says string }{
-		{name: "NoType", body: part("Disposition: a; processed"), says: "Content-Type"},
-		{name: "HTML", contentType: "text/html", body: "<html>", says: `"text/html" is none of an MDN`},
-		{name: "OtherReport", contentType: "multipart/report; report-type=delivery-status; boundary=b", says: "none of an MDN"},
-		{name: "Torn", contentType: report, body: "--b\r\nContent-Type: text/plain\r\n\r\nhello", says: "its parts"},
-		{name: "NoNotification", contentType: report, body: "--b\r\nContent-Type: text/plain\r\n\r\nhello\r\n--b--\r\n", says: "no part of it is the notification"},
-		{name: "NoDisposition", contentType: report, body: part("Reporting-UA: x"), says: "it says no disposition"},
-		{name: "NoFields", contentType: report, body: part("nonsense"), says: "its notification"},
+	tests := []struct{ name, contentType, body, wantText string }{
+		{name: "NoType", body: part("Disposition: a; processed"), wantText: "Content-Type"},
+		{name: "HTML", contentType: "text/html", body: "<html>", wantText: `"text/html" is not an MDN type`},
+		{name: "OtherReport", contentType: "multipart/report; report-type=delivery-status; boundary=b", wantText: "not an MDN type"},
+		{name: "Truncated", contentType: report, body: "--b\r\nContent-Type: text/plain\r\n\r\nhello", wantText: "parse parts"},
+		{name: "NoNotification", contentType: report, body: "--b\r\nContent-Type: text/plain\r\n\r\nhello\r\n--b--\r\n", wantText: "notification part is missing"},
+		{name: "NoDisposition", contentType: report, body: part("Reporting-UA: x"), wantText: "Disposition field is missing or malformed"},
+		{name: "NoFields", contentType: report, body: part("nonsense"), wantText: "parse notification"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -188,7 +187,7 @@ func TestReadReceipt_Broken(t *testing.T) {
 
 			_, err := as2.ReadReceipt(tt.contentType, []byte(tt.body))
 
-			require.ErrorContains(t, err, tt.says)
+			require.ErrorContains(t, err, tt.wantText)
 		})
 	}
 }

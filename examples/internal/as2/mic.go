@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// DefaultMIC is the algorithm for those who ask for none.
+// DefaultMIC is the algorithm used if the sender requests none.
 const DefaultMIC = "sha-256"
 
-// hashOf returns the algorithm of a name, in today's spelling or that of old
-// senders. SHA-1 and MD5 prove nothing any more and are unknown here.
+// hashOf looks up an algorithm by its current or legacy name. SHA-1 and MD5 are
+// insecure and not supported.
 func hashOf(name string) (crypto.Hash, bool) {
 	switch strings.ReplaceAll(strings.ToLower(name), "-", "") {
 	case "sha256":
@@ -26,17 +26,16 @@ func hashOf(name string) (crypto.Hash, bool) {
 	}
 }
 
-// MIC is the message integrity check of a body, as it stands in an MDN, by the
-// algorithm that the sender asked for and under the name that it gave.
+// MIC returns the message integrity check of body, formatted for an MDN. It
+// uses the sender's algorithm and spelling.
 //
-// It covers the content alone. RFC 4130, section 7.3.1, has it cover the MIME
-// header too where the message is signed or encrypted, but for one that is
-// neither it "MUST be calculated over the message contents without the MIME or
-// any other RFC 2822 headers, since these are sometimes altered or reordered".
+// It covers only the content. RFC 4130, section 7.3.1, includes MIME headers
+// only for signed or encrypted messages. For others it excludes all headers,
+// "since these are sometimes altered or reordered".
 func (r *Request) MIC(body []byte) string { return MIC(r.MICAlgorithm, body) }
 
-// MIC is the message integrity check of content by a named algorithm, see
-// [Request.MIC]. It is empty for one that is not known.
+// MIC is like [Request.MIC] with an explicit algorithm. It returns "" for an
+// unknown algorithm.
 func MIC(algorithm string, content []byte) string {
 	hash, ok := hashOf(algorithm)
 	if !ok {

@@ -9,8 +9,9 @@ import (
 // maxName is the longest AS2 name in characters (RFC 4130, section 6.2).
 const maxName = 128
 
-// parseName reads the value of AS2-From or AS2-To. A name with spaces, quotes or
-// backslashes stands in quotes; one without may. Names differ by case.
+// parseName parses the value of AS2-From or AS2-To. Quoting is required for a
+// name with spaces, quotes or backslashes, and optional otherwise. Names are
+// case-sensitive.
 func parseName(value string) (string, error) {
 	value = strings.Trim(value, " \t")
 	if value == "" {
@@ -26,15 +27,15 @@ func parseName(value string) (string, error) {
 	case err != nil:
 		return "", err
 	case name == "" || len(name) > maxName:
-		return "", fmt.Errorf("a name has 1 to %d characters, not %d", maxName, len(name))
+		return "", fmt.Errorf("a name must have 1 to %d characters, not %d", maxName, len(name))
 	case strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r > '~' }):
-		return "", errors.New("a name is of printable ASCII characters")
+		return "", errors.New("a name must contain only printable ASCII characters")
 	}
 	return name, nil
 }
 
-// unquote reads a quoted name, in which a backslash stands before a quote or
-// another backslash.
+// unquote parses a quoted name, in which a backslash escapes a quote or a
+// backslash.
 func unquote(value string) (string, error) {
 	var name strings.Builder
 	for i := 1; i < len(value); i++ {
@@ -42,12 +43,12 @@ func unquote(value string) (string, error) {
 		case c == '"' && i == len(value)-1:
 			return name.String(), nil
 		case c == '"':
-			return "", fmt.Errorf("there is something behind the closing quote, at character %d", i+2)
+			return "", fmt.Errorf("unexpected text after the closing quote, at character %d", i+2)
 		case c == '\\' && i+1 < len(value) && (value[i+1] == '"' || value[i+1] == '\\'):
 			i++
 			name.WriteByte(value[i])
 		case c == '\\':
-			return "", fmt.Errorf("the backslash at character %d is before neither a quote nor a backslash", i+1)
+			return "", fmt.Errorf("the backslash at character %d must be followed by a quote or a backslash", i+1)
 		default:
 			name.WriteByte(c)
 		}
@@ -55,7 +56,7 @@ func unquote(value string) (string, error) {
 	return "", errors.New("the closing quote is missing")
 }
 
-// FormatName is how a name stands in a header.
+// FormatName formats a name for a header, quoting it if necessary.
 func FormatName(name string) string {
 	if !strings.ContainsAny(name, ` "\`) {
 		return name

@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/as2"
 )
 
-// headers are those of a message that nothing is wrong with.
+// headers returns valid headers with the given changes.
 func headers(changes ...string) http.Header {
 	h := http.Header{}
 	h.Set("AS2-From", "partner")
@@ -27,10 +27,10 @@ func headers(changes ...string) http.Header {
 func TestParseRequest_Names(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name   string
-		header string
-		want   string
-		says   string
+		name     string
+		header   string
+		want     string
+		wantText string
 	}{
 		{name: "Plain", header: "4012345000009", want: "4012345000009"},
 		{name: "Quoted", header: `"Partner GmbH"`, want: "Partner GmbH"},
@@ -39,17 +39,17 @@ func TestParseRequest_Names(t *testing.T) {
 		{name: "Escapes", header: `"a \"b\" \\c"`, want: `a "b" \c`},
 		{name: "CaseIsKept", header: "PartneR", want: "PartneR"},
 		{name: "Longest", header: strings.Repeat("n", 128), want: strings.Repeat("n", 128)},
-		{name: "Empty", header: "", says: "read header AS2-From: it is empty or missing"},
-		{name: "EmptyQuotes", header: `""`, says: "1 to 128 characters, not 0"},
-		{name: "TooLong", header: strings.Repeat("n", 129), says: "1 to 128 characters, not 129"},
-		{name: "SpaceWithoutQuotes", header: "Partner GmbH", says: "must be in quotes"},
-		{name: "QuoteInside", header: `a"b`, says: "must be in quotes"},
-		{name: "NotClosed", header: `"partner`, says: "the closing quote is missing"},
-		{name: "ClosedByAnEscape", header: `"partner\"`, says: "the closing quote is missing"},
-		{name: "BehindTheQuote", header: `"a" b`, says: "something behind the closing quote, at character 4"},
-		{name: "OtherEscape", header: `"a\n"`, says: "the backslash at character 3"},
-		{name: "NotASCII", header: `"Müller"`, says: "printable ASCII"},
-		{name: "Control", header: "a\tb", says: "printable ASCII"},
+		{name: "Empty", header: "", wantText: "read header AS2-From: it is empty or missing"},
+		{name: "EmptyQuotes", header: `""`, wantText: "1 to 128 characters, not 0"},
+		{name: "TooLong", header: strings.Repeat("n", 129), wantText: "1 to 128 characters, not 129"},
+		{name: "SpaceWithoutQuotes", header: "Partner GmbH", wantText: "must be in quotes"},
+		{name: "QuoteInside", header: `a"b`, wantText: "must be in quotes"},
+		{name: "NotClosed", header: `"partner`, wantText: "the closing quote is missing"},
+		{name: "ClosedByAnEscape", header: `"partner\"`, wantText: "the closing quote is missing"},
+		{name: "TextAfterQuote", header: `"a" b`, wantText: "unexpected text after the closing quote, at character 4"},
+		{name: "OtherEscape", header: `"a\n"`, wantText: "the backslash at character 3"},
+		{name: "NotASCII", header: `"Müller"`, wantText: "printable ASCII"},
+		{name: "Control", header: "a\tb", wantText: "printable ASCII"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -57,9 +57,9 @@ func TestParseRequest_Names(t *testing.T) {
 
 			req, err := as2.ParseRequest(headers("AS2-From", tt.header))
 
-			if tt.says != "" {
+			if tt.wantText != "" {
 				require.Nil(t, req)
-				require.ErrorContains(t, err, tt.says)
+				require.ErrorContains(t, err, tt.wantText)
 				return
 			}
 			require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestParseRequest_Names(t *testing.T) {
 			require.Equal(t, "our hub", req.To)
 			again, err := as2.ParseRequest(headers("AS2-From", as2.FormatName(req.From)))
 			require.NoError(t, err)
-			require.Equal(t, req, again, "a name reads as it was written")
+			require.Equal(t, req, again, "FormatName round-trips")
 		})
 	}
 }

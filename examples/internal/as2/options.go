@@ -6,9 +6,9 @@ import "strings"
 //
 //	signed-receipt-protocol=optional, pkcs7-signature; signed-receipt-micalg=optional, sha-256, sha1
 //
-// What is optional and not known is left out: an unsigned MDN is a receipt too
-// (RFC 4130, section 7.3). What is required and cannot be done makes the answer
-// a failed one (section 7.5.3), for anything else would promise it.
+// It ignores unsupported optional options, because an unsigned MDN is still a
+// receipt (RFC 4130, section 7.3). An unsupported required option yields a
+// failed disposition (section 7.5.3); any other would imply support.
 func (r *Request) readOptions(options string) error {
 	for option := range strings.SplitSeq(options, ";") {
 		if option = strings.TrimSpace(option); option == "" {
@@ -28,18 +28,18 @@ func (r *Request) readOptions(options string) error {
 		switch {
 		case name == "signed-receipt-micalg":
 			if !r.chooseMIC(list) && required {
-				return refuse(UnsupportedMIC, "the required MIC algorithms (%s) are not known here, but for sha-256, sha-384 and sha-512", strings.TrimSpace(list))
+				return refuse(UnsupportedMIC, "the required MIC algorithms (%s) are not supported: use sha-256, sha-384 or sha-512", strings.TrimSpace(list))
 			}
 		case required && name == "signed-receipt-protocol":
-			return refuse(UnsupportedFormat, "a signed MDN is required: MDNs are not signed here, make signed-receipt-protocol optional")
+			return refuse(UnsupportedFormat, "a signed MDN is required: this server does not sign MDNs, make signed-receipt-protocol optional")
 		case required:
-			return refuse(UnsupportedFormat, "the required option %q of Disposition-Notification-Options is not known here", name)
+			return refuse(UnsupportedFormat, "the required option %q of Disposition-Notification-Options is not supported", name)
 		}
 	}
 	return nil
 }
 
-// chooseMIC takes the first algorithm of the sender's list that is known.
+// chooseMIC selects the first supported algorithm in the sender's list.
 func (r *Request) chooseMIC(list string) bool {
 	for name := range strings.SplitSeq(list, ",") {
 		name = strings.TrimSpace(name)

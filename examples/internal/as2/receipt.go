@@ -12,30 +12,29 @@ import (
 	"strings"
 )
 
-// Receipt is what a sender reads in an MDN.
+// Receipt is an MDN as parsed by the sender.
 type Receipt struct {
-	// Text is what it says to people.
+	// Text is the human-readable part.
 	Text string
 
-	// MessageID is the message that it answers, without angle brackets.
+	// MessageID identifies the acknowledged message, without angle brackets.
 	MessageID string
 
 	Disposition Disposition
 
-	// MIC is to be compared with one's own of what was sent, see [MIC]. It is empty
-	// where the MDN has none.
+	// MIC should equal the [MIC] of the sent body. It is empty if the MDN has
+	// none.
 	MIC string
 }
 
-// ReadReceipt reads an MDN that is not signed, as the body of an answer and its
-// Content-Type.
+// ReadReceipt parses an unsigned MDN from a response's Content-Type and body.
 func ReadReceipt(contentType string, body []byte) (*Receipt, error) {
 	media, params, err := mime.ParseMediaType(contentType)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read an MDN: Content-Type: %w", err)
 	case media != "multipart/report" || !strings.EqualFold(params["report-type"], "disposition-notification"):
-		return nil, fmt.Errorf("read an MDN: the Content-Type %q is none of an MDN", media)
+		return nil, fmt.Errorf("read an MDN: the Content-Type %q is not an MDN type", media)
 	}
 	var receipt *Receipt
 	var text []byte
@@ -49,7 +48,7 @@ func ReadReceipt(contentType string, body []byte) (*Receipt, error) {
 			content, err = io.ReadAll(part)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read an MDN: its parts: %w", err)
+			return nil, fmt.Errorf("read an MDN: parse parts: %w", err)
 		}
 		switch media, _, _ := mime.ParseMediaType(part.Header.Get("Content-Type")); {
 		case media == "message/disposition-notification" && receipt == nil:
@@ -61,7 +60,7 @@ func ReadReceipt(contentType string, body []byte) (*Receipt, error) {
 		}
 	}
 	if receipt == nil {
-		return nil, errors.New("read an MDN: no part of it is the notification")
+		return nil, errors.New("read an MDN: notification part is missing")
 	}
 	receipt.Text = string(bytes.TrimSpace(text))
 	return receipt, nil
@@ -70,11 +69,11 @@ func ReadReceipt(contentType string, body []byte) (*Receipt, error) {
 func readNotification(content []byte) (*Receipt, error) {
 	fields, err := textproto.NewReader(bufio.NewReader(bytes.NewReader(append(content, "\r\n\r\n"...)))).ReadMIMEHeader()
 	if err != nil {
-		return nil, fmt.Errorf("read an MDN: its notification: %w", err)
+		return nil, fmt.Errorf("read an MDN: parse notification: %w", err)
 	}
 	_, disposition, ok := strings.Cut(fields.Get("Disposition"), ";")
 	if !ok {
-		return nil, errors.New("read an MDN: it says no disposition")
+		return nil, errors.New("read an MDN: Disposition field is missing or malformed")
 	}
 	id := fields.Get("Original-Message-Id")
 	if strings.HasPrefix(id, "<") && strings.HasSuffix(id, ">") && len(id) > 1 {

@@ -11,23 +11,23 @@ import (
 // maxMessageID is the longest Message-ID (RFC 4130, section 5.3.3).
 const maxMessageID = 998
 
-// Request is what the headers of an AS2 message say.
+// Request holds the parsed headers of an AS2 message.
 type Request struct {
 	// From and To are the AS2 names of sender and recipient, without quotes.
 	From, To string
 
-	// MessageID is the identity of the message: no other one of From and To has it.
-	// It is without the angle brackets, which some senders leave out.
+	// MessageID is unique per sender and recipient. It excludes the angle
+	// brackets, which some senders omit.
 	MessageID string
 
-	// Original is the Message-ID as it came. An MDN repeats it like that.
+	// Original is the Message-ID as received. An MDN repeats it unchanged.
 	Original string
 
-	// NotifyTo is the value of Disposition-Notification-To. What it says matters to
-	// nobody; that it is there asks for an MDN.
+	// NotifyTo is the value of Disposition-Notification-To. Any non-empty value
+	// requests an MDN.
 	NotifyTo string
 
-	// MICAlgorithm is how the sender spells the algorithm that it wants the MIC by.
+	// MICAlgorithm is the requested MIC algorithm in the sender's spelling.
 	MICAlgorithm string
 
 	// MediaType is the media type of the body, in lower case and without parameters.
@@ -39,9 +39,9 @@ func (r *Request) WantsMDN() bool { return r.NotifyTo != "" }
 
 // ParseRequest reads the headers of an AS2 message.
 //
-// A [*Refusal] is for an MDN, and comes with the request that it answers. After
-// any other error there is no request, and nothing that an MDN could name: the
-// answer is an HTTP status with the error's text.
+// With a [*Refusal], it also returns the request, so that the caller can send
+// an MDN. With any other error the request is nil, and the caller should
+// respond with an HTTP error.
 func ParseRequest(h http.Header) (*Request, error) {
 	r := &Request{
 		NotifyTo:     strings.TrimSpace(h.Get("Disposition-Notification-To")),
@@ -55,10 +55,10 @@ func ParseRequest(h http.Header) (*Request, error) {
 		return nil, err
 	}
 	if err := r.readMessageID(h); err != nil {
-		return nil, fmt.Errorf("read header Message-ID: %w: a message that has no name of its own cannot be sent again, nor acknowledged", err)
+		return nil, fmt.Errorf("read header Message-ID: %w: resends and receipts need a valid Message-ID", err)
 	}
 	if h.Get("Receipt-Delivery-Option") != "" {
-		return nil, errors.New("an MDN is requested to an address (Receipt-Delivery-Option): MDNs are sent only as the answer to the message, leave that header out")
+		return nil, errors.New("asynchronous MDNs are not supported: remove the Receipt-Delivery-Option header")
 	}
 	if err := r.readContent(h); err != nil {
 		return r, err
@@ -77,8 +77,8 @@ func readName(h http.Header, header string) (string, error) {
 	return value, nil
 }
 
-// single returns the value of a header that stands there at most once: which of
-// two would the sender mean?
+// single returns the value of a header. A repeated header is ambiguous, so it
+// is an error.
 func single(h http.Header, name string) (string, error) {
 	switch values := h.Values(name); len(values) {
 	case 0:
@@ -86,7 +86,7 @@ func single(h http.Header, name string) (string, error) {
 	case 1:
 		return values[0], nil
 	default:
-		return "", fmt.Errorf("it is there %d times", len(values))
+		return "", fmt.Errorf("it appears %d times", len(values))
 	}
 }
 
@@ -106,13 +106,13 @@ func (r *Request) readMessageID(h http.Header) error {
 	case len(id) > maxMessageID:
 		return fmt.Errorf("it has %d characters, at most %d are allowed", len(id), maxMessageID)
 	case strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c > '~' }):
-		return errors.New("it is of other than printable ASCII characters")
+		return errors.New("it must contain only printable ASCII characters")
 	}
 	r.MessageID, r.Original = id, value
 	return nil
 }
 
-// readContent says no to what would have to be unwrapped first.
+// readContent refuses encrypted, signed, compressed and encoded bodies.
 func (r *Request) readContent(h http.Header) error {
 	var err error
 	if r.MediaType, _, err = mime.ParseMediaType(h.Get("Content-Type")); err != nil {
@@ -120,17 +120,17 @@ func (r *Request) readContent(h http.Header) error {
 	}
 	switch r.MediaType {
 	case "application/pkcs7-mime", "application/x-pkcs7-mime":
-		return refuse(DecryptionFailed, "messages that are encrypted or compressed (%s) are not read here", r.MediaType)
+		return refuse(DecryptionFailed, "messages that are encrypted or compressed (%s) are not supported", r.MediaType)
 	case "multipart/signed":
-		return refuse(AuthenticationFailed, "signed messages (%s) are not read here", r.MediaType)
+		return refuse(AuthenticationFailed, "signed messages (%s) are not supported", r.MediaType)
 	}
 	switch encoding := strings.ToLower(h.Get("Content-Transfer-Encoding")); encoding {
 	case "", "binary", "8bit", "7bit":
 	default:
-		return refuse(UnexpectedError, "the Content-Transfer-Encoding is %q: over HTTP it is binary (RFC 4130, section 5.2.1)", encoding)
+		return refuse(UnexpectedError, "the Content-Transfer-Encoding is %q: over HTTP it must be binary (RFC 4130, section 5.2.1)", encoding)
 	}
 	if encoding := h.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
-		return refuse(UnexpectedError, "the Content-Encoding is %q: send the body as it is", encoding)
+		return refuse(UnexpectedError, "the Content-Encoding is %q: send the body unencoded", encoding)
 	}
 	return nil
 }

@@ -1,19 +1,19 @@
-// Package blobstore is an archive in object storage: whatever gocloud.dev/blob has a
-// driver for. It takes the place of outbox.DirectoryArchive:
+// Package blobstore implements an archive on any object storage that
+// gocloud.dev/blob supports. It replaces outbox.DirectoryArchive:
 //
 //	bucket, err := blob.OpenBucket(ctx, "s3://archive?region=eu-central-1")
 //	...
 //	cfg := outbox.RelayConfig{Archive: blobstore.New(bucket, nil), Retention: 30 * 24 * time.Hour}
 //
-// That an object is written once is up to the service: it is asked to write only if
-// there is none, in the same request (If-None-Match on S3, a generation on Google Cloud,
-// an ETag on Azure). Some servers that speak S3 ignore that, at least for objects that
-// are sent in parts, from 16 MB on. So whether there is one is looked up before as
-// well: there, only two that write in the same moment can get past each other, and
-// a purge that archives compares what it reads back.
+// Write-once behaviour relies on the service's conditional writes:
+// If-None-Match on S3, a generation on Google Cloud, an ETag on Azure. Some
+// S3-compatible servers ignore the condition, at least for multipart uploads
+// (16 MB or more). Create therefore also checks for the object first. On such
+// servers only simultaneous writers can overwrite each other, and an archiving
+// purge verifies the object by reading it back.
 //
-// The driver for folders (fileblob) keeps it within one process only, and does not wait
-// for the disk: it is for tests.
+// Use the fileblob driver only in tests. Its condition holds only within one
+// process, and it does not sync to disk.
 package blobstore
 
 import (
@@ -29,8 +29,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Retain asks a service to let nobody delete an object before a time. As gives access
-// to the driver's request, see [blob.WriterOptions.BeforeWrite]. [S3ObjectLock] is one.
+// Retain asks the service to protect an object from deletion until the given
+// time. The as function exposes the driver's request; see
+// [blob.WriterOptions.BeforeWrite]. [S3ObjectLock] is an implementation.
 type Retain func(as func(any) bool, until time.Time) error
 
 // Store is an [outbox.ArchiveStore] in a bucket. It is safe for concurrent use.
@@ -39,9 +40,9 @@ type Store struct {
 	retain Retain
 }
 
-// New returns a store in a bucket, which stays the caller's. With a nil retain, how long
-// objects are kept is up to the bucket's own rules; each says in its metadata until
-// when it should be.
+// New returns a store in bucket, which the caller must close. If retain is nil,
+// the bucket's own rules decide retention. The requested time is still recorded
+// in each object's metadata.
 func New(bucket *blob.Bucket, retain Retain) *Store { return &Store{bucket, retain} }
 
 // Create implements [outbox.ArchiveStore].
@@ -54,7 +55,7 @@ func (s *Store) Create(ctx context.Context, name string, data []byte, retainUnti
 			err = fmt.Errorf("write object %q of the archive: %w", name, err)
 		}
 	}()
-	if there, err := s.compare(ctx, name, data); there || err != nil {
+	if exists, err := s.compare(ctx, name, data); exists || err != nil {
 		return err
 	}
 	opts := &blob.WriterOptions{ContentType: "application/octet-stream", IfNotExist: true}
@@ -65,14 +66,14 @@ func (s *Store) Create(ctx context.Context, name string, data []byte, retainUnti
 		opts.BeforeWrite = func(as func(any) bool) error { return s.retain(as, retainUntil) }
 	}
 	err = s.bucket.WriteAll(ctx, name, data, opts)
-	if gcerrors.Code(err) == gcerrors.FailedPrecondition { // somebody was faster
+	if gcerrors.Code(err) == gcerrors.FailedPrecondition { // a concurrent writer created it
 		_, err = s.compare(ctx, name, data)
 	}
 	return err
 }
 
-// compare reports whether the object is there, with these bytes. Others are an error.
-func (s *Store) compare(ctx context.Context, name string, data []byte) (there bool, err error) {
+// compare reports whether the object exists. Different content is an error.
+func (s *Store) compare(ctx context.Context, name string, data []byte) (exists bool, err error) {
 	old, err := s.bucket.ReadAll(ctx, name)
 	switch {
 	case gcerrors.Code(err) == gcerrors.NotFound:
@@ -90,12 +91,12 @@ func (s *Store) Read(ctx context.Context, name string) ([]byte, error) {
 	}
 	data, err := s.bucket.ReadAll(ctx, name)
 	if gcerrors.Code(err) == gcerrors.NotFound {
-		there, bucketErr := s.bucket.IsAccessible(ctx) // no object, or no bucket?
+		exists, bucketErr := s.bucket.IsAccessible(ctx) // NotFound may also mean a missing bucket
 		switch {
 		case bucketErr != nil:
 			err = bucketErr
-		case !there:
-			err = errors.Join(errors.New("there is no such bucket"), err)
+		case !exists:
+			err = errors.Join(errors.New("bucket does not exist"), err)
 		default:
 			err = fmt.Errorf("%w (%w)", outbox.ErrNotArchived, err)
 		}

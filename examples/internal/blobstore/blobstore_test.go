@@ -25,7 +25,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// fakeS3 is an S3 server of this process, and the headers of what was written there.
+// fakeS3 is an in-process S3 server that records the headers of writes.
 type fakeS3 struct {
 	client *s3.Client
 
@@ -63,7 +63,7 @@ func (f *fakeS3) open(t *testing.T, name string) *blob.Bucket {
 	return bucket
 }
 
-// An archive keeps what outbox.ArchiveStore says, on each driver.
+// Store meets the outbox.ArchiveStore contract on each driver.
 func TestStore(t *testing.T) {
 	t.Parallel()
 
@@ -115,9 +115,9 @@ func TestStore(t *testing.T) {
 			cancel()
 			require.Error(t, store.Create(ended, "late", []byte("late"), until))
 			_, err = store.Read(t.Context(), "late")
-			require.ErrorIs(t, err, outbox.ErrNotArchived, "whole or not at all")
+			require.ErrorIs(t, err, outbox.ErrNotArchived, "a cancelled write leaves no object")
 		})
-		t.Run(tt.name+"/ManyAtOnce", func(t *testing.T) {
+		t.Run(tt.name+"/Concurrent", func(t *testing.T) {
 			t.Parallel()
 
 			store := blobstore.New(tt.open(t), nil)
@@ -143,8 +143,7 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// Objects that are sent in several parts are written once too, also where the server
-// does not look whether there is one.
+// Multipart objects are written once, even if the server ignores the condition.
 func TestStore_LargeObjects(t *testing.T) {
 	t.Parallel()
 
@@ -159,8 +158,8 @@ func TestStore_LargeObjects(t *testing.T) {
 	require.True(t, bytes.Equal(data, got))
 }
 
-// A bucket that is not there is no empty archive, and a server that is away is none.
-func TestStore_Away(t *testing.T) {
+// A missing bucket must not look like an empty archive.
+func TestStore_MissingBucket(t *testing.T) {
 	t.Parallel()
 
 	store := blobstore.New(newFakeS3(t).open(t, "other"), nil)
@@ -186,5 +185,5 @@ func TestS3ObjectLock(t *testing.T) {
 
 	memory := memblob.OpenBucket(nil)
 	defer memory.Close() //nolint:errcheck // it is in memory
-	require.ErrorContains(t, blobstore.New(memory, blobstore.S3ObjectLock).Create(t.Context(), "one", nil, until), "not one of s3blob")
+	require.ErrorContains(t, blobstore.New(memory, blobstore.S3ObjectLock).Create(t.Context(), "one", nil, until), "not an s3blob bucket")
 }

@@ -1,5 +1,5 @@
-// Package broker gives an example a Kafka: the one that $KAFKA_BROKERS names,
-// else one in this process.
+// Package broker provides Kafka for the examples: the cluster in
+// $KAFKA_BROKERS, or an in-process one if that is unset.
 package broker
 
 import (
@@ -16,31 +16,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// maxRecordBytes is the largest record a topic takes. Brokers refuse more than
-// 1 MB unless they are told.
+// maxRecordBytes is the record size limit of a topic. The brokers' default is 1
+// MB.
 const maxRecordBytes = 24 << 20
 
 const adminTimeout = 15 * time.Second
 
-// Kafka is a cluster that answers, and a client of it that can publish.
+// Kafka is a running cluster with a producer client.
 type Kafka struct {
-	// Brokers are the addresses to start from. They can be reached from other
-	// processes of this machine.
+	// Brokers are the seed addresses. Other processes on this machine can reach
+	// them.
 	Brokers []string
 
-	// About says for people which one it is.
+	// About describes the cluster for display.
 	About string
 
-	// Own reports that the cluster lives and ends with this program.
+	// Own reports whether the cluster is embedded and stops with this program.
 	Own bool
 
-	// Client publishes.
+	// Client is the producer.
 	Client *kgo.Client
 
 	fake *kfake.Cluster
 }
 
-// Open returns a cluster that answers.
+// Open connects to the configured cluster or starts an embedded one.
 func Open(ctx context.Context) (*Kafka, error) {
 	k := &Kafka{}
 	if addresses := os.Getenv("KAFKA_BROKERS"); addresses != "" {
@@ -49,7 +49,7 @@ func Open(ctx context.Context) (*Kafka, error) {
 	} else {
 		fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 		if err != nil {
-			return nil, fmt.Errorf("start a Kafka in this process: %w", err)
+			return nil, fmt.Errorf("start embedded Kafka: %w", err)
 		}
 		k.fake, k.Own, k.Brokers, k.About = fake, true, fake.ListenAddrs(), "Kafka in this process (kfake)"
 	}
@@ -64,12 +64,12 @@ func Open(ctx context.Context) (*Kafka, error) {
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		k.Close()
-		return nil, fmt.Errorf("reach Kafka at %q: %w: correct KAFKA_BROKERS, or leave it out for one in this process", k.Brokers, err)
+		return nil, fmt.Errorf("reach Kafka at %q: %w: correct KAFKA_BROKERS, or unset it to use an embedded cluster", k.Brokers, err)
 	}
 	return k, nil
 }
 
-// Close ends the client, and a cluster of our own.
+// Close closes the client and stops an embedded cluster.
 func (k *Kafka) Close() {
 	if k.Client != nil {
 		k.Client.Close()
@@ -79,7 +79,7 @@ func (k *Kafka) Close() {
 	}
 }
 
-// CreateTopic makes a topic that takes records of [maxRecordBytes].
+// CreateTopic creates a topic that accepts records up to [maxRecordBytes].
 func (k *Kafka) CreateTopic(ctx context.Context, topic string, partitions int32) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
@@ -91,8 +91,8 @@ func (k *Kafka) CreateTopic(ctx context.Context, topic string, partitions int32)
 	return k.awaitTopic(ctx, topic)
 }
 
-// awaitTopic waits until the brokers know the topic: busy ones answer first and
-// learn of it afterwards.
+// awaitTopic waits until the topic appears in the metadata. A busy broker
+// confirms the creation earlier.
 func (k *Kafka) awaitTopic(ctx context.Context, topic string) error {
 	for {
 		topics, err := kadm.NewClient(k.Client).ListTopics(ctx, topic)
@@ -102,7 +102,7 @@ func (k *Kafka) awaitTopic(ctx context.Context, topic string) error {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("wait until Kafka knows topic %q: %w", topic, context.Cause(ctx))
+			return fmt.Errorf("wait for Kafka topic %q: %w", topic, context.Cause(ctx))
 		}
 	}
 }
@@ -113,10 +113,10 @@ func (k *Kafka) Committed(ctx context.Context, group, topic string) (int64, erro
 	defer cancel()
 	offsets, err := kadm.NewClient(k.Client).FetchOffsets(ctx, group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		return 0, nil // it has not begun
+		return 0, nil // no member has joined yet
 	}
 	if err != nil {
-		return 0, fmt.Errorf("ask Kafka how far group %q is: %w", group, err)
+		return 0, fmt.Errorf("fetch offsets of Kafka group %q: %w", group, err)
 	}
 	var n int64
 	offsets.Each(func(o kadm.OffsetResponse) {
@@ -133,28 +133,28 @@ func (k *Kafka) Written(ctx context.Context, topic string) (n int64, err error) 
 	defer cancel()
 	offsets, err := kadm.NewClient(k.Client).ListEndOffsets(ctx, topic)
 	if err = errors.Join(err, offsets.Error()); err != nil {
-		return 0, fmt.Errorf("ask Kafka for the end of topic %q: %w", topic, err)
+		return 0, fmt.Errorf("fetch end offsets of Kafka topic %q: %w", topic, err)
 	}
 	offsets.Each(func(o kadm.ListedOffset) { n += o.Offset })
 	return n, nil
 }
 
-// DeleteTopic deletes a topic, if it is there.
+// DeleteTopic deletes a topic if it exists.
 func (k *Kafka) DeleteTopic(ctx context.Context, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	if _, err := kadm.NewClient(k.Client).DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return fmt.Errorf("delete Kafka topic %q: %w: delete it by hand", topic, err)
+		return fmt.Errorf("delete Kafka topic %q: %w: delete it manually", topic, err)
 	}
 	return nil
 }
 
-// ForgetGroup deletes a group, of which static members may be gone without a word.
-// One that cannot be deleted expires when it has no members any more.
-func (k *Kafka) ForgetGroup(ctx context.Context, group string, members ...string) {
+// DeleteGroup removes the given static members, which may have been killed, and
+// deletes the group. It ignores errors: an empty group expires anyway.
+func (k *Kafka) DeleteGroup(ctx context.Context, group string, members ...string) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	admin := kadm.NewClient(k.Client)
-	_, _ = admin.LeaveGroup(ctx, kadm.LeaveGroup(group).Reason("the example is over").InstanceIDs(members...)) // or they left, or never came
-	_, _ = admin.DeleteGroup(ctx, group)                                                                       // or it never was
+	_, _ = admin.LeaveGroup(ctx, kadm.LeaveGroup(group).Reason("the example is over").InstanceIDs(members...)) // they may not be members
+	_, _ = admin.DeleteGroup(ctx, group)                                                                       // it may not exist
 }

@@ -22,9 +22,9 @@ const downloadTimeout = 5 * time.Minute
 // oldestMajor is the oldest PostgreSQL that Semel runs on.
 const oldestMajor = 14
 
-// findBinaries returns the folder of the initdb and postgres to use, and what
-// to call them. SEMEL_PG_VERSION (such as 18.3.0) asks for that download,
-// whatever the machine has.
+// findBinaries returns the folder of initdb and postgres, and a description. If
+// SEMEL_PG_VERSION is set (such as 18.3.0), it uses that download and ignores
+// installed versions.
 func findBinaries(folder string, note func(string)) (bin, about string, err error) {
 	want := embeddedpostgres.PostgresVersion(os.Getenv("SEMEL_PG_VERSION"))
 	if want == "" {
@@ -55,7 +55,7 @@ func findBinaries(folder string, note func(string)) (bin, about string, err erro
 func installed() []string {
 	var dirs []string
 	if path, err := exec.LookPath("initdb"); err == nil {
-		if path, err = filepath.EvalSymlinks(path); err == nil { // a lone link to it lacks the neighbours
+		if path, err = filepath.EvalSymlinks(path); err == nil { // the other binaries are next to the target
 			dirs = append(dirs, filepath.Dir(path))
 		}
 	}
@@ -69,7 +69,8 @@ func installed() []string {
 	return append(dirs, packaged...)
 }
 
-// versionOf runs the postgres in bin, as the user that is to run it.
+// versionOf returns the version of the postgres in bin. It also checks that the
+// current user can run it.
 func versionOf(bin string) (string, error) {
 	if _, err := os.Stat(filepath.Join(bin, "initdb")); err != nil {
 		return "", err
@@ -80,18 +81,18 @@ func versionOf(bin string) (string, error) {
 	}
 	words := strings.Fields(string(out)) // postgres (PostgreSQL) 15.18 (Debian ...)
 	if len(words) < 3 {
-		return "", errors.New("it does not tell its version")
+		return "", errors.New("postgres --version printed no version")
 	}
 	major, _, _ := strings.Cut(words[2], ".")
 	if n, err := strconv.Atoi(major); err != nil || n < oldestMajor {
-		return "", fmt.Errorf("its version is %s, the oldest that serves is %d", words[2], oldestMajor)
+		return "", fmt.Errorf("version %s is not supported, the minimum is %d", words[2], oldestMajor)
 	}
 	return words[2], nil
 }
 
-// download puts a PostgreSQL into the folder home. The library can only fetch
-// and start in one call; here it fails between the two, on a locale that does
-// not exist: a server started by it would outlive us.
+// download installs PostgreSQL in home. The library downloads and starts a
+// server in one call, and that server would outlive this process. An invalid
+// locale makes the call fail after the download.
 func download(version embeddedpostgres.PostgresVersion, home string) error {
 	scratch, err := os.MkdirTemp(filepath.Dir(home), "download-")
 	if err != nil {
@@ -113,7 +114,7 @@ func download(version embeddedpostgres.PostgresVersion, home string) error {
 	if _, err := versionOf(filepath.Join(fetched, "bin")); err != nil {
 		return fmt.Errorf("download PostgreSQL %s: %w: install PostgreSQL, or name a running server in DATABASE_URL", version, failed)
 	}
-	// All or nothing: a half-extracted one must not look like a whole.
+	// Rename, so that home never contains a partial installation.
 	_ = os.RemoveAll(home)
 	return os.Rename(fetched, home)
 }

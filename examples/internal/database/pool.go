@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// NewPool connects to the schema of one run of an example. Unqualified names
-// are the service's own tables; Semel's queries name theirs in full. The
-// application is what pg_stat_activity shows, behind the schema.
+// NewPool returns a pool whose search path is the schema of one run. Only the
+// example's tables need that; Semel qualifies its own. The application name in
+// pg_stat_activity is the schema followed by application.
 func NewPool(ctx context.Context, url, schemaName, application string, size int32) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {

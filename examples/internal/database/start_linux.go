@@ -14,14 +14,15 @@ import (
 	"syscall"
 )
 
-// A server of our own is started by a supervisor: this program again, with a
-// hidden first argument. It is a process of its own for two reasons. PostgreSQL
-// refuses to run as root, so root's supervisor is another user; and it sees the
-// end of its standard input when we end, by whatever means, SIGKILL included.
+// supervisorArg is the hidden first argument that runs this program as the
+// supervisor of an embedded server. The supervisor is a separate process for
+// two reasons. It can run as another user, since PostgreSQL refuses to run as
+// root. And its standard input closes when the parent exits, even after
+// SIGKILL.
 const supervisorArg = "__postgres"
 
-// nobody is who runs the server for root.
-const nobody = 65534
+// unprivilegedID is the user and group ID of the server when root starts it.
+const unprivilegedID = 65534
 
 // start starts a supervisor and waits for its server.
 func start(ctx context.Context, note func(string)) (*Server, error) {
@@ -29,8 +30,8 @@ func start(ctx context.Context, note func(string)) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a folder for the embedded PostgreSQL: %w: name a writable one in SEMEL_PG_DIR, or a running server in DATABASE_URL", err)
 	}
-	// Not the path of the program: go run puts it where no other user gets.
-	cmd := exec.Command("/proc/self/exe", supervisorArg, folder) //nolint:gosec // ourselves
+	// go run puts the binary in a folder that other users cannot access.
+	cmd := exec.Command("/proc/self/exe", supervisorArg, folder) //nolint:gosec // runs this program
 	cmd.Dir, cmd.Env = folder, environment(folder)
 	cmd.SysProcAttr = identity()
 	in, inErr := cmd.StdinPipe()
@@ -45,7 +46,7 @@ func start(ctx context.Context, note func(string)) (*Server, error) {
 		_ = in.Close()
 		_ = cmd.Wait()
 	}
-	kill := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() }) // the server goes with it
+	kill := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() }) // also stops the server
 	s, err := await(bufio.NewScanner(out), note)
 	if !kill() {
 		err = context.Cause(ctx)
@@ -58,24 +59,24 @@ func start(ctx context.Context, note func(string)) (*Server, error) {
 	return s, nil
 }
 
-// identity is who the supervisor runs as.
+// identity selects the user that runs the supervisor.
 func identity() *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{Setpgid: true} // Ctrl-C in a terminal is for us; we tell it
+	attr := &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must reach only the parent
 	uid, gid := os.Geteuid(), os.Getegid()
 	if uid == 0 {
-		attr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
+		attr.Credential = &syscall.Credential{Uid: unprivilegedID, Gid: unprivilegedID}
 	} else if _, err := user.LookupId(strconv.Itoa(uid)); err != nil {
-		// A user without a name, as containers have them. initdb insists on a
-		// name: in a namespace of its own it sees nobody's.
+		// initdb requires a user name, which a container may lack. A user
+		// namespace maps the ID to one that has a name.
 		attr.Cloneflags = syscall.CLONE_NEWUSER
-		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: uid, Size: 1}}
-		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: gid, Size: 1}}
+		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: unprivilegedID, HostID: uid, Size: 1}}
+		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: unprivilegedID, HostID: gid, Size: 1}}
 	}
 	return attr
 }
 
-// await reads what the supervisor says, line by line: "note", "error" or
-// "about" and a text, at last "ready" and the URL.
+// await reads the supervisor's output. Each line is "note", "error" or "about"
+// with a text. The last is "ready" with the URL.
 func await(lines *bufio.Scanner, note func(string)) (*Server, error) {
 	s := &Server{Own: true}
 	for lines.Scan() {
@@ -91,7 +92,7 @@ func await(lines *bufio.Scanner, note func(string)) (*Server, error) {
 			return s, nil
 		}
 	}
-	return nil, errors.New("its supervisor ended without a word")
+	return nil, errors.New("supervisor exited without reporting an error")
 }
 
 // chooseFolder returns a folder for downloads and data that the user of the
@@ -100,16 +101,16 @@ func chooseFolder() (string, error) {
 	uid := os.Geteuid()
 	owner := uid
 	if uid == 0 {
-		owner = nobody
+		owner = unprivilegedID
 	}
 	var choices []string
 	switch dir := os.Getenv("SEMEL_PG_DIR"); {
 	case dir != "":
 		choices = []string{dir}
 	case uid == 0:
-		choices = []string{"/var/cache/semel-postgres", "/var/tmp/semel-postgres-0"} // root's own cache is closed to others
+		choices = []string{"/var/cache/semel-postgres", "/var/tmp/semel-postgres-0"} // other users cannot access root's cache
 	default:
-		if cache, err := os.UserCacheDir(); err == nil { // not where HOME is unset
+		if cache, err := os.UserCacheDir(); err == nil { // fails if HOME is unset
 			choices = append(choices, filepath.Join(cache, "semel-postgres"))
 		}
 		choices = append(choices, filepath.Join(os.TempDir(), fmt.Sprintf("semel-postgres-%d", uid)))
@@ -135,7 +136,7 @@ func prepareFolder(dir string, owner int) error {
 	}
 	is, ok := info.Sys().(*syscall.Stat_t)
 	if !info.IsDir() || !ok || (int(is.Uid) != os.Geteuid() && int(is.Uid) != owner) {
-		return fmt.Errorf("%s belongs to somebody else", dir) // anybody may make folders in /tmp
+		return fmt.Errorf("%s belongs to another user", dir) // any user can create folders in /tmp
 	}
 	if err := os.Chown(dir, owner, -1); err != nil {
 		return err
@@ -143,7 +144,8 @@ func prepareFolder(dir string, owner int) error {
 	return os.Chmod(dir, 0o700) //nolint:gosec // a folder
 }
 
-// environment is ours without what would confuse initdb and postgres.
+// environment returns the environment without variables that affect initdb and
+// postgres.
 func environment(folder string) []string {
 	env := []string{"HOME=" + folder, "LC_ALL=C"}
 	for _, kv := range os.Environ() {

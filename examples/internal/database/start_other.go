@@ -7,9 +7,9 @@ import (
 	"errors"
 )
 
-// Supervise reports that this process is no supervisor: there are none here.
+// Supervise returns false: this platform has no embedded server.
 func Supervise() bool { return false }
 
 func start(context.Context, func(string)) (*Server, error) {
-	return nil, errors.New("an embedded PostgreSQL is started on Linux only: set DATABASE_URL to one that runs, for example postgres://user:password@localhost:5432/postgres")
+	return nil, errors.New("embedded PostgreSQL requires Linux: set DATABASE_URL to a running server, for example postgres://user:password@localhost:5432/postgres")
 }

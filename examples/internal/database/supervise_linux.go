@@ -23,8 +23,8 @@ const (
 	stopTimeout  = 5 * time.Second
 )
 
-// Supervise runs the supervisor of an embedded server, if that is what this
-// process was started for, and reports whether it was. Call it first in main.
+// Supervise reports whether this process was started as the supervisor of an
+// embedded server, and if so runs it. Call it first in main.
 func Supervise() bool {
 	if len(os.Args) != 3 || os.Args[1] != supervisorArg {
 		return false
@@ -32,27 +32,27 @@ func Supervise() bool {
 	// Only the end of standard input ends a supervisor.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	if err := supervise(os.Args[2]); err != nil {
-		say("error", strings.ReplaceAll(err.Error(), "\n", "\t"))
+		report("error", strings.ReplaceAll(err.Error(), "\n", "\t"))
 	}
 	return true
 }
 
-func say(word, text string) { fmt.Println(word, text) }
+func report(word, text string) { fmt.Println(word, text) }
 
 func supervise(folder string) error {
 	// The server dies with the thread that started it, see Pdeathsig.
 	runtime.LockOSThread()
 
-	alone, err := lock(filepath.Join(folder, "lock")) // two first starts must not download at once
+	setupLock, err := lock(filepath.Join(folder, "lock")) // prevents concurrent downloads
 	if err != nil {
 		return err
 	}
 	sweep(folder)
-	bin, about, err := findBinaries(folder, func(text string) { say("note", text) })
+	bin, about, err := findBinaries(folder, func(text string) { report("note", text) })
 	if err != nil {
 		return err
 	}
-	say("about", about)
+	report("about", about)
 	run, err := os.MkdirTemp(folder, "run-")
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func supervise(folder string) error {
 		return err
 	}
 	defer inUse.Close() //nolint:errcheck // held to the end
-	if err := alone.Close(); err != nil {
+	if err := setupLock.Close(); err != nil {
 		return err
 	}
 
@@ -74,13 +74,13 @@ func supervise(folder string) error {
 	if err := s.start(); err != nil {
 		return err
 	}
-	say("ready", s.url())
-	_, _ = io.Copy(io.Discard, os.Stdin) // until whoever wants the server is done, or dead
+	report("ready", s.url())
+	_, _ = io.Copy(io.Discard, os.Stdin) // until the parent closes the pipe or dies
 	s.stop()
 	return nil
 }
 
-// lock waits for a lock that ends with this process at the latest.
+// lock waits for a file lock. Closing the file or exiting releases it.
 func lock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600) //nolint:gosec // in our folder
 	if err != nil {
@@ -93,7 +93,8 @@ func lock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// sweep removes what killed supervisors left behind. Those alive hold a lock.
+// sweep removes the folders of killed supervisors. A live supervisor holds a
+// lock in its folder.
 func sweep(folder string) {
 	downloads, _ := filepath.Glob(filepath.Join(folder, "download-*"))
 	runs, _ := filepath.Glob(filepath.Join(folder, "run-*"))
@@ -131,8 +132,8 @@ func (s *server) init(run string) error {
 	return os.Remove(secret)
 }
 
-// start starts the server and waits until it answers. Its port was free a
-// moment ago; if somebody was faster, another one is tried.
+// start starts the server and waits until it accepts connections. It retries
+// because another process may take the chosen port first.
 func (s *server) start() error {
 	var err error
 	for range 3 {
@@ -154,7 +155,7 @@ func (s *server) startOnce() error {
 	defer log.Close()                                                                              //nolint:errcheck // the server has its own copy
 	s.cmd = exec.Command(filepath.Join(s.bin, "postgres"), "-D", s.data, "-p", fmt.Sprint(s.port), //nolint:gosec // a folder we chose
 		"-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=",
-		"-c", "fsync=off") // a crash of the machine takes this database with it anyway; commits stay synchronous
+		"-c", "fsync=off") // the data is temporary; commits stay synchronous
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT} // if we are killed: stop at once
 	if err := s.cmd.Start(); err != nil {
@@ -165,15 +166,15 @@ func (s *server) startOnce() error {
 		defer close(s.exited)
 		_ = s.cmd.Wait()
 	}()
-	if err := s.answers(); err != nil {
+	if err := s.awaitReady(); err != nil {
 		s.stop()
-		said, _ := os.ReadFile(log.Name())
-		return fmt.Errorf("wait for %s: %w\n%s", s.cmd.Path, err, said)
+		output, _ := os.ReadFile(log.Name())
+		return fmt.Errorf("wait for %s: %w\n%s", s.cmd.Path, err, output)
 	}
 	return nil
 }
 
-func (s *server) answers() error {
+func (s *server) awaitReady() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	for {
@@ -183,7 +184,7 @@ func (s *server) answers() error {
 		}
 		select {
 		case <-s.exited:
-			return errors.New("it ended")
+			return errors.New("server exited")
 		case <-ctx.Done():
 			return err
 		case <-time.After(20 * time.Millisecond):
@@ -196,7 +197,7 @@ func (s *server) url() string {
 }
 
 func (s *server) stop() {
-	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGKILL} { // fast, at once, without a word
+	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGKILL} { // fast shutdown, immediate shutdown, kill
 		_ = s.cmd.Process.Signal(sig)
 		select {
 		case <-s.exited:

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// charset is what the bytes of an interchange mean.
+// charset is the character encoding of an interchange.
 type charset int
 
 const (
@@ -15,8 +15,8 @@ const (
 	utf8Text
 )
 
-// charsets are the syntax identifiers that are read. UNOA knows no small letters;
-// partners write them all the same, and nobody minds. IATA is that of airlines.
+// charsetOf returns the encoding for a syntax identifier. UNOA forbids lower
+// case, but partners use it, so it is accepted. Airlines use IATA.
 func charsetOf(syntax string) (set charset, known bool) {
 	switch syntax {
 	case "UNOA", "UNOB", "IATA":
@@ -29,8 +29,9 @@ func charsetOf(syntax string) (set charset, known bool) {
 	return ascii, false
 }
 
-// wrong returns the position of the first byte that cannot be in a segment, or -1.
-func (c charset) wrong(raw []byte) int {
+// indexInvalid returns the index of the first byte not allowed in a segment, or
+// -1.
+func (c charset) indexInvalid(raw []byte) int {
 	for i, b := range raw {
 		switch {
 		case isLineBreak(b):
@@ -50,7 +51,7 @@ func (c charset) wrong(raw []byte) int {
 	return -1
 }
 
-// cause explains why wrong refused b.
+// cause explains why indexInvalid refused b.
 func (c charset) cause(b byte) string {
 	switch {
 	case b < utf8.RuneSelf:

@@ -17,17 +17,17 @@ func TestParse_SavedForms(t *testing.T) {
 	with := func(text string) string { return strings.Replace(order, "second", text, 1) }
 	saved := with("Müller")
 	wide := strings.Join(strings.Split(order, ""), "\x00") + "\x00"
-	tests := []struct{ name, data, says string }{
+	tests := []struct{ name, data, wantText string }{
 		{name: "UTF8", data: saved},
 		{name: "Mark", data: "\ufeff" + saved},
 		{name: "MarkBeforeUNA", data: "\ufeff\r\nUNA:+.? '" + saved},
 		{name: "MacLineEnds", data: strings.ReplaceAll(saved, "\n", "\r")},
 		{name: "EndOfFileMark", data: saved + "\x1a"},
-		{name: "UTF16", data: "\xff\xfe" + wide, says: "UTF-16"},
-		{name: "UTF16WithoutMark", data: wide, says: "UTF-16"},
-		{name: "Windows1252", data: with("5 \x80"), says: "Windows-1252"},
-		{name: "WrappedInsideCharacter", data: with("M\xc3\n\xbcller"), says: "not valid UTF-8"},
-		{name: "UNOA", data: strings.Replace(saved, "UNOC", "UNOA", 1), says: "ASCII"},
+		{name: "UTF16", data: "\xff\xfe" + wide, wantText: "UTF-16"},
+		{name: "UTF16WithoutMark", data: wide, wantText: "UTF-16"},
+		{name: "Windows1252", data: with("5 \x80"), wantText: "Windows-1252"},
+		{name: "WrappedInsideCharacter", data: with("M\xc3\n\xbcller"), wantText: "not valid UTF-8"},
+		{name: "UNOA", data: strings.Replace(saved, "UNOC", "UNOA", 1), wantText: "ASCII"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -35,8 +35,8 @@ func TestParse_SavedForms(t *testing.T) {
 
 			in, err := edifact.Parse([]byte(tt.data))
 
-			if tt.says != "" {
-				require.ErrorContains(t, err, tt.says)
+			if tt.wantText != "" {
+				require.ErrorContains(t, err, tt.wantText)
 				return
 			}
 			require.NoError(t, err)

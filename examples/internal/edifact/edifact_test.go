@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/services"
 )
 
-// order is a good interchange. Tests spoil it.
+// order is a valid interchange that tests modify.
 const order = `UNB+UNOC:3+5400110000009:14+5013546107732:14+261130:0915+2722166169492'
 UNH+1+ORDERS:D:96A:UN'
 BGM+220+C1441747+9'
@@ -51,11 +51,11 @@ func TestParse(t *testing.T) {
 	require.Empty(t, in.Warnings)
 }
 
-// What stands between the segments, and in them, is not always what one expects.
+// Line breaks, white space and custom separators do not change the result.
 func TestParse_Forms(t *testing.T) {
 	t.Parallel()
 	wrapped := strings.ReplaceAll(order, "\n", "")
-	for i := 7; i < len(wrapped); i += 8 { // in values, tags and behind release characters
+	for i := 7; i < len(wrapped); i += 8 { // in values, in tags and after release characters
 		wrapped = wrapped[:i] + "\r\n" + wrapped[i:]
 	}
 	other := strings.NewReplacer("?'", "'", "?+", "+", "??", "?", "+", "*", ":", "=", "'", "~").Replace(order)
@@ -86,7 +86,7 @@ func TestParse_Forms(t *testing.T) {
 	}
 }
 
-// Each error says where.
+// Each error names its position.
 func TestParse_Refuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -95,44 +95,44 @@ func TestParse_Refuses(t *testing.T) {
 		segment  int
 		tag      string
 		element  int
-		says     string
+		wantText string
 	}{
-		{name: "Nothing", old: order, says: "it is empty"},
-		{name: "LineBreaks", old: order, new: "\n\r\n", says: "it is empty"},
-		{name: "NoUNB", old: "UNB", new: "UNX", segment: 1, tag: "UNX", says: "begins with UNB"},
-		{name: "SomethingElse", old: order, new: `{"order": 1}`, segment: 1, says: "has no end"},
-		{name: "NoTag", old: "BGM+", new: "+", segment: 3, says: `not with ""`},
-		{name: "Syntax", old: "UNOC:3", new: "UNOZ:3", segment: 1, tag: "UNB", element: 1, says: `"UNOZ"`},
-		{name: "SyntaxVersion", old: "UNOC:3", new: "UNOC:9", segment: 1, tag: "UNB", element: 1, says: `version is "9"`},
-		{name: "NoSender", old: "5400110000009:14", segment: 1, tag: "UNB", element: 2, says: "sender is missing"},
-		{name: "NoRecipient", old: "5013546107732:14", new: " ", segment: 1, tag: "UNB", element: 3, says: "recipient is missing"},
-		{name: "NoControlRef", old: "+2722166169492'\nUNH", new: "'\nUNH", segment: 1, tag: "UNB", element: 5, says: "control reference is missing"},
-		{name: "LongControlRef", old: "2722166169492", new: strings.Repeat("7", 36), segment: 1, tag: "UNB", element: 5, says: "has 36 bytes"},
-		{name: "NoMessage", old: order[strings.Index(order, "UNH"):strings.Index(order, "UNZ+1")] + "UNZ+1", new: "UNZ+0", segment: 2, tag: "UNZ", says: "no message"},
-		{name: "SegmentCount", old: "UNT+7", new: "UNT+21", segment: 8, tag: "UNT", element: 1, says: "it says 21 segments, there are 7"},
-		{name: "NoCount", old: "UNT+7", new: "UNT+7A", segment: 8, tag: "UNT", element: 1, says: `"7A"`},
-		{name: "NegativeCount", old: "UNT+7", new: "UNT+-7", segment: 8, tag: "UNT", element: 1, says: `"-7"`},
-		{name: "MessageRef", old: "UNT+7+1", new: "UNT+7+2", segment: 8, tag: "UNT", element: 2, says: `"2", that of its beginning is "1"`},
-		{name: "MessageCount", old: "UNZ+1", new: "UNZ+2", segment: 9, tag: "UNZ", element: 1, says: "it says 2 messages, there are 1"},
-		{name: "InterchangeRef", old: "UNZ+1+2722166169492", new: "UNZ+1+1", segment: 9, tag: "UNZ", element: 2, says: "that of its beginning is"},
-		{name: "NoUNZ", old: "UNZ+1+2722166169492'\n", segment: 8, says: "there is no UNZ"},
-		{name: "BreaksOff", old: "1+2722166169492'\n", segment: 9, says: "has no end"},
-		{name: "NoUNT", old: "UNT+7+1'", segment: 8, tag: "UNZ", says: `message "1" has not ended`},
-		{name: "NoUNH", old: "UNH+1+ORDERS:D:96A:UN'", segment: 2, tag: "BGM", says: "outside of any message"},
-		{name: "NoType", old: "ORDERS:", new: ":", segment: 2, tag: "UNH", element: 2, says: "message type is missing"},
-		{name: "TwoInterchanges", old: order, new: order + order, says: "a second interchange"},
-		{name: "TwoWithUNA", old: order, new: order + "UNA:+.? '" + order, says: "a second interchange"},
-		{name: "Trailer", old: order, new: order + "--", says: "behind the end"},
-		{name: "SameMessageRef", old: "UNZ+1", new: "UNH+1+ORDERS:D:96A:UN'UNT+2+1'UNZ+2", segment: 9, tag: "UNH", element: 1, says: "another message"},
-		{name: "Control", old: "288", new: "2\x008", segment: 6, tag: "QTY", element: 1, says: "byte 0x00"},
-		{name: "NotLatin1", old: "288", new: "2\x858", segment: 6, tag: "QTY", element: 1, says: "byte 0x85"},
-		{name: "NotASCII", old: "UNOC:3", new: "UNOA:3+\xfcller", segment: 1, tag: "UNB", element: 2, says: "byte 0xfc"},
-		{name: "NotUTF8", old: "UNOC:3", new: "UNOW:3+\xfcller", segment: 1, tag: "UNB", element: 2, says: "byte 0xfc"},
-		{name: "ShortUNA", old: order, new: "UNA:+.", tag: "UNA", says: "six characters"},
-		{name: "LetterInUNA", old: order, new: "UNA:E.? '" + order, tag: "UNA", says: "'E' a separator"},
-		{name: "TwoMeanings", old: order, new: "UNA::.? '" + order, tag: "UNA", says: "two meanings"},
-		{name: "GroupNotEnded", old: "UNH", new: "UNG+ORDERS+1+2+261130:0915+G1'UNH", segment: 10, tag: "UNZ", says: "last group has not"},
-		{name: "GroupNotBegun", old: "UNH", new: "UNE+1+G1'UNH", segment: 2, tag: "UNE", says: "no group has begun"},
+		{name: "Nothing", old: order, wantText: "interchange is empty"},
+		{name: "LineBreaks", old: order, new: "\n\r\n", wantText: "interchange is empty"},
+		{name: "NoUNB", old: "UNB", new: "UNX", segment: 1, tag: "UNX", wantText: "must begin with UNB"},
+		{name: "JSON", old: order, new: `{"order": 1}`, segment: 1, wantText: "has no terminator"},
+		{name: "NoTag", old: "BGM+", new: "+", segment: 3, wantText: `not with ""`},
+		{name: "Syntax", old: "UNOC:3", new: "UNOZ:3", segment: 1, tag: "UNB", element: 1, wantText: `"UNOZ"`},
+		{name: "SyntaxVersion", old: "UNOC:3", new: "UNOC:9", segment: 1, tag: "UNB", element: 1, wantText: `version is "9"`},
+		{name: "NoSender", old: "5400110000009:14", segment: 1, tag: "UNB", element: 2, wantText: "sender is missing"},
+		{name: "NoRecipient", old: "5013546107732:14", new: " ", segment: 1, tag: "UNB", element: 3, wantText: "recipient is missing"},
+		{name: "NoControlRef", old: "+2722166169492'\nUNH", new: "'\nUNH", segment: 1, tag: "UNB", element: 5, wantText: "control reference is missing"},
+		{name: "LongControlRef", old: "2722166169492", new: strings.Repeat("7", 36), segment: 1, tag: "UNB", element: 5, wantText: "has 36 bytes"},
+		{name: "NoMessage", old: order[strings.Index(order, "UNH"):strings.Index(order, "UNZ+1")] + "UNZ+1", new: "UNZ+0", segment: 2, tag: "UNZ", wantText: "no message"},
+		{name: "SegmentCount", old: "UNT+7", new: "UNT+21", segment: 8, tag: "UNT", element: 1, wantText: "declares 21 segments, found 7"},
+		{name: "NoCount", old: "UNT+7", new: "UNT+7A", segment: 8, tag: "UNT", element: 1, wantText: `"7A"`},
+		{name: "NegativeCount", old: "UNT+7", new: "UNT+-7", segment: 8, tag: "UNT", element: 1, wantText: `"-7"`},
+		{name: "MessageRef", old: "UNT+7+1", new: "UNT+7+2", segment: 8, tag: "UNT", element: 2, wantText: `"2", but the header has "1"`},
+		{name: "MessageCount", old: "UNZ+1", new: "UNZ+2", segment: 9, tag: "UNZ", element: 1, wantText: "declares 2 messages, found 1"},
+		{name: "InterchangeRef", old: "UNZ+1+2722166169492", new: "UNZ+1+1", segment: 9, tag: "UNZ", element: 2, wantText: "but the header has"},
+		{name: "NoUNZ", old: "UNZ+1+2722166169492'\n", segment: 8, wantText: "there is no UNZ"},
+		{name: "Truncated", old: "1+2722166169492'\n", segment: 9, wantText: "has no terminator"},
+		{name: "NoUNT", old: "UNT+7+1'", segment: 8, tag: "UNZ", wantText: `message "1" has no UNT`},
+		{name: "NoUNH", old: "UNH+1+ORDERS:D:96A:UN'", segment: 2, tag: "BGM", wantText: "outside of any message"},
+		{name: "NoType", old: "ORDERS:", new: ":", segment: 2, tag: "UNH", element: 2, wantText: "message type is missing"},
+		{name: "TwoInterchanges", old: order, new: order + order, wantText: "a second interchange"},
+		{name: "TwoWithUNA", old: order, new: order + "UNA:+.? '" + order, wantText: "a second interchange"},
+		{name: "Trailer", old: order, new: order + "--", wantText: "after the end"},
+		{name: "SameMessageRef", old: "UNZ+1", new: "UNH+1+ORDERS:D:96A:UN'UNT+2+1'UNZ+2", segment: 9, tag: "UNH", element: 1, wantText: "another message"},
+		{name: "Control", old: "288", new: "2\x008", segment: 6, tag: "QTY", element: 1, wantText: "byte 0x00"},
+		{name: "NotLatin1", old: "288", new: "2\x858", segment: 6, tag: "QTY", element: 1, wantText: "byte 0x85"},
+		{name: "NotASCII", old: "UNOC:3", new: "UNOA:3+\xfcller", segment: 1, tag: "UNB", element: 2, wantText: "byte 0xfc"},
+		{name: "NotUTF8", old: "UNOC:3", new: "UNOW:3+\xfcller", segment: 1, tag: "UNB", element: 2, wantText: "byte 0xfc"},
+		{name: "ShortUNA", old: order, new: "UNA:+.", tag: "UNA", wantText: "six characters"},
+		{name: "LetterInUNA", old: order, new: "UNA:E.? '" + order, tag: "UNA", wantText: "'E' a separator"},
+		{name: "TwoMeanings", old: order, new: "UNA::.? '" + order, tag: "UNA", wantText: "two meanings"},
+		{name: "GroupNotEnded", old: "UNH", new: "UNG+ORDERS+1+2+261130:0915+G1'UNH", segment: 10, tag: "UNZ", wantText: "last group has no UNE"},
+		{name: "GroupNotBegun", old: "UNH", new: "UNE+1+G1'UNH", segment: 2, tag: "UNE", wantText: "without a matching UNG"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestParse_Refuses(t *testing.T) {
 
 			var at *edifact.Error
 			require.ErrorAs(t, err, &at)
-			require.Contains(t, err.Error(), tt.says)
+			require.Contains(t, err.Error(), tt.wantText)
 			require.Equal(t, []any{tt.segment, tt.tag, tt.element}, []any{at.Segment, at.Tag, at.Element}, "%s", err)
 			if at.Element > 1 {
 				require.Contains(t, "+:", data[at.Offset-1:at.Offset], "it begins at byte %d", at.Offset)
@@ -156,7 +156,7 @@ func TestParse_Refuses(t *testing.T) {
 	}
 }
 
-// What syntax version 4 has and others have not: elsewhere it is data.
+// The repetition separator of syntax version 4 is data in other versions.
 func TestParse_Repeated(t *testing.T) {
 	t.Parallel()
 	repeated := strings.Replace(order, "288", "2*8", 1)
@@ -166,7 +166,7 @@ func TestParse_Repeated(t *testing.T) {
 	require.Equal(t, "2*8", in.Messages[0].Segments[3].Component(1, 2))
 
 	_, err = edifact.Parse([]byte(strings.Replace(repeated, "UNOC:3", "UNOC:4", 1)))
-	require.EqualError(t, err, "segment 6, byte 186: repeated elements are not read")
+	require.EqualError(t, err, "segment 6, byte 186: repeated elements are not supported")
 }
 
 func TestParse_Groups(t *testing.T) {
@@ -177,20 +177,20 @@ func TestParse_Groups(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, in.Messages, 3)
 
-	for wrong, says := range map[string]string{
-		strings.Replace(grouped, "UNE+2+G1", "UNE+1+G1", 1):                      "segment 7 (UNE), element 1, byte 132: it says 1 messages, there are 2",
+	for wrong, wantText := range map[string]string{
+		strings.Replace(grouped, "UNE+2+G1", "UNE+1+G1", 1):                      "segment 7 (UNE), element 1, byte 132: declares 1 messages, found 2",
 		strings.Replace(grouped, "UNE+2+G1", "UNE+2+G2", 1):                      `segment 7 (UNE), element 2, byte 134: its reference is "G2"`,
-		strings.Replace(grouped, "UNZ+2", "UNZ+3", 1):                            "it says 3 groups, there are 2",
-		strings.Replace(grouped, "UNZ", "UNH+4+ORDERS:D:96A:UN'UNT+2+4'UNZ", 1):  "a message outside the groups",
-		strings.Replace(grouped, "UNE+2+G1'", "", 1):                             "a group begins where none can",
-		strings.Replace(grouped, "UNG+ORDERS", "UNH+0+X:D:1:UN'UNT+2+0'UNG+", 1): "a group begins where none can",
+		strings.Replace(grouped, "UNZ+2", "UNZ+3", 1):                            "declares 3 groups, found 2",
+		strings.Replace(grouped, "UNZ", "UNH+4+ORDERS:D:96A:UN'UNT+2+4'UNZ", 1):  "the message is outside of any group",
+		strings.Replace(grouped, "UNE+2+G1'", "", 1):                             "a group cannot start inside a group or after ungrouped messages",
+		strings.Replace(grouped, "UNG+ORDERS", "UNH+0+X:D:1:UN'UNT+2+0'UNG+", 1): "a group cannot start inside a group or after ungrouped messages",
 	} {
 		_, err := edifact.Parser{Lenient: true}.Parse([]byte(wrong))
-		require.ErrorContains(t, err, says)
+		require.ErrorContains(t, err, wantText)
 	}
 }
 
-// Lenient is about the count of UNT, and about characters. Nothing else passes.
+// Lenient relaxes only the UNT count and the character set.
 func TestParser_Lenient(t *testing.T) {
 	t.Parallel()
 	lenient := edifact.Parser{Lenient: true}
@@ -198,8 +198,8 @@ func TestParser_Lenient(t *testing.T) {
 	in, err := lenient.Parse([]byte(strings.NewReplacer("UNT+7", "UNT+21", "UNOC", "UNOA", "second", "M\xfcller").Replace(order)))
 	require.NoError(t, err)
 	require.Len(t, in.Warnings, 2)
-	require.EqualError(t, in.Warnings[0], "segment 4 (FTX), element 4, byte 141: byte 0xfc is no character of the interchange's syntax: UNB declares ASCII; declare UNOC for ISO 8859-1 or UNOW for UTF-8")
-	require.EqualError(t, in.Warnings[1], "segment 8 (UNT), element 1, byte 201: it says 21 segments, there are 7")
+	require.EqualError(t, in.Warnings[0], "segment 4 (FTX), element 4, byte 141: byte 0xfc is not allowed in the interchange's syntax: UNB declares ASCII; declare UNOC for ISO 8859-1 or UNOW for UTF-8")
+	require.EqualError(t, in.Warnings[1], "segment 8 (UNT), element 1, byte 201: declares 21 segments, found 7")
 	require.Equal(t, "Müller line", in.Messages[0].Segments[1].Component(4, 2))
 
 	_, err = lenient.Parse([]byte(strings.Replace(order, "UNT+7+1", "UNT+7+2", 1)))
@@ -208,7 +208,7 @@ func TestParser_Lenient(t *testing.T) {
 	require.Error(t, err)
 }
 
-// Who sent it is known of what cannot be read any further.
+// The header of a truncated interchange can still be parsed.
 func TestParseHeader(t *testing.T) {
 	t.Parallel()
 
@@ -217,9 +217,9 @@ func TestParseHeader(t *testing.T) {
 	require.Equal(t, "5400110000009 2722166169492", in.Sender+" "+in.ControlRef)
 
 	_, err = edifact.ParseHeader([]byte(order[:60]))
-	require.ErrorContains(t, err, "segment 1, byte 0: the segment has no end")
+	require.ErrorContains(t, err, "segment 1, byte 0: the segment has no terminator")
 	_, err = edifact.ParseHeader(nil)
-	require.ErrorContains(t, err, "it is empty")
+	require.ErrorContains(t, err, "interchange is empty")
 }
 
 func TestMessage_Text(t *testing.T) {
@@ -230,7 +230,7 @@ func TestMessage_Text(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, in.Messages[0].Text(), ":Müller line'")
 
-	// The character shows within the message that the interchange is not what it says.
+	// The undeclared character appears only after the message header.
 	in, err = edifact.Parser{Lenient: true}.Parse([]byte(strings.NewReplacer("UNOC", "UNOA", "second", "M\xfcller").Replace(order)))
 	require.NoError(t, err)
 	require.Contains(t, in.Messages[0].Text(), ":Müller line'")
@@ -242,7 +242,7 @@ func TestParser_MaxBytes(t *testing.T) {
 	_, err := edifact.Parser{MaxBytes: len(order)}.Parse([]byte(order))
 	require.NoError(t, err)
 	_, err = edifact.Parser{MaxBytes: len(order) - 1}.Parse([]byte(order))
-	require.ErrorContains(t, err, "larger than is read")
+	require.ErrorContains(t, err, "exceeds the size limit")
 }
 
 func TestParse_Charsets(t *testing.T) {
@@ -269,7 +269,7 @@ func TestSegment_Decimal(t *testing.T) {
 		got, err := in.Messages[0].Segments[3].Decimal(1, 2)
 		if want == "" {
 			require.ErrorContains(t, err, "segment 6 (QTY), element 1, byte ", "%q", text)
-			require.ErrorContains(t, err, "is no number")
+			require.ErrorContains(t, err, "is not a number")
 			continue
 		}
 		require.NoError(t, err)
@@ -277,7 +277,7 @@ func TestSegment_Decimal(t *testing.T) {
 	}
 }
 
-// Interchanges of others, as they are.
+// Unmodified third-party interchanges.
 func TestParse_Shared(t *testing.T) {
 	t.Parallel()
 	const folder = "../../../../shared/data/edifact"
@@ -286,17 +286,17 @@ func TestParse_Shared(t *testing.T) {
 	}
 	tests := []struct {
 		file     string
-		refused  string // strictly
-		warnings int    // of a lenient reader
+		refused  string // error of a strict parser
+		warnings int    // from a lenient parser
 		kind     string
 		segments int
-		seg      int // one of them,
-		element  int // and what is in it
+		seg      int // index of the segment to check
+		element  int // element to compare with want
 		want     []string
 	}{
 		{
 			file: "orders-with-group.edi", kind: "ORDERS:D:96B", segments: 16, seg: 11, element: 1, want: []string{"21", "288"}, warnings: 1,
-			refused: "segment 20 (UNT), element 1, byte 549: it says 21 segments, there are 18",
+			refused: "segment 20 (UNT), element 1, byte 549: declares 21 segments, found 18",
 		},
 		{
 			file: "invoic_d97b.edi", kind: "INVOIC:D:97B", segments: 22, seg: 4, element: 4, want: []string{"BÜTTNER WIDGET COMPANY"}, warnings: 1,

@@ -5,20 +5,21 @@ import (
 	"strings"
 )
 
-// Error is something wrong at a place of an interchange.
+// Error is a problem at a position in an interchange.
 type Error struct {
-	// Segment is its number in the interchange, from 1 for UNB, and Tag its tag. 0:
-	// it is about none.
+	// Segment is the segment's number, starting at 1 for UNB, and Tag is its
+	// tag. Segment is 0 for an error outside any segment.
 	Segment int
 	Tag     string
 
-	// Element is its position in the segment, from 1. 0: it is about the whole segment.
+	// Element is the position in the segment, starting at 1. It is 0 for the
+	// whole segment.
 	Element int
 
-	// Offset is the byte of the interchange, from 0.
+	// Offset is the zero-based byte offset in the interchange.
 	Offset int
 
-	// Text says what is wrong.
+	// Text describes the problem.
 	Text string
 }
 

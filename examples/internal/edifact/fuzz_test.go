@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/examples/internal/edifact"
 )
 
-// Whatever comes, the parser returns, with an error that has a place in it, or with
-// what can be written again and read to be the same.
+// Any input yields an error with a valid offset, or an interchange that
+// survives a round trip.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(order), false)
 	f.Add([]byte("UNA:+,? '"+order), true)
@@ -22,7 +22,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(strings.NewReplacer("UNOC:3", "UNOW:4", "288", "ü,5").Replace(order)), false)
 	files, _ := filepath.Glob("../../../../shared/data/edifact/*.edi")
 	for _, file := range files {
-		if data, err := os.ReadFile(file); err == nil { //nolint:gosec // the test's
+		if data, err := os.ReadFile(file); err == nil { //nolint:gosec // test input
 			f.Add(data, true)
 		}
 	}

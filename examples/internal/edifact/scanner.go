@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// maxSegments bounds what an interchange costs us.
+// maxSegments limits the resources spent on one interchange.
 const maxSegments = 500_000
 
-// scanner cuts an interchange into segments.
+// scanner splits an interchange into segments.
 type scanner struct {
 	data       []byte
 	at         int // where the next segment begins, or line breaks before it
 	number     int // of the last segment
 	marks      separators
-	repetition byte // is between repeated elements, where the syntax version has them
+	repetition byte // repetition separator, used only by syntax version 4
 	set        charset
 }
 
 func newScanner(data []byte) (*scanner, error) {
-	s := &scanner{data: data, set: latin1} // until UNB tells
+	s := &scanner{data: data, set: latin1} // until UNB is read
 	if bytes.Contains(data[:min(len(data), 4)], []byte{0}) {
 		return nil, &Error{Text: "the interchange is UTF-16, UTF-32 or binary: save it as UTF-8 or ISO 8859-1"}
 	}
@@ -34,7 +34,7 @@ func newScanner(data []byte) (*scanner, error) {
 	return s, nil
 }
 
-// declare tells what UNB says of the rest: its character set, and the syntax version.
+// declare applies the character set and syntax version from UNB.
 func (s *scanner) declare(set charset, version string) {
 	s.set = set
 	if set == latin1 && isUTF8(s.data) { // editors change the encoding and leave UNOC in the header
@@ -52,7 +52,7 @@ func (s *scanner) skip() {
 	}
 }
 
-// ended reports that there is nothing more.
+// ended reports whether the input is exhausted.
 func (s *scanner) ended() bool {
 	s.skip()
 	return s.at >= len(s.data)
@@ -61,11 +61,11 @@ func (s *scanner) ended() bool {
 // next returns the next segment.
 func (s *scanner) next() (Segment, error) {
 	if s.ended() {
-		return Segment{}, s.fail(s.at, "the interchange breaks off: there is no UNZ")
+		return Segment{}, s.fail(s.at, "the interchange is truncated: there is no UNZ")
 	}
 	s.number++
 	if s.number > maxSegments {
-		return Segment{}, s.fail(s.at, "there are more segments than are read")
+		return Segment{}, s.fail(s.at, "too many segments")
 	}
 	begin, released := s.at, false
 	for i := begin; i < len(s.data); i++ {
@@ -76,28 +76,29 @@ func (s *scanner) next() (Segment, error) {
 		case b == s.marks.release && b != 0:
 			released = true
 		case b == s.marks.repetition && b != 0:
-			return Segment{}, s.fail(i, "repeated elements are not read")
+			return Segment{}, s.fail(i, "repeated elements are not supported")
 		case b == s.marks.terminator:
 			s.at = i + 1
 			return s.segment(begin, i)
 		}
 	}
-	return Segment{}, s.fail(begin, "the segment has no end: the interchange breaks off, or has other separators than UNA says")
+	return Segment{}, s.fail(begin, "the segment has no terminator: the interchange is truncated, or its separators do not match UNA")
 }
 
 func (s *scanner) segment(begin, end int) (Segment, error) {
 	seg := Segment{Number: s.number, Offset: begin, raw: s.data[begin:end], marks: s.marks, set: s.set}
 	tag := seg.Component(0, 1)
 	if len(tag) != 3 || strings.ContainsFunc(tag, func(r rune) bool { return r > 0x7f || !isAlphanumeric(byte(r)) }) {
-		return seg, s.fail(begin, "a segment begins with a tag of three letters, not with "+quote(tag))
+		return seg, s.fail(begin, "a segment must begin with a tag of three letters, not with "+quote(tag))
 	}
 	seg.Tag = tag
 	return seg, nil
 }
 
-// check returns an error if the segment has a character that cannot be in it.
+// check returns an error if the segment has a character outside the character
+// set.
 func (s *scanner) check(seg Segment) *Error {
-	at := s.set.wrong(seg.raw)
+	at := s.set.indexInvalid(seg.raw)
 	if at < 0 {
 		return nil
 	}
@@ -108,12 +109,12 @@ func (s *scanner) check(seg Segment) *Error {
 		}
 		return here <= at
 	})
-	err := seg.Errorf(0, "byte 0x%02x is no character of the interchange's syntax: %s", seg.raw[at], s.set.cause(seg.raw[at]))
+	err := seg.Errorf(0, "byte 0x%02x is not allowed in the interchange's syntax: %s", seg.raw[at], s.set.cause(seg.raw[at]))
 	err.Element, err.Offset = element, seg.Offset+at
 	return err
 }
 
-// fail returns an error in a segment that is none.
+// fail returns an error for a segment that could not be scanned.
 func (s *scanner) fail(at int, text string) *Error {
 	return &Error{Segment: s.number, Offset: at, Text: text}
 }

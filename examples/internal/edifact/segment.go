@@ -9,10 +9,11 @@ import (
 type Segment struct {
 	Tag string
 
-	// Number is its position in the interchange, from 1 for UNB. UNA is no segment.
+	// Number is the position in the interchange, starting at 1 for UNB. UNA is
+	// not counted.
 	Number int
 
-	// Offset is the byte of the interchange where it begins.
+	// Offset is the byte offset of the segment in the interchange.
 	Offset int
 
 	raw   []byte // without the terminator
@@ -57,7 +58,7 @@ func (s Segment) Components(element int) (all []string) {
 	return all
 }
 
-// Elements returns how many elements there are.
+// Elements returns the number of elements.
 func (s Segment) Elements() (n int) {
 	s.walk(func(e, _, _ int, _ byte) bool {
 		n = e
@@ -66,15 +67,15 @@ func (s Segment) Elements() (n int) {
 	return n
 }
 
-// Decimal returns a component that is a number, with a point as its decimal mark
-// whatever it was. One that is none is an error.
+// Decimal returns a numeric component with its decimal mark normalized to a
+// point. It returns an error if the component is not a number.
 func (s Segment) Decimal(element, component int) (string, error) {
-	const most = 35 // digits of the longest number that directories know
+	const limit = 35 // longest number in the EDIFACT directories
 	text := s.Component(element, component)
 	number := strings.NewReplacer(",", ".", string(s.marks.decimal), ".").Replace(text)
-	whole, fraction, pointed := strings.Cut(strings.TrimPrefix(number, "-"), ".")
-	if len(text) > most || !isDigits(whole) || pointed && !isDigits(fraction) {
-		return "", s.Errorf(element, "%q is no number", shorten(text))
+	whole, fraction, hasPoint := strings.Cut(strings.TrimPrefix(number, "-"), ".")
+	if len(text) > limit || !isDigits(whole) || hasPoint && !isDigits(fraction) {
+		return "", s.Errorf(element, "%q is not a number", shorten(text))
 	}
 	return number, nil
 }
@@ -94,7 +95,8 @@ func (s Segment) PriceBasis() (string, error) {
 	return basis, nil
 }
 
-// Errorf returns an error about an element, or about the segment if that is 0.
+// Errorf returns an error at an element, or at the whole segment if element is
+// 0.
 func (s Segment) Errorf(element int, format string, args ...any) *Error {
 	offset := s.Offset
 	if element > 0 {
@@ -109,9 +111,9 @@ func (s Segment) Errorf(element int, format string, args ...any) *Error {
 	return &Error{Segment: s.Number, Tag: s.Tag, Element: element, Offset: offset, Text: fmt.Sprintf(format, args...)}
 }
 
-// walk tells visit each byte of data: in which component of which element it is, where
-// 0 is the tag, and at which position. Where an element or component begins it is told
-// a byte of 0, which is never data. It ends when visit returns false.
+// walk calls visit for each data byte with its element, component and offset.
+// Element 0 is the tag. The start of an element or component is reported as
+// byte 0, which is never data. The walk stops when visit returns false.
 func (s Segment) walk(visit func(element, component, at int, b byte) bool) {
 	element, component, released := 0, 1, false
 	if !visit(element, component, 0, 0) {
@@ -147,9 +149,9 @@ func isDigits(text string) bool {
 
 // shorten cuts a value for an error.
 func shorten(text string) string {
-	const most = 20
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + "..."
+	const limit = 20
+	if runes := []rune(text); len(runes) > limit {
+		return string(runes[:limit]) + "..."
 	}
 	return text
 }

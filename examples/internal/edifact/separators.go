@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// separators are the characters that are no data unless they are released. None of
-// them is a letter, a digit or a line break.
+// separators are the delimiters, which are data only after a release character.
+// None is a letter, a digit or a line break.
 type separators struct {
 	component, element, terminator byte
-	release                        byte // 0: there is none
-	repetition                     byte // 0: there is none
+	release                        byte // 0 if unused
+	repetition                     byte // 0 if unused
 	decimal                        byte
 }
 
-// defaults are those of an interchange that does not say.
+// defaults returns the separators of an interchange without UNA.
 func defaults() separators {
 	return separators{component: ':', element: '+', terminator: '\'', release: '?', decimal: '.'}
 }
 
-// readSeparators reads UNA, the service string advice, if the data begins with it, and
-// returns how long it is:
+// readSeparators parses a leading UNA (service string advice), if any, and
+// returns its size:
 //
 //	UNA:+.? '
 //
-// Of its fifth character only syntax version 4 makes use.
+// Only syntax version 4 uses the fifth character.
 func readSeparators(data []byte) (s separators, repetition byte, size int, err error) {
 	const advice = "UNA"
 	if !bytes.HasPrefix(data, []byte(advice)) {
@@ -42,7 +42,7 @@ func readSeparators(data []byte) (s separators, repetition byte, size int, err e
 	seen := make(map[byte]bool)
 	for _, c := range []byte{s.component, s.element, s.release, s.terminator} {
 		switch {
-		case c == 0 && s.release == 0: // there is none
+		case c == 0 && s.release == 0: // no release character
 		case c <= ' ' || c >= 0x7f || isAlphanumeric(c):
 			return s, 0, 0, fmt.Errorf("UNA makes %q a separator, it must be a punctuation mark", c)
 		case seen[c]:
@@ -60,8 +60,7 @@ func isAlphanumeric(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z'
 }
 
-// Release makes a text data, for an interchange without UNA: with a release character
-// before what would be a separator.
+// Release escapes the default separators in text with the release character.
 func Release(text string) string {
 	return strings.NewReplacer("?", "??", "+", "?+", ":", "?:", "'", "?'").Replace(text)
 }

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// ErrUsage is wrapped by errors in the flags.
+// ErrUsage is wrapped by errors for invalid flags.
 var ErrUsage = errors.New("see -h")
 
-// Needs says for -h what an example needs.
-const Needs = `Nothing needs to be installed. PostgreSQL is the one that $DATABASE_URL names,
-else one found on the machine, else one that is downloaded (about 15 MB, once).
-Kafka is the one that $KAFKA_BROKERS names (host:port,host:port), else one in this
-process. All that is made there is removed at the end.
+// Needs is the help text about the required services.
+const Needs = `Nothing needs to be installed. Set $DATABASE_URL to use your own PostgreSQL.
+Otherwise the example starts an installed one or downloads one (about 15 MB,
+once). Set $KAFKA_BROKERS (host:port,host:port) to use your own Kafka instead of
+an in-process one. The example removes its schema and topic at the end.
 `
 
 // Options are the flags that all examples have.
@@ -24,24 +24,25 @@ type Options struct {
 	Verbose bool
 }
 
-// Flags are the flags of an example. Add those of its own, then parse.
+// Flags is the flag set of an example. Add the example's own flags before
+// parsing.
 type Flags struct {
 	*flag.FlagSet
 	usage string
 }
 
-// Flags returns the flags that all examples have, to be parsed into o. The usage is
-// what -h says before it lists them.
+// Flags returns a flag set that parses the common flags into o. With -h, usage
+// is printed before the list of flags.
 func (o *Options) Flags(name, usage string) Flags {
 	f := Flags{flag.NewFlagSet(name, flag.ContinueOnError), usage}
 	f.SetOutput(io.Discard)
-	f.BoolVar(&o.Keep, "keep", false, "leave the tables to look at; an embedded PostgreSQL stays until Ctrl-C")
-	f.BoolVar(&o.Verbose, "v", false, "print what the processes log")
+	f.BoolVar(&o.Keep, "keep", false, "keep the tables for inspection; an embedded PostgreSQL runs until Ctrl-C")
+	f.BoolVar(&o.Verbose, "v", false, "print the logs of child processes")
 	return f
 }
 
-// Parse parses the flags. It prints to out what -h asks for, and returns
-// [flag.ErrHelp] then.
+// Parse parses the flags. With -h it prints the help to out and returns
+// [flag.ErrHelp].
 func (f Flags) Parse(args []string, out io.Writer) error {
 	err := f.FlagSet.Parse(args)
 	switch {
@@ -58,8 +59,7 @@ func (f Flags) Parse(args []string, out io.Writer) error {
 	return nil
 }
 
-// Between returns an error if the value of a flag is not between two bounds, or on
-// one of them.
+// Between returns an error that wraps [ErrUsage] unless low <= value <= high.
 func Between[T int | time.Duration](name string, value, low, high T) error {
 	if value < low || value > high {
 		return fmt.Errorf("-%s is %v, it must be between %v and %v: %w", name, value, low, high, ErrUsage)

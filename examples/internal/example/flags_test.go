@@ -14,18 +14,18 @@ import (
 func TestFlags(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		name  string
-		args  string
-		usage bool
-		says  string
+		name     string
+		args     string
+		usage    bool
+		wantText string
 	}{
 		{name: "None"},
 		{name: "Good", args: "-n 5 -keep -v"},
-		{name: "Unknown", args: "-x", usage: true, says: "-x"},
-		{name: "NoNumber", args: "-n five", usage: true, says: `"five"`},
-		{name: "Argument", args: "-n 5 six", usage: true, says: `unknown argument "six"`},
-		{name: "TooLow", args: "-n 0", usage: true, says: "-n is 0, it must be between 1 and 10"},
-		{name: "TooHigh", args: "-n 11", usage: true, says: "-n is 11, it must be between 1 and 10"},
+		{name: "Unknown", args: "-x", usage: true, wantText: "-x"},
+		{name: "NoNumber", args: "-n five", usage: true, wantText: `"five"`},
+		{name: "Argument", args: "-n 5 six", usage: true, wantText: `unknown argument "six"`},
+		{name: "TooLow", args: "-n 0", usage: true, wantText: "-n is 0, it must be between 1 and 10"},
+		{name: "TooHigh", args: "-n 11", usage: true, wantText: "-n is 11, it must be between 1 and 10"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -45,7 +45,7 @@ func TestFlags(t *testing.T) {
 				return
 			}
 			require.ErrorIs(t, err, example.ErrUsage)
-			require.ErrorContains(t, err, tt.says)
+			require.ErrorContains(t, err, tt.wantText)
 		})
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/examples/internal/crew"
+	"github.com/semel-go/semel/examples/internal/procs"
 )
 
-// KillInFlight kills a process with SIGKILL at a moment when it is in the middle of
-// transactions: it has written and not committed. It returns how many. Another
-// process takes its place.
-func (r *Run) KillInFlight(ctx context.Context, c *crew.Crew, name string) (inFlight int, err error) {
+// KillInFlight waits until a process has uncommitted writes, kills it with
+// SIGKILL and restarts it. It returns the number of interrupted transactions.
+func (r *Run) KillInFlight(ctx context.Context, c *procs.Group, name string) (inFlight int, err error) {
 	for {
-		// Freeze it first: what is in flight then is so when it dies.
+		// Freeze first, so that no transaction ends between the count and the
+		// kill.
 		if err := c.Freeze(name); err != nil {
 			return 0, err
 		}
@@ -33,7 +33,7 @@ func (r *Run) KillInFlight(ctx context.Context, c *crew.Crew, name string) (inFl
 	}
 }
 
-// openTransactions counts what a process has written and not committed.
+// openTransactions counts a process's transactions with uncommitted writes.
 func (r *Run) openTransactions(ctx context.Context, name string) (n int, err error) {
 	err = r.Pool.QueryRow(ctx, `
 		SELECT count(*)
@@ -41,7 +41,7 @@ func (r *Run) openTransactions(ctx context.Context, name string) (n int, err err
 		WHERE application_name = $1
 		  AND backend_xid IS NOT NULL`, r.Schema+" "+name).Scan(&n)
 	if err != nil {
-		return 0, fmt.Errorf("look for transactions of %s: %w", name, err)
+		return 0, fmt.Errorf("count open transactions of %s: %w", name, err)
 	}
 	return n, nil
 }

@@ -1,6 +1,6 @@
-// Package example is what the examples have in common beside Semel: one command
-// that brings up its services, runs its processes, tells what happens, sums up, and
-// removes what it made. Nothing in here is to be copied.
+// Package example is the harness of the examples. It starts services and
+// processes, prints progress and results, and cleans up. Applications need none
+// of this code.
 package example
 
 import (
@@ -13,36 +13,35 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/semel-go/semel/examples/internal/crew"
 	"github.com/semel-go/semel/examples/internal/database"
+	"github.com/semel-go/semel/examples/internal/procs"
 )
 
 // Program is an example.
 type Program struct {
 	Name string
 
-	// Run is the example itself.
+	// Run is the entry point of the parent process.
 	Run func(ctx context.Context, args []string, out io.Writer) error
 
-	// Parts are what the other processes of this program do, by the first argument
-	// they are started with.
-	Parts map[string]Part
+	// Roles maps the first argument of a child process to its entry point.
+	Roles map[string]Role
 }
 
-// Part is what a process does that is not the example itself.
-type Part func(args []string) error
+// Role is the entry point of a child process.
+type Role func(args []string) error
 
-// Plays is the part of a process of the crew, which learns its config from the
-// example and works until that is done with it.
-func Plays[C any](work func(ctx context.Context, config C) error) Part {
+// Child returns a Role that reads its config from the parent and runs work
+// until the parent stops it.
+func Child[C any](work func(ctx context.Context, config C) error) Role {
 	return func([]string) error {
 		var config C
-		return crew.Play(os.Stdin, &config, func(ctx context.Context) error { return work(ctx, config) })
+		return procs.RunChild(os.Stdin, &config, func(ctx context.Context) error { return work(ctx, config) })
 	}
 }
 
-// Main is the main function of an example. The exit status is 0 if all went as it
-// must, 1 if not, 2 for flags that make no sense.
+// Main is the main function of an example. The exit status is 0 on success, 1
+// on failure and 2 for invalid flags.
 func Main(p Program) {
 	switch err := p.run(os.Args[1:]); {
 	case err == nil, errors.Is(err, flag.ErrHelp):
@@ -60,19 +59,18 @@ func (p Program) run(args []string) error {
 		return nil
 	}
 	if len(args) > 0 {
-		if part := p.Parts[args[0]]; part != nil {
-			return part(args[1:])
+		if role := p.Roles[args[0]]; role != nil {
+			return role(args[1:])
 		}
 	}
-	// A reader of our output that leaves (head, less) must not keep us from
-	// cleaning up.
+	// A closed output pipe (head, less) must not prevent the cleanup.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends us at once
+	context.AfterFunc(ctx, stop) // a second Ctrl-C exits immediately
 	err := p.Run(ctx, args, os.Stdout)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("stopped before the end (%w)", err)
+		return fmt.Errorf("interrupted (%w)", err)
 	}
 	return err
 }

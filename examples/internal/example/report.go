@@ -9,22 +9,22 @@ import (
 	"unicode"
 )
 
-// errWrong ends a run whose sum is not what it must be.
-var errWrong = errors.New("the sum is not what it must be: see RESULT")
+// errCheckFailed is returned when the result of a run is not OK.
+var errCheckFailed = errors.New("result check failed: see RESULT")
 
-// Result is the sum of a run.
+// Result summarizes a run.
 type Result interface {
 	String() string // RESULT key=value ...
 	OK() bool       // nothing was lost or doubled
 }
 
-// Row is a line of a table: how many there are of what.
+// Row is a table row: a count and its label.
 type Row struct {
 	N    int64
 	Text string
 }
 
-// Count is a row.
+// Count returns a row with a formatted label.
 func Count[N int | int64](n N, format string, args ...any) Row {
 	return Row{int64(n), fmt.Sprintf(format, args...)}
 }
@@ -36,25 +36,25 @@ func (r *Run) Table(title string, rows ...Row) {
 	for _, row := range rows {
 		fmt.Fprintf(w, "%d\t  %s\n", row.N, row.Text)
 	}
-	_ = w.Flush() // a broken pipe is no failure
+	_ = w.Flush() // a broken pipe does not fail the run
 }
 
-// Conclude is the end of every report: how to look at the tables, and RESULT. It
-// returns an error if the sum is not what it must be. Where they are kept in a
-// server of our own, it waits until ctx ends: they are there as long as we are.
+// Conclude prints how to inspect the tables, then the RESULT line. It returns
+// an error if the result is not OK. With -keep and an embedded server, it
+// blocks until ctx ends so that the tables stay available.
 func (r *Run) Conclude(ctx context.Context, result Result) error {
-	r.howToLook()
+	r.printInspectHelp()
 	fmt.Fprintf(r.Out, "\n%s\n", result)
 	if r.setup.Keep && r.Server.Own {
 		<-ctx.Done()
 	}
 	if !result.OK() {
-		return errWrong
+		return errCheckFailed
 	}
 	return nil
 }
 
-func (r *Run) howToLook() {
+func (r *Run) printInspectHelp() {
 	switch {
 	case !r.setup.Keep:
 		fmt.Fprintf(r.Out, "\nTo look at the tables: go run ./examples/%s -keep\n", r.setup.Name)
@@ -64,7 +64,7 @@ func (r *Run) howToLook() {
 	default:
 		fmt.Fprintf(r.Out, "\nThe tables stay in schema %s of the database that DATABASE_URL names:\n\n", r.Schema)
 	}
-	for _, command := range r.setup.Look {
+	for _, command := range r.setup.Inspect {
 		fmt.Fprintf(r.Out, "  %s\n", strings.ReplaceAll(command, "SCHEMA", r.Schema))
 	}
 	if !r.Server.Own {
@@ -72,8 +72,8 @@ func (r *Run) howToLook() {
 	}
 }
 
-// Shorten cuts text from outside for a table. A terminal obeys control characters;
-// a person only reads.
+// Shorten truncates untrusted text for a table. It replaces control characters,
+// which a terminal would interpret.
 func Shorten(text string, limit int) string {
 	runes := []rune(strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

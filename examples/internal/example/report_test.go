@@ -14,12 +14,12 @@ func TestTable(t *testing.T) {
 	var out strings.Builder
 	r := &example.Run{Out: &out}
 
-	r.Table("What came", example.Count(1200, "orders"), example.Count(int64(7), "of them %s", "twice"))
+	r.Table("Input", example.Count(1200, "orders"), example.Count(int64(7), "of them %s", "twice"))
 
-	require.Equal(t, "\nWhat came\n  1200  orders\n     7  of them twice\n", out.String())
+	require.Equal(t, "\nInput\n  1200  orders\n     7  of them twice\n", out.String())
 }
 
-// A terminal obeys what it is told. It must be told nothing from outside.
+// Control characters in untrusted text must not reach the terminal.
 func TestShorten(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

@@ -13,52 +13,54 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/examples/internal/broker"
-	"github.com/semel-go/semel/examples/internal/crew"
 	"github.com/semel-go/semel/examples/internal/database"
+	"github.com/semel-go/semel/examples/internal/procs"
 	"github.com/semel-go/semel/schema"
 )
 
 const cleanupTimeout = 20 * time.Second
 
-// Setup is what an example needs.
+// Setup describes the resources of an example.
 type Setup struct {
 	Options
 
-	// Name is the example's. It is part of all names it makes in a database or broker.
+	// Name is the example's name. It is part of the schema name and the default
+	// topic name.
 	Name string
 
-	// Tables makes the tables of the example's own services.
+	// Tables is the SQL that creates the example's own tables.
 	Tables string
 
-	// Connections is how many the example itself needs. Its processes have pools of
-	// their own.
+	// Connections is the pool size of the parent process. Children have their
+	// own pools.
 	Connections int32
 
-	// Topic is where the events go. On a broker that is not ours its name has an end
-	// that no other run has. Empty: it has the name of the schema.
+	// Topic receives the events. On an external broker it gets a unique suffix.
+	// Defaults to the schema name.
 	Topic string
 
 	// Partitions of the topic. Defaults to 4.
 	Partitions int32
 
-	// Consumers are those of the topic, each with a group on the broker.
+	// Consumers names the topic's consumers. Each has a consumer group.
 	Consumers []string
 
-	// Look are commands that look at the tables afterwards, with SCHEMA for the schema.
-	Look []string
+	// Inspect lists commands that show the tables after a run. SCHEMA is
+	// replaced by the schema name.
+	Inspect []string
 }
 
-// Run is one run of an example: its services, and what it made in them. Make one
-// with [Open], and close it.
+// Run holds the services and resources of one run. Create one with [Open] and
+// close it after use.
 type Run struct {
-	// Out is where all is told.
+	// Out receives all output.
 	Out io.Writer
 
 	Server *database.Server
 	Kafka  *broker.Kafka
 	Pool   *pgxpool.Pool
 
-	// Schema and Topic are names that no other run has.
+	// Schema and Topic are unique to this run.
 	Schema string
 	Topic  string
 
@@ -66,7 +68,8 @@ type Run struct {
 	began time.Time
 }
 
-// Open brings up the services and makes the schema, the tables and the topic.
+// Open starts or connects to the services and creates the schema, the tables
+// and the topic.
 func Open(ctx context.Context, out io.Writer, setup Setup) (r *Run, err error) {
 	suffix := strings.ToLower(rand.Text()[:8])
 	r = &Run{Out: out, Schema: "semel_" + setup.Name + "_" + suffix, setup: setup, began: time.Now()}
@@ -75,14 +78,14 @@ func Open(ctx context.Context, out io.Writer, setup Setup) (r *Run, err error) {
 			err = errors.Join(err, r.Close(ctx))
 		}
 	}()
-	if r.Server, err = database.Open(ctx, func(text string) { r.Say("%s", text) }); err != nil {
+	if r.Server, err = database.Open(ctx, func(text string) { r.Logf("%s", text) }); err != nil {
 		return r, err
 	}
-	r.Say("%s", r.Server.About)
+	r.Logf("%s", r.Server.About)
 	if r.Kafka, err = broker.Open(ctx); err != nil {
 		return r, err
 	}
-	r.Say("%s", r.Kafka.About)
+	r.Logf("%s", r.Kafka.About)
 	switch {
 	case setup.Topic == "":
 		r.Topic = r.Schema
@@ -102,7 +105,7 @@ func (r *Run) prepare(ctx context.Context) error {
 		return err
 	}
 	if _, err := r.Pool.Exec(ctx, r.setup.Tables); err != nil {
-		return fmt.Errorf("make the tables of the services: %w", err)
+		return fmt.Errorf("create example tables: %w", err)
 	}
 	partitions := r.setup.Partitions
 	if partitions == 0 {
@@ -111,7 +114,8 @@ func (r *Run) prepare(ctx context.Context) error {
 	return r.Kafka.CreateTopic(ctx, r.Topic, partitions)
 }
 
-// Close removes what the run made, also after Ctrl-C, and ends services of our own.
+// Close removes the run's resources and stops embedded services, even if ctx is
+// cancelled.
 func (r *Run) Close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
@@ -129,29 +133,29 @@ func (r *Run) Close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// cleanUp removes what was made on servers that stay.
+// cleanUp removes the run's resources from external servers.
 func (r *Run) cleanUp(ctx context.Context) error {
 	var errs []error
 	if !r.Kafka.Own {
 		for _, consumer := range r.setup.Consumers {
-			r.Kafka.ForgetGroup(ctx, r.Services("").Group(consumer), consumer)
+			r.Kafka.DeleteGroup(ctx, r.Services("").Group(consumer), consumer)
 		}
 		errs = append(errs, r.Kafka.DeleteTopic(ctx, r.Topic))
 	}
 	if !r.Server.Own && !r.setup.Keep {
 		if _, err := r.Pool.Exec(ctx, "DROP SCHEMA IF EXISTS "+pgx.Identifier{r.Schema}.Sanitize()+" CASCADE"); err != nil {
-			errs = append(errs, fmt.Errorf("drop schema %s: %w: drop it by hand", r.Schema, err))
+			errs = append(errs, fmt.Errorf("drop schema %s: %w: drop it manually", r.Schema, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Crew starts processes. Hand them to [Run.Work], which stops them.
-func (r *Run) Crew(members ...crew.Member) (*crew.Crew, error) {
-	return crew.Start(r.setup.Verbose, members...)
+// Start starts child processes. Pass them to [Run.Work], which stops them.
+func (r *Run) Start(members ...procs.Member) (*procs.Group, error) {
+	return procs.Start(r.setup.Verbose, members...)
 }
 
-// Say prints what happens, with the time since the start.
-func (r *Run) Say(format string, args ...any) {
+// Logf prints a line prefixed with the elapsed time.
+func (r *Run) Logf(format string, args ...any) {
 	fmt.Fprintf(r.Out, "%5.1fs  %s\n", time.Since(r.began).Seconds(), fmt.Sprintf(format, args...))
 }

@@ -11,16 +11,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Server serves HTTP on loopback. Make one with [Listen], and run it.
+// Server serves HTTP on loopback. Create one with [Listen].
 type Server struct {
-	// URL is where it is, without a slash at the end.
+	// URL is the base URL, without a trailing slash.
 	URL string
 
 	listener net.Listener
 	server   *http.Server
 }
 
-// Listen takes a free port.
+// Listen binds a free port. Call [Server.Run] to serve it.
 func Listen(ctx context.Context, h http.Handler) (*Server, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -33,7 +33,7 @@ func Listen(ctx context.Context, h http.Handler) (*Server, error) {
 	}, nil
 }
 
-// Run serves until ctx ends, and then answers what was asked before.
+// Run serves until ctx ends, then drains the requests in progress.
 func (s *Server) Run(ctx context.Context) error {
 	const drainTimeout = 2 * time.Second
 	var g errgroup.Group

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/examples/internal/database"
 )
 
-// Services is what a process of the crew is told of the services: embed it in the
-// config of a part.
+// Services holds the connection settings of a child process. Embed it in the
+// config of a role.
 type Services struct {
 	Name        string // of the process
 	DatabaseURL string
@@ -20,7 +20,7 @@ type Services struct {
 	Topic       string
 }
 
-// Services is what the process of a name is told.
+// Services returns the settings for the named process.
 func (r *Run) Services(name string) Services {
 	return Services{Name: name, DatabaseURL: r.Server.URL, Schema: r.Schema, Brokers: r.Kafka.Brokers, Topic: r.Topic}
 }
@@ -30,10 +30,10 @@ func (s Services) Pool(ctx context.Context, size int32) (*pgxpool.Pool, error) {
 	return database.NewPool(ctx, s.DatabaseURL, s.Schema, s.Name, size)
 }
 
-// Group is a consumer's group on the broker.
+// Group returns the name of a consumer's Kafka group.
 func (s Services) Group(consumer string) string { return s.Topic + "." + consumer }
 
-// Logger logs what the process of this name does.
+// Logger returns a logger that adds the process name.
 func (s Services) Logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, nil)).With(slog.String("process", s.Name))
 }

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Step is one thing that goes wrong in a run.
+// Step is one injected fault.
 type Step struct {
-	After time.Duration // the step before
+	After time.Duration // delay after the previous step
 	Do    func() error
 }
 
-// InTurn takes one step after the other.
-func InTurn(ctx context.Context, steps ...Step) error {
+// RunSteps runs the steps in order and stops at the first error.
+func RunSteps(ctx context.Context, steps ...Step) error {
 	for _, step := range steps {
 		if err := Wait(ctx, step.After); err != nil {
 			return err
@@ -24,7 +24,7 @@ func InTurn(ctx context.Context, steps ...Step) error {
 	return nil
 }
 
-// Wait waits for a time, or until ctx ends.
+// Wait sleeps for d or until ctx ends.
 func Wait(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

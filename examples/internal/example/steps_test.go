@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 )
 
-func TestInTurn(t *testing.T) {
+func TestRunSteps(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -25,12 +25,12 @@ func TestInTurn(t *testing.T) {
 			}}
 		}
 
-		require.ErrorIs(t, example.InTurn(t.Context(), step(nil), step(errStep), step(nil)), errStep)
+		require.ErrorIs(t, example.RunSteps(t.Context(), step(nil), step(errStep), step(nil)), errStep)
 		require.Equal(t, []time.Duration{time.Hour, 2 * time.Hour}, taken)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		require.ErrorIs(t, example.InTurn(ctx, step(nil)), context.DeadlineExceeded)
+		require.ErrorIs(t, example.RunSteps(ctx, step(nil)), context.DeadlineExceeded)
 		require.Len(t, taken, 2)
 	})
 }

@@ -9,50 +9,49 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/examples/internal/crew"
+	"github.com/semel-go/semel/examples/internal/procs"
 	"github.com/semel-go/semel/schema"
 )
 
 const (
-	// settleTimeout is how long after the last task everything must have happened
-	// that follows from it.
+	// settleTimeout limits the wait for pending messages after the last task.
 	settleTimeout = time.Minute
 
-	// stopPatience is for processes that are told to stop. All is done by then, or
-	// nobody wants it any more.
-	stopPatience = 5 * time.Second
+	// stopTimeout limits the shutdown of child processes. By then the run has
+	// finished or was aborted.
+	stopTimeout = 5 * time.Second
 )
 
-// Work is what happens in a run.
+// Work is the workload of a run.
 type Work struct {
-	// Crew are the processes. They are stopped at the end.
-	Crew *crew.Crew
+	// Procs are the child processes. They are stopped at the end.
+	Procs *procs.Group
 
-	// Tasks are what there is to do. Each gets a goroutine.
+	// Tasks run concurrently, each to completion.
 	Tasks []func(context.Context) error
 
-	// Beside runs beside the tasks, until all that follows from them has happened.
-	Beside []func(context.Context) error
+	// Background functions run until the work has settled.
+	Background []func(context.Context) error
 
-	// Progress says how far the work is. It is asked a few times a second; a line of
-	// it is printed each second.
+	// Progress returns a status line. It is called several times a second and
+	// printed once a second.
 	Progress func(context.Context) (line string, err error)
 
-	// Settled reports that all has happened that follows from the tasks. It is asked
-	// when they are done. Defaults to [Run.Settled].
+	// Settled reports whether all messages of the tasks are processed. It is
+	// polled after the tasks finish. Defaults to [Run.Settled].
 	Settled func(context.Context) (bool, error)
 }
 
-// Work does the work, and returns when all has happened that follows from it, or
-// should have.
+// Work runs w. It returns when the work has settled, or a minute after the last
+// task.
 func (r *Run) Work(ctx context.Context, w Work) (err error) {
-	defer func() { err = errors.Join(err, w.Crew.Stop(stopPatience)) }()
+	defer func() { err = errors.Join(err, w.Procs.Stop(stopTimeout)) }()
 	if w.Settled == nil {
 		w.Settled = r.Settled
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	working, workIsOver := context.WithCancel(ctx)
-	defer workIsOver()
+	working, finish := context.WithCancel(ctx)
+	defer finish()
 
 	var left atomic.Int64
 	left.Store(int64(len(w.Tasks)))
@@ -62,25 +61,25 @@ func (r *Run) Work(ctx context.Context, w Work) (err error) {
 			return task(ctx)
 		})
 	}
-	for _, beside := range append(w.Beside, w.Crew.Watch) {
+	for _, background := range append(w.Background, w.Procs.Watch) {
 		g.Go(func() error {
-			err := beside(working)
+			err := background(working)
 			if errors.Is(err, context.Canceled) && ctx.Err() == nil {
-				return nil // it was told to end
+				return nil // normal shutdown
 			}
 			return err
 		})
 	}
 	g.Go(func() error {
-		defer workIsOver()
+		defer finish()
 		return r.watch(ctx, w, func() bool { return left.Load() == 0 })
 	})
 	return g.Wait()
 }
 
-// watch prints how far the work is, and returns when all of it is done.
+// watch prints the progress until the work settles or times out.
 func (r *Run) watch(ctx context.Context, w Work, done func() bool) error {
-	const look, line = 100 * time.Millisecond, time.Second
+	const poll, line = 100 * time.Millisecond, time.Second
 	var printed, since time.Time
 	for {
 		settled := false
@@ -93,32 +92,32 @@ func (r *Run) watch(ctx context.Context, w Work, done func() bool) error {
 				return err
 			}
 		}
-		progress, err := w.Progress(ctx) // after the other question, so that the last line has it all
+		progress, err := w.Progress(ctx) // after Settled, so that the last line is complete
 		if err != nil {
 			return err
 		}
 		if settled || time.Since(printed) >= line {
-			r.Say("%s", progress)
+			r.Logf("%s", progress)
 			printed = time.Now()
 		}
 		switch {
 		case settled:
 			return nil
 		case !since.IsZero() && time.Since(since) > settleTimeout:
-			r.Say("not everything was done within %s", settleTimeout)
+			r.Logf("work did not finish within %s", settleTimeout)
 			return nil
 		}
-		if err := Wait(ctx, look); err != nil {
+		if err := Wait(ctx, poll); err != nil {
 			return err
 		}
 	}
 }
 
-// Settled reports that every event is published and acknowledged by all consumers
-// of the topic, and no message waits in an inbox for anything but a person.
+// Settled reports whether every event is published and acknowledged by all
+// consumers, and all remaining inbox messages need an operator.
 //
-// The order of the questions matters: who has acknowledged all that was ever written
-// causes nothing new.
+// The order of the checks matters. A consumer that has acknowledged every
+// written record cannot produce more events.
 func (r *Run) Settled(ctx context.Context) (bool, error) {
 	least := int64(-1)
 	for _, consumer := range r.setup.Consumers {
@@ -134,7 +133,7 @@ func (r *Run) Settled(ctx context.Context) (bool, error) {
 	if err := r.Pool.QueryRow(ctx, schema.Qualify(`
 		SELECT (SELECT count(*) FROM semel.outbox WHERE published_at IS NULL)
 		     + (SELECT count(*) FROM semel.inbox_messages WHERE ready_at IS NOT NULL)`, r.Schema)).Scan(&left); err != nil {
-		return false, fmt.Errorf("look what is left to be done: %w", err)
+		return false, fmt.Errorf("count pending messages: %w", err)
 	}
 	written, err := r.Kafka.Written(ctx, r.Topic)
 	return err == nil && left == 0 && (least < 0 || least == written), err

@@ -14,10 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/plants/overlay"
 )
 
-// Package is what the tests of an example share: its built programs, and a database.
-// The zero value is ready to use, by several tests at once.
+// Package holds the binaries and the database that an example's tests share.
+// The zero value is ready to use and safe for concurrent use.
 type Package struct {
-	mu     sync.Mutex // guards what follows, and holds while one is built or started
+	mu     sync.Mutex // guards the fields below; held during builds and server startup
 	dir    string     // outlives the test that makes it
 	server *database.Server
 }
@@ -51,7 +51,7 @@ func (p *Package) Build(t *testing.T, plant string) (binary string) {
 	if _, err := os.Stat(binary); errors.Is(err, os.ErrNotExist) {
 		flag, err := overlay.Flag(t.Context(), plant, p.dir)
 		require.NoError(t, err)
-		out, err := exec.Command("go", "build", flag, "-o", binary, ".").CombinedOutput() //nolint:gosec // the test's
+		out, err := exec.Command("go", "build", flag, "-o", binary, ".").CombinedOutput() //nolint:gosec // arguments come from the test
 		require.NoError(t, err, "%s", out)
 	}
 	return binary

@@ -1,5 +1,5 @@
-// Package programtest tests an example as its user runs it: the built program,
-// with nothing but what is embedded in it.
+// Package programtest tests the built binary of an example with its embedded
+// services.
 package programtest
 
 import (
@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is how long a program may run.
-const patience = 3 * time.Minute
+// runTimeout limits the run time of a program.
+const runTimeout = 3 * time.Minute
 
-// Program is a program that runs.
+// Program is a running example.
 type Program struct {
 	Cmd    *exec.Cmd
 	ErrOut bytes.Buffer
@@ -33,7 +33,7 @@ type Program struct {
 // killed when it takes too long.
 func Start(t *testing.T, binary string, args ...string) *Program {
 	t.Helper()
-	p := &Program{Cmd: exec.Command(binary, args...), mark: fmt.Sprintf("SEMEL_TEST_RUN=%s-%d", t.Name(), time.Now().UnixNano())} //nolint:gosec // the test's
+	p := &Program{Cmd: exec.Command(binary, args...), mark: fmt.Sprintf("SEMEL_TEST_RUN=%s-%d", t.Name(), time.Now().UnixNano())} //nolint:gosec // arguments come from the test
 	for _, kv := range os.Environ() {
 		if !strings.HasPrefix(kv, "DATABASE_URL=") && !strings.HasPrefix(kv, "KAFKA_BROKERS=") {
 			p.Cmd.Env = append(p.Cmd.Env, kv)
@@ -45,7 +45,7 @@ func Start(t *testing.T, binary string, args ...string) *Program {
 	require.NoError(t, err)
 	p.out = bufio.NewScanner(out)
 	require.NoError(t, p.Cmd.Start())
-	timer := time.AfterFunc(patience, func() { _ = p.Cmd.Process.Kill() })
+	timer := time.AfterFunc(runTimeout, func() { _ = p.Cmd.Process.Kill() })
 	t.Cleanup(func() { timer.Stop() })
 	return p
 }
@@ -87,7 +87,7 @@ func (p *Program) LeavesNothing(t *testing.T) {
 		"still running: %v", p.Processes(t))
 }
 
-// Processes are those that the program started, and it itself.
+// Processes lists the program and its running descendants.
 func (p *Program) Processes(t *testing.T) (running []string) {
 	t.Helper()
 	environments, err := filepath.Glob("/proc/[0-9]*/environ")

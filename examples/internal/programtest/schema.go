@@ -14,13 +14,13 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Schema is a schema of a test's own, with Semel's tables and those of an example.
+// Schema is a per-test schema with the tables of Semel and of an example.
 type Schema struct {
 	Pool *pgxpool.Pool
 	Name string
 }
 
-// Schema makes one. It is dropped at the end of the test.
+// Schema creates a schema that is dropped when the test ends.
 func (p *Package) Schema(t *testing.T, tables string) Schema {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
@@ -52,21 +52,21 @@ func (p *Package) database(t *testing.T) string {
 	return p.server.URL
 }
 
-// Exec runs statements. In these, semel is the schema.
+// Exec runs statements, replacing the qualifier semel with the schema name.
 func (s Schema) Exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
 	_, err := s.Pool.Exec(t.Context(), schema.Qualify(sql, s.Name), args...)
 	require.NoError(t, err)
 }
 
-// Number is the result of a query for one.
+// Number runs a query that returns one integer.
 func (s Schema) Number(t *testing.T, sql string, args ...any) (n int) {
 	t.Helper()
 	require.NoError(t, s.Pool.QueryRow(t.Context(), schema.Qualify(sql, s.Name), args...).Scan(&n))
 	return n
 }
 
-// Texts are the rows of a query for one column of text.
+// Texts runs a query that returns one text column.
 func (s Schema) Texts(t *testing.T, sql string, args ...any) []string {
 	t.Helper()
 	rows, err := s.Pool.Query(t.Context(), schema.Qualify(sql, s.Name), args...)

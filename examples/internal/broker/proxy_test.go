@@ -12,13 +12,13 @@ import (
 	"github.com/semel-go/semel/examples/internal/broker"
 )
 
-// echo is a broker that answers what it is asked, and tells what that was.
+// echo starts an echo server that also sends each request to a channel.
 func echo(t *testing.T) (address string, asked <-chan string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
-	told := make(chan string, 10)
+	requests := make(chan string, 10)
 	go func() {
 		for {
 			conn, err := listener.Accept()
@@ -33,31 +33,31 @@ func echo(t *testing.T) (address string, asked <-chan string) {
 						_ = conn.Close()
 						return
 					}
-					told <- string(b[:n])
+					requests <- string(b[:n])
 					_, _ = conn.Write(b[:n])
 				}
 			}()
 		}
 	}()
-	return listener.Addr().String(), told
+	return listener.Addr().String(), requests
 }
 
-func openGate(t *testing.T) *broker.Gate {
+func openProxy(t *testing.T) *broker.Proxy {
 	t.Helper()
-	gate, err := broker.OpenGate()
+	proxy, err := broker.OpenProxy()
 	require.NoError(t, err)
-	t.Cleanup(gate.Close)
-	return gate
+	t.Cleanup(proxy.Close)
+	return proxy
 }
 
-func ask(t *testing.T, conn net.Conn, text string) {
+func send(t *testing.T, conn net.Conn, text string) {
 	t.Helper()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	_, err := conn.Write([]byte(text))
 	require.NoError(t, err)
 }
 
-func answer(t *testing.T, conn net.Conn, text string) {
+func expect(t *testing.T, conn net.Conn, text string) {
 	t.Helper()
 	b := make([]byte, len(text))
 	_, err := io.ReadFull(conn, b)
@@ -65,49 +65,49 @@ func answer(t *testing.T, conn net.Conn, text string) {
 	require.Equal(t, text, string(b))
 }
 
-func TestGate_Shut(t *testing.T) {
+func TestProxy_Block(t *testing.T) {
 	t.Parallel()
 	address, _ := echo(t)
-	gate := openGate(t)
-	dial := broker.Through(gate.Address(), "relay")
+	proxy := openProxy(t)
+	dial := broker.Through(proxy.Address(), "relay")
 	conn, err := dial(t.Context(), "tcp", address)
 	require.NoError(t, err)
-	ask(t, conn, "hello")
-	answer(t, conn, "hello")
+	send(t, conn, "hello")
+	expect(t, conn, "hello")
 
-	gate.Shut()
+	proxy.Block()
 
 	_, err = io.ReadFull(conn, make([]byte, 1))
 	require.Error(t, err, "the connection is cut")
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	_, err = dial(t.Context(), "tcp", address)
-	require.ErrorContains(t, err, "the gate is shut")
+	require.ErrorContains(t, err, "the proxy is blocked")
 
-	gate.Open()
+	proxy.Unblock()
 
 	conn, err = dial(t.Context(), "tcp", address)
 	require.NoError(t, err)
-	ask(t, conn, "again")
-	answer(t, conn, "again")
+	send(t, conn, "again")
+	expect(t, conn, "again")
 }
 
-// What is sent arrives while answers are held, and only one dialer feels it.
-func TestGate_Hold(t *testing.T) {
+// Requests arrive while responses are held, and other dialers are unaffected.
+func TestProxy_Hold(t *testing.T) {
 	t.Parallel()
 	address, asked := echo(t)
-	gate := openGate(t)
-	held, err := broker.Through(gate.Address(), "held")(t.Context(), "tcp", address)
+	proxy := openProxy(t)
+	held, err := broker.Through(proxy.Address(), "held")(t.Context(), "tcp", address)
 	require.NoError(t, err)
-	free, err := broker.Through(gate.Address(), "free")(t.Context(), "tcp", address)
+	free, err := broker.Through(proxy.Address(), "free")(t.Context(), "tcp", address)
 	require.NoError(t, err)
 
-	release := gate.Hold("held")
+	release := proxy.Hold("held")
 
-	ask(t, held, "one")
+	send(t, held, "one")
 	require.Equal(t, "one", <-asked)
-	ask(t, free, "two")
+	send(t, free, "two")
 	require.Equal(t, "two", <-asked)
-	answer(t, free, "two")
+	expect(t, free, "two")
 	require.NoError(t, held.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 	_, err = held.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
@@ -115,19 +115,19 @@ func TestGate_Hold(t *testing.T) {
 	release()
 
 	require.NoError(t, held.SetReadDeadline(time.Now().Add(time.Minute)))
-	answer(t, held, "one")
+	expect(t, held, "one")
 }
 
-// A gate that holds answers for a dialer that is gone can be closed.
-func TestGate_CloseWhileHeld(t *testing.T) {
+// Close must not block on held responses.
+func TestProxy_CloseWhileHeld(t *testing.T) {
 	t.Parallel()
 	address, asked := echo(t)
-	gate := openGate(t)
-	conn, err := broker.Through(gate.Address(), "held")(t.Context(), "tcp", address)
+	proxy := openProxy(t)
+	conn, err := broker.Through(proxy.Address(), "held")(t.Context(), "tcp", address)
 	require.NoError(t, err)
-	gate.Hold("held")
-	ask(t, conn, "one")
+	proxy.Hold("held")
+	send(t, conn, "one")
 	require.Equal(t, "one", <-asked)
 
-	gate.Close()
+	proxy.Close()
 }

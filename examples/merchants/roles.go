@@ -14,42 +14,42 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The consumers' names, also those of their groups on the broker.
+// Consumer names, also used in the names of their Kafka groups.
 const (
 	provisioning = "provisioning"
 	searchIndex  = "search-index"
 )
 
-// The parts that a process of this program can play, by its only argument.
+// Roles of the child processes, passed as the only argument.
 const (
-	relayPart        = "__relay"
-	provisioningPart = "__provisioning"
-	searchIndexPart  = "__search-index"
+	relayRole        = "__relay"
+	provisioningRole = "__provisioning"
+	searchIndexRole  = "__search-index"
 )
 
-// partConfig is what each process is told.
-type partConfig struct {
+// childConfig configures a child process.
+type childConfig struct {
 	example.Services
-	Gate string // all go through it to the brokers
-	API  string // where the configuration API is
+	Proxy string // address of the broker proxy
+	API   string // URL of the configuration API
 }
 
-// The relays are quicker to give up than by default, so that there is less to
-// wait for: an event whose relay was killed waits for as long as its lease.
+// These are shorter than the defaults to keep the example quick. The events of
+// a killed relay wait until its lease expires.
 const (
 	attemptTimeout = time.Second
 	lease          = 3 * time.Second
 )
 
-// runRelay publishes what is in the outbox. Any number of relays share it.
-func runRelay(ctx context.Context, c partConfig) error {
+// runRelay publishes the outbox. Any number of relays can share it.
+func runRelay(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 5)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	client, err := kgo.NewClient(append(kafka.WithinAttempt(attemptTimeout),
-		kgo.SeedBrokers(c.Brokers...), kgo.Dialer(broker.Through(c.Gate, c.Name)))...)
+		kgo.SeedBrokers(c.Brokers...), kgo.Dialer(broker.Through(c.Proxy, c.Name)))...)
 	if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ func runRelay(ctx context.Context, c partConfig) error {
 	return relay.Run(ctx)
 }
 
-// consume hands what is on the topic to a consumer.
-func consume(ctx context.Context, c partConfig, consumer string, config inbox.Config, h handler.Func) error {
+// consume runs a consumer of the topic.
+func consume(ctx context.Context, c childConfig, consumer string, config inbox.Config, h handler.Func) error {
 	const workers = 4
 	pool, err := c.Pool(ctx, workers+2)
 	if err != nil {
@@ -82,5 +82,5 @@ func consume(ctx context.Context, c partConfig, consumer string, config inbox.Co
 	}
 	return in.Run(ctx, kafka.NewSource(
 		kafka.SourceConfig{Group: c.Group(consumer), Topics: []string{c.Topic}, DrainTimeout: 4 * time.Second, Logger: c.Logger()},
-		kgo.SeedBrokers(c.Brokers...), kgo.Dialer(broker.Through(c.Gate, c.Name)), kgo.FetchMaxWait(250*time.Millisecond)))
+		kgo.SeedBrokers(c.Brokers...), kgo.Dialer(broker.Through(c.Proxy, c.Name)), kgo.FetchMaxWait(250*time.Millisecond)))
 }

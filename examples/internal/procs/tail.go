@@ -1,11 +1,11 @@
-package crew
+package procs
 
 import (
 	"bytes"
 	"sync"
 )
 
-// tail keeps the end of what is written to it.
+// tail is a writer that keeps the last 4 KiB.
 type tail struct {
 	mu   sync.Mutex // guards text
 	text []byte

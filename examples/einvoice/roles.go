@@ -16,32 +16,32 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The consumers of the topic, by the names that are theirs for ever.
+// Consumer names. Claims are stored under them, so they must never change.
 const (
 	adapterName  = "einvoice-adapter"
 	cashierName  = "payment"
 	erpName      = "erp"
-	senderPrefix = "einvoice-sender-" // one for each provider, so that one that is away holds up nobody else
+	senderPrefix = "einvoice-sender-" // one per provider, so that an outage blocks only that provider
 )
 
 func topicConsumers() []string { return []string{adapterName, cashierName, erpName} }
 
-// The parts that a process of this program can play, by its first argument.
+// Roles of the child processes, passed as the first argument.
 const (
-	relayPart    = "__relay"
-	servicesPart = "__services"
-	senderPart   = "__sender"
-	providerPart = "__provider"
+	relayRole    = "__relay"
+	servicesRole = "__services"
+	senderRole   = "__sender"
+	providerRole = "__provider"
 )
 
-// partConfig is what each process is told.
-type partConfig struct {
+// childConfig configures a child process.
+type childConfig struct {
 	example.Services
 	Accounts []account
 }
 
-// runRelay publishes what is in the outbox.
-func runRelay(ctx context.Context, c partConfig) error {
+// runRelay publishes the outbox.
+func runRelay(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 5)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func runRelay(ctx context.Context, c partConfig) error {
 }
 
 // runServices runs the consumers of the topic, each with its own claims.
-func runServices(ctx context.Context, c partConfig) error {
+func runServices(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 10)
 	if err != nil {
 		return err
@@ -94,8 +94,8 @@ func runServices(ctx context.Context, c partConfig) error {
 	return g.Wait()
 }
 
-// newAdapter returns the adapter, which stores for the senders of other processes.
-func newAdapter(pool *pgxpool.Pool, c partConfig) (adapter, error) {
+// newAdapter returns an adapter that stores messages for the sender processes.
+func newAdapter(pool *pgxpool.Pool, c childConfig) (adapter, error) {
 	senders := make(map[string]*inbox.Inbox)
 	for _, a := range c.Accounts {
 		in, err := newSenderInbox(pool, c, newAPI(a, c.Logger()))

@@ -15,8 +15,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The consumers, by the names that are theirs for ever: the intake of interchanges,
-// and those who learn of orders, with what each does for one.
+// Consumer names. Claims are stored under them, so they must never change.
 const (
 	intakeName   = "order-intake"
 	erp          = "erp"
@@ -26,7 +25,7 @@ const (
 
 func topicConsumers() []string { return []string{erp, warehouse, notification} }
 
-func doneFor(consumer string) string {
+func insertSQL(consumer string) string {
 	return map[string]string{
 		erp:          `INSERT INTO erp_orders (event, order_id, total) VALUES (@event, @order, @total)`,
 		warehouse:    `INSERT INTO pick_lists (event, order_id, lines) VALUES (@event, @order, @lines)`,
@@ -34,15 +33,15 @@ func doneFor(consumer string) string {
 	}[consumer]
 }
 
-// partConfig is what each process is told.
-type partConfig struct {
+// childConfig configures a child process.
+type childConfig struct {
 	example.Services
 	Folder  string
 	Lenient bool
 }
 
-// runIntake takes the interchanges of a folder.
-func runIntake(ctx context.Context, c partConfig) error {
+// runIntake consumes the interchanges in a folder.
+func runIntake(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 6)
 	if err != nil {
 		return err
@@ -59,15 +58,15 @@ func runIntake(ctx context.Context, c partConfig) error {
 	return in.Run(ctx, newFolder(c.Folder, c.Logger()))
 }
 
-// A relay that is killed takes what it had in hand with it: how long until the one
-// that takes its place may go on. By default it is a minute.
+// A restarted relay waits until the killed one's lease expires. The default
+// lease is a minute.
 const (
 	attemptTimeout = time.Second
 	lease          = 3 * time.Second
 )
 
-// runRelay publishes what is in the outbox.
-func runRelay(ctx context.Context, c partConfig) error {
+// runRelay publishes the outbox.
+func runRelay(ctx context.Context, c childConfig) error {
 	pool, err := c.Pool(ctx, 5)
 	if err != nil {
 		return err
@@ -87,9 +86,9 @@ func runRelay(ctx context.Context, c partConfig) error {
 	return relay.Run(ctx)
 }
 
-// runConsumer is one of those who learn of orders. Each remembers for itself what it
-// has done.
-func runConsumer(ctx context.Context, c partConfig) error {
+// runConsumer runs one consumer of order events. Each deduplicates
+// independently.
+func runConsumer(ctx context.Context, c childConfig) error {
 	const workers = 4
 	pool, err := c.Pool(ctx, workers+2)
 	if err != nil {
@@ -97,7 +96,7 @@ func runConsumer(ctx context.Context, c partConfig) error {
 	}
 	defer pool.Close()
 	do := handler.JSON(func(ctx context.Context, tx pgx.Tx, e orderReceived, msg *handler.Message) error {
-		_, err := tx.Exec(ctx, doneFor(c.Name), pgx.NamedArgs{
+		_, err := tx.Exec(ctx, insertSQL(c.Name), pgx.NamedArgs{
 			"event": msg.ID, "order": e.OrderID, "number": e.Number, "total": e.Total, "lines": e.Lines,
 		})
 		return err
@@ -111,10 +110,10 @@ func runConsumer(ctx context.Context, c partConfig) error {
 	return in.Run(ctx, kafka.NewSource(
 		kafka.SourceConfig{Group: c.Group(c.Name), Topics: []string{c.Topic}, DrainTimeout: time.Second, Logger: c.Logger()},
 		kgo.SeedBrokers(c.Brokers...),
-		// A process that takes a killed one's place under its name has its
-		// partitions at once; without a name they wait for the session to end.
+		// With a static instance ID, a restarted process gets its partitions
+		// back without waiting for the session timeout.
 		kgo.InstanceID(c.Name),
-		kgo.SessionTimeout(6*time.Second), // the least that brokers allow by default
+		kgo.SessionTimeout(6*time.Second), // the brokers' default minimum
 		kgo.HeartbeatInterval(500*time.Millisecond),
 		kgo.FetchMaxWait(250*time.Millisecond),
 	))

@@ -1,4 +1,4 @@
-package crew
+package procs
 
 import (
 	"context"
@@ -14,12 +14,12 @@ import (
 // drainTimeout is more than any process needs to finish.
 const drainTimeout = 15 * time.Second
 
-// Play is a process of a crew: it reads into config what it is told, and works
-// until standard input ends, that is until its parent is done with it, or dead.
-func Play(stdin io.Reader, config any, work func(context.Context) error) error {
+// RunChild is the entry point of a child process. It decodes config from stdin
+// and calls work. The context ends when the parent closes stdin or dies.
+func RunChild(stdin io.Reader, config any, work func(context.Context) error) error {
 	signal.Ignore(os.Interrupt) // Ctrl-C is for the parent
 	if err := json.NewDecoder(stdin).Decode(config); err != nil {
-		return fmt.Errorf("read what to do: %w", err)
+		return fmt.Errorf("read process config: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -30,7 +30,7 @@ func Play(stdin io.Reader, config any, work func(context.Context) error) error {
 		os.Exit(1)
 	}()
 	err := work(ctx)
-	if errors.Is(err, context.Canceled) { // told to stop before it had begun
+	if errors.Is(err, context.Canceled) { // stopped during startup
 		return nil
 	}
 	return err

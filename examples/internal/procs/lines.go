@@ -1,11 +1,11 @@
-package crew
+package procs
 
 import "bytes"
 
-// lines tells what is written to it line by line, without the ends.
+// lines is a writer that calls onLine for each line, without the newline.
 type lines struct {
-	told func(line string)
-	rest []byte
+	onLine func(line string)
+	rest   []byte
 }
 
 func (l *lines) Write(b []byte) (int, error) {
@@ -15,7 +15,7 @@ func (l *lines) Write(b []byte) (int, error) {
 		if !ended {
 			return len(b), nil
 		}
-		l.told(string(line))
+		l.onLine(string(line))
 		l.rest = bytes.Clone(rest)
 	}
 }

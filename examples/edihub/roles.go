@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/internal/example"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/transports/kafka"
+)
+
+// The consumers of the topic, also the names of their processes.
+const (
+	transforming = "transform"
+	archiving    = "archive"
+)
+
+// Names of the kill points.
+const (
+	storedPoint    = "stored"    // the interchange is in the claim-check store but has no row
+	answerPoint    = "answer"    // committed, but the MDN is not sent
+	confirmedPoint = "confirmed" // events are on the topic but not marked as published
+	redeemedPoint  = "redeemed"  // the transform's transaction is open
+	copiedPoint    = "copied"    // the copy is in the archive but has no row
+)
+
+const (
+	workers = 4
+
+	// lease is the delay before another relay takes over from a killed one. The
+	// default is a minute.
+	lease = 4 * time.Second
+
+	// resendWindow is how long a partner can resend a message and get its MDN.
+	resendWindow = 90 * 24 * time.Hour
+)
+
+// childConfig configures a child process.
+type childConfig struct {
+	example.Services
+	Claims    string // the folder of the claim-check store
+	Archive   string // the folder of the archive
+	KillPoint string // name of the kill point; empty for none
+	Nth       int64  // trigger when it is reached for the Nth time
+}
+
+// killPoint returns the named kill point. It triggers only if this process is
+// configured for it.
+func (c *childConfig) killPoint(name string) *killPoint {
+	if c.KillPoint != name {
+		return newKillPoint(name, 0)
+	}
+	return newKillPoint(name, c.Nth)
+}
+
+// claimsIn returns the claim-check store, accessed through store.
+func (c *childConfig) claimsIn(store outbox.ArchiveStore) claims {
+	return claims{store, fileURL(c.Claims)}
+}
+
+// serve is the hub. Any number of its processes share the work.
+func serve(ctx context.Context, c childConfig) error {
+	pool, err := c.Pool(ctx, 3*workers)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	notifier := outbox.NewNotifier(pool, c.Schema)
+	claimStore := killStore{outbox.DirectoryArchive(c.Claims), c.killPoint(storedPoint), nil}
+	h := &hub{
+		pool: pool, claims: c.claimsIn(claimStore), logger: c.Logger(),
+		responder: as2.Responder{ReportingUA: "edihub.example; Semel edihub", Domain: "edihub.example"},
+	}
+	j := journal{events: outbox.NewWriter(c.Schema).AfterCommit(notifier.Wake), responder: h.responder}
+	h.inbox, err = inbox.New(pool, edihub, handler.JSON(j.accept), inbox.Config{
+		Schema: c.Schema, Workers: workers, Retention: resendWindow, DrainTimeout: 2 * time.Second, Logger: c.Logger(),
+	})
+	if err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("POST /as2", beforeMDN(h, c.killPoint(answerPoint)))
+	server, err := example.Listen(ctx, mux)
+	if err != nil {
+		return err
+	}
+	fmt.Println(server.URL + "/as2")
+
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return h.inbox.Work(ctx) }) // retries stored messages while partners keep resending
+	g.Go(func() error { return notifier.Run(ctx) })
+	g.Go(func() error { return server.Run(ctx) })
+	return g.Wait()
+}
+
+// relay publishes the outbox.
+func relay(ctx context.Context, c childConfig) error {
+	pool, err := c.Pool(ctx, 5)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	client, err := kgo.NewClient(append(kafka.WithinAttempt(lease/4), kgo.SeedBrokers(c.Brokers...))...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	publisher := killPublisher{kafka.NewPublisher(client).To(c.Topic), c.killPoint(confirmedPoint)}
+	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{
+		Schema: c.Schema, Name: c.Name, AttemptTimeout: lease / 4, Lease: lease, Logger: c.Logger(),
+	})
+	if err != nil {
+		return err
+	}
+	return relay.Run(ctx)
+}
+
+// transform is the consumer that makes canonical JSON.
+func transform(ctx context.Context, c childConfig) error {
+	claimStore := guard("claim checks", killStore{outbox.DirectoryArchive(c.Claims), nil, c.killPoint(redeemedPoint)})
+	return consume(ctx, c, transformer{c.claimsIn(claimStore)}.handle, inbox.Config{
+		Gates: []*breaker.Breaker{claimStore.breaker}, DeadLetterOwner: "edi-desk",
+	})
+}
+
+// archiveCopies is the consumer that keeps a copy.
+func archiveCopies(ctx context.Context, c childConfig) error {
+	claimStore := guard("claim checks", outbox.DirectoryArchive(c.Claims))
+	copies := guard("archive", killStore{outbox.DirectoryArchive(c.Archive), c.killPoint(copiedPoint), nil})
+	a := archive{claims: c.claimsIn(claimStore), store: copies}
+	return consume(ctx, c, a.record, inbox.Config{
+		Gates: []*breaker.Breaker{claimStore.breaker, copies.breaker}, Prepare: a.copy, DeadLetterOwner: "edi-desk",
+	})
+}
+
+// consume runs the consumer that has the name of this process.
+func consume(ctx context.Context, c childConfig, h handler.Func, config inbox.Config) error {
+	pool, err := c.Pool(ctx, workers+2)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	config.Schema, config.DrainTimeout, config.Logger = c.Schema, 2*time.Second, c.Logger()
+	in, err := inbox.New(pool, c.Name, handler.Mux(map[string]handler.Func{receivedEvent: h}, nil), config)
+	if err != nil {
+		return err
+	}
+	return in.Run(ctx, kafka.NewSource(
+		kafka.SourceConfig{Group: c.Group(c.Name), Topics: []string{c.Topic}, DrainTimeout: time.Second, Logger: c.Logger()},
+		kgo.SeedBrokers(c.Brokers...),
+		// With a static instance ID, a restarted process gets its partitions
+		// back without waiting for the session timeout.
+		kgo.InstanceID(c.Name),
+		kgo.SessionTimeout(6*time.Second), // the brokers' default minimum
+		kgo.HeartbeatInterval(500*time.Millisecond),
+		kgo.FetchMaxWait(250*time.Millisecond),
+	))
+}
