@@ -66,10 +66,10 @@ func TestFunctions_FromOtherLanguages(t *testing.T) {
 	}
 }
 
-// example is the one block of docs/sql.md in this language.
+// example is the one block of docs/outbox.md in this language.
 func example(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/sql.md")
+	page, err := os.ReadFile("../docs/outbox.md")
 	require.NoError(t, err)
 	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, blocks, 1)
