@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/services"
+	"github.com/semel-go/semel/schema"
 )
 
 func TestStart_FirstProgram(t *testing.T) {
@@ -27,7 +29,7 @@ func TestStart_FirstProgram(t *testing.T) {
 		return regexp.MustCompile(`(?m)^go: downloading .*\n`).ReplaceAllString(string(out), "")
 	}
 
-	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", run("go", "run", "./cmd/semel", "migrate", "up"))
+	require.Regexp(t, fmt.Sprintf(`^(applied \d+ \w+\n){%d}$`, schema.Version), run("go", "run", "./cmd/semel", "migrate", "up"))
 	createTable(t, database, read(t, "docs/start.md"))
 	require.Equal(t, "processed\nduplicate\n", run("go", "run", "-C", "examples", "./first"))
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "second run")
