@@ -31,11 +31,15 @@ BROKER ?=
 PLANT  ?=
 
 # A git revision. make chaos builds half of its consumers, callers and relays from it.
+# make bench compares with it, or with several that are separated by commas.
 OLD ?=
 
 # For make bench: the number of pairs of rounds, and the duration of a round.
 ROUNDS ?= 5
 FOR    ?= 5s
+
+# Further flags for make bench, such as -cpuprofile cpu.out.
+BENCH_FLAGS ?=
 
 # For make soak: the duration, and the messages per second for each broker.
 SOAK_FOR  ?= 1h
@@ -129,8 +133,8 @@ chaos: services-up ## kill consumers, callers, archivers and relays at every cra
 	@$(with_services) go run ./internal/chaos -n '$(N)' -relay-events '$(EVENTS)' -point '$(POINT)' -broker '$(BROKER)' -plant '$(PLANT)' -old '$(OLD)'
 
 .PHONY: bench
-bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s; see bench/README.md)
-	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR)
+bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s OLD=; see bench/README.md)
+	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR) -old '$(OLD)' $(BENCH_FLAGS)
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target for a minute (NAME= FUZZ_FOR=1m)

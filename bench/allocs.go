@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +15,7 @@ import (
 )
 
 // allocsMessages is the number of messages in a round of engine.allocs.
-const allocsMessages = 5000
+const allocsMessages = 1000
 
 // allocs counts the engine's own allocations: those of Process, minus those of
 // pgx sending the same statements in the same round trips.
@@ -33,30 +32,17 @@ func (b *bench) allocs(ctx context.Context) (result, error) {
 	engine := expect(handler.Processed, in.Process)
 	bare := (&bareSequence{pool: db.pool, claim: claimStatement(db.schema)}).handle
 
-	for _, handle := range []handleFunc{engine, bare} { // prepares the statements
+	for _, handle := range activeSides(b, engine, bare) { // prepares the statements
 		if _, err := allocsPerMessage(ctx, 100, handle); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}
 	}
-	var own, engines, bares []float64
-	for range b.rounds {
-		e, err := allocsPerMessage(ctx, allocsMessages, engine)
-		if err != nil {
-			return result{}, err
-		}
-		p, err := allocsPerMessage(ctx, allocsMessages, bare)
-		if err != nil {
-			return result{}, err
-		}
-		own, engines, bares = append(own, e-p), append(engines, e), append(bares, p)
+	counted := func(name string, handle handleFunc) side {
+		return side{name, func(ctx context.Context) (float64, error) { return allocsPerMessage(ctx, allocsMessages, handle) }}
 	}
-	return result{
-		value: median(own), digits: 1,
-		details: []string{
-			fmt.Sprintf("min %.1f, max %.1f of %d pairs", slices.Min(own), slices.Max(own), len(own)),
-			fmt.Sprintf("[Process %.1f, the bare pgx sequence %.1f per message]", median(engines), median(bares)),
-		},
-	}, nil
+	c := difference("%.1f per message")
+	c.digits = 1
+	return b.compare(ctx, c, counted("Process", engine), counted("the bare pgx sequence", bare))
 }
 
 // allocsPerMessage handles n messages sequentially and returns the mean number

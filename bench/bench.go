@@ -30,6 +30,10 @@ type bench struct {
 	sized    int
 
 	cpuProfile, memProfile string
+
+	old    string       // comma-separated git revisions
+	args   []string     // the flags, for child processes
+	server *roundServer // set in a child process of -old
 }
 
 // benchmark is a named measurement with its target.
@@ -90,25 +94,39 @@ func (b *bench) measureAll(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(b.stdout, "# %s; %d CPUs, %s; %d rounds of %s\n", settings, runtime.NumCPU(), runtime.Version(), b.rounds, b.round)
+	report := func(m benchmark) error { return b.printResult(ctx, m) }
+	if b.old != "" {
+		builds, err := b.builds(ctx)
+		if err != nil {
+			return err
+		}
+		report = func(m benchmark) error { return b.printAgainstOld(ctx, m.name, builds) }
+	}
 	var failed []string
 	for _, m := range benchmarks() {
 		if !b.names.MatchString(m.name) {
 			continue
 		}
-		result, err := m.measure(b, ctx)
-		if err != nil {
+		if err := report(m); err != nil {
 			fmt.Fprintf(b.stderr, "bench: measure %s: %v\n", m.name, err)
 			failed = append(failed, m.name)
 			if ctx.Err() != nil {
 				break
 			}
-			continue
 		}
-		fmt.Fprintln(b.stdout, result.line(m.name, m.target))
 	}
 	if len(failed) > 0 {
 		return fmt.Errorf("not measured: %s", strings.Join(failed, ", "))
 	}
+	return nil
+}
+
+func (b *bench) printResult(ctx context.Context, m benchmark) error {
+	r, err := m.measure(b, ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(b.stdout, r.line(m.name, m.target))
 	return nil
 }
 

@@ -169,7 +169,7 @@ func TestRun_BadFlags(t *testing.T) {
 		{name: "Pattern", args: []string{"-run", "("}, want: regexp.MustCompile(`read -run: .*missing closing`)},
 		{name: "NoRounds", args: []string{"-rounds", "0"}, want: regexp.MustCompile(`-rounds must be at least 1`)},
 		{name: "FewEvents", args: []string{"-events", "9999"}, want: regexp.MustCompile(`-events and -pending at least 10000`)},
-		{name: "ShortRound", args: []string{"-for", "10ms"}, want: regexp.MustCompile(`-for at least 1s`)},
+		{name: "ShortRound", args: []string{"-for", "10ms"}, want: regexp.MustCompile(`-for at least 100ms`)},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -75,7 +75,7 @@ func (b *bench) duplicate(ctx context.Context) (result, error) {
 
 	const each = 500
 	settled := newMessages(workers * each)
-	for _, handle := range []handleFunc{expect(handler.Processed, in.Process), expectNew(baseline)} {
+	for _, handle := range activeSides(b, expect(handler.Processed, in.Process), expectNew(baseline)) {
 		if _, err := handleAll(ctx, workers, settled, handle); err != nil {
 			return result{}, err
 		}
@@ -96,7 +96,7 @@ func (b *bench) sameLoad(ctx context.Context, n int, next func(int) func() *hand
 	loaded := func(name string, handle handleFunc) side {
 		return side{name, func(ctx context.Context) (float64, error) { return rate(ctx, n, b.round, next, handle) }}
 	}
-	for _, handle := range []handleFunc{semel, baseline} {
+	for _, handle := range activeSides(b, semel, baseline) {
 		if _, err := rate(ctx, n, min(b.round, time.Second), next, handle); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}

@@ -7,7 +7,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -34,6 +36,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 			return consumeAsChild(ctx, stdout)
 		case relayArgument:
 			return relayAsChild(ctx, stdout)
+		case roundsArgument:
+			return roundsAsChild(ctx, args[1:], stdout, stderr)
 		case workArgument:
 			return workAsChild(ctx, stdout)
 		}
@@ -54,7 +58,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 const fewestEvents = 10_000
 
 func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
-	b := &bench{stdout: stdout, stderr: stderr}
+	b := &bench{stdout: stdout, stderr: stderr, args: args}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	names := flags.String("run", "", "run only the benchmarks that match this regular expression")
@@ -63,20 +67,28 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in kafka_run, amqp_run and relay.amqp")
 	flags.IntVar(&b.rows, "rows", 1_000_000, "rows in row.bytes")
 	flags.IntVar(&b.waiting, "waiting", 1_000_000, "messages that wait in the topic in run.rss_mb, and in the inbox in inbox.rss_mb and inbox.due_p99_ms")
-	flags.IntVar(&b.events, "events", 400_000, "events in the backlog of relay.*; the Kafka benchmarks use half as many")
+	flags.IntVar(&b.events, "events", 0, "events in the backlog of relay.*; the Kafka benchmarks use half as many (default 400000, with -old 100000)")
 	flags.IntVar(&b.pending, "pending", 5_000_000, "events that wait in relay.rss_mb, and that are purged in purge.writers_p99")
 	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
+	flags.StringVar(&b.old, "old", "", "compare with the library at these comma-separated git revisions, instead of the baselines")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of everything measured to this file")
 	flags.StringVar(&b.memProfile, "memprofile", "", "write a profile of every allocation to this file")
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
+	if b.old != "" {
+		if b.cpuProfile != "" || b.memProfile != "" {
+			return nil, errors.New("-old measures in child processes and cannot write profiles")
+		}
+		b.events = cmp.Or(b.events, oldEvents)
+	}
+	b.events = cmp.Or(b.events, 400_000)
 	var err error
 	if b.names, err = regexp.Compile(*names); err != nil {
 		return nil, fmt.Errorf("read -run: %w", err)
 	}
-	if b.rounds < 1 || b.round < time.Second || min(b.messages, b.rows, b.waiting, b.sized) < workers || min(b.events, b.pending) < fewestEvents {
-		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 1s, -messages, -rows, -waiting and -sized at least %d, -events and -pending at least %d", workers, fewestEvents)
+	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.sized) < workers || min(b.events, b.pending) < fewestEvents {
+		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting and -sized at least %d, -events and -pending at least %d", workers, fewestEvents)
 	}
 	return b, nil
 }

@@ -28,41 +28,63 @@ func difference(format string) comparison {
 	return comparison{of: func(ours, theirs float64) float64 { return ours - theirs }, digits: 2, format: format}
 }
 
+const rateFormat = "%.0f/s"
+
 // pairs compares rates.
 func (b *bench) pairs(ctx context.Context, ours, theirs side) (result, error) {
-	return b.compare(ctx, ratio("%.0f/s"), ours, theirs)
+	return b.compare(ctx, ratio(rateFormat), ours, theirs)
 }
 
 // compare measures two sides in pairs of rounds and returns the median of the
 // pairs. The order alternates, so that a change in the machine's speed affects
 // both sides alike.
+//
+// In a child process of -old, it measures only ours and returns an empty result.
 func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (result, error) {
-	var values, ourNumbers, theirNumbers []float64
-	for i := range b.rounds {
-		order := []side{ours, theirs}
-		if i%2 == 1 {
-			slices.Reverse(order)
-		}
-		numbers := map[string]float64{}
-		for _, s := range order {
-			number, err := s.measure(ctx)
+	if b.server != nil {
+		return result{}, b.server.serve(ctx, c.format, ours.measure)
+	}
+	sides := [2]side{ours, theirs}
+	var numbers [2][]float64
+	for round := range b.rounds {
+		for _, i := range []int{round % 2, 1 - round%2} {
+			number, err := sides[i].measure(ctx)
 			if err != nil {
-				return result{}, fmt.Errorf("round %d, %s: %w", i+1, s.name, err)
+				return result{}, fmt.Errorf("round %d, %s: %w", round+1, sides[i].name, err)
 			}
-			numbers[s.name] = number
+			numbers[i] = append(numbers[i], number)
 		}
-		values = append(values, c.of(numbers[ours.name], numbers[theirs.name]))
-		ourNumbers = append(ourNumbers, numbers[ours.name])
-		theirNumbers = append(theirNumbers, numbers[theirs.name])
+	}
+	return c.summarize(series{ours.name, numbers[0]}, series{theirs.name, numbers[1]}), nil
+}
+
+// activeSides returns the sides that compare will measure. Only these need a warm-up.
+func activeSides[T any](b *bench, ours, theirs T) []T {
+	if b.server != nil {
+		return []T{ours}
+	}
+	return []T{ours, theirs}
+}
+
+// series holds one side's number for each round.
+type series struct {
+	name    string
+	numbers []float64
+}
+
+func (c comparison) summarize(ours, theirs series) result {
+	values := make([]float64, len(ours.numbers))
+	for i := range values {
+		values[i] = c.of(ours.numbers[i], theirs.numbers[i])
 	}
 	return result{
 		value:  median(values),
 		digits: c.digits,
 		details: []string{
 			fmt.Sprintf("min %.*f, max %.*f of %d pairs", c.digits, slices.Min(values), c.digits, slices.Max(values), len(values)),
-			fmt.Sprintf("[%s "+c.format+", %s "+c.format+"]", ours.name, median(ourNumbers), theirs.name, median(theirNumbers)),
+			fmt.Sprintf("[%s "+c.format+", %s "+c.format+"]", ours.name, median(ours.numbers), theirs.name, median(theirs.numbers)),
 		},
-	}, nil
+	}
 }
 
 // sequentialRate is the combined rate of two steps with rates a and b that

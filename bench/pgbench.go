@@ -66,7 +66,7 @@ func (b *bench) newPgbench(db *database) (*pgbench, error) {
 		return nil, err
 	}
 	return &pgbench{
-		script: script, schema: db.schema, seconds: int(b.round.Seconds()), config: db.pool.Config(), consumer: consumerID,
+		script: script, schema: db.schema, seconds: max(1, int(b.round.Seconds())), config: db.pool.Config(), consumer: consumerID,
 	}, nil
 }
 

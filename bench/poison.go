@@ -59,7 +59,7 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	}
 	with := side{"one in a hundred fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, failing, poisonEvery) }}
 	without := side{"none fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, healthy, 0) }}
-	for _, s := range []side{without, with} {
+	for _, s := range activeSides(b, with, without) {
 		if _, err := s.measure(ctx); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}

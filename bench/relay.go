@@ -62,6 +62,9 @@ func (b *bench) relayBest(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	relayed := func(batch int) func(context.Context) (float64, error) { return l.relayed(batch, nulls()) }
+	if b.server != nil { // all versions must use the same size
+		return b.pairs(ctx, side{"relays", relayed(batches[len(batches)-1])}, side{})
+	}
 	ours, ourTries, err := bestBatch(ctx, relayed)
 	if err != nil {
 		return result{}, fmt.Errorf("find the best batch size of relays: %w", err)

@@ -82,7 +82,7 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 		}
 		return times.p99()
 	}}
-	for _, s := range []side{relayed, produced} { // connects
+	for _, s := range activeSides(b, relayed, produced) { // connects
 		if _, err := s.measure(relays.run); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}

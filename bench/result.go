@@ -59,7 +59,11 @@ func (r result) line(name string, t target) string {
 }
 
 // median returns the middle value, or the mean of the two middle values.
+// Without values it returns NaN.
 func median(values []float64) float64 {
+	if len(values) == 0 {
+		return math.NaN()
+	}
 	sorted := slices.Sorted(slices.Values(values))
 	middle := len(sorted) / 2
 	if len(sorted)%2 == 1 {

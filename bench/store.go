@@ -80,7 +80,7 @@ func (b *bench) storedToEffect(ctx context.Context) (result, error) {
 	inline := side{"semel, inline", func(ctx context.Context) (float64, error) {
 		return rate(ctx, workers, b.round, fresh, expect(handler.Processed, in.Process))
 	}}
-	for _, s := range []side{through, inline} {
+	for _, s := range activeSides(b, through, inline) {
 		if _, err := s.measure(ctx); err != nil {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}

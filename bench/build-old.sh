@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Builds the current benchmarks against the library at a git revision, and
+# prints the path of the program.
+set -euo pipefail
+cd "$(dirname "$0")"
+export GOWORK=off
+
+commit=$(git rev-parse --verify --end-of-options "${1:?usage: build-old.sh REVISION}^{commit}")
+
+# A stable path lets later runs use Go's build cache.
+dir=${XDG_CACHE_HOME:-$HOME/.cache}/semel-bench/$commit
+mkdir -p "$dir/library"
+git -C .. archive "$commit" | tar -x -C "$dir/library"
+
+cp go.mod go.sum "$dir"
+go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
+go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+echo "$dir/bench"
