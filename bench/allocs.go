@@ -25,7 +25,7 @@ func (b *bench) allocs(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer db.drop()
-	in, err := db.inbox(db.pool, "bench", work, nil)
+	in, err := db.inbox(db.pool, "bench", work)
 	if err != nil {
 		return result{}, err
 	}

@@ -14,12 +14,17 @@ import (
 )
 
 const (
-	amqpVariable = "AMQP_URL"
-	prefetch     = 200 // the source's default
+	amqpVariable    = "AMQP_URL"
+	defaultPrefetch = 200 // the source's default
 )
 
 // amqpRun compares Run on a queue with amqp091 plus the handwritten consumer.
-func (b *bench) amqpRun(ctx context.Context) (result, error) {
+func (b *bench) amqpRun(ctx context.Context) (result, error) { return b.amqpParts(ctx, 1) }
+
+// amqpBatch is like amqpRun, with batches on both sides.
+func (b *bench) amqpBatch(ctx context.Context) (result, error) { return b.amqpParts(ctx, maxBatch) }
+
+func (b *bench) amqpParts(ctx context.Context, size int) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
@@ -30,7 +35,8 @@ func (b *bench) amqpRun(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer q.drop()
-	return b.parts(ctx, db, q, q.msgs)
+	q.prefetch, q.ackEvery = max(defaultPrefetch, 2*workers*size), size
+	return b.parts(ctx, db, q, q.msgs, size)
 }
 
 // queue is a durable queue that belongs to one benchmark.
@@ -39,6 +45,9 @@ type queue struct {
 	msgs      []*handler.Message
 	conn      *amqp.Connection
 	channel   *amqp.Channel // publishes with confirms
+
+	prefetch int
+	ackEvery int // messages per acknowledgement of the plain client
 }
 
 func newQueue(msgs []*handler.Message) (*queue, error) {
@@ -112,11 +121,11 @@ func confirmed(ctx context.Context, c *amqp.DeferredConfirmation) error {
 }
 
 func (q *queue) source() handler.Source {
-	return rabbitmq.NewSource(rabbitmq.SourceConfig{URL: q.url, Queue: q.name, Prefetch: prefetch, Logger: silent()})
+	return rabbitmq.NewSource(rabbitmq.SourceConfig{URL: q.url, Queue: q.name, Prefetch: q.prefetch, Logger: silent()})
 }
 
-// move consumes with the source's prefetch. It acknowledges each message
-// separately, as a consumer must if messages finish in any order.
+// move consumes with the source's prefetch. It sends one acknowledgement for each
+// transaction that the baseline would commit.
 func (q *queue) move(ctx context.Context, n int) error {
 	conn, err := amqp.Dial(q.url)
 	if err != nil {
@@ -127,7 +136,7 @@ func (q *queue) move(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	if err := channel.Qos(prefetch, 0, false); err != nil {
+	if err := channel.Qos(q.prefetch, 0, false); err != nil {
 		return err
 	}
 	deliveries, err := channel.ConsumeWithContext(ctx, q.name, "", false, false, false, false, nil)
@@ -135,10 +144,13 @@ func (q *queue) move(ctx context.Context, n int) error {
 		return err
 	}
 	for d := range deliveries {
-		if err := d.Ack(false); err != nil {
+		if n--; n%q.ackEvery != 0 {
+			continue
+		}
+		if err := d.Ack(q.ackEvery > 1); err != nil {
 			return err
 		}
-		if n--; n == 0 {
+		if n == 0 {
 			return channel.Close() // returns after the broker has read the last acknowledgement
 		}
 	}

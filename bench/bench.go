@@ -27,6 +27,7 @@ type bench struct {
 	waiting  int
 	events   int
 	pending  int
+	handled  int
 	sized    int
 
 	cpuProfile, memProfile string
@@ -62,6 +63,16 @@ func benchmarks() []benchmark {
 		{"poison.others_retried", noTarget(), (*bench).poisonRetried},
 		{"inbox.rss_mb", atMost(100), (*bench).inboxMemory},
 		{"inbox.due_p99_ms", atMost(1000), (*bench).dueLatency},
+		{"batch.vs_inline", atLeast(2.5), (*bench).batchAgainstInline},
+		{"batch.vs_handwritten", atLeast(0.9), (*bench).batchAgainstBaseline},
+		{"batchfunc.vs_handwritten", atLeast(0.85), (*bench).setAgainstBaseline},
+		{"batch.hot_1000", atLeast(1.2), (*bench).batchHot},
+		{"batch.hot_1000_unkeyed", atLeast(0.95), (*bench).batchHotUnkeyed},
+		{"batch.latency_p99_vs_single", atMost(1.1), (*bench).batchLatency},
+		{"kafka.batch.vs_parts", atLeast(0.9), (*bench).kafkaBatch},
+		{"amqp.batch.vs_parts", atLeast(0.9), (*bench).amqpBatch},
+		{"growth.uuid7", atLeast(0.9), (*bench).growthUUID7},
+		{"growth.random", atLeast(0.8), (*bench).growthRandom},
 		{"outbox.write.vs_insert", atLeast(0.9), (*bench).outboxWrite},
 		{"outbox.notify_tax", atLeast(0.95), (*bench).notifyTax},
 		{"relay.db.vs_skip_locked", atLeast(1.1), (*bench).relayDB},

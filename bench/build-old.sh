@@ -14,5 +14,7 @@ git -C .. archive "$commit" | tar -x -C "$dir/library"
 
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
-go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+tags=
+[[ -e $dir/library/handler/batch.go ]] || tags=nobatch
+go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -28,6 +29,8 @@ const databaseVariable = "DATABASE_URL"
 type database struct {
 	pool   *pgxpool.Pool
 	schema string
+
+	expected atomic.Int64 // effects so far; see [database.checked]
 }
 
 // dialFunc opens the connections of a pool.
@@ -103,8 +106,8 @@ func (db *database) drop() {
 }
 
 // inbox returns an inbox with the default configuration.
-func (db *database) inbox(pool *pgxpool.Pool, consumer string, h handler.Func, observer inbox.Observer) (*inbox.Inbox, error) {
-	return inbox.New(pool, consumer, h, inbox.Config{Schema: db.schema, Observer: observer, Logger: silent()})
+func (db *database) inbox(pool *pgxpool.Pool, consumer string, h handler.Func) (*inbox.Inbox, error) {
+	return inbox.New(pool, consumer, h, inbox.Config{Schema: db.schema, Logger: silent()})
 }
 
 // silent returns a logger that keeps log lines out of the results.

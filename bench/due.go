@@ -29,7 +29,7 @@ func (b *bench) delayed(ctx context.Context) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
-	in, err := db.inbox(db.pool, "bench", work, nil) // registers the consumer
+	in, err := db.inbox(db.pool, "bench", work) // registers the consumer
 	if err == nil {
 		_, err = in.Process(ctx, newMessage())
 	}
@@ -98,7 +98,7 @@ func workAsChild(ctx context.Context, stdout io.Writer) error {
 		return err
 	}
 	defer pool.Close()
-	in, err := db.inbox(pool, "bench", work, nil)
+	in, err := db.inbox(pool, "bench", work)
 	if err != nil {
 		return err
 	}

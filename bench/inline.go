@@ -51,7 +51,7 @@ func (b *bench) remote(ctx context.Context) (result, error) {
 }
 
 func (b *bench) againstBaseline(ctx context.Context, db *database, pool *pgxpool.Pool, n int) (result, error) {
-	in, err := db.inbox(pool, "bench", work, nil)
+	in, err := db.inbox(pool, "bench", work)
 	if err != nil {
 		return result{}, err
 	}
@@ -67,7 +67,7 @@ func (b *bench) duplicate(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer db.drop()
-	in, err := db.inbox(db.pool, "bench", work, nil)
+	in, err := db.inbox(db.pool, "bench", work)
 	if err != nil {
 		return result{}, err
 	}

@@ -22,7 +22,12 @@ const (
 )
 
 // kafkaRun compares Run on a topic with franz-go plus the handwritten consumer.
-func (b *bench) kafkaRun(ctx context.Context) (result, error) {
+func (b *bench) kafkaRun(ctx context.Context) (result, error) { return b.kafkaParts(ctx, 1) }
+
+// kafkaBatch is like kafkaRun, with batches on both sides.
+func (b *bench) kafkaBatch(ctx context.Context) (result, error) { return b.kafkaParts(ctx, maxBatch) }
+
+func (b *bench) kafkaParts(ctx context.Context, size int) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
@@ -37,7 +42,7 @@ func (b *bench) kafkaRun(ctx context.Context) (result, error) {
 	if err := t.publish(ctx, msgs); err != nil {
 		return result{}, err
 	}
-	return b.parts(ctx, db, t, msgs)
+	return b.parts(ctx, db, t, msgs, size)
 }
 
 // topic is the Kafka topic of one benchmark. Each reader uses a new group and

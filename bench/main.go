@@ -64,11 +64,12 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	names := flags.String("run", "", "run only the benchmarks that match this regular expression")
 	flags.IntVar(&b.rounds, "rounds", 5, "pairs of rounds for each ratio; the median is reported")
 	flags.DurationVar(&b.round, "for", 5*time.Second, "duration of a round")
-	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in kafka_run, amqp_run and relay.amqp")
+	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in kafka*, amqp* and relay.amqp")
 	flags.IntVar(&b.rows, "rows", 1_000_000, "rows in row.bytes")
 	flags.IntVar(&b.waiting, "waiting", 1_000_000, "messages that wait in the topic in run.rss_mb, and in the inbox in inbox.rss_mb and inbox.due_p99_ms")
 	flags.IntVar(&b.events, "events", 0, "events in the backlog of relay.*; the Kafka benchmarks use half as many (default 400000, with -old 100000)")
 	flags.IntVar(&b.pending, "pending", 5_000_000, "events that wait in relay.rss_mb, and that are purged in purge.writers_p99")
+	flags.IntVar(&b.handled, "handled", 10_000_000, "earlier records in growth.*")
 	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
 	flags.StringVar(&b.old, "old", "", "compare with the library at these comma-separated git revisions, instead of the baselines")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of everything measured to this file")
@@ -87,8 +88,8 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	if b.names, err = regexp.Compile(*names); err != nil {
 		return nil, fmt.Errorf("read -run: %w", err)
 	}
-	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.sized) < workers || min(b.events, b.pending) < fewestEvents {
-		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting and -sized at least %d, -events and -pending at least %d", workers, fewestEvents)
+	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.handled, b.sized) < workers || min(b.events, b.pending) < fewestEvents {
+		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting, -handled and -sized at least %d, -events and -pending at least %d", workers, fewestEvents)
 	}
 	return b, nil
 }

@@ -64,7 +64,7 @@ func consumeAsChild(ctx context.Context, stdout io.Writer) error {
 		return err
 	}
 	defer pool.Close()
-	in, err := db.inbox(pool, "bench", work, nil)
+	in, err := db.inbox(pool, "bench", work)
 	if err != nil {
 		return err
 	}

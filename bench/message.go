@@ -62,10 +62,15 @@ func newMessages(n int) []*handler.Message {
 
 // newID returns a UUIDv7: milliseconds, then random bits.
 func newID() string {
+	return formatUUID(7, uint64(time.Now().UnixMilli())<<16|uint64(rand.Uint32N(1<<16)))
+}
+
+// formatUUID returns a UUID that starts with prefix and ends with random bits.
+func formatUUID(version byte, prefix uint64) string {
 	var id [16]byte
-	binary.BigEndian.PutUint64(id[0:], uint64(time.Now().UnixMilli())<<16|uint64(rand.Uint32N(1<<16)))
+	binary.BigEndian.PutUint64(id[0:], prefix)
 	binary.BigEndian.PutUint64(id[8:], rand.Uint64())
-	id[6] = id[6]&0x0f | 0x70
+	id[6] = id[6]&0x0f | version<<4
 	id[8] = id[8]&0x3f | 0x80
 	var text [36]byte
 	hex.Encode(text[0:8], id[0:4])

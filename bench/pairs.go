@@ -58,6 +58,16 @@ func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (r
 	return c.summarize(series{ours.name, numbers[0]}, series{theirs.name, numbers[1]}), nil
 }
 
+// compareWarm is like compare, after one unmeasured round of each side.
+func (b *bench) compareWarm(ctx context.Context, c comparison, ours, theirs side) (result, error) {
+	for _, s := range activeSides(b, ours, theirs) {
+		if _, err := s.measure(ctx); err != nil {
+			return result{}, fmt.Errorf("warm up %s: %w", s.name, err)
+		}
+	}
+	return b.compare(ctx, c, ours, theirs)
+}
+
 // activeSides returns the sides that compare will measure. Only these need a warm-up.
 func activeSides[T any](b *bench, ours, theirs T) []T {
 	if b.server != nil {

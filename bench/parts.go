@@ -30,7 +30,9 @@ type broker interface {
 // parts compares Run with its two parts, each measured alone: the plain client
 // and the handwritten consumer. The parts share the same cores, so their times
 // add up.
-func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handler.Message) (result, error) {
+// Both sides handle up to size messages per transaction.
+func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handler.Message, size int) (result, error) {
+	var inboxes []*inbox.Inbox
 	var moved, worked []float64
 	var consumer int // changes each round, because the ids repeat
 	parts := side{"parts", func(ctx context.Context) (float64, error) {
@@ -42,8 +44,8 @@ func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handl
 			return 0, fmt.Errorf("move with %s: %w", k.client(), err)
 		}
 		consumer++
-		baseline := &handwritten.Consumer{Pool: db.pool, ID: int32(consumer), Work: work}
-		work, err := handleAll(ctx, workers, msgs, expectNew(baseline))
+		db.expected.Add(int64(len(msgs)))
+		work, err := db.baselineRate(ctx, int32(consumer), size, msgs)
 		if err != nil {
 			return 0, fmt.Errorf("handwritten consumer: %w", err)
 		}
@@ -55,30 +57,54 @@ func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handl
 			return 0, err
 		}
 		consumer++
-		return timed(len(msgs), func() error { return runAll(ctx, db, consumer, k.source(), len(msgs)) })
+		db.expected.Add(int64(len(msgs)))
+		return timed(len(msgs), func() error {
+			in, err := runAll(ctx, db, consumer, size, k.source(), len(msgs))
+			inboxes = append(inboxes, in)
+			return err
+		})
 	}}
-	r, err := b.pairs(ctx, whole, parts)
+	r, err := b.pairs(ctx, db.checked(whole), db.checked(parts))
+	if err != nil {
+		return result{}, err
+	}
 	r.details = append(r.details,
 		fmt.Sprintf("[%s alone %.0f/s, handwritten alone %.0f/s]", k.client(), median(moved), median(worked)),
 		fmt.Sprintf("%d messages of %d bytes, %d workers", len(msgs), payloadBytes, workers))
-	return r, err
+	if size > 1 {
+		r.details = append(r.details, batchDetails(inboxes...))
+	}
+	return r, nil
 }
 
-// runAll runs a source until n of its messages are settled and acknowledged.
-func runAll(ctx context.Context, db *database, consumer int, src handler.Source, n int) error {
+// baselineRate handles msgs with the handwritten consumer for the batch size.
+func (db *database) baselineRate(ctx context.Context, consumer int32, size int, msgs []*handler.Message) (float64, error) {
+	if size == 1 {
+		return handleAll(ctx, workers, msgs, expectNew(&handwritten.Consumer{Pool: db.pool, ID: consumer, Work: work}))
+	}
+	baseline := &handwritten.BatchConsumer{Pool: db.pool, ID: consumer, Work: workOnEach}
+	return handleInBatches(ctx, size, msgs, baseline.Handle)
+}
+
+// runAll runs a new inbox until n messages of src are settled and acknowledged.
+func runAll(ctx context.Context, db *database, consumer, size int, src handler.Source, n int) (*inbox.Inbox, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	in, err := db.inbox(db.pool, fmt.Sprintf("bench %d", consumer), work, countdown(n, cancel))
+	cfg := inbox.Config{Schema: db.schema, Observer: countdown(n, cancel), Logger: silent()}
+	if err := setMaxBatch(&cfg, size); err != nil {
+		return nil, err
+	}
+	in, err := inbox.New(db.pool, fmt.Sprintf("bench %d", consumer), work, cfg)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := in.Run(ctx, src); err != nil {
-		return err
+		return nil, err
 	}
 	if got := in.Stats().Processed; got < int64(n) {
-		return fmt.Errorf("run ended after %d of %d messages: %w", got, n, context.Cause(ctx))
+		return nil, fmt.Errorf("run ended after %d of %d messages: %w", got, n, context.Cause(ctx))
 	}
-	return nil
+	return in, nil
 }
 
 // countdown is an observer that calls done when n messages are settled.

@@ -49,22 +49,17 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 		}
 		return work(ctx, tx, msg)
 	}
-	failing, err := db.inbox(db.pool, "failing", booked, nil)
+	failing, err := db.inbox(db.pool, "failing", booked)
 	if err != nil {
 		return result{}, err
 	}
-	healthy, err := db.inbox(db.pool, "healthy", booked, nil)
+	healthy, err := db.inbox(db.pool, "healthy", booked)
 	if err != nil {
 		return result{}, err
 	}
 	with := side{"one in a hundred fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, failing, poisonEvery) }}
 	without := side{"none fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, healthy, 0) }}
-	for _, s := range activeSides(b, with, without) {
-		if _, err := s.measure(ctx); err != nil {
-			return result{}, fmt.Errorf("warm up: %w", err)
-		}
-	}
-	r, err := b.pairs(ctx, with, without)
+	r, err := b.compareWarm(ctx, ratio(rateFormat), with, without)
 	stats := failing.Stats()
 	r.details = append(r.details, fmt.Sprintf("rates count healthy messages; %d attempts failed, %d messages were stored for a retry, %d are dead", stats.FailedAttempts, stats.Stored, stats.Dead))
 	return r, err

@@ -153,7 +153,7 @@ func TestPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		n, began := 0, time.Now()
-		err := paced(t.Context(), time.Second, func(context.Context, *handler.Message) error {
+		err := paced(t.Context(), time.Second, latencyPace, func(context.Context, *handler.Message) error {
 			time.Sleep(time.Minute) // synctest's fake time
 			mu.Lock()
 			defer mu.Unlock()

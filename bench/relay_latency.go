@@ -58,7 +58,7 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 
 	write := db.writeEvent()
 	relayed := side{"commit to confirm", func(ctx context.Context) (float64, error) {
-		err := paced(ctx, b.round, func(ctx context.Context, msg *handler.Message) error {
+		err := paced(ctx, b.round, latencyPace, func(ctx context.Context, msg *handler.Message) error {
 			w.expect(msg.ID)
 			if err := write(ctx, msg); err != nil {
 				return err
@@ -74,7 +74,7 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 	}}
 	produced := side{"produce", func(ctx context.Context) (float64, error) {
 		var times stopwatch
-		err := paced(ctx, b.round, times.timing(func(ctx context.Context, msg *handler.Message) error {
+		err := paced(ctx, b.round, latencyPace, times.timing(func(ctx context.Context, msg *handler.Message) error {
 			return raw.ProduceSync(ctx, t.record(msg)).FirstErr()
 		}))
 		if err != nil {
@@ -82,28 +82,18 @@ func (b *bench) relayLatency(ctx context.Context) (r result, err error) {
 		}
 		return times.p99()
 	}}
-	for _, s := range activeSides(b, relayed, produced) { // connects
-		if _, err := s.measure(relays.run); err != nil {
-			return result{}, fmt.Errorf("warm up: %w", err)
-		}
-	}
-	r, err = b.compare(relays.run, difference("%.1f ms"), relayed, produced)
+	r, err = b.compareWarm(relays.run, difference("%.1f ms"), relayed, produced)
 	r.details = append(r.details, fmt.Sprintf("p99 at %d events/s, one relay, woken by a notifier", time.Second/latencyPace))
 	return r, err
 }
 
-// paced starts f at a steady rate for d, without waiting for earlier calls. It
-// returns when all calls have finished.
-func paced(ctx context.Context, d time.Duration, f handleFunc) error {
+// paced starts f once per interval for d, without waiting for earlier calls. It
+// catches up after a late timer, and returns when all calls have finished.
+func paced(ctx context.Context, d, interval time.Duration, f handleFunc) error {
 	group, ctx := errgroup.WithContext(ctx)
-	tick := time.NewTicker(latencyPace)
-	defer tick.Stop()
-	for range d / latencyPace {
-		select {
-		case <-ctx.Done():
-			return group.Wait()
-		case <-tick.C:
-		}
+	began := time.Now()
+	for due := interval; due <= d && ctx.Err() == nil; due += interval {
+		time.Sleep(due - time.Since(began))
 		msg := newMessage()
 		group.Go(func() error { return f(ctx, msg) })
 	}

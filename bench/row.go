@@ -20,7 +20,7 @@ func (b *bench) rowBytes(ctx context.Context) (result, error) {
 	}
 	defer db.drop()
 	nothing := func(context.Context, pgx.Tx, *handler.Message) error { return nil }
-	in, err := db.inbox(db.pool, "bench", nothing, nil)
+	in, err := db.inbox(db.pool, "bench", nothing)
 	if err != nil {
 		return result{}, err
 	}

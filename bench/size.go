@@ -120,7 +120,7 @@ func storedSize(payload int) func(*bench, context.Context) (result, error) {
 			return result{}, err
 		}
 		defer db.drop()
-		in, err := db.inbox(db.pool, "bench", work, nil)
+		in, err := db.inbox(db.pool, "bench", work)
 		if err != nil {
 			return result{}, err
 		}

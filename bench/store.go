@@ -30,7 +30,7 @@ func (b *bench) storeBulk(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer db.drop()
-	in, err := db.inbox(db.pool, "bench", work, nil)
+	in, err := db.inbox(db.pool, "bench", work)
 	if err != nil {
 		return result{}, err
 	}
@@ -72,7 +72,7 @@ func (b *bench) storedToEffect(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer db.drop()
-	in, err := db.inbox(db.pool, "bench", work, nil)
+	in, err := db.inbox(db.pool, "bench", work)
 	if err != nil {
 		return result{}, err
 	}
@@ -80,12 +80,7 @@ func (b *bench) storedToEffect(ctx context.Context) (result, error) {
 	inline := side{"semel, inline", func(ctx context.Context) (float64, error) {
 		return rate(ctx, workers, b.round, fresh, expect(handler.Processed, in.Process))
 	}}
-	for _, s := range activeSides(b, through, inline) {
-		if _, err := s.measure(ctx); err != nil {
-			return result{}, fmt.Errorf("warm up: %w", err)
-		}
-	}
-	r, err := b.pairs(ctx, through, inline)
+	r, err := b.compareWarm(ctx, ratio(rateFormat), through, inline)
 	r.details = append(r.details, fmt.Sprintf("%d writers and %d workers in one process, at most %d waiting", workers, workers, storedAhead))
 	return r, err
 }

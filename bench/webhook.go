@@ -62,7 +62,7 @@ func (b *bench) webhookLatency(ctx context.Context) (result, error) {
 				return 0, err
 			}
 			var times stopwatch
-			if err := paced(ctx, b.round, times.timing(e.call)); err != nil {
+			if err := paced(ctx, b.round, latencyPace, times.timing(e.call)); err != nil {
 				return 0, err
 			}
 			return times.p99()

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// counting wraps handle to expect one effect for each message.
+func (db *database) counting(handle handleFunc) handleFunc {
+	return func(ctx context.Context, msg *handler.Message) error {
+		db.expected.Add(1)
+		return handle(ctx, msg)
+	}
+}
+
+// checked wraps s to fail a round after which the balances differ from the
+// expected effects. The check is not timed.
+func (db *database) checked(s side) side {
+	return side{s.name, func(ctx context.Context) (float64, error) {
+		number, err := s.measure(ctx)
+		if err != nil {
+			return 0, err
+		}
+		var effects int64
+		if err := db.pool.QueryRow(ctx, `SELECT sum(balance)::bigint FROM accounts`).Scan(&effects); err != nil {
+			return 0, fmt.Errorf("count the effects: %w", err)
+		}
+		if want := db.expected.Load(); effects != want {
+			return 0, fmt.Errorf("%d messages had %d effects", want, effects)
+		}
+		return number, nil
+	}}
+}
