@@ -86,7 +86,7 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
 	id := dedup.MessageID(msg.ID)
-	b.Queue(s.claim, bareConsumer, id, bareFingerprint, dedup.Text(msg.ID, id), bareOutcome, "2000", "35000")
+	b.Queue(s.claim, bareConsumer, id, bareFingerprint, dedup.Text(msg.ID, id), bareOutcome, "2000", "35000", nil)
 	results := conn.Conn().SendBatch(ctx, b)
 	tx := results.Tx()
 	_, _ = results.Exec() // BEGIN; Close returns the errors
