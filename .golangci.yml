@@ -72,6 +72,7 @@ linters:
             - "**/transports/**/*.go"
             - "!**/transports/webhook/*.go"
             - "**/breaker/httpbreaker/*.go"
+            - "**/handler/sqltx/*.go"
             - "!$test"
           allow:
             - github.com/semel-go/semel/breaker$

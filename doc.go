@@ -26,6 +26,7 @@
 //   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
 //   - dlq: stores and lists dead letters.
 //   - handler: messages, handlers, middleware and the transport interfaces.
+//   - handler/sqltx: handlers that use database/sql, GORM, ent, bun or sqlx.
 //   - schema: migrations and database privileges.
 //   - cmd/semel: the command-line tool for operators.
 //

@@ -76,6 +76,12 @@ func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 	return &handlerRow{row: tx.Tx.QueryRow(tx.admit(ctx), sql, args...), tx: tx}
 }
 
+// Prepare implements [pgx.Tx].
+func (tx *handlerTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
+	description, err := tx.Tx.Prepare(ctx, name, sql)
+	return description, tx.record(err)
+}
+
 // CopyFrom implements [pgx.Tx].
 func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
 	n, err := tx.Tx.CopyFrom(tx.admit(ctx), table, columns, rows)

@@ -1,0 +1,130 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// conn is the driver's connection and transaction for one call of a handler.
+// All statements go through tx, never tx.Conn(), so that the engine sees their failures.
+type conn struct {
+	handlerCtx context.Context //nolint:containedctx // for the methods of sql.Tx that take none
+	refused    atomic.Bool     // Commit or Rollback was called
+
+	// mu is held during I/O, so that detach waits for other goroutines. For
+	// example, database/sql closes rows in the background when their context ends.
+	mu     sync.Mutex
+	tx     pgx.Tx   // nil after detach
+	latest pgx.Rows // only these can be open
+}
+
+// Begin implements [driver.Conn]. The transaction is already open.
+func (c *conn) Begin() (driver.Tx, error) { return c, nil }
+
+// Commit refuses.
+func (c *conn) Commit() error { return c.Rollback() }
+
+// Rollback refuses.
+func (c *conn) Rollback() error {
+	c.refused.Store(true)
+	return ErrEngineOwnsTx
+}
+
+// Close implements [driver.Conn]. The engine keeps the connection.
+func (*conn) Close() error { return nil }
+
+// CheckNamedValue accepts every argument, because pgx converts them.
+func (*conn) CheckNamedValue(*driver.NamedValue) error { return nil }
+
+// ExecContext implements [driver.ExecerContext].
+func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
+	err = c.use(func(tx pgx.Tx) error {
+		tag, err := tx.Exec(c.contextFor(ctx), query, arguments(args)...)
+		result = driver.RowsAffected(tag.RowsAffected())
+		return err
+	})
+	return result, err
+}
+
+// QueryContext implements [driver.QueryerContext].
+func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Rows, err error) {
+	err = c.use(func(tx pgx.Tx) error {
+		source, err := tx.Query(c.contextFor(ctx), query, arguments(args, binaryFormats)...)
+		if err != nil {
+			return err
+		}
+		if result, err = newRows(c, source); err == nil {
+			c.latest = source
+		}
+		return err
+	})
+	return result, err
+}
+
+// PrepareContext only lets the server check the query. A named statement would
+// duplicate pgx's statement cache, and need a round trip for its removal.
+func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
+	return &stmt{conn: c, query: query}, c.use(func(tx pgx.Tx) error {
+		_, err := tx.Prepare(c.contextFor(ctx), "", query)
+		return err
+	})
+}
+
+// Prepare implements [driver.Conn].
+func (c *conn) Prepare(query string) (driver.Stmt, error) {
+	return c.PrepareContext(c.handlerCtx, query)
+}
+
+// use gives f exclusive access to the transaction, unless the handler has returned.
+func (c *conn) use(f func(pgx.Tx) error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tx == nil {
+		return sql.ErrTxDone
+	}
+	return f(c.tx)
+}
+
+// detach returns the transaction to the engine.
+func (c *conn) detach() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.tx = nil
+	if c.latest != nil {
+		c.latest.Close() // the engine sees a failure in the state of the connection
+	}
+}
+
+// contextFor lets a timeout or a shutdown interrupt Exec, Query and Prepare,
+// for which database/sql passes the background context.
+func (c *conn) contextFor(ctx context.Context) context.Context {
+	if ctx == context.Background() {
+		return c.handlerCtx
+	}
+	return ctx
+}
+
+func arguments(args []driver.NamedValue, options ...any) []any {
+	all := append(make([]any, 0, len(options)+len(args)), options...)
+	for _, arg := range args {
+		all = append(all, arg.Value)
+	}
+	return all
+}
+
+// connector is a driver with a single connection.
+type connector struct{ conn *conn }
+
+// Connect implements [driver.Connector].
+func (c connector) Connect(context.Context) (driver.Conn, error) { return c.conn, nil }
+
+// Driver implements [driver.Connector].
+func (c connector) Driver() driver.Driver { return c }
+
+// Open implements [driver.Driver].
+func (c connector) Open(string) (driver.Conn, error) { return c.conn, nil }

@@ -1,0 +1,37 @@
+// Package sqltx runs handlers that write through database/sql.
+//
+// The handler's *sql.Tx is the transaction of the claim. Writes through GORM,
+// ent, bun, sqlx or sqlc therefore take effect once, if they use it. Writes
+// through the service's own *sql.DB do not. See examples/orm for each library.
+//
+//	h := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
+//		if _, err := tx.ExecContext(ctx, `INSERT INTO shipments VALUES ($1)`, o.ID); err != nil {
+//			return err
+//		}
+//		return outbox.WriteSQL(ctx, tx, shipped(o))
+//	})
+//
+// # Differences from pgx's stdlib
+//
+// Arguments, scanned values, column types, savepoints and server errors are the
+// same as with the driver github.com/jackc/pgx/v5/stdlib. The differences are:
+//
+//   - Commit and Rollback fail the attempt, see [ErrEngineOwnsTx].
+//   - Methods without a context, such as Exec, use the handler's context.
+//   - A statement that pgx cannot send returns pgx's error, not driver.ErrBadConn.
+//   - Tx.Stmt rejects the statements of the service's *sql.DB. Run the query
+//     directly: by default, pgx prepares it once per connection.
+//   - To scan an array or a range, use a sql.Scanner. Since Go 1.27, stdlib needs none.
+//
+// # Ignored errors
+//
+// If a handler ignores a failed statement, the engine commits nothing. The
+// exception is a call that database/sql rejects without calling its driver:
+//
+//   - The handler passed a context of its own, which had already ended.
+//   - The *sql.Stmt is closed, or belongs to another *sql.DB.
+//   - The name of a sql.NamedArg is invalid.
+//
+// The engine cannot see these errors. Unless the handler returns them, its other
+// writes are committed.
+package sqltx

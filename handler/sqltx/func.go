@@ -1,0 +1,70 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// ErrEngineOwnsTx is returned by Commit and Rollback of a handler's transaction.
+// The attempt fails even if the handler ignores it, as in "defer tx.Rollback()".
+// After either call, database/sql rejects all statements, so writes may be missing.
+var ErrEngineOwnsTx = errors.New("the engine ends this transaction when the handler returns: do not call or defer Commit or Rollback")
+
+// Func returns a handler that passes its transaction to h as a *sql.Tx. The rules
+// of [handler.Func] apply. It is safe for concurrent use if h is.
+//
+// When h returns, its open rows are closed. Later statements on tx fail with
+// [sql.ErrTxDone], even while the transaction continues for a batch.
+//
+// It panics if h is nil.
+func Func(h func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error) handler.Func {
+	if h == nil {
+		panic("sqltx: handler is nil")
+	}
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		return run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, msg) })
+	}
+}
+
+// JSON is like [Func], and decodes the payload as [handler.JSON] does.
+//
+// It panics if h is nil.
+func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.Message) error) handler.Func {
+	if h == nil {
+		panic("sqltx: JSON handler is nil")
+	}
+	return handler.JSON(func(ctx context.Context, tx pgx.Tx, value T, msg *handler.Message) error {
+		return run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, value, msg) })
+	})
+}
+
+func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) error {
+	c := &conn{tx: tx, handlerCtx: ctx}
+	db := sql.OpenDB(connector{c}) // a shared one would need a goroutine that never ends
+	defer db.Close()               //nolint:errcheck // conn.Close cannot fail
+
+	// Cancellation releases the sql.Tx in the background. Rollback could block
+	// forever, for example on open rows that were scanned into sql.RawBytes.
+	lifetime, release := context.WithCancel(context.Background())
+	defer release()
+	defer c.detach()
+	sqlTx, err := db.BeginTx(lifetime, nil)
+	if err != nil {
+		return fmt.Errorf("open the transaction for database/sql: %w", err)
+	}
+
+	err = work(sqlTx)
+	switch refused := c.refused.Load(); {
+	case refused && err == nil:
+		return ErrEngineOwnsTx
+	case refused && errors.Is(err, sql.ErrTxDone):
+		return fmt.Errorf("%w: %w", ErrEngineOwnsTx, err)
+	}
+	return err
+}

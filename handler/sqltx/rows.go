@@ -1,0 +1,60 @@
+package sqltx
+
+import (
+	"cmp"
+	"database/sql/driver"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// rows is the result of a query. Only conn.use may access source.
+type rows struct {
+	conn     *conn
+	source   pgx.Rows
+	fields   []pgconn.FieldDescription // a copy, because pgx reuses their memory
+	decoders []decoder
+	ahead    bool // source is on a row that Next has not returned
+}
+
+// newRows reads the first row, because pgx reports most errors only then.
+func newRows(c *conn, source pgx.Rows) (driver.Rows, error) {
+	ahead := source.Next()
+	if err := source.Err(); err != nil {
+		return nil, err
+	}
+	return &rows{conn: c, source: source, fields: slices.Clone(source.FieldDescriptions()), ahead: ahead}, nil
+}
+
+// Next implements [driver.Rows].
+func (r *rows) Next(dest []driver.Value) error {
+	return r.conn.use(func(tx pgx.Tx) (err error) {
+		if r.ahead {
+			r.ahead, r.decoders = false, make([]decoder, len(r.fields))
+			for i, field := range r.fields {
+				r.decoders[i] = newDecoder(tx.Conn().TypeMap(), field)
+			}
+		} else if !r.source.Next() {
+			return cmp.Or(r.source.Err(), io.EOF)
+		}
+		for i, raw := range r.source.RawValues() {
+			if raw == nil {
+				dest[i] = nil
+			} else if dest[i], err = r.decoders[i](raw); err != nil {
+				return fmt.Errorf("decode column %q: %w", r.fields[i].Name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// Close implements [driver.Rows].
+func (r *rows) Close() error {
+	return r.conn.use(func(pgx.Tx) error {
+		r.source.Close()
+		return r.source.Err()
+	})
+}
