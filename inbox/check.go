@@ -57,6 +57,9 @@ func (in *Inbox) start(ctx context.Context) error {
 		}
 		return fmt.Errorf("start consumer %q: %w", in.consumer, err)
 	}
+	if in.cfg.Shadow {
+		in.log().WarnContext(ctx, "shadow mode is on: duplicates are handled again")
+	}
 	in.startup.passed.Store(true)
 	return nil
 }

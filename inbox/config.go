@@ -140,6 +140,12 @@ type Config struct {
 	// Defaults to [MismatchDeadLetter].
 	Mismatch MismatchPolicy
 
+	// Shadow turns deduplication off, to show its effect before a team relies on it. The
+	// handler also runs for duplicates, mismatches, unusable ids and expired messages, so
+	// effects can happen twice. Each such message is logged at Info and counted in
+	// [Stats]. Ids are recorded, and retries and dead letters work as usual. Defaults to false.
+	Shadow bool
+
 	// Retention is how long the record of a handled message is kept. A later copy is handled
 	// again, so Retention must exceed the longest redelivery delay. One process of the
 	// consumer purges older records in small steps, during Run or Work. The minimum is

@@ -78,7 +78,7 @@ func (t *task) awaitCopies(ctx context.Context) result.Result {
 		committed := slices.Contains([]handler.Outcome{handler.Processed, handler.Superseded, handler.Skipped, handler.Duplicate}, end.outcome) ||
 			end.outcome == handler.Stored && t.caller == policy.Store
 		// A row must still be removed, and a message without an id must be counted.
-		if committed && end.fingerprint == t.Fingerprint && t.Row == nil && !t.Surrogate {
+		if committed && end.fingerprint == t.Fingerprint && t.Row == nil && !t.Surrogate && !t.in.cfg.Shadow {
 			return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
 		}
 	}

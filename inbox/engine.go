@@ -173,6 +173,8 @@ func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
 	switch action.Kind {
 	case policy.Write:
 		return nil
+	case policy.RunAnyway:
+		t.runAnyway(ctx, action)
 	case policy.RetryHere:
 		err = t.rest(ctx, time.After(action.After), nil)
 	case policy.WaitFor:

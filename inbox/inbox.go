@@ -105,7 +105,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 
 func (c Config) forPolicy(defaultAttempts bool) policy.Config {
 	p := policy.Config{
-		Retry: policy.Retry(c.Retry), DefaultAttempts: defaultAttempts, SkipMismatch: c.Mismatch == MismatchSkip,
+		Retry: policy.Retry(c.Retry), DefaultAttempts: defaultAttempts, SkipMismatch: c.Mismatch == MismatchSkip, Shadow: c.Shadow,
 		QuickAttempts: c.QuickAttempts, QuickDelay: c.QuickDelay, QuickMaxDelay: c.QuickMaxDelay,
 		OutageMaxDelay: c.OutageMaxDelay, HandlerTimeout: c.HandlerTimeout, Lease: c.Lease, StallAge: policy.MinStallAge,
 	}

@@ -26,6 +26,9 @@ type Stats struct {
 	Batched       int64 // messages in them
 	BatchesUndone int64 // batches that were rolled back, so that their messages ran alone
 
+	ShadowDuplicates int64 // duplicates that ran because of [Config.Shadow]
+	ShadowRejected   int64 // likewise: mismatches, unusable ids and expired messages
+
 	Running int // handlers that run now
 	Waiting int // messages taken that wait for their key, a worker or their next attempt
 	Stuck   int // goroutines of handlers that ignored the end of their context
@@ -41,16 +44,18 @@ type Stats struct {
 
 // counters are the fields of Stats that only ever change by addition.
 type counters struct {
-	outcomes       [handler.Mismatch + 1]atomic.Int64
-	failedAttempts atomic.Int64
-	reruns         atomic.Int64
-	outages        atomic.Int64
-	tooOld         atomic.Int64
-	batches        atomic.Int64
-	batched        atomic.Int64
-	batchesUndone  atomic.Int64
-	stuck          atomic.Int64
-	paused         atomic.Int64 // runs that are paused
+	outcomes         [handler.Mismatch + 1]atomic.Int64
+	failedAttempts   atomic.Int64
+	reruns           atomic.Int64
+	outages          atomic.Int64
+	tooOld           atomic.Int64
+	batches          atomic.Int64
+	batched          atomic.Int64
+	batchesUndone    atomic.Int64
+	shadowDuplicates atomic.Int64
+	shadowRejected   atomic.Int64
+	stuck            atomic.Int64
+	paused           atomic.Int64 // runs that are paused
 }
 
 // handled is the number of committed handler transactions.
@@ -70,26 +75,28 @@ func (in *Inbox) Stats() Stats {
 	}
 	blockedKeys, blocked := in.blocked.snapshot()
 	return Stats{
-		Processed:      c.outcomes[handler.Processed].Load(),
-		Superseded:     c.outcomes[handler.Superseded].Load(),
-		Skipped:        c.outcomes[handler.Skipped].Load(),
-		Duplicates:     c.outcomes[handler.Duplicate].Load(),
-		Mismatches:     c.outcomes[handler.Mismatch].Load(),
-		Dead:           c.outcomes[handler.Dead].Load(),
-		Stored:         c.outcomes[handler.Stored].Load(),
-		FailedAttempts: c.failedAttempts.Load(),
-		Reruns:         c.reruns.Load(),
-		Outages:        c.outages.Load(),
-		TooOld:         c.tooOld.Load(),
-		Batches:        c.batches.Load(),
-		Batched:        c.batched.Load(),
-		BatchesUndone:  c.batchesUndone.Load(),
-		Running:        running,
-		Waiting:        waiting,
-		Stuck:          int(c.stuck.Load()),
-		Paused:         c.paused.Load() > 0,
-		GatesClosed:    unavailable,
-		Blocked:        blocked,
-		BlockedKeys:    blockedKeys,
+		Processed:        c.outcomes[handler.Processed].Load(),
+		Superseded:       c.outcomes[handler.Superseded].Load(),
+		Skipped:          c.outcomes[handler.Skipped].Load(),
+		Duplicates:       c.outcomes[handler.Duplicate].Load(),
+		Mismatches:       c.outcomes[handler.Mismatch].Load(),
+		Dead:             c.outcomes[handler.Dead].Load(),
+		Stored:           c.outcomes[handler.Stored].Load(),
+		FailedAttempts:   c.failedAttempts.Load(),
+		Reruns:           c.reruns.Load(),
+		Outages:          c.outages.Load(),
+		TooOld:           c.tooOld.Load(),
+		Batches:          c.batches.Load(),
+		Batched:          c.batched.Load(),
+		BatchesUndone:    c.batchesUndone.Load(),
+		ShadowDuplicates: c.shadowDuplicates.Load(),
+		ShadowRejected:   c.shadowRejected.Load(),
+		Running:          running,
+		Waiting:          waiting,
+		Stuck:            int(c.stuck.Load()),
+		Paused:           c.paused.Load() > 0,
+		GatesClosed:      unavailable,
+		Blocked:          blocked,
+		BlockedKeys:      blockedKeys,
 	}
 }

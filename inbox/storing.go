@@ -51,6 +51,9 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	for ; res.Err == nil || res.Kind == result.Rejected || res.Kind == result.Alias; res = in.runner.RunIn(ctx, tx, &t.Job) {
 		var action policy.Action
 		action, t.history = policy.Decide(t.history, res, policy.Situation{Caller: policy.Store, Surrogate: t.Surrogate, Available: policy.Yes}, &in.policy)
+		if action.Kind == policy.RunAnyway {
+			t.runAnyway(ctx, action)
+		}
 		if action.Kind == policy.Acknowledge || action.Kind == policy.GiveBack {
 			return action.Outcome, in.wrap("store", msg, action.Err)
 		}
@@ -61,6 +64,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 // StoreAll is [Inbox.Store] for many messages, in order, and returns an outcome for
 // each. It uses one transaction, or one per 500 messages with [Strict] or [ViaInbox].
 // Messages with a [handler.Message.AliasID] are stored one by one.
+// So are all with [Config.Shadow].
 //
 // After an error all must be delivered again. Those already stored are then duplicates.
 func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error) {
@@ -86,7 +90,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	var jobs []*attempt.Job
 	for _, msg := range msgs {
 		t := in.newTask(msg, policy.Store)
-		if n++; t.identifyChecked(ctx).Kind != 0 || t.HasAliases() {
+		if n++; t.identifyChecked(ctx).Kind != 0 || t.HasAliases() || in.cfg.Shadow {
 			break
 		}
 		jobs = append(jobs, &t.Job)

@@ -32,6 +32,9 @@ func (t *task) isSuspect() bool {
 
 // identifyChecked sets the task's identity. For a suspect it reads the journal first.
 func (t *task) identifyChecked(ctx context.Context) (res result.Result) {
+	if t.history.Shadowed {
+		return res
+	}
 	if t.suspect == nil && t.caller != policy.Store && t.isSuspect() {
 		if t.suspect, res = t.readJournal(ctx); res.Kind != 0 {
 			return res
@@ -53,7 +56,7 @@ func (t *task) readJournal(ctx context.Context) (*suspicion, result.Result) {
 	if !t.needsUserCode() {
 		job := t.Job
 		job.Identity = t.identityWithoutUserCode()
-		if settled, res := t.in.runner.Settled(ctx, &job); settled || res.Kind != 0 {
+		if settled, res := t.in.runner.Settled(ctx, &job); settled && !t.in.cfg.Shadow || res.Kind != 0 {
 			return nil, res
 		}
 		id = job.ID

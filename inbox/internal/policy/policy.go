@@ -44,6 +44,10 @@ func (d *decision) decide() Action {
 	if d.r.Stopped != nil { // a shutdown or a caller's cancellation says nothing about the message
 		return Action{Kind: GiveBack, Err: d.r.Stopped}
 	}
+	if outcome := d.shadowed(); outcome != 0 {
+		d.Shadowed = true
+		return Action{Kind: RunAnyway, Outcome: outcome, Err: d.r.Err}
+	}
 	switch err := d.r.Err; d.r.Kind {
 	case result.Committed:
 		return Action{Kind: Acknowledge, Outcome: d.r.Outcome, Letter: d.r.Letter}

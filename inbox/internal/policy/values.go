@@ -20,6 +20,7 @@ const (
 	WaitFor                     // the dependency behind Breaker, or else the database
 	WaitForRoom                 // RetryHere, but stored messages may pass
 	Halt                        // stop the source until an operator restarts it
+	RunAnyway                   // under a new id, instead of ending with Outcome
 	GiveBack                    // to the source or the caller, with Err
 
 	Probe      // the database
@@ -63,6 +64,7 @@ type History struct {
 	Failures    result.Failures
 	FailedCalls []FailedCall
 	Stalls      Stalls
+	Shadowed    bool // after the action RunAnyway
 
 	inDoubt    bool        // a COMMIT got no answer
 	letter     *dlq.Letter // of that COMMIT
@@ -139,6 +141,7 @@ type Config struct {
 	DefaultAttempts bool              // the user did not set Retry.Attempts
 	QuickAttempts   int
 	SkipMismatch    bool
+	Shadow          bool
 
 	QuickDelay, QuickMaxDelay, OutageMaxDelay, HandlerTimeout, Lease time.Duration
 

@@ -1,0 +1,78 @@
+package inbox_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+func TestShadow(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]func(*testing.T, *testBundle, *inbox.Inbox, []*handler.Message) error{
+		"ProcessBatch": func(t *testing.T, _ *testBundle, in *inbox.Inbox, msgs []*handler.Message) error {
+			t.Helper()
+			_, err := in.ProcessBatch(t.Context(), msgs)
+			return err
+		},
+		"StoreAll": func(t *testing.T, _ *testBundle, in *inbox.Inbox, msgs []*handler.Message) error {
+			t.Helper()
+			_, err := in.StoreAll(t.Context(), msgs)
+			return err
+		},
+		"StoreTx": func(t *testing.T, b *testBundle, in *inbox.Inbox, msgs []*handler.Message) error {
+			t.Helper()
+			return pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) (errs error) {
+				for _, msg := range msgs {
+					_, err := in.StoreTx(t.Context(), tx, msg)
+					errs = errors.Join(errs, err)
+				}
+				return errs
+			})
+		},
+	}
+	for name, accept := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			var logged strings.Builder
+			in := b.inbox(t, effect, inbox.Config{Shadow: true, MaxBatch: 10, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+
+			require.NoError(t, accept(t, b, in, []*handler.Message{message("a"), message("a"), message("a"), message("b")}))
+			require.NoError(t, accept(t, b, in, []*handler.Message{{ID: "a", Payload: []byte("changed")}, message("b"), message("")}))
+
+			require.Equal(t, 3, strings.Count(logged.String(), "would_be=duplicate"))
+			require.Equal(t, []int64{3, 2}, []int64{in.Stats().ShadowDuplicates, in.Stats().ShadowRejected})
+			works(t, in)
+			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Equal(t, []int{4, 2, 1}, []int{b.effects(t, "a"), b.effects(t, "b"), b.effects(t, "")})
+			require.Empty(t, b.letters(t))
+			require.Equal(t, []handler.Outcome{handler.Duplicate}, processAll(t, b.inbox(t, effect, inbox.Config{}), message("a")), "after the switch")
+		})
+	}
+}
+
+func TestShadow_FailingCopyBecomesADeadLetter(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	healthy := b.inbox(t, effect, inbox.Config{Shadow: true})
+	failing := b.inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("refused") }, inbox.Config{Shadow: true, Retry: inbox.Retry{Attempts: 2}})
+	processAll(t, healthy, message("a"))
+
+	require.Equal(t, []handler.Outcome{handler.Dead}, processAll(t, failing, message("a")))
+	_, err := healthy.Replay(t.Context(), b.letters(t)[0].ID)
+
+	require.NoError(t, err)
+	require.EqualValues(t, 1, failing.Stats().ShadowDuplicates, "once for both attempts")
+	require.Equal(t, 2, b.effects(t, "a"))
+}
