@@ -34,7 +34,7 @@ PLANT  ?=
 # make bench compares with it, or with several that are separated by commas.
 OLD ?=
 
-# For make bench: the number of pairs of rounds, and the duration of a round.
+# For make bench and bench-peers: the number of pairs of rounds, and the duration of a round.
 ROUNDS ?= 5
 FOR    ?= 5s
 
@@ -84,12 +84,19 @@ test-modules:
 
 .PHONY: test-all
 test-all: ## run make test with the long campaigns: cuts, kills, backlogs, models, churn
-	@SEMEL_TEST_ALL=1 $(MAKE) test test-blobstore TIMEOUT=$(TIMEOUT_ALL)
+	@SEMEL_TEST_ALL=1 $(MAKE) test test-blobstore test-peers TIMEOUT=$(TIMEOUT_ALL)
 
 # Not in make test: it would download and compile the AWS SDK and gRPC.
 .PHONY: test-blobstore
 test-blobstore: ## test the example of an archive in object storage
 	@cd examples && ../scripts/gotest.sh ./internal/blobstore -count=1 -timeout $(TIMEOUT)
+
+# Not in make test or make lint: they would download and compile the peers.
+.PHONY: test-peers
+test-peers: services-up tools ## test and lint the module of make bench-peers
+	@$(with_services) bash -c 'cd bench/peers && ../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
+	@cd bench/peers && ../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C bench/peers mod tidy -diff
 
 .PHONY: test-budget
 test-budget: services-up ## run make test and check its time and memory (UNDER="busy slow-disk")
@@ -135,6 +142,10 @@ chaos: services-up ## kill consumers, callers, archivers and relays at every cra
 .PHONY: bench
 bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s OLD=; see bench/README.md)
 	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR) -old '$(OLD)' $(BENCH_FLAGS)
+
+.PHONY: bench-peers
+bench-peers: services-up ## compare Semel with Watermill, River, DBOS and GORM (RUN= ROUNDS=5 FOR=5s)
+	@$(with_services) go -C bench/peers run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR)
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target for a minute (NAME= FUZZ_FOR=1m)

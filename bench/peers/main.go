@@ -1,0 +1,76 @@
+// Command peers measures Semel beside Watermill, River, DBOS, GORM and handwritten
+// SQL, on one PostgreSQL. Its output explains the settings and the timed work of each.
+//
+//	make bench-peers
+//	make bench-peers RUN=river ROUNDS=1 FOR=1s
+//
+// The exit status is 1 if a round fails, or if any side loses or doubles an effect.
+// A missed target does not change it.
+//
+// The module is not in go.work, because the peers would raise the versions of the
+// library's dependencies. Outside make, set GOWORK=off.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"regexp"
+	"slices"
+	"syscall"
+	"time"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, os.Getenv("DATABASE_URL"), os.Args[1:], os.Stdout, os.Stderr); err != nil {
+		fmt.Fprintln(os.Stderr, "peers:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, url string, args []string, stdout, stderr io.Writer) error {
+	b := bench{url: url, patience: time.Minute}
+	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
+	flags.SetOutput(stderr)
+	pattern := flags.String("run", "", "measure only "+reference+" and the sides that this regular expression matches")
+	flags.IntVar(&b.rounds, "rounds", 5, "rounds of each side; the median is judged")
+	flags.DurationVar(&b.duration, "for", 5*time.Second, "duration of a round")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	if b.rounds < 1 || b.duration <= 0 {
+		return errors.New("-rounds and -for must be positive")
+	}
+	sides, err := selectSides(*pattern)
+	if err != nil {
+		return err
+	}
+	server, err := serverSettings(ctx, url)
+	if err != nil {
+		return err
+	}
+	b.printSetup(stdout, server, sides)
+	results, err := b.measure(ctx, sides, stderr)
+	if err != nil {
+		return err
+	}
+	return report(stdout, sides, results)
+}
+
+func selectSides(pattern string) ([]side, error) {
+	names, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("read -run: %w", err)
+	}
+	sides := slices.DeleteFunc(allSides(), func(s side) bool { return s.name != reference && !names.MatchString(s.name) })
+	if len(sides) == 1 && !names.MatchString(reference) {
+		return nil, fmt.Errorf("read -run: no side matches %q", pattern)
+	}
+	return sides, nil
+}

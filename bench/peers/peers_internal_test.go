@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/services"
+)
+
+func TestRun_MeasuresEverySide(t *testing.T) {
+	t.Parallel()
+
+	var out strings.Builder
+
+	err := run(t.Context(), services.Postgres(t), []string{"-rounds", "1", "-for", "100ms"}, &out, t.Output())
+
+	require.NoError(t, err)
+	for _, s := range allSides() {
+		require.Regexp(t, `(?m)^`+s.name+` +[1-9].* 0 +0$`, out.String())
+	}
+	for name, bound := range map[string]string{"watermill": "2", "river": "8", "dbos": "12", "gorm": "2.5"} {
+		require.Regexp(t, `(?m)^BENCH peers\.`+name+` [\d.]+ \(target >= `+bound+`: `, out.String())
+	}
+}
+
+func TestRun_BadInput(t *testing.T) {
+	t.Parallel()
+
+	for args, want := range map[string]string{
+		"":             "DATABASE_URL is not set",
+		"-rounds 0":    "must be positive",
+		"-for 0s":      "must be positive",
+		"-run (":       "read -run",
+		"-run unknown": "no side matches",
+	} {
+		require.ErrorContains(t, run(t.Context(), "", strings.Fields(args), io.Discard, io.Discard), want)
+	}
+}
+
+// The faulty side drops partition 0 and does not deduplicate the others.
+func TestRound_CountsLostAndDoubledEffects(t *testing.T) {
+	t.Parallel()
+
+	faulty := side{poll: 1, start: func(_ context.Context, db *database) (deliverFunc, error) {
+		return oneByOne(func(ctx context.Context, p payment) error {
+			if p.Account%partitions == 0 {
+				return nil
+			}
+			_, err := db.pool.Exec(ctx, updateAccount, p.Account)
+			return err
+		}), nil
+	}}
+
+	r, err := bench{url: services.Postgres(t)}.round(t.Context(), faulty)
+
+	require.NoError(t, err)
+	require.Equal(t, warmUpMessages+1, r.lost)
+	require.Equal(t, warmUpMessages*(partitions-1), r.doubled)
+}
+
+func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
+	t.Parallel()
+
+	var out strings.Builder
+
+	err := report(&out, []side{riverSide(), gormSide()}, map[string][]result{
+		reference:      {{rate: 800}, {rate: 100}, {rate: 450}},
+		queueReference: {{rate: 200}, {rate: 20}, {rate: 300}},
+		"peers.river":  {{rate: 100}, {rate: 10}, {rate: 150}},
+		"peers.gorm":   {{rate: 400, lost: 1}, {rate: 50, doubled: 2}, {rate: 225}},
+	})
+
+	require.EqualError(t, err, "peers.gorm lost 1 effects and doubled 2")
+	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (target >= 2.5: missed; ")
+	require.Contains(t, out.String(), "BENCH peers.river 8.000 (target >= 8: met; min 3.000, max 10.000 of 3 pairs; "+
+		"[semel.batch10 450/s, river 100/s]; only the peer stores the message; like-for-like with semel.stored 2.000)")
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"text/tabwriter"
+)
+
+func (b bench) printSetup(w io.Writer, server string, sides []side) {
+	fmt.Fprintf(w, "%s; %s, %d cores; %s\n\n", server, runtime.Version(), runtime.NumCPU(), withVersion("github.com/jackc/pgx/v5"))
+	fmt.Fprintf(w, "Each message has %d bytes and updates the balance of one of %d accounts.\n", payloadBytes, accounts)
+	fmt.Fprintf(w, "%d partitions with separate accounts deliver from memory, without a broker.\n", partitions)
+	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
+	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides in no BENCH line), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
+	fmt.Fprintf(w, "Watermill, River and DBOS also store each message, and %s does not. Their like-for-like is %s.\n", reference, queueReference)
+	for _, s := range sides {
+		fmt.Fprintf(w, "\n%s\n", s.name)
+		for _, module := range s.modules {
+			fmt.Fprintf(w, "  module:   %s\n", withVersion(module))
+		}
+		fmt.Fprintf(w, "  settings: %s\n  timed:    %s\n  load:     %d per call", s.settings, s.timed, s.poll)
+		if s.backlog > 0 {
+			fmt.Fprintf(w, ", paused above a backlog of %d", s.backlog)
+		}
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintln(w)
+}
+
+func withVersion(module string) string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, dep := range info.Deps {
+			if dep.Path == module {
+				return module + " " + dep.Version
+			}
+		}
+	}
+	return module + " (unknown version)"
+}
+
+// report prints the table and the BENCH lines. It returns an error for each side that
+// lost or doubled effects.
+func report(w io.Writer, sides []side, results map[string][]result) error {
+	var errs []error
+	sides = slices.SortedFunc(slices.Values(sides), func(a, b side) int { return strings.Compare(a.name, b.name) })
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\nside\tmessages/s\tmin\tmax\t%s against it\teffects\tlost\tdoubled\n", reference)
+	for _, s := range sides {
+		var effects, lost, doubled int
+		for _, r := range results[s.name] {
+			effects, lost, doubled = effects+r.effects, lost+r.lost, doubled+r.doubled
+		}
+		if lost+doubled > 0 {
+			errs = append(errs, fmt.Errorf("%s lost %d effects and doubled %d", s.name, lost, doubled))
+		}
+		own := rates(results[s.name])
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\n", s.name, median(own), slices.Min(own), slices.Max(own),
+			median(ratios(results[reference], results[s.name])), effects, lost, doubled)
+	}
+	errs = append(errs, table.Flush())
+	fmt.Fprintln(w)
+	for _, s := range sides {
+		if s.target > 0 {
+			fmt.Fprintln(w, benchLine(s, results))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func benchLine(peer side, results map[string][]result) string {
+	ours, theirs := results[reference], results[peer.name]
+	pairs := ratios(ours, theirs)
+	value := math.Round(median(pairs)*1000) / 1000 // judged as printed
+	verdict := "missed"
+	if value >= peer.target {
+		verdict = "met"
+	}
+	line := fmt.Sprintf("BENCH %s %.3f (target >= %g: %s; min %.3f, max %.3f of %d pairs; [%s %.0f/s, %s %.0f/s]",
+		peer.name, value, peer.target, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
+		reference, median(rates(ours)), strings.TrimPrefix(peer.name, "peers."), median(rates(theirs)))
+	if peer.stores {
+		line += "; only the peer stores the message"
+		if stored := results[queueReference]; stored != nil {
+			line += fmt.Sprintf("; like-for-like with %s %.3f", queueReference, median(ratios(stored, theirs)))
+		}
+	}
+	return line + ")"
+}
+
+func rates(results []result) []float64 {
+	values := make([]float64, len(results))
+	for i, r := range results {
+		values[i] = r.rate
+	}
+	return values
+}
+
+// ratios compares the rounds of the same cycle.
+func ratios(ours, theirs []result) []float64 {
+	values := rates(ours)
+	for i, r := range theirs {
+		values[i] /= r.rate
+	}
+	return values
+}
+
+func median(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	warmUpMessages = 10 // per partition
+	checkInterval  = 10 * time.Millisecond
+)
+
+type bench struct {
+	url      string
+	rounds   int
+	duration time.Duration
+	patience time.Duration // after this time without progress, missing effects count as lost
+}
+
+// result is the outcome of one round. The counts include the warm-up.
+type result struct {
+	rate                   float64 // messages per second
+	effects, lost, doubled int
+}
+
+// measure runs cycles of one round per side, and returns the results by side name.
+// Every second cycle is reversed, so that a drift of the machine favours no side.
+func (b bench) measure(ctx context.Context, sides []side, progress io.Writer) (map[string][]result, error) {
+	results := map[string][]result{}
+	order := slices.Clone(sides)
+	for i := range b.rounds {
+		for _, s := range order {
+			r, err := b.round(ctx, s)
+			if err != nil {
+				return nil, fmt.Errorf("round %d of %s: %w", i+1, s.name, err)
+			}
+			fmt.Fprintf(progress, "round %d of %s: %.0f/s\n", i+1, s.name, r.rate)
+			results[s.name] = append(results[s.name], r)
+		}
+		slices.Reverse(order)
+	}
+	return results, nil
+}
+
+func (b bench) round(ctx context.Context, s side) (_ result, err error) {
+	db, err := newDatabase(ctx, b.url)
+	if err != nil {
+		return result{}, err
+	}
+	defer func() { err = errors.Join(err, db.close(ctx)) }()
+	l := &load{side: s, db: db, patience: b.patience}
+	if l.deliver, err = s.start(ctx, db); err != nil {
+		return result{}, fmt.Errorf("start: %w", err)
+	}
+	warm, _, err := l.run(ctx, l.warmUp)
+	if err != nil {
+		return result{}, fmt.Errorf("warm up: %w", err)
+	}
+	runtime.GC()
+
+	duration := b.duration
+	if s.brief {
+		duration /= 2
+	}
+	began := time.Now()
+	r, ended, err := l.run(ctx, func(ctx context.Context, partition int) error {
+		return l.sendUntil(ctx, partition, began.Add(duration))
+	})
+	if err != nil {
+		return result{}, err
+	}
+	r.rate = float64((r.effects-r.doubled)-(warm.effects-warm.doubled)) / ended.Sub(began).Seconds()
+	return r, nil
+}
+
+// load sends the messages of one round and checks their effects.
+type load struct {
+	side     side
+	db       *database
+	deliver  deliverFunc
+	patience time.Duration
+
+	sent     atomic.Int64
+	expected [accounts]int // balances; a partition writes only those of its own accounts
+}
+
+// run calls send for all partitions at once, then waits for the effects.
+func (l *load) run(ctx context.Context, send func(ctx context.Context, partition int) error) (result, time.Time, error) {
+	group, groupCtx := errgroup.WithContext(ctx)
+	for partition := range partitions {
+		group.Go(func() error { return send(groupCtx, partition) })
+	}
+	if err := group.Wait(); err != nil {
+		return result{}, time.Time{}, fmt.Errorf("deliver: %w", err)
+	}
+	return l.awaitEffects(ctx)
+}
+
+// warmUp delivers its messages twice, to expose a side that does not deduplicate.
+func (l *load) warmUp(ctx context.Context, partition int) error {
+	payments := l.next(partition, warmUpMessages)
+	if err := l.deliver(ctx, payments); err != nil {
+		return err
+	}
+	return l.deliver(ctx, payments)
+}
+
+func (l *load) sendUntil(ctx context.Context, partition int, deadline time.Time) error {
+	for ctx.Err() == nil {
+		if l.queued() > l.side.backlog {
+			time.Sleep(checkInterval)
+		} else if err := l.deliver(ctx, l.next(partition, l.side.poll)); err != nil {
+			return err
+		}
+		if time.Now().After(deadline) {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+func (l *load) next(partition, n int) []payment {
+	payments := newPayments(partition, n)
+	for _, p := range payments {
+		l.expected[p.Account]++
+	}
+	l.sent.Add(int64(n))
+	return payments
+}
+
+// queued estimates the messages in the side's queue. Without a queue it is 0.
+func (l *load) queued() int {
+	if l.side.backlog == 0 {
+		return 0
+	}
+	return int(l.sent.Load() - l.db.handled.Load())
+}
+
+// awaitEffects returns the counts and the time of the last progress. It reads the
+// balances only when the queue seems empty or stalled, because reading slows the side.
+func (l *load) awaitEffects(ctx context.Context) (result, time.Time, error) {
+	queued, progressed := l.queued(), time.Now()
+	for ; ctx.Err() == nil; time.Sleep(checkInterval) {
+		now := time.Now()
+		if n := l.queued(); n != queued {
+			queued, progressed = n, now
+		}
+		stalled := now.Sub(progressed) > l.patience
+		if queued > 0 && !stalled {
+			continue
+		}
+		switch r, err := l.count(ctx); {
+		case err != nil, r.lost == 0:
+			return r, now, err
+		case stalled:
+			return r, progressed, nil
+		}
+	}
+	return result{}, time.Time{}, ctx.Err()
+}
+
+// count compares each balance with its messages. A loss and a double cancel out only
+// within one account.
+func (l *load) count(ctx context.Context) (result, error) {
+	var r result
+	var account, balance int
+	rows, _ := l.db.pool.Query(ctx, `SELECT id, balance FROM accounts`) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&account, &balance}, func() error {
+		r.effects += balance
+		r.lost += max(0, l.expected[account]-balance)
+		r.doubled += max(0, balance-l.expected[account])
+		return nil
+	})
+	if err != nil {
+		return result{}, fmt.Errorf("count effects: %w", err)
+	}
+	return r, nil
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/schema"
+)
+
+func semelSingle() side {
+	return side{
+		name:     "semel.single",
+		settings: "Process, defaults",
+		timed:    "claim the id, update, commit",
+		poll:     1,
+		brief:    true,
+		start: func(ctx context.Context, db *database) (deliverFunc, error) {
+			in, err := newInbox(ctx, db, book, 1)
+			return oneByOne(func(ctx context.Context, p payment) error {
+				_, err := in.Process(ctx, semelMessage(p))
+				return err
+			}), err
+		},
+	}
+}
+
+func semelBatch() side {
+	return side{
+		name:     reference,
+		settings: "ProcessBatch, MaxBatch 10, the ordinary per-message handler",
+		timed:    "claim up to 10 ids, update for each, commit",
+		poll:     100,
+		start:    startProcessBatch(book, 10),
+	}
+}
+
+func semelBatchFunc() side {
+	return side{
+		name:     "semel.batchfunc100",
+		settings: "ProcessBatch, MaxBatch 100, handler.Batch",
+		timed:    "claim up to 100 ids, one update for all, commit",
+		poll:     250, // batches form only from messages that wait for a worker
+		brief:    true,
+		start:    startProcessBatch(handler.Batch(bookAll), 100),
+	}
+}
+
+func semelStored() side {
+	return side{
+		name:     queueReference,
+		settings: "StoreAll and Work, MaxBatch 10, the ordinary per-message handler",
+		timed:    "store the messages; fetch them; claim up to 10 ids, update for each, remove the messages, commit",
+		poll:     100,
+		backlog:  3000,
+		stores:   true,
+		start:    startStored,
+	}
+}
+
+func startProcessBatch(h handler.Func, maxBatch int) func(context.Context, *database) (deliverFunc, error) {
+	return func(ctx context.Context, db *database) (deliverFunc, error) {
+		in, err := newInbox(ctx, db, h, maxBatch)
+		return func(ctx context.Context, payments []payment) error {
+			_, err := in.ProcessBatch(ctx, semelMessages(payments))
+			return err
+		}, err
+	}
+}
+
+func startStored(ctx context.Context, db *database) (deliverFunc, error) {
+	in, err := newInbox(ctx, db, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		defer db.handled.Add(1)
+		return book(ctx, tx, msg)
+	}, 10)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan error)
+	go func() { done <- in.Work(ctx) }()
+	db.stop = func(context.Context) error {
+		cancel()
+		return <-done
+	}
+	return func(ctx context.Context, payments []payment) error {
+		_, err := in.StoreAll(ctx, semelMessages(payments))
+		return err
+	}, nil
+}
+
+func newInbox(ctx context.Context, db *database, h handler.Func, maxBatch int) (*inbox.Inbox, error) {
+	if _, err := schema.Up(ctx, db.pool, db.schema, 0); err != nil {
+		return nil, err
+	}
+	return inbox.New(db.pool, "peers", h, inbox.Config{Schema: db.schema, MaxBatch: maxBatch, Logger: errorLogger()})
+}
+
+func semelMessage(p payment) *handler.Message {
+	return &handler.Message{ID: p.ID, Type: "payment", Key: []byte(strconv.Itoa(p.Account)), Payload: p.Payload}
+}
+
+func semelMessages(payments []payment) []*handler.Message {
+	msgs := make([]*handler.Message, len(payments))
+	for i, p := range payments {
+		msgs[i] = semelMessage(p)
+	}
+	return msgs
+}
+
+func book(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	_, err := tx.Exec(ctx, updateAccount, string(msg.Key))
+	return err
+}
+
+// bookAll needs no grouping, because the messages of a batch have different keys.
+func bookAll(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err error) {
+	ids := make([]int, len(msgs))
+	for i, msg := range msgs {
+		if ids[i], err = strconv.Atoi(string(msg.Key)); err != nil {
+			return err
+		}
+	}
+	_, err = tx.Exec(ctx, `UPDATE accounts SET balance = balance + 1 WHERE id = ANY($1)`, ids)
+	return err
+}
