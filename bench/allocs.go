@@ -15,7 +15,7 @@ import (
 )
 
 // allocsMessages is the number of messages in a round of engine.allocs.
-const allocsMessages = 1000
+const allocsMessages = 5000
 
 // allocs counts the engine's own allocations: those of Process, minus those of
 // pgx sending the same statements in the same round trips.
@@ -37,8 +37,12 @@ func (b *bench) allocs(ctx context.Context) (result, error) {
 			return result{}, fmt.Errorf("warm up: %w", err)
 		}
 	}
+	n := allocsMessages
+	if b.server != nil {
+		n /= 5 // a ratio of totals needs less precision than their difference
+	}
 	counted := func(name string, handle handleFunc) side {
-		return side{name, func(ctx context.Context) (float64, error) { return allocsPerMessage(ctx, allocsMessages, handle) }}
+		return side{name, func(ctx context.Context) (float64, error) { return allocsPerMessage(ctx, n, handle) }}
 	}
 	c := difference("%.1f per message")
 	c.digits = 1
