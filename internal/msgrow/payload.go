@@ -23,7 +23,7 @@ const (
 	noTag = '-'
 
 	// keyTag marks the header that holds the payload's key id. External headers
-	// never get this tag.
+	// never get this tag, so a producer cannot make a payload look encoded.
 	keyTag = '*'
 
 	// maxKeyID bounds the id of a key, in bytes.

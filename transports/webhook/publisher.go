@@ -173,6 +173,7 @@ var errSlow = errors.New("request timeout")
 func (p *Publisher) send(ctx context.Context, r *http.Request, msg *handler.Message) error {
 	timeout := p.cfg.RequestTimeout
 	if deadline, ok := ctx.Deadline(); ok {
+		// End before the attempt does: a relay treats an expired attempt as an outage.
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
 	if err := p.signer.signAll(r.Header, msg.Payload, p.cfg.Clock()); err != nil {
