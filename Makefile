@@ -57,6 +57,9 @@ NAME     ?=
 # Check each module against its own go.mod. go.work is only for development.
 export GOWORK := off
 
+# The module of the embedded PostgreSQL for inboxtest.
+EMBEDDED := inbox/inboxtest/embedded
+
 # with_services runs a command with the addresses of the test services.
 SERVICES_ENV = ./.services/env
 with_services = set -a && . $(SERVICES_ENV) && set +a && SEMEL_SERVICES=required
@@ -81,6 +84,7 @@ test-library:
 test-modules:
 	@cd examples && packages=$$(go list -find ./... | grep -v '/blobstore$$') && ../scripts/gotest.sh "$$packages" -p 1 -count=1 -timeout $(TIMEOUT)
 	@$(with_services) bash -c 'cd bench && ../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
+	@cd $(EMBEDDED) && ../../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)
 
 .PHONY: test-all
 test-all: ## run make test with the long campaigns: cuts, kills, backlogs, models, churn
@@ -121,15 +125,18 @@ lint: tools ## check style, wording, package layers and go.mod
 	@bin/golangci-lint run --allow-parallel-runners ./...
 	@cd examples && ../bin/golangci-lint run --allow-parallel-runners ./...
 	@cd bench && ../bin/golangci-lint run --allow-parallel-runners ./...
+	@cd $(EMBEDDED) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
 	@go mod tidy -diff
 	@go -C examples mod tidy -diff
 	@go -C bench mod tidy -diff
+	@go -C $(EMBEDDED) mod tidy -diff
 
 .PHONY: fmt
 fmt: tools ## format all Go files
 	@bin/golangci-lint fmt
 	@cd examples && ../bin/golangci-lint fmt
 	@cd bench && ../bin/golangci-lint fmt
+	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
 
 .PHONY: plants
 plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b)

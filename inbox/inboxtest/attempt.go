@@ -1,0 +1,108 @@
+package inboxtest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// fault is a failure that is injected at a statement.
+type fault int
+
+const (
+	noFault       fault = iota
+	cutConnection       // before the statement is sent
+	cancelHandler       // before the statement is sent
+	loseAnswer          // the server executes the statement, then the connection breaks
+)
+
+// attempt follows the statements of one run of the handler.
+type attempt struct {
+	conn   *pgx.Conn
+	cancel context.CancelFunc
+	fail   func(mistake error)
+
+	fault       fault
+	faultAt     int // index of the statement
+	commitFault fault
+
+	mu         sync.Mutex // guards the fields below until the handler returns
+	statements int
+	failed     string // a failed statement that no rollback to a savepoint has undone
+	injected   bool
+	returned   bool
+}
+
+func (a *attempt) run(ctx context.Context, handle func(context.Context) error) (err error) {
+	a.conn.PgConn().CustomData()[connKey] = a
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("handler panicked: %v\n%s", value, debug.Stack())
+		}
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.returned = true
+		if err == nil && a.failed != "" {
+			a.fail(withStatement(errIgnoresError, a.failed))
+		}
+	}()
+	return handle(context.WithValue(ctx, attemptKey{}, a))
+}
+
+func (a *attempt) beforeStatement(sql string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case a.returned:
+		if startsWith(sql, "commit") {
+			a.inject(a.commitFault)
+		}
+		return
+	case startsWith(sql, "rollback"):
+		a.failed = ""
+	case a.failed != "" && !isSavepoint(sql):
+		a.fail(withStatement(errIgnoresError, a.failed))
+	}
+	if a.fault != noFault && a.statements == a.faultAt {
+		a.injected = true
+		a.inject(a.fault)
+	}
+	a.statements++
+}
+
+func (a *attempt) afterStatement(sql string, err error) {
+	executed := err == nil || errors.Is(err, pgx.ErrNoRows) || errors.As(err, new(pgx.ScanArgError))
+	if executed || isSavepoint(sql) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failed = cmp.Or(a.failed, sql)
+}
+
+// wroteOutside ignores writes after the handler has returned, such as those of AfterCommit.
+func (a *attempt) wroteOutside(sql string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.returned {
+		a.fail(withStatement(errWritesOutside, sql))
+	}
+}
+
+func (a *attempt) inject(f fault) {
+	switch f {
+	case cutConnection:
+		_ = socketOf(a.conn).Close()
+	case cancelHandler:
+		a.cancel()
+	case loseAnswer:
+		socketOf(a.conn).dropAnswer.Store(true)
+	}
+}
+
+func isSavepoint(sql string) bool { return startsWith(sql, "savepoint", "rollback", "release") }

@@ -1,0 +1,115 @@
+package inboxtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/schema"
+)
+
+const scenarioTimeout = 2 * time.Minute
+
+// Check delivers each message once and records the effect. It then expects the
+// same effect from these scenarios:
+//
+//   - Each message is rolled back and delivered again.
+//   - The keys arrive in reverse order.
+//   - All keys run concurrently, and each handler waits for the others before COMMIT.
+//   - At each statement the connection is cut, and the handler is cancelled. The
+//     connection is also cut before and after COMMIT.
+//
+// It reports the first mistake with t.Errorf. The options must include messages
+// and an [Effect].
+//
+// Each scenario runs in a new copy of db, so the rows of db stay unchanged. If h
+// caches committed rows, use [CheckNew].
+func Check(t testing.TB, db *DB, h handler.Func, options ...Option) {
+	t.Helper()
+	CheckNew(t, db, func() handler.Func { return h }, options...)
+}
+
+// CheckNew is like [Check], but calls newHandler for each copy of the database.
+// A cache that is filled in [handler.Cause.AfterCommit] then passes. A cache of
+// uncommitted writes still fails, because all attempts of a scenario share one handler.
+func CheckNew(t testing.TB, db *DB, newHandler func() handler.Func, options ...Option) {
+	t.Helper()
+	c := &check{db: db, newHandler: newHandler, logf: t.Logf}
+	for _, option := range options {
+		option(&c.settings)
+	}
+	if err := c.run(t.Context()); err != nil {
+		t.Errorf("inboxtest: %s", err)
+	}
+}
+
+// check is one call of [CheckNew].
+type check struct {
+	settings
+	db         *DB
+	newHandler func() handler.Func
+	logf       func(string, ...any)
+
+	want      effect // of the first scenario
+	wantCalls int
+}
+
+func (c *check) run(ctx context.Context) error {
+	if c.db == nil || c.newHandler == nil {
+		return errors.New("the database or the handler is nil")
+	}
+	if err := c.validate(); err != nil {
+		return err
+	}
+	if len(c.lanes()) == 1 {
+		c.logf("inboxtest: order and lost updates are not checked: add a message with another key")
+	}
+	c.db.checking <- struct{}{}
+	defer func() {
+		c.db.use(c.db.name)
+		<-c.db.checking
+	}()
+	if c.config.Schema != "" {
+		if _, err := schema.Up(ctx, c.db.Pool, c.config.Schema, 0); err != nil {
+			return fmt.Errorf("create Semel's tables: %w", err)
+		}
+	}
+	// Each scenario excludes a cause of differences in the later ones.
+	for _, s := range []struct {
+		name string
+		play func(*scenario, context.Context) error
+	}{
+		{"each message once", (*scenario).baseline},
+		{"rolled back, then delivered again", (*scenario).rolledBack},
+		{"keys in reverse order", (*scenario).reversed},
+		{"all keys concurrently", (*scenario).concurrent},
+		{"connection cut or handler cancelled", (*scenario).interrupted},
+	} {
+		if err := c.inCopy(ctx, s.play); err != nil {
+			return fmt.Errorf("%w\n  scenario: %s", err, s.name)
+		}
+	}
+	return nil
+}
+
+func (c *check) inCopy(ctx context.Context, play func(*scenario, context.Context) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, scenarioTimeout,
+		fmt.Errorf("no result after %s: the handler is blocked, or there are too many messages", scenarioTimeout))
+	defer cancel()
+	if err := c.db.useCopy(ctx); err != nil {
+		return err
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	s, err := newScenario(c, fail)
+	if err != nil {
+		return err
+	}
+	if err := play(s, ctx); err != nil {
+		fail(err)
+	}
+	return context.Cause(ctx)
+}

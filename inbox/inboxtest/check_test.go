@@ -1,0 +1,170 @@
+package inboxtest_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"os/exec"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/inboxtest"
+	"github.com/semel-go/semel/internal/services"
+)
+
+func TestCheckNew_CorrectCachePasses(t *testing.T) {
+	t.Parallel()
+
+	var commits atomic.Int64
+	require.Empty(t, setup(t).check(t, func(p payment) error {
+		cause := handler.CauseFrom(p.ctx)
+		cause.AfterCommit(func() { commits.Add(1) })
+		return p.bookWithCache(cause.AfterCommit)
+	}, inboxtest.Messages(30, 12)))
+	require.EqualValues(t, 4*2, commits.Load(), "the fifth scenario loses the answer to each COMMIT")
+}
+
+func TestCheck_CorrectHandlersPass(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	tests := []struct {
+		name   string
+		config inbox.Config
+		handle func(payment) error
+	}{
+		{name: "LocksItsRead", handle: func(p payment) error { return p.readThenWrite("FOR UPDATE") }},
+		{
+			name: "Serializable", config: inbox.Config{Schema: "other", TxOptions: pgx.TxOptions{IsoLevel: pgx.Serializable}},
+			handle: func(p payment) error { return p.readThenWrite("") },
+		},
+		{name: "Savepoint", handle: func(p payment) error {
+			_ = pgx.BeginFunc(p.ctx, p.tx, func(pgx.Tx) error { return p.exec(`SELECT $1 / 0`) })
+			return p.exec(insert)
+		}},
+		{name: "ReadsOutside", handle: func(p payment) error {
+			_, err := p.db.Pool.Exec(p.ctx, "-- update nothing\nSELECT 1")
+			return errors.Join(err, p.exec(insert))
+		}},
+		{name: "WaitsForAnotherKey", handle: func(p payment) error {
+			tag, err := p.tx.Exec(p.ctx, add+` WHERE total > 0 OR $1 = 12`, p.amount)
+			if err == nil && tag.RowsAffected() == 0 {
+				return handler.RetryAfter(time.Hour, errors.New("too early"))
+			}
+			return err
+		}},
+		{name: "Batch", handle: func(p payment) error {
+			b := &pgx.Batch{}
+			b.Queue(insert, p.amount)
+			b.Queue(add, p.amount)
+			return p.tx.SendBatch(p.ctx, b).Close()
+		}},
+		{name: "CopyFrom", handle: func(p payment) error {
+			_, err := p.tx.CopyFrom(p.ctx, pgx.Identifier{"entries"}, []string{"amount"}, pgx.CopyFromRows([][]any{{p.amount}}))
+			return err
+		}},
+		{name: "RejectsOne", handle: func(p payment) error {
+			if p.amount == 12 {
+				return handler.Permanent(errors.New("no such account"))
+			}
+			return p.exec(insert)
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Empty(t, setup(t).check(t, tt.handle, inboxtest.Messages(30, 12, 5), inboxtest.Config(tt.config)))
+		})
+	}
+}
+
+func TestCheck_DatabaseSQL(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	check := func(lock string, filter func(error) error) string {
+		h := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, amount int, _ *handler.Message) error {
+			var total int
+			if err := tx.QueryRowContext(ctx, `SELECT total FROM totals `+lock).Scan(&total); err != nil {
+				return err
+			}
+			_, err := tx.ExecContext(ctx, set, total+amount)
+			return filter(err)
+		})
+		return b.check(t, func(p payment) error { return h(p.ctx, p.tx, p.msg) }, inboxtest.Messages(30, 12))
+	}
+	keep := func(err error) error { return err }
+
+	require.Empty(t, check("FOR UPDATE", keep))
+	require.Contains(t, check("", keep), "loses an update")
+	require.Contains(t, check("FOR UPDATE", func(error) error { return nil }), "ignores a failed statement")
+}
+
+func TestInOrder_HoldsBesideMoreKeysThanWorkers(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	require.Empty(t, setup(t).check(t, func(p payment) error {
+		if p.msg.Key == nil {
+			return p.exec(insert)
+		}
+		return p.exec(`UPDATE totals SET total = 10 * total + $1`)
+	}, inboxtest.InOrder[any](1, []byte("2"), handler.Message{Payload: []byte("3")}),
+		inboxtest.Messages(make([]int, 9)...), inboxtest.Config(inbox.Config{Ordering: inbox.ViaInbox})))
+}
+
+func TestCalls_PrepareNeedsALedger(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	ledger, err := calls.New(b.db.Pool, calls.Config{})
+	require.NoError(t, err)
+	pay := func(context.Context, string) ([]byte, error) {
+		b.calls.Add(1)
+		return []byte("paid"), nil
+	}
+	check := func(prepare func(context.Context, *handler.Message) error) string {
+		return b.check(t, func(p payment) error { return p.exec(insert) }, inboxtest.Messages(30, 12), inboxtest.Config(inbox.Config{Prepare: prepare}))
+	}
+
+	require.Contains(t, check(func(ctx context.Context, _ *handler.Message) error {
+		_, err := pay(ctx, "")
+		return err
+	}), "calls the service again")
+	require.Empty(t, check(func(ctx context.Context, msg *handler.Message) error {
+		_, err := ledger.Do(ctx, msg, "pay", pay, calls.Options{})
+		return err
+	}))
+}
+
+func TestCheck_InvalidOptions(t *testing.T) {
+	t.Parallel()
+
+	got := failureOf(t, func(t testing.TB) {
+		inboxtest.Check(t, new(inboxtest.DB), handler.Skip, inboxtest.Calls(nil), inboxtest.Messages[any](func() {}, (*handler.Message)(nil)))
+	})
+
+	for _, want := range []string{"Calls is nil", "encode message 1: json", "message 2: message is nil", "needs Messages and an Effect"} {
+		require.Contains(t, got, want)
+	}
+}
+
+func TestImports_NoTestLibraryOrBrokerClient(t *testing.T) {
+	t.Parallel()
+
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
+
+	require.NoError(t, err)
+	require.NotRegexp(t, `testify|goleak|franz-go|amqp091`, string(out))
+}

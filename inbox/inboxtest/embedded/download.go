@@ -1,0 +1,171 @@
+package embedded
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/xi2/xz"
+)
+
+const (
+	version         = "17.5.0"
+	mavenCentral    = "https://repo1.maven.org/maven2"
+	downloadTimeout = 5 * time.Minute
+	maxDownload     = 200 << 20
+)
+
+// build is a jar file with the binaries of one platform.
+type build struct{ platform, sha256 string }
+
+// binaries returns the folder of initdb and pg_ctl.
+func binaries(ctx context.Context) (string, error) {
+	if bin := os.Getenv("SEMEL_PG_BIN"); bin != "" {
+		return filepath.Abs(bin)
+	}
+	platform := runtime.GOOS + "/" + runtime.GOARCH
+	b, ok := map[string]build{
+		"linux/amd64":  {"linux-amd64", "646f3269075d1a23904127374e3cdbcef96beb32979fedee25d835877400fcbe"},
+		"linux/arm64":  {"linux-arm64v8", "e02f27ff50ff2d90b6541d54f3f108505aacd84ea53c2890e976a684bfea2752"},
+		"darwin/amd64": {"darwin-amd64", "fb70f783928e77c3d6ef5ca8ed644f1ac502f740fcfc032a375c8347820f2bdd"},
+		"darwin/arm64": {"darwin-arm64v8", "e9d3398e10c2ec926395498b03e75ad1a24eeaed82895e756a7e173b202cf6de"},
+	}[platform]
+	if !ok {
+		return "", fmt.Errorf("no build exists for %s", platform)
+	}
+	cache, err := cacheDir()
+	if err != nil {
+		return "", fmt.Errorf("choose a default for SEMEL_PG_CACHE: %w", err)
+	}
+	home := filepath.Join(cache, b.platform+"-"+version)
+	return filepath.Join(home, "bin"), b.install(ctx, cmp.Or(os.Getenv("SEMEL_PG_MIRROR"), mavenCentral), home)
+}
+
+func cacheDir() (string, error) {
+	if dir := os.Getenv("SEMEL_PG_CACHE"); dir != "" {
+		return filepath.Abs(dir)
+	}
+	if os.Geteuid() == 0 {
+		return "/var/cache/semel-inboxtest", nil // the server's user cannot read root's home
+	}
+	dir, err := os.UserCacheDir()
+	return filepath.Join(dir, "semel-inboxtest"), err
+}
+
+// install creates home atomically, unless it exists. Concurrent calls therefore need no lock.
+func (b build) install(ctx context.Context, repository, home string) error {
+	if _, err := os.Stat(home); err == nil {
+		return nil
+	}
+	jar, err := b.download(ctx, repository)
+	if err != nil {
+		return fmt.Errorf("download version %s: %w", version, err)
+	}
+	if err := os.MkdirAll(filepath.Dir(home), 0o755); err != nil {
+		return err
+	}
+	scratch, err := os.MkdirTemp(filepath.Dir(home), "download-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	if err := errors.Join(unpack(jar, scratch), os.Chmod(scratch, 0o755)); err != nil {
+		return fmt.Errorf("unpack version %s: %w", version, err)
+	}
+	if err := os.Rename(scratch, home); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+func (b build) download(ctx context.Context, repository string) ([]byte, error) {
+	url := fmt.Sprintf("%s/io/zonky/test/postgres/%s/%s/%[2]s-%[3]s.jar",
+		strings.TrimSuffix(repository, "/"), "embedded-postgres-binaries-"+b.platform, version)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, errors.New("SEMEL_PG_MIRROR is not a valid URL") // the cause may quote a password
+	}
+	req.Close = true // an idle connection would look like a goroutine leak in the caller's tests
+	resp, err := (&http.Client{Timeout: downloadTimeout}).Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s answered %s", req.URL.Host, resp.Status)
+	}
+	jar, err := io.ReadAll(io.LimitReader(resp.Body, maxDownload))
+	if err != nil {
+		return nil, err
+	}
+	if sum := fmt.Sprintf("%x", sha256.Sum256(jar)); sum != b.sha256 {
+		return nil, fmt.Errorf("checksum is %s, expected %s", sum, b.sha256)
+	}
+	return jar, nil
+}
+
+func unpack(jar []byte, dir string) error {
+	files, err := zip.NewReader(bytes.NewReader(jar), int64(len(jar)))
+	if err != nil {
+		return err
+	}
+	names, _ := fs.Glob(files, "*.txz") // the pattern is valid
+	if len(names) != 1 {
+		return fmt.Errorf("found %d txz files, expected 1", len(names))
+	}
+	compressed, err := fs.ReadFile(files, names[0])
+	if err != nil {
+		return err
+	}
+	plain, err := xz.NewReader(bytes.NewReader(compressed), 0)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	for archive := tar.NewReader(plain); ; {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := extract(root, header, archive); err != nil {
+			return err
+		}
+	}
+}
+
+func extract(root *os.Root, header *tar.Header, content io.Reader) error {
+	if err := root.MkdirAll(filepath.Dir(header.Name), 0o755); err != nil {
+		return err
+	}
+	switch header.Typeflag {
+	case tar.TypeSymlink:
+		return root.Symlink(header.Linkname, header.Name)
+	case tar.TypeReg:
+		data, err := io.ReadAll(content)
+		if err != nil {
+			return err
+		}
+		return root.WriteFile(header.Name, data, header.FileInfo().Mode().Perm())
+	}
+	return nil
+}

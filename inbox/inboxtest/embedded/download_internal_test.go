@@ -1,0 +1,43 @@
+package embedded
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestInstall(t *testing.T) {
+	t.Parallel()
+
+	jar, err := os.ReadFile("testdata/fake.jar") // holds the text file bin/postgres and the symlink bin/link
+	require.NoError(t, err)
+	mux := http.NewServeMux()
+	mux.HandleFunc("/io/zonky/test/postgres/embedded-postgres-binaries-fake/"+version+"/embedded-postgres-binaries-fake-"+version+".jar",
+		func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(jar) })
+	mirror := httptest.NewServer(mux)
+	t.Cleanup(mirror.Close)
+	home := filepath.Join(t.TempDir(), "cache", "home")
+	install := func(platform, sum string) error { return build{platform, sum}.install(t.Context(), mirror.URL, home) }
+
+	require.ErrorContains(t, install("missing", ""), "404")
+	require.ErrorContains(t, install("fake", "00"), "checksum")
+	require.NoDirExists(t, home)
+
+	errs := make(chan error, 4)
+	for range cap(errs) {
+		go func() { errs <- install("fake", fmt.Sprintf("%x", sha256.Sum256(jar))) }()
+	}
+	for range cap(errs) {
+		require.NoError(t, <-errs)
+	}
+	info, err := os.Stat(filepath.Join(home, "bin", "link"))
+	require.NoError(t, err)
+	require.NotZero(t, info.Mode()&0o100, "executable")
+	require.NoError(t, install("missing", ""), "a cached build needs no download")
+}
