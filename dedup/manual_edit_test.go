@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The watermark is edited manually. Infinity makes every message too old, and
-// -infinity none.
+// The watermark is edited manually. A far future makes every message too old, and
+// a far past none.
 func TestQueueWatermark_ManualEdit(t *testing.T) {
 	t.Parallel()
 
@@ -20,9 +20,7 @@ func TestQueueWatermark_ManualEdit(t *testing.T) {
 		before string
 		want   string // for a message from yesterday
 	}{
-		{before: "infinity", want: "too old"},
 		{before: "20000-01-01", want: "too old"},
-		{before: "-infinity", want: "remembered"},
 		{before: "0001-01-01 00:00Z", want: "remembered"},
 		{before: "0044-03-15 BC", want: "remembered"},
 	}
@@ -85,19 +83,15 @@ func TestPurge_ImplausibleDates(t *testing.T) {
 	for _, at := range []string{"-infinity", "0044-03-15 BC", "0001-01-01", "infinity", "20000-01-01"} {
 		b.add(t, "shipping", at, 1, 40)
 		b.exec(t, `UPDATE processed_messages SET processed_at = $1::text::timestamptz WHERE message_text = $1`, at)
-		b.addCall(t, "billing", at, "pay", "done", 40)
-		b.exec(t, `UPDATE calls SET updated_at = $1::text::timestamptz WHERE message_text = $1`, at)
 		b.exec(t, `INSERT INTO key_versions (consumer_id, key_id, key, message_id, version, known_from, updated_at)
 			VALUES (consumer_id('shipping'), message_id($1), '', message_id($1), 1, 1, $1::timestamptz)`, at)
 	}
 	b.add(t, "shipping", "old", 1, 40)
-	b.addCall(t, "billing", "old", "pay", "done", 40)
 	b.exec(t, `INSERT INTO key_versions (consumer_id, key_id, key, message_id, version, known_from, updated_at)
 		VALUES (consumer_id('shipping'), message_id('old'), '', message_id('old'), 1, 1, now() - interval '40 days')`)
 
 	for what, purge := range map[string]func() (int64, error){
 		"messages": func() (int64, error) { return b.store.Purge(t.Context(), b.Pool, month, dedup.PurgeConfig{}) },
-		"calls":    func() (int64, error) { return b.store.PurgeCalls(t.Context(), b.Pool, month, dedup.PurgeConfig{}) },
 		"versions": func() (int64, error) {
 			return b.store.PurgeVersions(t.Context(), b.Pool, month, dedup.PurgeConfig{})
 		},
@@ -107,7 +101,6 @@ func TestPurge_ImplausibleDates(t *testing.T) {
 		require.Equal(t, int64(1), deleted, what)
 	}
 	require.Len(t, b.left(t), 5)
-	require.Len(t, b.callsLeft(t), 5)
 }
 
 // A manually edited gap count must not overflow. A failing statement would

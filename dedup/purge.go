@@ -112,9 +112,8 @@ func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every 
 
 // QueueWatermark queues on b a query for the time of the consumer's newest
 // purged record. Closing b calls report with that time, or with the zero time
-// if nothing was purged. An infinite watermark is reported as the end of year
-// 9999, which makes every message too old. The query must follow the claim in
-// the same transaction.
+// if nothing was purged. The query must follow the claim in the same
+// transaction.
 //
 // Above READ COMMITTED, the transaction cannot see a purge that committed after
 // it began. QueueWatermark therefore registers the consumer again. That
@@ -126,9 +125,6 @@ func (s Store) QueueWatermark(b *pgx.Batch, consumer string, report func(time.Ti
 	b.Queue(s.queries().sql("watermark"), id).QueryRow(func(row pgx.Row) error {
 		var before pgtype.Timestamptz
 		err := row.Scan(pgscan.Time(&before))
-		if before.InfinityModifier == pgtype.Infinity {
-			before.Time = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
-		}
 		report(before.Time)
 		return err
 	})

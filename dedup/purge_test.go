@@ -106,8 +106,8 @@ func TestPurge_KeepsOpenMessages(t *testing.T) {
 
 	b := setupPurge(t)
 	letter := func(id, reason, state string) {
-		b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, fingerprint, reason, state)
-			VALUES (consumer_id('shipping'), message_id($1), $1, 1, $2, $3)`, id, reason, state)
+		b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, fingerprint, reason, state, resolved_at)
+			VALUES (consumer_id('shipping'), message_id($1), $1, 1, $2, $3, CASE WHEN $3 IN ('resolved', 'discarded') THEN now() END)`, id, reason, state)
 	}
 	for _, state := range []string{"open", "replaying", "resolved", "discarded"} {
 		b.add(t, "shipping", "dead-"+state, 5, 40)

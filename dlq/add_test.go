@@ -63,7 +63,7 @@ func TestStore_AddMismatch(t *testing.T) {
 	dead := b.add(t, letter(dlq.Permanent, "original", 1))
 	second := b.add(t, letter(dlq.Mismatch, "second", 2))
 	third := b.add(t, letter(dlq.Mismatch, "third", 3))
-	b.exec(t, `UPDATE semel.dead_letters SET state = 'discarded' WHERE id = $1`, second)
+	b.exec(t, `UPDATE semel.dead_letters SET state = 'discarded', resolved_at = now() WHERE id = $1`, second)
 
 	b.inTx(t, func(tx pgx.Tx) {
 		id, count, err := b.store.Add(t.Context(), tx, letter(dlq.Mismatch, "second", 2))
@@ -150,7 +150,7 @@ func TestStore_Resolve(t *testing.T) {
 			l := letter(dlq.Permanent, "", 1)
 			l.MessageID[0] = byte(10 + i)
 			id := b.add(t, l)
-			b.exec(t, `UPDATE semel.dead_letters SET state = $1 WHERE id = $2`, string(tt.state), id)
+			b.exec(t, `UPDATE semel.dead_letters SET state = $1, resolved_at = CASE WHEN $1 IN ('resolved', 'discarded') THEN timestamptz '2020-06-01' END WHERE id = $2`, string(tt.state), id)
 
 			b.inTx(t, func(tx pgx.Tx) {
 				done, err := b.store.Resolve(t.Context(), tx, id)
@@ -159,7 +159,7 @@ func TestStore_Resolve(t *testing.T) {
 			})
 
 			after := b.load(t, id)
-			require.Equal(t, tt.want, !after.ResolvedAt.IsZero())
+			require.Equal(t, tt.want, after.ResolvedAt.Year() > 2020)
 			if tt.want {
 				require.Equal(t, dlq.Resolved, after.State)
 			} else {
@@ -196,7 +196,7 @@ func TestStore_Fail(t *testing.T) {
 	require.Equal(t, []string{`again\x00`}, l.Errors)
 	require.Equal(t, "errors escaped", l.Altered)
 
-	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved'`)
+	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved', resolved_at = now()`)
 	require.False(t, fail(id, dlq.Failure{Reason: dlq.Exhausted}), "the letter is already closed")
 }
 

@@ -1,8 +1,6 @@
 package dlq
 
 import (
-	"time"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -24,7 +22,7 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 	own := []any{
 		&l.ID, &l.Consumer, &l.State, &l.Owner, &l.DecidedBy, &l.Count, pgscan.Time(&created), pgscan.Time(&resolved), pgscan.Time(&redactedAt),
 		&l.ConsumerID, &messageID, &l.Fingerprint, &l.Reason, &l.Attempts, pgscan.Time(&firstFailed), pgscan.Time(&lastFailed),
-		(*msgrow.Names)(&l.Errors), &outcome,
+		&l.Errors, &outcome,
 	}
 	if err := row.Scan(append(own, message.Targets()...)...); err != nil {
 		return Letter{}, err
@@ -35,8 +33,5 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 	l.Outcome = handler.Outcome(outcome.Int16)
 	l.FirstFailedAt, l.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)
 	l.CreatedAt, l.ResolvedAt, l.RedactedAt = msgrow.UTC(created), msgrow.UTC(resolved), msgrow.UTC(redactedAt)
-	if redactedAt.Valid && l.RedactedAt.IsZero() { // a manually set infinite or zero time still means redacted
-		l.RedactedAt = time.Unix(0, 0).UTC()
-	}
 	return l, nil
 }

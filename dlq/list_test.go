@@ -27,7 +27,7 @@ func TestStore_ListAndCount(t *testing.T) {
 	second := add(2, billing, dlq.Exhausted, "paid")
 	third := add(3, shipping, dlq.Exhausted, "sent")
 	unknown := add(4, 99, dlq.Permanent, "paid") // of a consumer that was never registered
-	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved' WHERE id = $1`, third)
+	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved', resolved_at = now() WHERE id = $1`, third)
 	b.exec(t, `UPDATE semel.dead_letters SET owner = CASE id WHEN $1 THEN 'ann' WHEN $2 THEN 'bob' ELSE '' END WHERE id <> $3`, second, third, unknown)
 
 	tests := []struct {

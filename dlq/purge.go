@@ -53,9 +53,6 @@ type Purged struct {
 // never changes a letter that is being replayed or holds the only copy of an
 // inbox message.
 //
-// A letter that was closed manually without a time counts as closed when a
-// purge first scans it.
-//
 // Purge does not change processed_messages, so copies remain duplicates while
 // that record is kept. A redacted letter cannot be replayed.
 //

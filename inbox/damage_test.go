@@ -2,16 +2,13 @@ package inbox_test
 
 import (
 	"log/slog"
-	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/schema"
 )
 
 // An operator edited rows manually. Usable rows are handled. The others are
@@ -36,12 +33,6 @@ func TestWork_DamagedRows(t *testing.T) {
 		{name: "no-letter", damage: `dead_letter_id = 999`, want: left, says: "there is no dead letter 999"},
 		{name: "no-type", damage: `message_type = NULL`, want: handled},
 		{name: "errors", damage: `errors = ARRAY['x', NULL]`, want: handled},
-		{name: "always", damage: `ready_at = '-infinity'`, want: handled, says: "ready_at is -infinity"},
-		{name: "never", damage: `ready_at = 'infinity'`, want: never, says: "ready_at is infinity"},
-		{name: "failed-never", damage: `attempts = 1, first_failed_at = 'infinity'`, want: handled},
-		{name: "failed-always", damage: `attempts = 1, first_failed_at = '-infinity'`, want: handled},
-		{name: "stored-never", damage: `stored_at = 'infinity'`, want: handled},
-		{name: "stored-always", damage: `stored_at = '-infinity'`, want: handled},
 		{name: "letterless", damage: `parked_at = clock_timestamp(), ready_at = NULL`, want: never, says: "it is parked without a dead letter"},
 	}
 	b := setup(t)
@@ -107,7 +98,7 @@ func TestWork_DamagedRows(t *testing.T) {
 	b.exec(t, `UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'], dead_letter_id = NULL, parked_at = NULL`)
 	for _, tt := range tests {
 		if tt.want != handled {
-			b.exec(t, `UPDATE inbox_messages SET ready_at = coalesce(ready_at, 'infinity') WHERE message_id = message_id($1)`, tt.name)
+			b.exec(t, `UPDATE inbox_messages SET ready_at = coalesce(ready_at, '9999-01-01Z') WHERE message_id = message_id($1)`, tt.name)
 			results, err := store.RunNow(t.Context(), b.Pool, "shipping", tt.name)
 			require.NoError(t, err)
 			require.True(t, results[0].Changed, "%s is %s", tt.name, results[0].State)
@@ -116,18 +107,4 @@ func TestWork_DamagedRows(t *testing.T) {
 	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 2*len(tests)+1, b.count(t, `SELECT count(*) FROM effects`))
 	require.Empty(t, b.letters(t))
-}
-
-// The query for the next due time ignores infinite timestamps.
-func TestWork_NeverDue(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at)
-		VALUES (7, message_id('never'), 'infinity'), (7, message_id('always'), '-infinity')`)
-	sql, err := os.ReadFile("internal/stored/queries/next_due.sql")
-	require.NoError(t, err)
-	var due *time.Duration
-	require.NoError(t, b.Pool.QueryRow(t.Context(), schema.Qualify(string(sql), b.Schema), 7).Scan(&due))
-	require.Nil(t, due)
 }

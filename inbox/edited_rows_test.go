@@ -28,31 +28,6 @@ func failUntil(fixed *atomic.Bool) handler.Func {
 	}
 }
 
-// An operator put a NULL into the errors of a dead letter. The message can
-// still be listed and replayed.
-func TestReplay_EditedErrors(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	var fixed atomic.Bool
-	in := b.inbox(t, failUntil(&fixed), inbox.Config{Ordering: inbox.Strict})
-	outcome, err := in.Process(t.Context(), keyed("evt_1", "k"))
-	require.NoError(t, err)
-	require.Equal(t, handler.Dead, outcome)
-	b.exec(t, `UPDATE dead_letters SET errors = '{NULL}'`)
-	fixed.Store(true)
-	store := inbox.NewStore(b.Schema)
-
-	records, err := store.List(t.Context(), b.Pool, inbox.Filter{})
-	require.NoError(t, err)
-	require.Len(t, records, 1)
-	require.Equal(t, []string{""}, records[0].Errors)
-	require.NoError(t, store.Replay(t.Context(), b.Pool, b.letters(t)[0].ID, "ann"))
-	works(t, in)
-	require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 }, deadline, tick)
-	require.Equal(t, dlq.Resolved, b.letters(t)[0].State)
-}
-
 // An operator made a column of dead_letters nullable and set it to NULL. The
 // worker postpones the replay of that letter and reports no outage.
 func TestWork_LetterThatCannotBeScanned(t *testing.T) {
@@ -140,7 +115,7 @@ func TestWork_RetryWithEditedAttempts(t *testing.T) {
 	require.Eventually(t, func() bool { return b.effects(t, "evt_1") == 1 }, deadline, tick)
 }
 
-// An operator set the counters of a dead letter to their maximum. A failed
+// An operator set the attempts of a dead letter to their maximum. A failed
 // replay still reopens the letter.
 func TestReplay_EditedCounters(t *testing.T) {
 	t.Parallel()
@@ -149,7 +124,7 @@ func TestReplay_EditedCounters(t *testing.T) {
 	in := b.inbox(t, failUntil(new(atomic.Bool)), inbox.Config{Ordering: inbox.Strict})
 	_, err := in.Process(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
-	b.exec(t, `UPDATE dead_letters SET attempts = 2147483647, count = 9223372036854775807`)
+	b.exec(t, `UPDATE dead_letters SET attempts = 2147483647`)
 
 	outcome, err := in.Replay(t.Context(), b.letters(t)[0].ID)
 	require.NoError(t, err)
@@ -230,7 +205,7 @@ func TestWork_EditedAges(t *testing.T) {
 	require.Zero(t, b.inboxRows(t))
 }
 
-// An operator set ready_at and stored_at to an extreme or infinite time. Status
+// An operator set ready_at and stored_at to an extreme time. Status
 // must not report the oldest message as new.
 func TestStatus_EditedAges(t *testing.T) {
 	t.Parallel()
@@ -247,8 +222,6 @@ func TestStatus_EditedAges(t *testing.T) {
 		{`'0001-01-01'`, `'0001-01-01'`, oldest, oldest},
 		{`'4713-01-01 BC'`, `'4713-01-01 BC'`, oldest, oldest},
 		{`'1600-01-01'`, `'1600-01-01'`, oldest, oldest},
-		{`'-infinity'`, `'-infinity'`, oldest, oldest},
-		{`'infinity'`, `'infinity'`, day, day},
 		{`'20000-01-01'`, `'20000-01-01'`, day, day},
 	} {
 		b.exec(t, `UPDATE inbox_messages SET ready_at = `+tt.ready+`, stored_at = `+tt.stored+` WHERE message_id = message_id('odd')`)
@@ -258,7 +231,7 @@ func TestStatus_EditedAges(t *testing.T) {
 		require.InDelta(t, tt.wantStored, st.Consumers[0].Oldest, float64(time.Minute), tt.stored)
 	}
 
-	b.exec(t, `UPDATE inbox_messages SET ready_at = 'infinity', stored_at = 'infinity'`)
+	b.exec(t, `UPDATE inbox_messages SET ready_at = '9999-01-01Z', stored_at = '9999-01-01Z'`)
 	st, err := inbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Zero(t, st.Consumers[0].OldestReady)
@@ -305,8 +278,8 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 	}
 }
 
-// During a replay, an operator deleted the letter's payload and set redacted_at
-// to infinity. The incomplete message is not handled.
+// During a replay, an operator deleted the letter's payload and set redacted_at.
+// The incomplete message is not handled.
 func TestWork_ManuallyRedacted(t *testing.T) {
 	t.Parallel()
 
@@ -318,7 +291,7 @@ func TestWork_ManuallyRedacted(t *testing.T) {
 	fixed.Store(true)
 	store, letter := inbox.NewStore(b.Schema), b.letters(t)[0].ID
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
-	b.exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = 'infinity'`)
+	b.exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = now()`)
 
 	works(t, in)
 	require.Eventually(t, func() bool {

@@ -66,7 +66,7 @@ func TestStatus(t *testing.T) {
 	b.waiting(t)
 	_, err = b.inboxOn(t, b.Pool, "billing", effect, inbox.Config{}).Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
-	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (-7, gen_random_uuid(), 'infinity')`) // an unregistered consumer
+	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (-7, gen_random_uuid(), '9999-01-01Z')`) // an unregistered consumer
 	b.exec(t, `UPDATE inbox_messages SET ready_at = ready_at - interval '2 hours', stored_at = stored_at - interval '2 hours' WHERE message_text = 'r1'`)
 	b.exec(t, `UPDATE inbox_messages SET stored_at = stored_at - interval '10 days' WHERE parked_at IS NOT NULL`)
 
@@ -75,7 +75,7 @@ func TestStatus(t *testing.T) {
 	require.False(t, st.AtLeast)
 	require.Len(t, st.Consumers, 3)
 	billing, shipping, unregistered := st.Consumers[0], st.Consumers[1], st.Consumers[2]
-	require.Equal(t, inbox.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: unregistered.Oldest}, unregistered, "an infinite ready_at counts as delayed")
+	require.Equal(t, inbox.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: unregistered.Oldest, NextDue: unregistered.NextDue}, unregistered)
 	require.Equal(t, inbox.ConsumerStatus{
 		Consumer: "billing", ConsumerID: dedup.ConsumerID("billing"), Ready: 1, OldestReady: billing.OldestReady, Oldest: billing.Oldest,
 	}, billing)

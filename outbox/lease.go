@@ -56,7 +56,6 @@ func (r *relayRun) keepLeases(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-r.tick:
 		}
 		renew := time.Since(renewed) >= r.cfg.Lease/3
 		began := time.Now()
@@ -252,9 +251,7 @@ func (r *relayRun) leases(ctx context.Context, sql string, args ...any) (map[int
 	var lo int16
 	var epoch int64
 	_, err = pgx.ForEachRow(rows, []any{&lo, &epoch}, func() error {
-		if lo >= 0 && lo < shards && lo == leaseOf(lo) { // other rows were inserted manually and have no shards
-			got[lo] = epoch
-		}
+		got[lo] = epoch
 		return nil
 	})
 	return got, err

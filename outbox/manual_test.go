@@ -206,17 +206,15 @@ func TestRelay_PublisherWritesToTheMessage(t *testing.T) {
 	b.awaitStates(t, "a", "quarantined")
 }
 
-// An operator resets the lease epochs, makes a dead relay and its lease never
-// expire, and adds leases without shards.
+// An operator resets the lease epochs, and makes a dead relay and its lease never
+// expire.
 func TestRelay_LeasesEditedManually(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	b.exec(t, `
-		UPDATE semel.relay_leases SET epoch = -1;
 		INSERT INTO semel.relays (id, name, alive_until, started_at) VALUES ('00000000-0000-7000-8000-000000000001', 'dead', 'infinity', '-infinity');
-		UPDATE semel.relay_leases SET owner = '00000000-0000-7000-8000-000000000002', expires_at = 'infinity' WHERE lo = 0;
-		INSERT INTO semel.relay_leases (lo, hi) VALUES (256, 511), (-4, -1)`)
+		UPDATE semel.relay_leases SET owner = '00000000-0000-7000-8000-000000000002', expires_at = 'infinity' WHERE lo = 0`)
 	status, err := outbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, status.UnownedShards, 256)
@@ -228,7 +226,6 @@ func TestRelay_LeasesEditedManually(t *testing.T) {
 	}, deadline, tick)
 
 	b.exec(t, `UPDATE semel.relay_leases SET epoch = 0`)
-	b.exec(t, `UPDATE semel.relay_leases SET owner = (SELECT id FROM semel.relays) WHERE lo = 256 OR lo = -4`)
 	const events = 100
 	for n := range events {
 		b.write(t, order(fmt.Sprint(n), 1))

@@ -132,7 +132,6 @@ func (r *Relay) newRun(work context.Context) *relayRun {
 		streams:    make(map[string]*stream),
 		wakeReader: make(chan struct{}, 1),
 		toRecord:   make(chan struct{}, 1),
-		tick:       make(chan struct{}, 1),
 		recorded:   make(chan struct{}),
 	}
 }
@@ -179,7 +178,6 @@ type relayRun struct {
 
 	wakeReader chan struct{} // signals the reader to poll again
 	toRecord   chan struct{} // signals new results
-	tick       chan struct{} // signals that the leases need a check
 
 	publishing sync.WaitGroup // goroutines of streams
 

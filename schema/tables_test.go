@@ -78,7 +78,7 @@ func TestProcessedMessages_ColumnOrder(t *testing.T) {
 	b := setup(t)
 	b.up(t)
 
-	require.Equal(t, []string{"processed_at", "fingerprint", "message_id", "consumer_id", "outcome", "message_text"},
+	require.Equal(t, []string{"processed_at", "fingerprint", "message_id", "consumer_id", "outcome", "message_text", "variant"},
 		query[[]string](t, b, `SELECT array_agg(attname::text ORDER BY attnum) FROM pg_attribute
 			WHERE attnum > 0 AND attrelid = (SELECT oid FROM pg_class WHERE relname = 'processed_messages' AND relnamespace = to_regnamespace(quote_ident($1)))`, b.name))
 }

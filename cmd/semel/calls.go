@@ -99,7 +99,7 @@ func (c *invocation) printCalls(records []calls.Record) error {
 		r := &records[i]
 		sent, letter := "", ""
 		if !r.SentFirst.IsZero() {
-			sent = formatCallTime(r.SentFirst)
+			sent = formatTime(r.SentFirst)
 		}
 		if r.LetterID != 0 {
 			letter = fmt.Sprintf("%d %s", r.LetterID, r.LetterState)
@@ -186,7 +186,7 @@ func printCall(w io.Writer, r *calls.Record) {
 	field("key", r.Key)
 	for _, at := range callTimes(r) {
 		if !at.time.IsZero() {
-			field(at.label, formatCallTime(at.time))
+			field(at.label, formatTime(at.time))
 		}
 	}
 	field("resolved by", r.ResolvedBy)

@@ -22,18 +22,6 @@ func callTimes(r *calls.Record) []callTime {
 	}
 }
 
-// formatCallTime formats t, including the values that represent infinity in a
-// [calls.Record].
-func formatCallTime(t time.Time) string {
-	switch t.UTC().Year() {
-	case 9999:
-		return "infinity, set manually"
-	case 1:
-		return "-infinity, set manually"
-	}
-	return formatTime(t)
-}
-
 func callObjects(records []calls.Record) []object {
 	objects := make([]object, 0, len(records))
 	for i := range records {

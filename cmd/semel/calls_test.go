@@ -51,29 +51,29 @@ func ledger(t *testing.T, db *pgtest.DB) {
 	}
 }
 
-// A call has an infinite lease and other infinite timestamps. It is listed as
+// A call has a lease and other times in the year 9999. It is listed as
 // open and can be resolved.
-func TestCalls_InfiniteLease(t *testing.T) {
+func TestCalls_DistantLease(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	ledger(t, db)
-	_, err := db.Pool.Exec(t.Context(), `UPDATE calls SET lease_until = 'infinity', created_at = 'infinity', updated_at = '-infinity', sent_first_at = 'infinity' WHERE message_text = 'evt_2'`)
+	_, err := db.Pool.Exec(t.Context(), `UPDATE calls SET lease_until = '9999-01-01Z', created_at = '9999-01-01Z', updated_at = '2000-01-01Z', sent_first_at = '9999-01-01Z' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 
-	require.Regexp(t, `evt_2 +create-invoice +started, in progress +1 +1 +infinity, set manually`, mustRun(t, db, "calls", "list"))
+	require.Regexp(t, `evt_2 +create-invoice +started, in progress +1 +1 +9999-01-01 00:00:00Z`, mustRun(t, db, "calls", "list"))
 	shown := mustRun(t, db, "calls", "show", "-consumer", "billing", "evt_2")
-	require.Regexp(t, `written +infinity, set manually\n`, shown)
-	require.Regexp(t, `changed +-infinity, set manually\n`, shown)
-	require.Regexp(t, `leased until +infinity, set manually\n`, shown)
-	require.Contains(t, mustRun(t, db, "calls", "show", "-json", "-consumer", "billing", "evt_2"), `"lease_until": "9999-12-31T23:59:59Z"`)
+	require.Regexp(t, `written +9999-01-01 00:00:00Z\n`, shown)
+	require.Regexp(t, `changed +2000-01-01 00:00:00Z\n`, shown)
+	require.Regexp(t, `leased until +9999-01-01 00:00:00Z\n`, shown)
+	require.Contains(t, mustRun(t, db, "calls", "show", "-json", "-consumer", "billing", "evt_2"), `"lease_until": "9999-01-01T00:00:00Z"`)
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = clock_timestamp() + interval '1 hour' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Regexp(t, `decide after 20[2-9]\d-`, r.stdout, "its last attempt may be in progress")
-	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = 'infinity' WHERE message_text = 'evt_2'`)
+	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = '9999-01-01Z' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 	require.Contains(t, mustRun(t, db, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes"), "1 of 1 marked as not done")
 }

@@ -146,7 +146,7 @@ func TestInbox(t *testing.T) {
 	s.exec(t, `UPDATE inbox_messages SET attempts = -3, header_names = ARRAY['h', NULL], header_values = NULL WHERE message_text = 'x1'`)
 	s.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, dead_letter_id, ready_at) VALUES (7, '00000000-0000-0000-0000-000000000007', 99, '2026-03-01')`)
 	s.fixTimes(t)
-	s.exec(t, `UPDATE inbox_messages SET ready_at = 'infinity' WHERE message_text = 'x1'`)
+	s.exec(t, `UPDATE inbox_messages SET ready_at = '9999-01-01Z' WHERE message_text = 'x1'`)
 
 	tests := []struct {
 		golden string

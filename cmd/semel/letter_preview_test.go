@@ -17,8 +17,8 @@ func TestDLQ_DryRunPredictsTheResult(t *testing.T) {
 			t.Parallel()
 
 			s := newShop(t)
-			s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at)
-				SELECT 1, gen_random_uuid(), 'exhausted', state, at
+			s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at, resolved_at)
+				SELECT 1, gen_random_uuid(), 'exhausted', state, at, CASE WHEN state IN ('resolved', 'discarded') THEN now() END
 				FROM unnest('{discarded,open,open,replaying,resolved}'::text[]) AS state, unnest(ARRAY[now(), NULL]) AS at ORDER BY at DESC, state`)
 			mustRun(t, s.db, "dlq", "replay", "2", "-yes")
 			dry := s.semel(t, "dlq", "replay", "1")

@@ -32,23 +32,17 @@ func TestMigrate(t *testing.T) {
 	requireGolden(t, "down.txt", named(r.stdout))
 	require.NoError(t, schema.Check(t.Context(), db.Pool, db.Schema))
 
-	require.Contains(t, mustRun(t, db, "migrate", "down", "-to", "0", "-yes"), "reverted 7 create_archive_batches\nreverted 6 add_outbox_functions\nreverted 5 create_calls\nreverted 4 create_inbox\nreverted 3 add_purge_turns\nreverted 2 create_outbox\nreverted 1 create_tables\n")
+	requireGolden(t, "down_done.txt", named(mustRun(t, db, "migrate", "down", "-to", "0", "-yes")))
 	require.ErrorIs(t, schema.Check(t.Context(), db.Pool, db.Schema), schema.ErrOutdated)
 	require.Equal(t, "schema \"SCHEMA\" is at version 0 already\n", named(mustRun(t, db, "migrate", "down", "-to", "0", "-yes")))
 	requireGolden(t, "status_empty.txt", status())
-	require.JSONEq(t, `[{"version": 1, "name": "create_tables", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 2, "name": "create_outbox", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 3, "name": "add_purge_turns", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 4, "name": "create_inbox", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 5, "name": "create_calls", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 6, "name": "add_outbox_functions", "oldest_binary": 1, "applied": false, "applied_at": null},
-		{"version": 7, "name": "create_archive_batches", "oldest_binary": 1, "applied": false, "applied_at": null}]`, mustRun(t, db, "migrate", "status", "-json"))
+	requireGolden(t, "status_empty.json", mustRun(t, db, "migrate", "status", "-json"))
 
 	r = semel(t, db.URL, "dlq", "list", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "run `semel migrate up -schema")
 
-	require.Equal(t, "applied 1 create_tables\napplied 2 create_outbox\napplied 3 add_purge_turns\napplied 4 create_inbox\napplied 5 create_calls\napplied 6 add_outbox_functions\napplied 7 create_archive_batches\n", mustRun(t, db, "migrate", "up"))
+	requireGolden(t, "up.txt", mustRun(t, db, "migrate", "up"))
 	require.NoError(t, schema.Check(t.Context(), db.Pool, db.Schema))
 }
 
@@ -68,7 +62,7 @@ func TestMigrate_OutOfRangeTimes(t *testing.T) {
     "applied_at": null,`)
 	r := semel(t, db.URL, "migrate", "down", "-to", "2", "-schema", db.Schema)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
-	require.Contains(t, r.stdout, "reverting from version 7 to 2 drops")
+	require.Contains(t, r.stdout, "reverting from version "+strconv.Itoa(schema.Version)+" to 2 drops")
 }
 
 // The printed SQL runs unmodified and produces a valid schema.
@@ -103,7 +97,7 @@ func TestMigrateStatus_NewerSchema(t *testing.T) {
 		says   string
 		code   int // of semel dlq list
 	}{
-		{name: "MayRun", oldest: 1, says: "newer than this program, which is built for version 7 and may run on it\n"},
+		{name: "MayRun", oldest: 1, says: "newer than this program, which is built for version " + strconv.Itoa(schema.Version) + " and may run on it\n"},
 		{name: "MustNotRun", oldest: 99, says: "and must not run on it: deploy a newer one\n", code: 1},
 	}
 	for _, tt := range tests {

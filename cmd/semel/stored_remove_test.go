@@ -66,8 +66,8 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, letters, "the message died after its record was read")
 	s.store(t, "other", "c")
-	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at)
-		VALUES (consumer_id('shipping'), message_id('b'), 'exhausted', 'resolved', now())`)
+	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, redacted_at, resolved_at)
+		VALUES (consumer_id('shipping'), message_id('b'), 'exhausted', 'resolved', now(), now())`)
 
 	require.Contains(t, mustRun(t, s.db, "inbox", "remove", "-consumer", "shipping", "-key", "sad", "-yes"), "2 of 2 removed")
 

@@ -65,7 +65,7 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 		// This attempt has ended. If it extended the deadline, each repeat would
 		// postpone the question again.
 		t.onRelease.deadline = t.before.deadline
-		t.call.Deadline = timeOf(t.before.deadline)
+		t.call.Deadline = t.before.deadline.Time
 	}
 	t.before = t.onRelease // if the question fails, the call stays started
 	switch {

@@ -46,8 +46,7 @@ type Record struct {
 	UpdatedAt time.Time
 
 	// SentFirst is the earliest time at which the provider may have seen Key. It
-	// is zero if Key was never sent. In all times of a Record, infinity reads as
-	// the end of year 9999, and -infinity as the start of year 1.
+	// is zero if Key was never sent.
 	SentFirst time.Time
 
 	// Deadline is the latest time at which the last attempt can end.
@@ -171,8 +170,8 @@ func decodeRecord(row pgx.CollectableRow) (r Record, err error) {
 		&r.State, &r.Generation, &r.Attempts, &r.Key, pgscan.Time(&created), pgscan.Time(&updated),
 		pgscan.Time(&sentFirst), pgscan.Time(&deadline), pgscan.Time(&lease), &r.UnderWay, &text, &by, &letter, &letterState,
 		pgscan.Bytes(&r.Result), &codec)
-	r.CreatedAt, r.UpdatedAt = timeOf(created), timeOf(updated)
-	r.SentFirst, r.Deadline, r.LeaseUntil = timeOf(sentFirst), timeOf(deadline), timeOf(lease)
+	r.CreatedAt, r.UpdatedAt = created.Time, updated.Time
+	r.SentFirst, r.Deadline, r.LeaseUntil = sentFirst.Time, deadline.Time, lease.Time
 	r.Error, r.ResolvedBy, r.LetterID, r.LetterState = text.String, by.String, letter.Int64, letterState.String
 	r.Encoded, r.KeyID = codec.Valid, codec.String
 	return r, err

@@ -56,7 +56,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 	t.stored.found = state.Valid
 	if t.stored.found {
 		t.call.Generation, t.call.Attempt, t.call.Key = int(generation.Int32), int(attempts.Int32), key.String
-		t.call.SentFirst, t.call.Deadline = timeOf(sentFirst), timeOf(deadline)
+		t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
 		t.before = rowState{State(state.Int16), sentFirst, deadline}
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
@@ -86,7 +86,7 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	case err != nil:
 		return false, handler.Outage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
 	}
-	t.call.SentFirst, t.call.Deadline = timeOf(sentFirst), timeOf(deadline)
+	t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
 	t.onRelease = rowState{Started, sentFirst, deadline}
 	return true, nil
 }

@@ -1,7 +1,7 @@
 -- Deletes up to $4 calls older than $3 in the TID range [$1, $2), for consumer
--- $5 (NULL: all). Keeps calls that have a message record, an unknown outcome, a
--- lease, or a date before 2000 (a manual edit). Returns the numbers found and
--- deleted, which differ after concurrent changes.
+-- $5 (NULL: all). Keeps calls that have a message record, an unknown outcome or
+-- a lease. Returns the numbers found and deleted, which differ after concurrent
+-- changes.
 -- Locks: the rows it deletes. Index: none, a TID range scan; processed_messages_pkey.
 WITH old AS MATERIALIZED (
     SELECT o.ctid AS place
@@ -9,7 +9,6 @@ WITH old AS MATERIALIZED (
     WHERE o.ctid >= $1
       AND o.ctid < $2
       AND o.updated_at < $3
-      AND o.updated_at >= '2000-01-01'
       AND ($5::int IS NULL OR o.consumer_id = $5)
       AND o.state NOT IN (1, 4) -- started, unknown
       AND coalesce(o.lease_until, o.updated_at) < $3 -- not leased

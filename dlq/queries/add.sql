@@ -22,7 +22,7 @@ DO UPDATE SET
     state = 'open',
     resolved_at = NULL,
     redacted_at = NULL,
-    count = least(d.count, 9223372036854775806) + 1,
+    count = d.count + 1,
     attempts = least(d.attempts::bigint + EXCLUDED.attempts, 2147483647),
     reason = EXCLUDED.reason,
     fingerprint = EXCLUDED.fingerprint,

@@ -2,9 +2,8 @@
 -- none). It handles at most $7 letters in blocks [$1, $2) for consumer $6
 -- (NULL: all). With $5, an open letter counts as closed at its last failure.
 -- Replaying letters stay. So do letters that the inbox refers to, which are the
--- only copy of their message. A letter closed manually without a time gets the
--- current time. Returns the found, deleted and redacted counts; a concurrent
--- purge can lower the last two.
+-- only copy of their message. Returns the found, deleted and redacted counts; a
+-- concurrent purge can lower the last two.
 -- Locks: the changed rows. A concurrently reopened letter has a new state or
 -- time, so it stays.
 -- Index: none, a TID range scan.
@@ -42,21 +41,6 @@ WITH old AS MATERIALIZED (
         AND (d.state IN ('resolved', 'discarded') OR ($5::bool AND d.state = 'open'))
         AND CASE d.state WHEN 'open' THEN d.last_failed_at ELSE d.resolved_at END < $4::timestamptz
     RETURNING 1
-), dated AS (
-    UPDATE semel.dead_letters AS d
-    SET resolved_at = clock_timestamp()
-    WHERE d.ctid = ANY (ARRAY(
-        SELECT u.ctid
-        FROM semel.dead_letters AS u
-        WHERE u.ctid >= $1
-            AND u.ctid < $2
-            AND u.state IN ('resolved', 'discarded')
-            AND u.resolved_at IS NULL
-            AND ($6::int IS NULL OR u.consumer_id = $6)
-        LIMIT $7
-    ))
-        AND d.state IN ('resolved', 'discarded')
-        AND d.resolved_at IS NULL
 )
 SELECT
     (SELECT count(*) FROM old),

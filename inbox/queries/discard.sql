@@ -27,7 +27,7 @@ SELECT
     origin_redelivered, altered
 FROM removed
 ON CONFLICT (consumer_id, message_id) WHERE reason <> 'mismatch' DO UPDATE
-SET count = least(d.count, 9223372036854775806) + 1, redacted_at = NULL,
+SET count = d.count + 1, redacted_at = NULL,
     reason = excluded.reason, state = excluded.state, decided_by = excluded.decided_by,
     resolved_at = excluded.resolved_at, attempts = excluded.attempts, errors = excluded.errors,
     last_failed_at = excluded.last_failed_at, fingerprint = excluded.fingerprint,

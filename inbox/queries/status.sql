@@ -72,6 +72,6 @@ SELECT
     stored.n, ready.n, due.n, ahead.taken, parked.n,
     least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM longest.since), 0), 9e9),
     least(greatest(extract(epoch FROM clock.now) - extract(epoch FROM first.stored_at), 0), 9e9),
-    timestamptz_send(CASE WHEN isfinite(ahead.next_due) THEN ahead.next_due END)
+    timestamptz_send(ahead.next_due)
 FROM clock, stored, ready, due, parked, longest, ahead,
     LATERAL (SELECT least(longest.oldest, ahead.oldest, parked.oldest) AS stored_at) AS first

@@ -59,7 +59,7 @@ func TestPurges(t *testing.T) {
 		}},
 		{name: "Decided", retention: 14 * day, want: doctor.Warning, found: overdue, setup: func(t *testing.T, db *pgtest.DB) {
 			handled(t, db, "shipping", "dead", 5, 30)
-			exec(t, db, `INSERT INTO dead_letters (consumer_id, message_id, reason, state) VALUES (consumer_id('shipping'), message_id('dead'), 'exhausted', 'discarded')`)
+			exec(t, db, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, resolved_at) VALUES (consumer_id('shipping'), message_id('dead'), 'exhausted', 'discarded', now())`)
 		}},
 	}
 	for _, tt := range tests {

@@ -16,7 +16,7 @@ func Session(setting func(name string) string) []Finding {
 	if setting("standard_conforming_strings") == "off" {
 		findings = append(findings, Finding{
 			Check: sessionCheck, Level: Warning, Found: "standard_conforming_strings is off",
-			Why: "the SQL function outbox_write rejects the header occurred-at, and pgx refuses the mode simple_protocol",
+			Why: "pgx refuses the mode simple_protocol",
 			Do:  "put standard_conforming_strings=on into the connection string",
 		})
 	}

@@ -18,7 +18,7 @@ WITH free AS MATERIALIZED (
 )
 UPDATE semel.relay_leases AS l
 SET owner = $1,
-    epoch = greatest(l.epoch, 0) + 1,
+    epoch = l.epoch + 1,
     expires_at = clock_timestamp() + $2::interval
 FROM free
 WHERE l.lo = free.lo

@@ -10,7 +10,7 @@ SET state = $4::smallint,
     result_codec = $6::text,
     error = CASE WHEN $4::smallint <> 2 THEN c.error END, -- on a done call, an error means that the result was not kept
     resolved_by = $7::text,
-    epoch = least(greatest(c.epoch, 1), 9223372036854775806) + 1,
+    epoch = c.epoch + 1,
     lease_owner = NULL,
     lease_until = NULL,
     deadline = CASE WHEN c.deadline <= clock_timestamp() + interval '300 years' THEN c.deadline END,

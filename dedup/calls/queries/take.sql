@@ -5,8 +5,7 @@
 -- call. taken is false if the call is done or leased, or the message is
 -- settled. The call's columns are NULL if another worker inserted it
 -- concurrently.
--- Only a new row has epoch 1, even after manual edits. At the maximum epoch,
--- the owner alone distinguishes leases.
+-- Only a new row has epoch 1.
 -- Locks: the row, for as long as the statement runs.
 -- Index: calls_pkey, processed_messages_pkey.
 WITH seen AS MATERIALIZED (
@@ -35,7 +34,7 @@ WITH seen AS MATERIALIZED (
     ON CONFLICT (consumer_id, message_id, step) DO UPDATE
     SET lease_owner = excluded.lease_owner,
         lease_until = excluded.lease_until,
-        epoch = least(greatest(c.epoch, 1), 9223372036854775806) + 1
+        epoch = c.epoch + 1
     WHERE c.state <> 2 -- done
       AND (c.lease_until IS NULL OR c.lease_until <= clock_timestamp())
     RETURNING c.state, c.generation, c.epoch, c.attempts, c.idempotency_key, c.sent_first_at, c.deadline

@@ -28,7 +28,7 @@ func TestBacklog(t *testing.T) {
 	tb.exec(`INSERT INTO attempt_journal (consumer_id, message_id) VALUES (1, gen_random_uuid())`)
 	tb.dead(a0, "permanent", bytesSent)
 	tb.dead(b1, "permanent", bytesSent)
-	tb.exec(`UPDATE dead_letters SET state = 'discarded' WHERE message_text = $1`, id(b1))
+	tb.exec(`UPDATE dead_letters SET state = 'discarded', resolved_at = now() WHERE message_text = $1`, id(b1))
 	require.Equal(t, backlog{delayed: 1, stored: 4, suspected: 1, undecided: 1}, current())
 
 	require.NoError(t, s.fixLate(t.Context()))

@@ -61,7 +61,7 @@ func (tb *tables) dead(n int, reason, payload string) {
 // decided writes a dead letter in the given state.
 func (tb *tables) decided(n int, state dlq.State) {
 	tb.dead(n, "permanent", bytesSent)
-	tb.exec(`UPDATE dead_letters SET state = $2 WHERE message_text = $1`, id(n), string(state))
+	tb.exec(`UPDATE dead_letters SET state = $2, resolved_at = CASE WHEN $2 IN ('resolved', 'discarded') THEN now() END WHERE message_text = $1`, id(n), string(state))
 }
 
 // The sent messages, 0 to 6. They use three keys, two are keyless, and the last

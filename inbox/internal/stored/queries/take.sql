@@ -24,8 +24,8 @@ WITH due AS MATERIALIZED (
         AND (s.upto = s.size OR s.upto <= $5::bigint)
     RETURNING
         i.seq, i.message_id, i.key_hash, i.fingerprint, i.dead_letter_id, i.attempts,
-        CASE WHEN isfinite(i.first_failed_at) THEN clock_timestamp() - i.first_failed_at END AS failing,
-        CASE WHEN isfinite(i.stored_at) THEN clock_timestamp() - i.stored_at END AS age,
+        clock_timestamp() - i.first_failed_at AS failing,
+        clock_timestamp() - i.stored_at AS age,
         s.lease_owner IS NOT NULL AS abandoned, s.ready_at AS was_ready_at,
         CASE WHEN starts_with(i.errors[cardinality(i.errors)], 'semel attempts by schedule: ') THEN i.errors[cardinality(i.errors)] END AS tallies,
         i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,

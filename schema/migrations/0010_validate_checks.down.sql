@@ -1,0 +1,3 @@
+-- semel: oldest-binary 1
+--
+-- Changes nothing: repaired rows and validated checks are correct at version 9 too.
