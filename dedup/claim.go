@@ -85,7 +85,7 @@ func (s Store) claim(consumer, id string, write func(string, ID) (bool, error), 
 			return true, nil
 		}
 		var aliasOf string
-		switch err := read(q.sql("seen"), stored).Scan(new(int16), new(sql.NullInt64), &aliasOf); {
+		switch err := read(q.sql("seen"), stored).Scan(new(int16), new(sql.NullInt64), new(string), &aliasOf); {
 		case errors.Is(err, sql.ErrNoRows): // pgx.ErrNoRows wraps it
 			return fail(ErrNoRecord)
 		case err != nil:
