@@ -42,7 +42,8 @@ check_api() {
 	scripts/tools.sh apidiff
 	gzip -dc "$records/api.gz" >"$tmp/api"
 	"$apidiff" -m -incompatible "$tmp/api" "$module" >"$tmp/changes" 2>"$tmp/log" || { cat "$tmp/log" && exit 1; }
-	verdict api "$(cat "$tmp/changes")"
+	# schema.Version rises with each migration.
+	verdict api "$(awk '!(/^- \.\/schema\.Version: value changed from / && $NF > $(NF - 2))' "$tmp/changes")"
 }
 
 check_cli() {
