@@ -168,7 +168,7 @@ func TestReplay_Refused(t *testing.T) {
 		require.ErrorContains(t, err, `"shipping"`)
 	})
 	t.Run("Discarded", func(t *testing.T) { //nolint:paralleltest // shares the dead letter
-		b.exec(t, `UPDATE `+pgx.Identifier{b.Schema, "dead_letters"}.Sanitize()+` SET state = 'discarded' WHERE id = $1`, id)
+		b.exec(t, `UPDATE `+pgx.Identifier{b.Schema, "dead_letters"}.Sanitize()+` SET state = 'discarded', resolved_at = now() WHERE id = $1`, id)
 		_, err := in.Replay(t.Context(), id)
 		require.ErrorIs(t, err, inbox.ErrNoDeadLetter)
 		require.ErrorContains(t, err, "discarded")
