@@ -38,9 +38,9 @@ func TestStart_AddAndRemove(t *testing.T) {
 		return string(out)
 	}
 	page := read(t, "docs/start.md")
-	imports := blocks(section(t, page, "Adding Semel to a service"), "sql")
+	imports := blocks(section(t, page, "Adding Semel to a service"), "sh")
 	commands := blocks(section(t, page, "Removing Semel"), "sh")
-	require.Len(t, imports, 1)
+	require.Len(t, imports, 2)
 	require.Len(t, commands, 1)
 
 	// Text ids and UUIDs are stored differently, so import one of each.
@@ -49,7 +49,7 @@ func TestStart_AddAndRemove(t *testing.T) {
 	do(`CREATE TABLE shipments (order_id bigint NOT NULL)`)
 
 	run("go", "run", "./cmd/semel", "migrate", "up")
-	do(imports[0])
+	run("go", append([]string{"run", "./cmd/semel"}, strings.Fields(imports[1])[1:]...)...)
 	require.Equal(t, 2, count(`SELECT count(*) FROM semel.processed WHERE consumer_id = semel.consumer_id('shipping') AND message IN (SELECT event_id FROM handled_events)`))
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "evt_1 was handled before")
 	require.Zero(t, count(`SELECT count(*) FROM shipments`))

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/idimport"
+	"github.com/semel-go/semel/schema"
+)
+
+const importNote = `An id must equal the message's id, or the result of Config.ID, byte for byte.
+To filter rows or to build ids from several columns, import from a view.
+The command reads the table once, into a file in $TMPDIR. It needs no index.
+Run it again to continue after an interruption, or to add newer rows.
+A Semel consumer may run meanwhile, but it handles messages whose ids are not imported yet.
+The consumer's retention (default 14 days) counts from the import.
+The database role needs SELECT on the column. With -yes it needs the application privileges ("semel migrate grants").`
+
+func importIDs(ctx context.Context, c *invocation) error {
+	var cfg idimport.Config
+	c.needsDatabase()
+	c.flags.StringVar(&cfg.Table, "from", "", "`table` or view with the handled ids, written as in SQL: shop.\"Events\"")
+	c.flags.StringVar(&cfg.Column, "id", "", "`column` with the ids: uuid, text or an integer")
+	c.flags.StringVar(&cfg.Consumer, "consumer", "", "`name` of the consumer, as given to inbox.New")
+	c.flags.StringVar(&cfg.Case, "case", "", "convert ASCII letters to this `case`: upper or lower")
+	c.flags.IntVar(&cfg.Batch, "batch", 1000, "maximum number of ids per transaction")
+	f := c.confirmFlags("counts")
+	switch err := c.parseNoArguments(); {
+	case err != nil:
+		return err
+	case cfg.Table == "" || cfg.Column == "" || cfg.Consumer == "":
+		return c.usage("%s needs -from, -id and -consumer", c.path)
+	case cfg.Case != "" && cfg.Case != "upper" && cfg.Case != "lower":
+		return c.usage("-case %q: must be upper or lower", cfg.Case)
+	case cfg.Batch < 1:
+		return c.usage("-batch must be at least 1")
+	}
+	if err := dedup.CheckConsumer(cfg.Consumer); err != nil {
+		return c.usage("-consumer: %s", err)
+	}
+	cfg.Schema, cfg.Write = c.schema, f.yes
+	printedAt := time.Now()
+	cfg.Progress = func(done, total int64) {
+		if time.Since(printedAt) >= progressInterval {
+			printedAt = time.Now()
+			fmt.Fprintf(c.stderr, "%d of %d ids done (%d %%)\n", done, total, 100*done/total)
+		}
+	}
+	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
+		if err := schema.Check(ctx, conn, c.schema); err != nil {
+			return err
+		}
+		consumers, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
+		if err != nil {
+			return err
+		}
+		r, err := idimport.Run(ctx, conn, cfg)
+		if err != nil {
+			return err
+		}
+		if err := c.printImport(f, r, importNotes(cfg, r, consumers)); err != nil || f.yes {
+			return err
+		}
+		return errNotConfirmed
+	})
+}
+
+// importNotes names the causes for which a handled message could run again.
+func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []string {
+	notes := append([]string{}, r.Examples...)
+	if !slices.Contains(consumers, cfg.Consumer) {
+		notes = append(notes, fmt.Sprintf("consumer %q is new: the name must equal the name given to inbox.New", cfg.Consumer))
+	}
+	if r.ColumnType == "uuid" && cfg.Case == "" {
+		notes = append(notes, "a uuid column gives lower-case ids: if producers send upper case, import with -case upper")
+	}
+	if r.Unsettled > 0 {
+		notes = append(notes, `stored messages and dead letters can still run: check "semel inbox list" and "semel dlq list"`)
+	}
+	return append(notes, "imported records expire after the consumer's retention (default 14 days), counted from the import")
+}
+
+func (c *invocation) printImport(f *confirmation, r idimport.Report, notes []string) error {
+	if f.asJSON {
+		return writeJSON(c.stdout, object{
+			"dry_run": !f.yes, "rows": r.Rows, "new": r.New, "recorded": r.Recorded, "unsettled": r.Unsettled,
+			"repeated": r.Repeated, "null": r.Null, "unusable": r.Unusable, "notes": notes,
+		})
+	}
+	verb := "to import"
+	if f.yes {
+		verb = "imported"
+	}
+	fmt.Fprintf(c.stdout, "%d rows read\n%d %s\n", r.Rows, r.New, verb)
+	for _, t := range []tally{
+		{"already on record", r.Recorded},
+		{"stored message or dead letter", r.Unsettled},
+		{"repeated id", r.Repeated},
+		{"NULL", r.Null},
+		{"unusable id", r.Unusable},
+	} {
+		if t.n > 0 {
+			fmt.Fprintf(c.stdout, "%d skipped: %s\n", t.n, t.done)
+		}
+	}
+	for _, note := range notes {
+		fmt.Fprintf(c.stdout, "note: %s\n", printable(note))
+	}
+	return nil
+}
