@@ -57,6 +57,7 @@ func benchmarks() []benchmark {
 		{"engine.allocs", atMost(12), (*bench).allocs},
 		{"breaker.overhead_ns", noTarget(), (*bench).breakerOverhead},
 		{"inline.strict_vs_handwritten", atLeast(0.85), (*bench).strict},
+		{"sqltx.vs_stdlib", atLeast(0.95), (*bench).sqlTx},
 		{"store.vs_copy", atLeast(0.5), (*bench).storeBulk},
 		{"stored.vs_inline", atLeast(0.4), (*bench).storedToEffect},
 		{"poison.others", atLeast(0.9), (*bench).poison},
