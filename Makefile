@@ -102,6 +102,13 @@ test-peers: services-up tools ## test and lint the module of make bench-peers
 	@cd bench/peers && ../../bin/golangci-lint run --allow-parallel-runners ./...
 	@go -C bench/peers mod tidy -diff
 
+# Not in make test or make lint: it would download and compile four more libraries.
+.PHONY: test-orm
+test-orm: services-up tools ## test and lint the examples for GORM, ent, bun, sqlx and sqlc
+	@$(with_services) bash -c 'cd examples/orm && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)'
+	@cd examples/orm && ../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C examples/orm mod tidy -diff
+
 .PHONY: test-budget
 test-budget: services-up ## run make test and check its time and memory (UNDER="busy slow-disk")
 	@scripts/budget.sh $(UNDER)
