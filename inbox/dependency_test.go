@@ -142,7 +142,7 @@ func TestDependency_Unavailable(t *testing.T) {
 			require.Equal(t, 1, b.effects(t, "evt_0"))
 			b.requireNothingSpent(t, in)
 			require.True(t, log.has("level=WARN", "its messages wait", "dependency=invoices"))
-			require.True(t, log.has("level=INFO", "go on", "dependency=invoices"))
+			require.True(t, log.has("level=INFO", "its messages resume", "dependency=invoices"))
 		})
 	}
 }

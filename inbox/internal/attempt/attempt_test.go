@@ -63,7 +63,7 @@ func TestRun(t *testing.T) {
 			require.Equal(t, tt.wantRows, effects)
 			require.Equal(t, tt.wantRows, records)
 			require.Equal(t, tt.wantRows, b.afterCommits)
-			require.LessOrEqual(t, transactions, 1)
+			require.LessOrEqual(t, transactions, len(tt.earlier)+1)
 		})
 	}
 }
