@@ -21,6 +21,7 @@ import (
 type Settings struct {
 	Workers  int // concurrent handlers
 	PoolSize int // maximum connections of the pool
+	MaxBatch int // messages per transaction; 0 also if the consumer cannot use batches
 
 	Retention      time.Duration // of message records
 	HandlerTimeout time.Duration // of one attempt
@@ -58,6 +59,7 @@ type ConsumerSettings struct {
 type storedSettings struct {
 	Workers             int     `json:"workers,omitempty"`
 	PoolSize            int     `json:"pool_size,omitempty"`
+	MaxBatch            int     `json:"max_batch,omitempty"`
 	Retention           seconds `json:"retention,omitempty"`
 	HandlerTimeout      seconds `json:"handler_timeout,omitempty"`
 	MaxPayload          int     `json:"max_payload,omitempty"`
@@ -109,7 +111,7 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 // connection.
 func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, settings Settings) error {
 	text, err := json.Marshal(storedSettings{
-		Workers: settings.Workers, PoolSize: settings.PoolSize,
+		Workers: settings.Workers, PoolSize: settings.PoolSize, MaxBatch: settings.MaxBatch,
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
 		MaxPayload: settings.MaxPayload, Ordering: settings.Ordering, TooOld: settings.TooOld,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
@@ -157,7 +159,7 @@ func (s Store) LoadSettings(ctx context.Context, db querier) ([]ConsumerSettings
 			return c, nil
 		}
 		c.Settings = Settings{
-			Workers: stored.Workers, PoolSize: stored.PoolSize,
+			Workers: stored.Workers, PoolSize: stored.PoolSize, MaxBatch: stored.MaxBatch,
 			Retention: time.Duration(stored.Retention), HandlerTimeout: time.Duration(stored.HandlerTimeout),
 			MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld,
 			RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),

@@ -168,10 +168,13 @@ func (c Config) settings(maxConns int32) dedup.Settings {
 	if c.TooOld == TooOldRun {
 		tooOld = "run"
 	}
+	if c.Prepare != nil {
+		c.MaxBatch = 0
+	}
 	shortest, longest := c.forPolicy(false).Window()
 	return dedup.Settings{
 		Workers: c.Workers, PoolSize: int(maxConns), Retention: c.Retention, HandlerTimeout: c.HandlerTimeout, MaxPayload: c.MaxPayload,
-		Ordering: c.Ordering.String(), TooOld: tooOld,
+		Ordering: c.Ordering.String(), TooOld: tooOld, MaxBatch: c.MaxBatch,
 		RetryAttempts: c.Retry.Attempts, RetryMaxAge: c.Retry.MaxAge, DeadLetterRetention: c.DeadLetterRetention,
 		RetryShortest: shortest, RetryLongest: longest,
 	}

@@ -176,6 +176,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
+			add(doctor.InboxBacklogs(ctx, conn, d.schema, consumers)...)
 			add(doctor.Purges(ctx, conn, d.schema, consumers)...)
 			add(doctor.Archive(ctx, conn, d.schema)...)
 		}
@@ -219,5 +220,5 @@ func (d *doctorCommand) examineKafka(ctx context.Context, client *kgo.Client, co
 	if d.topics != "" {
 		return doctor.Topics(ctx, admin, splitNames(d.topics), consumers)
 	}
-	return doctor.GroupTopics(ctx, admin, d.group, consumers)
+	return append(doctor.GroupTopics(ctx, admin, d.group, consumers), doctor.GroupBacklogs(ctx, admin, d.group, consumers)...)
 }

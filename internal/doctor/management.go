@@ -56,6 +56,8 @@ type queueResponse struct {
 	Type      string `json:"type"`
 	Arguments table  `json:"arguments"`
 	Policy    *table `json:"effective_policy_definition"`
+	Ready     int64  `json:"messages_ready"`
+	Consumers int64  `json:"consumers"`
 }
 
 // table holds values by name. The API sometimes encodes an empty table as [].
@@ -100,7 +102,7 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 		return Queue{}, errors.New("the response lacks the effective policy: it appears a few seconds after the queue is declared, and only if statistics are enabled")
 	}
 	policy := *a.Policy
-	q := Queue{Name: a.Name, Type: a.Type, TTL: forever, DeliveryLimit: -1}
+	q := Queue{Name: a.Name, Type: a.Type, TTL: forever, DeliveryLimit: -1, Ready: a.Ready, Consumers: a.Consumers}
 	_, byArgument := a.Arguments["x-dead-letter-exchange"]
 	_, byPolicy := policy["dead-letter-exchange"]
 	q.DeadLetters = byArgument || byPolicy

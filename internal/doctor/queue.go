@@ -24,6 +24,8 @@ type Queue struct {
 	DeliveryLimit int64         // negative: none
 	ByDefault     bool          // DeliveryLimit is RabbitMQ's default
 	DeadLetters   bool          // it has a dead letter exchange
+
+	Ready, Consumers int64 // the current numbers of undelivered messages and of subscriptions
 }
 
 const (
@@ -63,6 +65,9 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 		findings = append(findings, q.drops()...)
 		for _, c := range consumers {
 			findings = append(findings, q.compare(c))
+			if q.Consumers > 0 {
+				findings = append(findings, c.recommendBatches(q.Ready, "queue "+name)...)
+			}
 		}
 	}
 	return findings
