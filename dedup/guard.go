@@ -34,7 +34,7 @@ type GuardConfig struct {
 
 	// Entity returns the key of the entity that a message describes. An empty
 	// result means that the message is unversioned. It must not block. Defaults to
-	// the message's key.
+	// the message's key. If it is set, a guarded [handler.Batch] gets one message per call.
 	Entity func(*handler.Message) []byte
 
 	// Version returns the entity version that a message carries, if any. It must
@@ -107,7 +107,8 @@ func (s Store) VersionGuard(cfg GuardConfig) handler.Middleware {
 	if cfg.Hold < 0 || cfg.First < 0 {
 		panic("dedup: Hold and First of a version guard must not be negative")
 	}
-	if cfg.Entity == nil {
+	byKey := cfg.Entity == nil
+	if byKey {
 		cfg.Entity = func(msg *handler.Message) []byte { return msg.Key }
 	}
 	if cfg.Version == nil {
@@ -120,10 +121,16 @@ func (s Store) VersionGuard(cfg GuardConfig) handler.Middleware {
 			if err != nil || !runs {
 				return err
 			}
+			if !byKey { // a batch can hold two versions of the entity
+				tx = immediateTx{tx}
+			}
 			return next(ctx, tx, msg)
 		}
 	}
 }
+
+// immediateTx keeps [handler.Batch] from postponing its work past that of a newer version.
+type immediateTx struct{ pgx.Tx }
 
 type guard struct {
 	GuardConfig

@@ -31,12 +31,15 @@ func (t *task) mayShare() bool {
 }
 
 // attemptInGroup makes the first attempt of a task that shares its slot, together with
-// the others. For any other attempt it waits for a slot of its own and has no result.
+// the others. Any other attempt has no result, and usually waits for a slot of its own.
 func (t *task) attemptInGroup(ctx context.Context) result.Result {
 	if t.batched == nil && t.Plan.Work == result.Handle && t.Plan.Claim == nil {
 		t.Context = ctx
 		t.in.schedule.Together(&t.entry, func(members []*schedule.Entry) { t.in.runBatch(ctx, members) })
 		return *t.batched
+	}
+	if t.batched != nil && t.Plan.Work == result.DeadLetter {
+		return result.Result{} // a handler has committed, so no cancellation may prevent the letter
 	}
 	if err := t.rest(ctx, time.After(0), nil); err != nil {
 		return stopped(err)

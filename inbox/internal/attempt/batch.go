@@ -29,8 +29,10 @@ var (
 
 // runBatch handles several jobs in one transaction. The end of any job's context ends it.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
-	ctx, cancel := context.WithTimeoutCause(context.Background(), maxBatchTime, errSlowBatch)
+	ctx, end := context.WithCancelCause(context.Background())
+	cancel := func() { end(nil) }
 	defer cancel()
+	defer time.AfterFunc(maxBatchTime, func() { end(errSlowBatch) }).Stop() // after a deadline, a breaker would blame its dependency
 	tx := r.newTransaction(jobs...)
 	for i, j := range jobs {
 		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context}
@@ -63,7 +65,7 @@ func (p *part) resultInBatch(cause *part, res, audit result.Result) result.Resul
 	case audit.Kind == result.HandlerCommitted:
 		audit.Claim = &result.Claim{Stamp: p.stamp, Err: res.Err}
 		return audit
-	case res.Kind == result.CommitFailed && !result.RolledBack(res.Err), res.Kind == result.Escaped && (p == cause || p.faults.collected):
+	case res.Kind == result.CommitFailed && !result.RolledBack(res.Err), res.Kind == result.Escaped && p.sharedCall(cause):
 		return res
 	}
 	undone := result.Failure(p.Context, result.Undone, cmp.Or(res.Err, errUndone))
@@ -125,7 +127,7 @@ type batchContext struct {
 	own             context.Context //nolint:containedctx // likewise
 }
 
-// Deadline hides maxBatchTime, so that a handler plans as it would alone.
+// Deadline is that of the job, so that a handler plans as it would alone.
 func (c *batchContext) Deadline() (time.Time, bool) { return c.own.Deadline() }
 
 // Value asks the batch first, because package context finds the cause of a cancellation that way.

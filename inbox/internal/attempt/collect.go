@@ -20,35 +20,38 @@ type collection struct {
 	run    *batchFunc
 	msgs   []*handler.Message
 	causes []*handler.Cause
+	called bool
 }
 
 // Collect is called by [handler.Batch]. In a batch it postpones run until all handlers have returned.
 func (tx *handlerTx) Collect(run *batchFunc, msg *handler.Message, cause *handler.Cause) bool {
-	if tx.collections == nil || tx.collected || tx.returned.Load() {
+	if tx.collections == nil || tx.collection != nil || tx.returned.Load() {
 		return false
 	}
-	i := slices.IndexFunc(*tx.collections, func(c collection) bool { return c.run == run })
+	i := slices.IndexFunc(*tx.collections, func(c *collection) bool { return c.run == run })
 	if i < 0 {
-		i, *tx.collections = len(*tx.collections), append(*tx.collections, collection{run: run})
+		i, *tx.collections = len(*tx.collections), append(*tx.collections, &collection{run: run})
 	}
-	c := &(*tx.collections)[i]
-	c.msgs, c.causes, tx.collected = append(c.msgs, msg), append(c.causes, cause), true
+	c := (*tx.collections)[i]
+	c.msgs, c.causes, tx.collection = append(c.msgs, msg), append(c.causes, cause), c
 	return true
 }
 
-// runCollected runs the postponed functions, on behalf of the first part that has one.
+// runCollected runs a postponed function on behalf of the first of its parts.
 func (tx *transaction) runCollected(ctx context.Context, p *part) result.Result {
-	if !p.faults.collected {
+	c := p.faults.collection
+	if c == nil || c.called {
 		return result.Result{}
 	}
-	for _, c := range tx.collections {
-		run := FailAfterContext(func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
-			return (*c.run)(ctx, tx, c.msgs, c.causes)
-		})
-		if res := tx.call(ctx, p, run, &handlerTx{Tx: tx.Tx, txFaults: &txFaults{}}); res.Kind != 0 {
-			return res
-		}
-	}
-	tx.collections = nil
-	return result.Result{}
+	c.called = true
+	run := FailAfterContext(func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		return (*c.run)(ctx, tx, c.msgs, c.causes)
+	})
+	return tx.call(ctx, p, run, &handlerTx{Tx: tx.Tx, txFaults: &txFaults{}})
+}
+
+// sharedCall reports whether the last call of user code for other was also for p.
+func (p *part) sharedCall(other *part) bool {
+	c := other.faults.collection
+	return p == other || c != nil && c.called && c == p.faults.collection
 }

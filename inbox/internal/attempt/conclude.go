@@ -34,6 +34,7 @@ func (tx *transaction) conclude(ctx context.Context, p *part) result.Result {
 		return result.Result{}
 	case code == sqlstate.ReadOnly: // the claim has written, so the server is not the cause
 		return result.Result{Kind: result.HandlerFailed, Err: fmt.Errorf("%w: the handler made it read-only, and the engine must write after the handler: %w", result.ErrTxBroken, err)}
+	case tx.isBatch(): // its lock_timeout may be the cause, so the single runs decide
 	case code != "" && !swapped && !sqlstate.IsCollision(err) && !sqlstate.IsOutage(err):
 		tx.runner.swapsSettings.Store(true)
 		return result.Result{Kind: result.Repeat, Err: err}

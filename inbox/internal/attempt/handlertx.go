@@ -19,7 +19,7 @@ import (
 type handlerTx struct {
 	pgx.Tx
 	*txFaults
-	collections *[]collection // nil outside a batch, and in a savepoint
+	collections *[]*collection // nil outside a batch, and in a savepoint
 }
 
 // txFaults is shared by a handler's transaction and its savepoints.
@@ -27,7 +27,7 @@ type txFaults struct {
 	unsent      error       // of the first statement that failed in the client
 	atSavepoint error       // the value of unsent at the last SAVEPOINT statement
 	escaped     bool        // a statement of the handler ended with a commit
-	collected   bool        // the handler's work is postponed, see Collect
+	collection  *collection // holds the handler's postponed work, see Collect
 	returned    atomic.Bool // the handler has returned
 }
 
@@ -43,7 +43,7 @@ func (*handlerTx) Rollback(context.Context) error {
 
 // Begin implements [pgx.Tx].
 func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
-	nested, err := tx.Tx.Begin(tx.admit(ctx))
+	nested, err := tx.target().Begin(tx.admit(ctx))
 	if err != nil {
 		return nil, tx.record(err)
 	}
@@ -52,13 +52,13 @@ func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
 
 // Exec implements [pgx.Tx].
 func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	tag, err := tx.Tx.Exec(tx.admit(ctx), sql, args...)
+	tag, err := tx.target().Exec(tx.admit(ctx), sql, args...)
 	switch {
 	case err != nil:
 	case tag.String() == "SAVEPOINT":
 		tx.atSavepoint = tx.unsent
 	case tag.String() == "ROLLBACK":
-		tx.unsent = tx.atSavepoint
+		tx.rolledBack(tx.atSavepoint)
 	case tx.Conn().PgConn().TxStatus() == 'I':
 		tx.escaped = true
 	}
@@ -67,13 +67,13 @@ func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 
 // Query implements [pgx.Tx].
 func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	rows, err := tx.Tx.Query(tx.admit(ctx), sql, args...)
+	rows, err := tx.target().Query(tx.admit(ctx), sql, args...)
 	return rows, tx.record(err)
 }
 
 // QueryRow implements [pgx.Tx].
 func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return &handlerRow{row: tx.Tx.QueryRow(tx.admit(ctx), sql, args...), tx: tx}
+	return &handlerRow{row: tx.target().QueryRow(tx.admit(ctx), sql, args...), tx: tx}
 }
 
 // Prepare implements [pgx.Tx].
@@ -84,7 +84,7 @@ func (tx *handlerTx) Prepare(ctx context.Context, name, sql string) (*pgconn.Sta
 
 // CopyFrom implements [pgx.Tx].
 func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	n, err := tx.Tx.CopyFrom(tx.admit(ctx), table, columns, rows)
+	n, err := tx.target().CopyFrom(tx.admit(ctx), table, columns, rows)
 	return n, tx.record(err)
 }
 
@@ -99,18 +99,18 @@ func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResul
 			}
 		}
 	}
-	results.BatchResults = tx.Tx.SendBatch(tx.admit(ctx), watched)
+	results.BatchResults = tx.target().SendBatch(tx.admit(ctx), watched)
 	return results
 }
 
 // admit returns the context for the next statement. It records the reasons for which
 // pgx will not send it, because a query reports them only when its rows are read.
 func (tx *handlerTx) admit(ctx context.Context) context.Context {
-	if tx.returned.Load() { // pgx refuses, and the connection may have another user
+	if tx.returned.Load() { // the connection may have another user
 		return ctx
 	}
 	switch pg := tx.Conn().PgConn(); {
-	case tx.collected && pg.TxStatus() != 'I':
+	case tx.collection != nil && pg.TxStatus() != 'I':
 		_ = tx.record(errUsedAfterBatch)
 	case pg.IsBusy():
 		_ = tx.record(errors.New("conn busy: close the rows of the previous query first"))
@@ -127,10 +127,17 @@ func (tx *handlerTx) admit(ctx context.Context) context.Context {
 // record keeps err if the statement was not executed, and returns it. The
 // server's own errors show in the status of the transaction instead.
 func (tx *handlerTx) record(err error) error {
-	if err != nil && sqlstate.Of(err) == "" && !errors.Is(err, pgx.ErrNoRows) && !errors.As(err, new(pgx.ScanArgError)) {
+	if err != nil && !tx.returned.Load() && sqlstate.Of(err) == "" && !errors.Is(err, pgx.ErrNoRows) && !errors.As(err, new(pgx.ScanArgError)) {
 		tx.unsent = cmp.Or(tx.unsent, err)
 	}
 	return err
+}
+
+// rolledBack restores unsent after a rollback to a savepoint. That cannot undo postponed work.
+func (tx *handlerTx) rolledBack(unsent error) {
+	if tx.unsent = unsent; tx.collection != nil {
+		tx.unsent = errUsedAfterBatch
+	}
 }
 
 // savepointTx is a savepoint of the handler, which the handler ends itself.
@@ -140,14 +147,14 @@ type savepointTx struct {
 }
 
 // Commit releases the savepoint.
-func (tx *savepointTx) Commit(ctx context.Context) error { return tx.Tx.Commit(ctx) }
+func (tx *savepointTx) Commit(ctx context.Context) error { return tx.target().Commit(ctx) }
 
 // Rollback undoes the work since the savepoint, including its failures.
 func (tx *savepointTx) Rollback(ctx context.Context) error {
-	err := tx.Tx.Rollback(ctx)
+	err := tx.target().Rollback(ctx)
 	switch {
 	case err == nil:
-		tx.unsent = tx.before
+		tx.rolledBack(tx.before)
 	case !errors.Is(err, pgx.ErrTxClosed): // a deferred Rollback after Commit is harmless
 		return tx.record(err)
 	}

@@ -26,7 +26,7 @@ type transaction struct {
 	single [1]part // the usual memory of parts
 	reader receiptReader
 
-	collections []collection
+	collections []*collection
 
 	markable     bool // markerSetting was off before the claim
 	mayHaveEnded bool // a handler failed and may have committed

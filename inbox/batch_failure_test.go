@@ -1,0 +1,216 @@
+package inbox_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+// inBatch reports whether tx has the cursor that guards a batch.
+func inBatch(ctx context.Context, tx pgx.Tx) (is bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_cursors WHERE name = 'semel_batch')`).Scan(&is)
+	return is, err
+}
+
+// effectOfEach is [effect] as a [handler.BatchFunc].
+func effectOfEach(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err error) {
+	for _, msg := range msgs {
+		err = errors.Join(err, effect(ctx, tx, msg))
+	}
+	return err
+}
+
+// A handler commits the claims of its batch, and the caller cancels. Without dead letters
+// the next delivery would be a duplicate of a message that never ran.
+func TestBatch_CommittedClaimsSurviveCancellation(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		defer cancel()
+		_, err := tx.Exec(ctx, `CLOSE ALL; COMMIT`)
+		return err
+	}, inbox.Config{MaxBatch: 10, Workers: 1})
+
+	_, err := in.ProcessBatch(ctx, distinctKeys(3))
+
+	require.NoError(t, err)
+	require.Len(t, b.letters(t), 3)
+}
+
+// Writes outside the transaction make dead letters only of the messages of that call.
+func TestBatch_EscapeSparesOtherHandlers(t *testing.T) {
+	t.Parallel()
+
+	escape := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		_, err := tx.Exec(ctx, `ROLLBACK; UPDATE balances SET amount = amount + 1`)
+		return err
+	}
+	tests := map[string]struct {
+		h     handler.Func
+		calls int
+	}{
+		"Func":      {escape, 2},
+		"BatchFunc": {handler.Batch(func(ctx context.Context, tx pgx.Tx, _ []*handler.Message) error { return escape(ctx, tx, nil) }), 1},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, healthy := setup(t), handler.Batch(effectOfEach)
+			in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				if msg.ID == "m0" {
+					return healthy(ctx, tx, msg)
+				}
+				return tt.h(ctx, tx, msg)
+			}, inbox.Config{MaxBatch: 10})
+
+			require.Equal(t, []handler.Outcome{handler.Processed, handler.Dead, handler.Dead}, processAll(t, in, distinctKeys(3)...))
+			require.Equal(t, tt.calls, b.count(t, `SELECT amount FROM balances`))
+		})
+	}
+}
+
+// A breaker can count an expired deadline as a failure of its dependency. So the time
+// limit of a batch must be a cancellation.
+func TestBatch_TimeLimitIsNoDeadline(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var first sync.Once
+	var ended error
+	in := b.inbox(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+		first.Do(func() {
+			<-ctx.Done()
+			ended = ctx.Err()
+		})
+		return ctx.Err()
+	}, inbox.Config{MaxBatch: 10})
+
+	processAll(t, in, distinctKeys(2)...)
+
+	require.ErrorIs(t, ended, context.Canceled)
+}
+
+// A handler keeps its transaction after it has returned. That is still open for the next handler.
+func TestBatch_KeptTransactionIsClosed(t *testing.T) {
+	t.Parallel()
+
+	const late = `INSERT INTO effects VALUES ('late')`
+	b := setup(t)
+	var kept, savepoint pgx.Tx
+	var errs []error
+	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) (err error) {
+		if msg.ID == "m0" {
+			kept = tx
+			savepoint, err = tx.Begin(ctx)
+			return err
+		}
+		err = effect(ctx, tx, msg)
+		batch := &pgx.Batch{}
+		batch.Queue(late)
+		_, execErr := kept.Exec(ctx, late)
+		rows, _ := kept.Query(ctx, late)
+		_, queryErr := pgx.CollectRows(rows, pgx.RowTo[int])
+		errs = []error{execErr, queryErr, kept.QueryRow(ctx, late).Scan(), kept.SendBatch(ctx, batch).Close(), savepoint.Rollback(ctx)}
+		return err
+	}, inbox.Config{MaxBatch: 10, Workers: 1})
+
+	processAll(t, in, distinctKeys(2)...)
+
+	require.Equal(t, []int{1, 0}, []int{b.effects(t, "m1"), b.effects(t, "late")})
+	for _, err := range errs {
+		require.ErrorIs(t, err, pgx.ErrTxClosed)
+	}
+}
+
+// Middleware rolls the handler's work back to a savepoint. A postponed function would write after that.
+func TestBatch_MiddlewareRollsBack(t *testing.T) {
+	t.Parallel()
+
+	h := handler.Batch(effectOfEach)
+	tests := map[string]handler.Func{
+		"SQL": func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			_, before := tx.Exec(ctx, `SAVEPOINT dry_run`)
+			err := h(ctx, tx, msg)
+			_, after := tx.Exec(ctx, `ROLLBACK TO dry_run`)
+			return errors.Join(before, err, after)
+		},
+		"Begin": func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			savepoint, err := tx.Begin(ctx)
+			if err != nil {
+				return err
+			}
+			return errors.Join(h(ctx, tx, msg), savepoint.Rollback(ctx))
+		},
+	}
+	for name, dryRun := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+
+			outcomes := processAll(t, b.inbox(t, dryRun, inbox.Config{MaxBatch: 10}), distinctKeys(2)...)
+
+			require.Equal(t, []handler.Outcome{handler.Processed, handler.Processed}, outcomes)
+			require.Zero(t, b.count(t, `SELECT count(*) FROM effects`))
+		})
+	}
+}
+
+// The short lock_timeout ends a statement that the engine runs after the handler. The
+// engine must not blame the handler's settings: it would swap them for every later message.
+func TestBatch_LockTimeoutAfterTheHandler(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.exec(t, `CREATE FUNCTION busy() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		IF EXISTS (SELECT FROM pg_cursors WHERE name = 'semel_batch') THEN RAISE lock_not_available; END IF;
+		INSERT INTO effects VALUES (current_setting('statement_timeout'));
+		RETURN NEW; END $$`)
+	b.exec(t, `CREATE TRIGGER busy BEFORE UPDATE ON processed_messages FOR EACH ROW EXECUTE FUNCTION busy()`)
+	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		handler.CauseFrom(ctx).End(handler.Skipped)
+		_, err := tx.Exec(ctx, `SET LOCAL statement_timeout = '77s'`)
+		return err
+	}, inbox.Config{MaxBatch: 10})
+
+	processAll(t, in, distinctKeys(2)...)
+
+	require.Equal(t, 2, b.effects(t, "77s"))
+}
+
+// The abandoned handler goes on while its message and its neighbours run alone.
+func TestBatch_AbandonedHandler(t *testing.T) {
+	t.Parallel()
+
+	b, release := setup(t), make(chan struct{})
+	h := handler.Batch(effectOfEach)
+	var stuck atomic.Bool
+	in := b.inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.ID == "m1" {
+			if stuck.Swap(true) {
+				close(release)
+			}
+			<-release
+		}
+		return h(context.WithoutCancel(ctx), tx, msg)
+	}, inbox.Config{MaxBatch: 10, WatchdogGrace: 10 * time.Millisecond})
+
+	processAll(t, in, distinctKeys(3)...)
+
+	require.Eventually(t, func() bool { return in.Stats().Stuck == 0 }, deadline, tick)
+	require.Equal(t, []int{1, 1, 1}, []int{b.effects(t, "m0"), b.effects(t, "m1"), b.effects(t, "m2")})
+	require.Len(t, b.events.kinds(inbox.Stuck), 1)
+}

@@ -1,0 +1,126 @@
+package schedule
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// release enters the entries while the only slot is in use, then frees it for a group of at most 3.
+func (s *testBundle) release(list ...*Entry) {
+	s.SetGroupSize(3)
+	first := &Entry{}
+	s.Enter(first)
+	s.enter(list...)
+	s.Leave(first, nil)
+}
+
+func sharing() entries {
+	return entries{{Key: 1, Shares: true}, {Key: 2, Shares: true}, {Shares: true}, {Shares: true}}
+}
+
+func TestGroup_Members(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name   string
+		change func(*testBundle, entries)
+		want   []int
+	}{
+		{name: "UpToTheSize", change: func(*testBundle, entries) {}, want: []int{0, 1, 2}},
+		{name: "OneOfAKey", change: func(_ *testBundle, e entries) { e[1].Key = 1 }, want: []int{0, 2, 3}},
+		{name: "OneIntake", change: func(s *testBundle, e entries) { e[2].Intake = s.other }, want: []int{0, 1}},
+		{name: "NoOvertaking", change: func(_ *testBundle, e entries) { e[1].Shares = false }, want: []int{0}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			s, e := setup(1), sharing()
+			tt.change(s, e)
+
+			s.release(e...)
+
+			require.Len(t, s.started, len(tt.want))
+			for i, n := range tt.want {
+				require.Same(t, e[n], s.started[i])
+				require.Equal(t, len(tt.want) > 1, e[n].InGroup())
+			}
+		})
+	}
+}
+
+func TestGroup_LastMemberFreesTheSlot(t *testing.T) {
+	t.Parallel()
+
+	s, e := setup(1), sharing()
+	s.release(e[:3]...)
+	for _, member := range e[:2] {
+		s.Rest(member)
+		s.Resume(member)
+	}
+	require.Empty(t, e[0].Granted())
+
+	s.Leave(e[2], nil)
+
+	require.Len(t, e[0].Granted(), 1)
+	require.False(t, e[0].InGroup(), "only the first slot is shared")
+	require.Empty(t, e[1].Granted())
+}
+
+func TestGroup_TrialRunsAlone(t *testing.T) {
+	t.Parallel()
+
+	s, e := setup(1), sharing()
+	barrier := s.Close(AllButTrials)
+	s.release(e...)
+
+	s.Try(barrier, false)
+	require.Equal(t, e[:1], s.started)
+
+	s.Open(barrier)
+	s.Leave(e[0], nil)
+	require.Equal(t, e, s.started)
+}
+
+func TestTogether_WaitsForEachMember(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]func(*testBundle, *Entry){
+		"Rests":  func(s *testBundle, e *Entry) { s.Rest(e) },
+		"Leaves": func(s *testBundle, e *Entry) { s.Leave(e, nil) },
+		"IsHeld": func(s *testBundle, e *Entry) { s.WaitAt(e, s.Close(Waiters)) },
+	}
+	for name, freeSlot := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				s, e, members := setup(1), sharing(), make(chan entries)
+				s.release(e...)
+				var calls, returned atomic.Int32
+				for _, member := range e[:2] {
+					go func() {
+						s.Together(member, func(all entries) {
+							calls.Add(1)
+							members <- all
+						})
+						returned.Add(1)
+					}()
+					synctest.Wait()
+				}
+				require.Zero(t, calls.Load())
+
+				freeSlot(s, e[2])
+				synctest.Wait()
+				require.Zero(t, returned.Load(), "the function still runs")
+
+				require.Equal(t, e[:2], <-members)
+				synctest.Wait()
+				require.Equal(t, []int32{1, 2}, []int32{calls.Load(), returned.Load()})
+			})
+		})
+	}
+}
