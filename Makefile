@@ -30,6 +30,11 @@ POINT  ?=
 BROKER ?=
 PLANT  ?=
 
+# The MaxBatch of consumers in make test, test-all, plants and chaos. Empty means 1,
+# and both 1 and 10 in TestModel, TestCut_Run and TestChaos.
+BATCH ?=
+export SEMEL_TEST_BATCH := $(BATCH)
+
 # A git revision. make chaos builds half of its consumers, callers and relays from it.
 # make bench compares with it, or with several that are separated by commas.
 OLD ?=
@@ -146,11 +151,11 @@ fmt: tools ## format all Go files
 	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
 
 .PHONY: plants
-plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b)
+plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10)
 	@$(with_services) go run ./internal/plants '$(PLANT)'
 
 .PHONY: chaos
-chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD=)
+chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD= BATCH=)
 	@$(with_services) go run ./internal/chaos -n '$(N)' -relay-events '$(EVENTS)' -point '$(POINT)' -broker '$(BROKER)' -plant '$(PLANT)' -old '$(OLD)'
 
 .PHONY: bench

@@ -222,10 +222,10 @@ func TestBatch_RunsAlone(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]func(*inbox.Config, *handler.Message){
-		"ByDefault": func(cfg *inbox.Config, _ *handler.Message) { cfg.MaxBatch = 0 },
-		"Large":     func(_ *inbox.Config, msg *handler.Message) { msg.Payload = make([]byte, 256<<10+1) },
-		"Suspect":   func(_ *inbox.Config, msg *handler.Message) { msg.Origin.Redelivered = true },
-		"SameKey":   func(_ *inbox.Config, msg *handler.Message) { msg.Key = []byte("0000") },
+		"SizeOne": func(cfg *inbox.Config, _ *handler.Message) { cfg.MaxBatch = 1 },
+		"Large":   func(_ *inbox.Config, msg *handler.Message) { msg.Payload = make([]byte, 256<<10+1) },
+		"Suspect": func(_ *inbox.Config, msg *handler.Message) { msg.Origin.Redelivered = true },
+		"SameKey": func(_ *inbox.Config, msg *handler.Message) { msg.Key = []byte("0000") },
 		"Prepare": func(cfg *inbox.Config, _ *handler.Message) {
 			cfg.Prepare = func(context.Context, *handler.Message) error { return nil }
 		},

@@ -53,7 +53,7 @@ func (b *testBundle) inbox(t *testing.T, h handler.Func, cfg inbox.Config) *inbo
 
 func (b *testBundle) inboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
-	cfg.Schema = b.Schema
+	cfg.Schema, cfg.MaxBatch = b.Schema, cmp.Or(cfg.MaxBatch, services.MaxBatch())
 	if cfg.QuickDelay == 0 {
 		cfg.QuickDelay, cfg.QuickMaxDelay = time.Millisecond, 20*time.Millisecond
 	}

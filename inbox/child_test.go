@@ -22,6 +22,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/services"
 )
 
 // childWorks selects a child process that runs Work until SIGTERM.
@@ -90,7 +91,7 @@ func childWorking() int {
 	defer pool.Close()
 	cfg := inbox.Config{
 		Schema: os.Getenv("SEMEL_INBOX_TEST_SCHEMA"),
-		Lease:  time.Second, HandlerTimeout: time.Minute,
+		Lease:  time.Second, HandlerTimeout: time.Minute, MaxBatch: services.MaxBatch(),
 	}
 	if os.Getenv("SEMEL_INBOX_TEST_STRICT") != "" {
 		cfg.Ordering = inbox.Strict

@@ -73,6 +73,7 @@ func TestNew_Defaults(t *testing.T) {
 			require.Equal(t, inbox.BadIDDeadLetter, cfg.BadID)
 			require.Equal(t, inbox.MismatchDeadLetter, cfg.Mismatch)
 			require.Equal(t, pgx.TxOptions{}, cfg.TxOptions)
+			require.Equal(t, 1, cfg.MaxBatch)
 		})
 	}
 }

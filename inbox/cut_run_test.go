@@ -23,13 +23,18 @@ import (
 func TestCut_Run(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
+	services.EachBatchSize(t, cutRun)
+}
+
+func cutRun(t *testing.T, maxBatch int) {
+	t.Parallel()
 
 	const total = 100
 	types := []string{succeeds, succeeds, succeeds, failsOnce, failsPermanently}
 	b := setupCuts(t)
 	b.conns = 6
-	b.open(t, "shipping", inbox.Config{QuickAttempts: 100}) // so that cuts cannot exhaust a healthy message
-	_, err := b.in.Process(t.Context(), message("evt"))     // runs the start checks
+	b.open(t, "shipping", inbox.Config{MaxBatch: maxBatch, QuickAttempts: 100}) // so that cuts cannot exhaust a healthy message
+	_, err := b.in.Process(t.Context(), message("evt"))                         // runs the start checks
 	require.NoError(t, err)
 	queue := memory.NewQueue("payments")
 	id := func(i int) string { return fmt.Sprintf("evt_%d", i) }
@@ -82,7 +87,8 @@ func TestCut_Run(t *testing.T) {
 		require.Equal(t, want, got, "%s, seed %d; dead because: %s", id(i), seed, b.whyDead(t, id(i)))
 	}
 	failing := total / len(types) * 2
-	require.GreaterOrEqual(t, b.in.Stats().FailedAttempts, int64(failing))
+	require.Equal(t, maxBatch > 1, b.in.Stats().Batches > 0)
+	require.GreaterOrEqual(t, b.in.Stats().FailedAttempts+b.in.Stats().BatchesUndone, int64(failing))
 	require.LessOrEqual(t, b.in.Stats().FailedAttempts, int64(failing+cuts), "a cut costs one attempt at most, seed %d", seed)
 	b.requireNothingLeaked(t, fmt.Sprintf("seed %d", seed))
 	t.Logf("CUT scenario=Run messages=%d cuts=%d lost=0 doubled=0", total, cuts)

@@ -39,6 +39,22 @@ type cutPoint struct {
 	at     int
 }
 
+// equalsNext reports a cut after a message within a round trip. It equals a cut before the next.
+func (p cutPoint) equalsNext(kinds string) bool {
+	return p.moment == faultproxy.After && !strings.Contains("SQ^p", kinds[p.at-1:p.at])
+}
+
+// requireCut checks that the proxy has cut the intended one of kinds.
+func (r *recording) requireCut(t *testing.T, p cutPoint, kinds string) {
+	t.Helper()
+	select {
+	case <-r.Sprung():
+	case <-time.After(deadline): // the proxy reports a cut after the client has seen it
+		require.FailNow(t, "nothing was cut: the test proves nothing", "%s, message %d of %s", p.moment, p.at, kinds)
+	}
+	require.Equal(t, kinds[:p.at], r.kinds[:p.at], "the wrong message was cut")
+}
+
 // count runs the scenario without a cut and returns the protocol message types.
 func (s *cutScenario) count(t *testing.T, b *cutBundle, side faultproxy.Side) string {
 	t.Helper()
@@ -51,29 +67,21 @@ func (s *cutScenario) count(t *testing.T, b *cutBundle, side faultproxy.Side) st
 	return kinds[1]
 }
 
-// sweep runs the scenario once per protocol message and cuts there. Within a
-// round trip, a cut after a message equals a cut before the next and is
-// skipped.
+// sweep runs the scenario once per protocol message and cuts there.
 func (s *cutScenario) sweep(t *testing.T, b *cutBundle, side faultproxy.Side, moment faultproxy.Moment, kinds string) (cuts int) {
 	t.Helper()
 	for at := 1; at <= len(kinds); at++ {
-		if moment == faultproxy.After && !strings.Contains("SQ^p", kinds[at-1:at]) {
+		p := cutPoint{side, moment, at}
+		if p.equalsNext(kinds) {
 			continue
 		}
-		p := cutPoint{side, moment, at}
 		id := fmt.Sprintf("%d.%s.%d", side, moment, at)
 		if !s.cold { // a new connection must prepare its statements
 			s.run(t, b, "warm "+id, cutPoint{side: side}, false)
 		}
 		inDoubt := moment == faultproxy.After && at == len(kinds) || side == faultproxy.FromServer && at > len(kinds)-len("CZ")
-		r := s.run(t, b, "cut "+id, p, inDoubt)
-		select {
-		case <-r.Sprung():
-			cuts++
-		case <-time.After(deadline): // the proxy reports a cut after the client has seen it
-			require.FailNow(t, "nothing was cut: the test proves nothing", "%s, message %d of %s", moment, at, kinds)
-		}
-		require.Equal(t, kinds[:at], r.kinds[:at], "the wrong message was cut")
+		s.run(t, b, "cut "+id, p, inDoubt).requireCut(t, p, kinds)
+		cuts++
 	}
 	return cuts
 }

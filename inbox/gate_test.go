@@ -128,7 +128,7 @@ func TestGate_Work(t *testing.T) {
 	}
 	stop := works(t, in)
 	require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick)
-	require.LessOrEqual(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), 16, "at most WorkAhead leases")
+	require.LessOrEqual(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), inbox.ConfigOf(in).WorkAhead)
 	b.requireNothingSpent(t, in)
 	stop()
 	require.Zero(t, b.count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), "a drain releases the leases")

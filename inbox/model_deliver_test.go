@@ -21,6 +21,30 @@ func (sc *scenario) Redeliver(t *rapid.T) {
 	sc.deliver(t, sc.drawKnown(t, (*modelled).isFirst), rapid.Bool().Draw(t, "redelivered"), 0)
 }
 
+// DeliverMany delivers new messages and a duplicate in one call, then handles the stored
+// ones. The new messages have at most one key, because keys are stored in any order.
+func (sc *scenario) DeliverMany(t *rapid.T) {
+	first := sc.drawNew(t)
+	messages := []*modelled{first, sc.drawWithKey(t, ""), sc.drawWithKey(t, ""), sc.drawWithKey(t, first.key)}
+	if rapid.Bool().Draw(t, "healthy") { // otherwise few batches would commit
+		for _, m := range messages {
+			sc.fix(m, behaviour{})
+		}
+	}
+	if known := sc.drawKnown(t, (*modelled).isFirst); known.outcome != 0 {
+		messages = append(messages, known)
+	}
+	msgs, want := make([]*handler.Message, len(messages)), make([]inbox.Result, len(messages))
+	for i, m := range messages {
+		msgs[i] = m.message(false)
+		want[i].Outcome, _ = sc.model.deliver(m, false, 0)
+	}
+	got, err := sc.process.ProcessBatch(sc.process.ctx, msgs)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	sc.Work(t)
+}
+
 // Die delivers a message and crashes the process at a random point.
 func (sc *scenario) Die(t *rapid.T) {
 	m := sc.drawAny(t, func(m *modelled) bool { return m.isFirst() && m.outcome == 0 })

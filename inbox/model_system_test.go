@@ -25,6 +25,7 @@ const modelConsumer = "modelled"
 type system struct {
 	*testBundle
 	ordering inbox.Ordering
+	maxBatch int
 	starts   int            // number of processes started
 	effects  map[string]int // by message name
 
@@ -48,9 +49,9 @@ const (
 
 var errModel = errors.New("no")
 
-func newSystem(t *testing.T, ordering inbox.Ordering) *system {
+func newSystem(t *testing.T, ordering inbox.Ordering, maxBatch int) *system {
 	t.Helper()
-	w := &system{testBundle: setup(t), ordering: ordering}
+	w := &system{testBundle: setup(t), ordering: ordering, maxBatch: maxBatch}
 	w.exec(t, `CREATE TABLE took (n bigint GENERATED ALWAYS AS IDENTITY, name text NOT NULL)`)
 	return w
 }
@@ -96,7 +97,7 @@ func (w *system) start(t *rapid.T) *process {
 	p.pool, err = pgxpool.NewWithConfig(context.Background(), config)
 	require.NoError(t, err)
 	p.Inbox, err = inbox.New(p.pool, modelConsumer, p.handle, inbox.Config{
-		Schema: w.Schema, Ordering: w.ordering, Observer: p, Logger: slog.New(slog.DiscardHandler),
+		Schema: w.Schema, Ordering: w.ordering, MaxBatch: w.maxBatch, Observer: p, Logger: slog.New(slog.DiscardHandler),
 		QuickAttempts: modelQuick, QuickDelay: time.Millisecond, QuickMaxDelay: time.Millisecond,
 		Retry:          inbox.Retry{Attempts: modelAttempts, Delay: time.Millisecond, MaxDelay: time.Millisecond},
 		OutageMaxDelay: 10 * time.Millisecond,
@@ -188,7 +189,11 @@ func (p *process) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) e
 	if p.pass(inbox.Claimed, name) {
 		return errModel
 	}
-	failureMode, way := p.w.attempt(name)
+	batched, err := inBatch(ctx, tx)
+	if err != nil {
+		return err
+	}
+	failureMode, way := p.w.attempt(name, batched)
 	switch {
 	case failureMode == "":
 		return nil
@@ -207,15 +212,18 @@ func (p *process) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) e
 	}
 }
 
-// attempt returns how the next attempt of the message fails.
-func (w *system) attempt(name string) (s failureMode, way string) {
+// attempt returns how the next attempt of the message fails. A run in a batch
+// fails likewise, but is no attempt.
+func (w *system) attempt(name string, batched bool) (s failureMode, way string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f := w.behaviours[name]
 	if f.persistent == "" && f.failures == 0 {
 		return "", ""
 	}
-	f.failures = max(f.failures-1, 0)
+	if !batched {
+		f.failures = max(f.failures-1, 0)
+	}
 	if f.persistent == permanent {
 		return permanent, f.way
 	}

@@ -5,7 +5,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -22,22 +24,33 @@ const modelVariable = "SEMEL_TEST_MODEL"
 
 // TestModel runs random sequences of deliveries, failures, crashes, decisions
 // and purges. The database must match the model after each step, and messages
-// must finally take effect once.
+// must finally take effect once. Both batch sizes get the same seed and the same
+// model, which knows no batches.
 //
 // A failure prints its steps and a seed. Use -rapid.seed to reproduce it.
 func TestModel(t *testing.T) {
 	t.Parallel()
 
-	for name, value := range map[string]string{"rapid.checks": cmp.Or(os.Getenv(modelVariable), services.Size("1", "6")), "rapid.nofailfile": "true"} {
+	for name, value := range map[string]string{
+		"rapid.checks":     cmp.Or(os.Getenv(modelVariable), services.Size("1", "6")),
+		"rapid.seed":       strconv.FormatInt(time.Now().UnixNano(), 10),
+		"rapid.nofailfile": "true",
+	} {
 		if f := flag.Lookup(name); f.Value.String() == f.DefValue { // not set on the command line
 			require.NoError(t, flag.Set(name, value))
 		}
 	}
+	services.EachBatchSize(t, checkModel)
+}
+
+func checkModel(t *testing.T, maxBatch int) {
+	t.Parallel()
+
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
 			t.Parallel()
 
-			w := newSystem(t, ordering)
+			w := newSystem(t, ordering, maxBatch)
 			rapid.Check(t, func(t *rapid.T) {
 				w.reset(t)
 				sc := &scenario{system: w, model: &model{ordering: ordering}, forgotten: make(map[*modelled]bool)}
@@ -46,6 +59,10 @@ func TestModel(t *testing.T) {
 					sc.process.stop(t)
 					sc.other.stop(t)
 				}()
+				sc.DeliverMany(t)
+				if ordering != inbox.ViaInbox { // a worker's batches depend on timing
+					require.Equal(t, maxBatch > 1, sc.process.Stats().Batches > 0)
+				}
 				t.Repeat(rapid.StateMachineActions(sc))
 				sc.finish(t)
 			})
@@ -71,7 +88,10 @@ func (sc *scenario) Check(t *rapid.T) {
 
 // drawNew draws a new message.
 func (sc *scenario) drawNew(t *rapid.T) *modelled {
-	key := rapid.SampledFrom([]string{"a", "b", ""}).Draw(t, "key")
+	return sc.drawWithKey(t, rapid.SampledFrom([]string{"a", "b", ""}).Draw(t, "key"))
+}
+
+func (sc *scenario) drawWithKey(t *rapid.T, key string) *modelled {
 	return sc.named(t, fmt.Sprintf("%s%d", cmp.Or(key, "m"), len(sc.model.messages)), key)
 }
 

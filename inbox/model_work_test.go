@@ -1,8 +1,6 @@
 package inbox_test
 
 import (
-	"cmp"
-	"fmt"
 	"sync"
 
 	"github.com/stretchr/testify/require"
@@ -91,7 +89,7 @@ func (sc *scenario) DeliverDuringWork(t *rapid.T) {
 	first := sc.drawNew(t)
 	messages := []*modelled{first}
 	for range 3 {
-		messages = append(messages, sc.named(t, fmt.Sprintf("%s%d", cmp.Or(first.key, "m"), len(sc.model.messages)), first.key))
+		messages = append(messages, sc.drawWithKey(t, first.key))
 	}
 	worker := sc.process
 	if rapid.IntRange(0, 3).Draw(t, "elsewhere") == 3 { // slow, because the other process must poll

@@ -154,7 +154,7 @@ func TestTrips_Worker(t *testing.T) {
 			in := b.inboxOn(t, pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				tx.Conn().PgConn().Conn().(*tripConn).handles.Store(true)
 				return effect(ctx, tx, msg)
-			}, inbox.Config{Ordering: tt.ordering})
+			}, inbox.Config{Ordering: tt.ordering, MaxBatch: 1})
 			const n = 10
 			for i := range n {
 				_, err := in.Store(t.Context(), keyed(rand.Text(), string('a'+rune(i%2))))

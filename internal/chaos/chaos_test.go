@@ -35,7 +35,10 @@ func TestChaos(t *testing.T) {
 			services.RabbitMQ(t)
 		}
 	}
-	runCampaign(t, config, wire.Points())
+	services.EachBatchSize(t, func(t *testing.T, maxBatch int) {
+		config.MaxBatch = maxBatch
+		runCampaign(t, config, wire.Points())
+	})
 }
 
 // runCampaign runs a campaign, by default with two kills per group, and

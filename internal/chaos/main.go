@@ -3,6 +3,7 @@
 // package campaign.
 //
 //	go run ./internal/chaos -n 300
+//	SEMEL_TEST_BATCH=10 go run ./internal/chaos -n 300
 //	go run ./internal/chaos -n 150 -broker calls
 //	go run ./internal/chaos -n 60 -broker archive
 //	go run ./internal/chaos -point flapping-dependency,flapping-database
@@ -27,6 +28,7 @@ import (
 
 	"github.com/semel-go/semel/internal/chaos/campaign"
 	"github.com/semel-go/semel/internal/chaos/wire"
+	"github.com/semel-go/semel/internal/services"
 )
 
 func main() {
@@ -123,6 +125,7 @@ func configure(args []string, stderr io.Writer) (p campaigns, err error) {
 		p.consumers.Kills = 0
 	}
 	p.consumers.Progress, fleet.Progress, fleet.Plant = stderr, stderr, p.consumers.Plant
+	p.consumers.MaxBatch = services.MaxBatch()
 	relayBrokers := []wire.Broker{wire.Kafka}
 	if *brokers != "" {
 		relayBrokers = intersect(p.consumers.Brokers, []wire.Broker{wire.Kafka, wire.RabbitMQ})

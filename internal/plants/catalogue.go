@@ -64,6 +64,19 @@ func catalogue() []plant {
 		{"replay-without-claim", []proof{ // concurrent replays all run the handler
 			unit("./inbox", "TestReplay_Twice"),
 		}},
+		{"batch-runs-duplicate", []proof{
+			unit("./inbox", "TestBatch_DuplicatesAreFinal"),
+		}},
+		{"batch-acks-undone", []proof{ // the messages of a rolled-back batch are acknowledged
+			unit("./inbox", "TestBatch_FailureAndRestart"),
+			unit("./inbox", "TestCut_Batch/per_key"),
+		}},
+		{"batch-without-guard", []proof{ // a handler can commit the claims of its neighbours
+			unit("./inbox", "TestBatch_SameResultsAsSingleRuns/Commits"),
+		}},
+		{"batch-func-not-run", []proof{ // a batch commits without the postponed function
+			unit("./inbox", "TestBatchFunc/OneCall"),
+		}},
 		{"guard-lets-older-run", []proof{ // an older state is written over a newer one
 			unit("./dedup", "TestVersionGuard_ManyAtOnce"),
 			unit("./inbox", "TestVersionGuard_DeletedBeforeUpdated"),

@@ -5,7 +5,7 @@
 //
 // It prints one line per plant and a summary, and exits with status 1 unless
 // all are caught. Every proof also runs without a bug, because a test that
-// always fails proves nothing.
+// always fails proves nothing. With SEMEL_TEST_BATCH=10 the proofs use batches.
 package main
 
 import (

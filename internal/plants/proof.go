@@ -122,6 +122,7 @@ func (p proof) run(ctx context.Context, tests *builder, plant string, env []stri
 	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=3m", "-test.run=^"+strings.ReplaceAll(p.test, "/", "$/^")+"$")
 	cmd.Dir = filepath.Join(tests.root, p.pkg)
 	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.AllVariable+"=1")
+	cmd.Env = append(cmd.Env, services.BatchVariable+"="+strconv.Itoa(max(services.MaxBatch(), 1))) // one size for each run
 	cmd.Env = append(cmd.Env, p.env...)
 	cmd.Env = append(cmd.Env, env...)
 	var b bytes.Buffer

@@ -1,6 +1,7 @@
 package systemtest_test
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -18,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/faultproxy"
 	"github.com/semel-go/semel/internal/pgtest"
+	"github.com/semel-go/semel/internal/services"
 )
 
 const (
@@ -77,6 +79,7 @@ func (b *testBundle) inbox(t *testing.T, pool *pgxpool.Pool, h handler.Func, cfg
 	if cfg.QuickDelay == 0 {
 		cfg.QuickDelay, cfg.QuickMaxDelay = time.Millisecond, 20*time.Millisecond
 	}
+	cfg.MaxBatch = cmp.Or(cfg.MaxBatch, services.MaxBatch())
 	cfg.OutageMaxDelay = 200 * time.Millisecond
 	in, err := inbox.New(pool, consumer, h, cfg)
 	require.NoError(t, err)

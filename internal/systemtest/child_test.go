@@ -21,6 +21,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/services"
 )
 
 // childEnv holds the order that makes the test binary run as a consumer
@@ -65,7 +66,7 @@ func childRun(ctx context.Context, text string) error {
 		return err
 	}
 	defer pool.Close()
-	cfg := inbox.Config{Schema: o.Schema}
+	cfg := inbox.Config{Schema: o.Schema, MaxBatch: services.MaxBatch()}
 	if o.UsesConfigID {
 		cfg.ID = crashingID
 	}

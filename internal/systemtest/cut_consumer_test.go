@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/faultproxy"
+	"github.com/semel-go/semel/internal/services"
 )
 
 // cutConsumer is one consumer of the sweep.
@@ -47,7 +48,7 @@ func (c *cutConsumer) consumeAll(ctx context.Context) error {
 		}
 		_, err := tx.Exec(ctx, `INSERT INTO effects (name, key, version) VALUES ($1, $2, 0)`, c.name, msg.ID)
 		return err
-	}, inbox.Config{Schema: c.db.Schema, Logger: c.db.log.logger(), Workers: cutWorkers})
+	}, inbox.Config{Schema: c.db.Schema, Logger: c.db.log.logger(), Workers: cutWorkers, MaxBatch: services.MaxBatch()})
 	if err != nil {
 		return err
 	}

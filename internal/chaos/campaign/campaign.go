@@ -132,7 +132,7 @@ func (c *campaign) group(ctx context.Context, s spec) (result Result) {
 	}
 	g.versions.old = c.old[consumerProgram]
 	fail(g.runWithOperator(ctx))
-	result.Work = g.versions.work
+	result.Work, result.Batches = g.versions.work, g.batches
 	cleanup(func(ctx context.Context) error {
 		f, err := db.read(ctx)
 		result.Tally = count(g.load.all, f, s)

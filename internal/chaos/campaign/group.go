@@ -40,6 +40,7 @@ type group struct {
 	children     []*process // running processes, oldest first
 	events       chan event
 	killed       int     // kills at the point
+	batches      int     // committed, after the last round
 	backlog      backlog // at the last poll
 	lastProgress time.Time
 }
@@ -66,12 +67,22 @@ func (g *group) run(ctx context.Context) error {
 			return err
 		}
 	}
-	for g.killed < g.versions.kills(g.kills) {
+	for g.killed < g.versions.kills(g.kills) || g.needsBatch() {
 		if err := g.round(ctx); err != nil {
 			return err
 		}
+		if err := g.store.pool.QueryRow(ctx, g.store.sql("batches")).Scan(&g.batches); err != nil {
+			return fmt.Errorf("count the batches: %w", err)
+		}
 	}
 	return g.retire(ctx)
+}
+
+// needsBatch adds a few rounds while no batch has committed. The failing messages of a
+// short run can undo all of them.
+func (g *group) needsBatch() bool {
+	const extra = 4
+	return g.maxBatch > 1 && g.batches == 0 && g.killed < g.kills+extra
 }
 
 // round kills at least one child at the point, then waits until all messages

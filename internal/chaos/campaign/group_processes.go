@@ -13,7 +13,7 @@ import (
 func (g *group) spawn() error {
 	setup := wire.Setup{
 		Broker: g.broker, Schema: g.name, Consumer: g.name, Topic: g.name,
-		Single: g.topology.single, Strict: g.ofInbox(), WorkAhead: g.workAhead(),
+		Single: g.topology.single, Strict: g.ofInbox(), WorkAhead: g.workAhead(), MaxBatch: g.maxBatch,
 	}
 	p, err := start(g.versions.next(g.binary), setup, g.queue, g.events)
 	if err != nil {

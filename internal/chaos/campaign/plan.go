@@ -22,6 +22,10 @@ type Config struct {
 	// Old, if set, is a git revision. Half of the consumers and callers are built from it.
 	Old string
 
+	// MaxBatch is that of the consumers. Above 1, a batch must commit on each broker.
+	// Callers use Prepare, so they have no batches.
+	MaxBatch int
+
 	// Plant, if set, names a planted bug that the children are built with.
 	Plant string
 
@@ -61,6 +65,7 @@ type spec struct {
 	broker   wire.Broker
 	point    wire.Point
 	kills    int
+	maxBatch int
 	topology topology
 }
 
@@ -143,6 +148,9 @@ func (c Config) plan() []spec {
 		}
 	}
 	for i := range specs {
+		if programOf(specs[i].broker) == consumerProgram {
+			specs[i].maxBatch = c.MaxBatch
+		}
 		specs[i].kills = max(c.Kills/len(specs), 1)
 		if i < c.Kills%len(specs) && c.Kills > len(specs) {
 			specs[i].kills++

@@ -15,6 +15,7 @@ type Result struct {
 	Work        Work
 	Kills       int   // at the point
 	Redelivered int   // copies that were delivered again
+	Batches     int   // transactions that committed several effects
 	Err         error // why the run ended early
 
 	// Calls and Effects are the provider's totals, for [wire.Calls].
@@ -45,10 +46,18 @@ type Summary struct {
 // Err returns nil if all groups passed.
 func (s Summary) Err() error {
 	var errs []error
-	work := map[wire.Broker]Work{}
+	work, batches := map[wire.Broker]Work{}, map[wire.Broker]int{}
 	for _, r := range s.Results {
 		errs = append(errs, r.err())
 		work[r.broker] = work[r.broker].plus(r.Work)
+		if r.maxBatch > 1 {
+			batches[r.broker] += r.Batches
+		}
+	}
+	for broker, n := range batches {
+		if n == 0 {
+			errs = append(errs, fmt.Errorf("no batch committed on %s", broker))
+		}
 	}
 	for broker, w := range work {
 		errs = append(errs, w.err(broker))
@@ -62,6 +71,7 @@ func (s Summary) Total() (total Result) {
 		total.Work = total.Work.plus(r.Work)
 		total.Kills += r.Kills
 		total.Redelivered += r.Redelivered
+		total.Batches += r.Batches
 		total.Lost += r.Lost
 		total.Doubled += r.Doubled
 		total.Reordered += r.Reordered
@@ -82,6 +92,9 @@ func (s Summary) Write(w io.Writer) {
 
 func (r Result) numbers() string {
 	numbers := fmt.Sprintf("kills=%d redelivered=%d lost=%d doubled=%d reordered=%d", r.Kills, r.Redelivered, r.Lost, r.Doubled, r.Reordered)
+	if r.maxBatch > 1 || r.Batches > 0 {
+		numbers += fmt.Sprintf(" batches=%d", r.Batches)
+	}
 	if r.Calls > 0 {
 		numbers += fmt.Sprintf(" calls=%d effects=%d", r.Calls, r.Effects) + r.Repeats.numbers()
 	}

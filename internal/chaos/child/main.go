@@ -69,6 +69,7 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 		RetryOf:       retryOf,
 		Lease:         time.Second,
 		WorkAhead:     setup.WorkAhead,
+		MaxBatch:      setup.MaxBatch,
 		Observer:      inbox.ObserverFunc(trap.observe),
 	}
 	if setup.Strict {

@@ -54,7 +54,7 @@ func run(name string, point wire.Point, pauses int) error {
 	}
 	flapping := &service{}
 	config := inbox.Config{
-		Schema: name, Workers: 2, Logger: slog.New(slog.DiscardHandler),
+		Schema: name, Workers: 2, MaxBatch: services.MaxBatch(), Logger: slog.New(slog.DiscardHandler),
 		QuickDelay: time.Millisecond, QuickMaxDelay: downTime, OutageMaxDelay: downTime,
 	}
 	if point == wire.FlappingDatabase {

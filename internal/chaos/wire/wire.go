@@ -35,6 +35,9 @@ type Setup struct {
 	// Workers is how many handlers run at once; 0 is the default.
 	Workers int `json:",omitempty"`
 
+	// MaxBatch is that of the inbox. A child of an older revision ignores it.
+	MaxBatch int `json:",omitempty"`
+
 	// Provider is the provider's URL.
 	Provider string `json:",omitempty"`
 
