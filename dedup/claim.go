@@ -84,13 +84,13 @@ func (s Store) claim(consumer, id string, write func(string, ID) (bool, error), 
 		case won:
 			return true, nil
 		}
-		var aliasOf string
-		switch err := read(q.sql("seen"), stored).Scan(new(int16), new(sql.NullInt64), new(string), &aliasOf); {
+		var isAlias bool
+		switch err := read(q.sql("is_alias"), stored).Scan(&isAlias); {
 		case errors.Is(err, sql.ErrNoRows): // pgx.ErrNoRows wraps it
 			return fail(ErrNoRecord)
 		case err != nil:
 			return fail(err)
-		case aliasOf == "":
+		case !isAlias:
 			return false, nil
 		}
 	}

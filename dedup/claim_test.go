@@ -289,3 +289,20 @@ func TestClaim_NoRecord(t *testing.T) {
 		require.ErrorIs(t, err, dedup.ErrNoRecord, name)
 	}
 }
+
+// Claim checks no schema version, so it must not need the column of migration 8.
+func TestClaim_Schema7(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE processed_messages DROP COLUMN variant`)
+	require.NoError(t, err)
+
+	for name, claim := range claimers() {
+		for _, want := range []bool{true, false} {
+			claimed, err := claim(t, db, "shipping", name, true)
+			require.NoError(t, err, name)
+			require.Equal(t, want, claimed, name)
+		}
+	}
+}
