@@ -204,13 +204,17 @@ func sent(msg *handler.Message) *handler.Message {
 	return c
 }
 
-// clone copies msg with its key, payload and headers. It preserves nil, because
+// clone copies msg with all its bytes and its envelope. It preserves nil, because
 // a tombstone differs from an empty payload.
 func clone(msg *handler.Message) *handler.Message {
 	c := *msg
 	c.Key = slices.Clone(msg.Key)
 	c.Payload = slices.Clone(msg.Payload)
 	c.Headers = cloneHeaders(msg.Headers)
+	c.Stable = slices.Clone(msg.Stable)
+	if msg.Envelope != nil {
+		c.Envelope = clone(msg.Envelope)
+	}
 	return &c
 }
 

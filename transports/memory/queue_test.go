@@ -44,6 +44,33 @@ func TestQueue_CopiesMessages(t *testing.T) {
 	require.Equal(t, "value", string(second.Headers[0].Value))
 }
 
+func TestQueue_CopiesEnvelopeAndStable(t *testing.T) {
+	t.Parallel()
+
+	const envelope = `{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":1}`
+	queue := memory.NewQueue("payments")
+	msg := &handler.Message{ContentType: "application/cloudevents+json", Payload: []byte(envelope), Stable: []byte("stable")}
+	require.Equal(t, []error{nil}, queue.Publish(t.Context(), []*handler.Message{msg}))
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var second *handler.Message
+	err := memory.NewSource(queue).Run(ctx, sinkFunc(func(_ context.Context, d *handler.Delivery) error {
+		if !d.Message.Origin.Redelivered {
+			d.Message.Stable[0], d.Message.Envelope.Payload[0] = 'Y', 'Y'
+			d.Returned(errors.New("retry"))
+			return nil
+		}
+		second = d.Message
+		d.Settled()
+		cancel()
+		return nil
+	}))
+
+	require.NoError(t, err)
+	require.Equal(t, "stable", string(second.Stable))
+	require.JSONEq(t, envelope, string(second.Envelope.Payload))
+}
+
 func TestQueue_PositionsDifferBetweenQueuesOfOneName(t *testing.T) {
 	t.Parallel()
 
