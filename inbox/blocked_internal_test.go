@@ -3,11 +3,9 @@ package inbox
 import (
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/pgtest"
@@ -38,29 +36,11 @@ func TestPlans_BlockedKeys(t *testing.T) {
 	}
 
 	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
-		plan := explain(t, db, mode, newTables(db.Schema, time.Minute).sql("blocked_keys"), `0, '5 min', 10000, 20`)
+		plan := db.Explain(t, mode, newTables(db.Schema, time.Minute).sql("blocked_keys"), `0, '5 min', 10000, 20`)
 
 		require.NotContains(t, plan, "Seq Scan on inbox_messages", mode)
 		require.NotContains(t, plan, "Sort Key: i.", mode)
 		require.Contains(t, plan, "inbox_messages_consumer_id_ready_at_idx", mode)
 		require.Contains(t, plan, "inbox_messages_consumer_id_key_hash_seq_idx", mode)
 	}
-}
-
-// explain returns the plan of a prepared statement for its arguments.
-func explain(t *testing.T, db *pgtest.DB, mode, sql, args string) string {
-	t.Helper()
-	conn, err := db.Pool.Acquire(t.Context())
-	require.NoError(t, err)
-	defer conn.Release()
-	_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
-	require.NoError(t, err)
-	_, err = conn.Conn().Prepare(t.Context(), "explained", sql)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, conn.Conn().Deallocate(t.Context(), "explained")) }()
-	rows, err := conn.Query(t.Context(), `EXPLAIN EXECUTE explained(`+args+`)`, pgx.QueryExecModeSimpleProtocol)
-	require.NoError(t, err)
-	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	return strings.Join(lines, "\n")
 }

@@ -3,10 +3,8 @@ package outbox
 import (
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/pgtest"
@@ -58,19 +56,7 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
 			t.Run(tt.name+"/"+mode, func(t *testing.T) {
-				conn, err := db.Pool.Acquire(t.Context())
-				require.NoError(t, err)
-				defer conn.Release()
-				_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
-				require.NoError(t, err)
-				_, err = conn.Conn().Prepare(t.Context(), "explained", tt.sql)
-				require.NoError(t, err)
-				defer func() { require.NoError(t, conn.Conn().Deallocate(t.Context(), "explained")) }()
-				rows, err := conn.Query(t.Context(), `EXPLAIN EXECUTE explained(`+tt.args+`)`, pgx.QueryExecModeSimpleProtocol)
-				require.NoError(t, err)
-				lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
-				require.NoError(t, err)
-				plan := strings.Join(lines, "\n")
+				plan := db.Explain(t, mode, tt.sql, tt.args)
 
 				require.NotContains(t, plan, "Seq Scan on outbox", plan)
 				require.Contains(t, plan, tt.index, plan)

@@ -1,10 +1,8 @@
 package outbox
 
 import (
-	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/pgtest"
@@ -48,7 +46,7 @@ func TestPlans_OfTheStore(t *testing.T) {
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
 			t.Run(tt.name+"/"+mode, func(t *testing.T) {
-				plan := planOf(t, db, mode, tt.sql, tt.args)
+				plan := db.Explain(t, mode, tt.sql, tt.args)
 
 				require.NotContains(t, plan, "Seq Scan on outbox", plan)
 				require.Contains(t, plan, tt.want, plan)
@@ -56,25 +54,7 @@ func TestPlans_OfTheStore(t *testing.T) {
 		}
 	}
 	t.Run("List", func(t *testing.T) { // custom plan only: a generic plan cannot know the limit
-		plan := planOf(t, db, "force_custom_plan", q.sql("list"), `'', '', '0 s', 100, 'published'`)
+		plan := db.Explain(t, "force_custom_plan", q.sql("list"), `'', '', '0 s', 100, 'published'`)
 		require.Contains(t, plan, "Index Scan Backward using outbox_pkey", plan)
 	})
-}
-
-// planOf is the plan of a prepared statement.
-func planOf(t *testing.T, db *pgtest.DB, mode, sql, args string) string {
-	t.Helper()
-	conn, err := db.Pool.Acquire(t.Context())
-	require.NoError(t, err)
-	defer conn.Release()
-	_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
-	require.NoError(t, err)
-	_, err = conn.Conn().Prepare(t.Context(), "explained", sql)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, conn.Conn().Deallocate(t.Context(), "explained")) }()
-	rows, err := conn.Query(t.Context(), `EXPLAIN EXECUTE explained(`+args+`)`, pgx.QueryExecModeSimpleProtocol)
-	require.NoError(t, err)
-	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	return strings.Join(lines, "\n")
 }

@@ -3,11 +3,9 @@ package stored
 import (
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/pgtest"
@@ -64,7 +62,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
 			t.Run(tt.name+"/"+mode, func(t *testing.T) {
-				plan := explain(t, db, mode, tt.sql, tt.args)
+				plan := db.Explain(t, mode, tt.sql, tt.args)
 
 				require.NotContains(t, plan, "Seq Scan on inbox_messages", plan)
 				require.NotContains(t, plan, "Sort Key: i.", plan)
@@ -76,26 +74,8 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 	}
 
 	t.Run("DetectsSeqScan", func(t *testing.T) {
-		plan := explain(t, db, "force_custom_plan", `SELECT seq FROM inbox_messages WHERE attempts = $1::int ORDER BY seq`, `1`)
+		plan := db.Explain(t, "force_custom_plan", `SELECT seq FROM inbox_messages WHERE attempts = $1::int ORDER BY seq`, `1`)
 		require.Contains(t, plan, "Seq Scan on inbox_messages")
 		require.Contains(t, plan, "Sort Key")
 	})
-}
-
-// explain returns the plan of a prepared statement for its arguments.
-func explain(t *testing.T, db *pgtest.DB, mode, sql, args string) string {
-	t.Helper()
-	conn, err := db.Pool.Acquire(t.Context())
-	require.NoError(t, err)
-	defer conn.Release()
-	_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
-	require.NoError(t, err)
-	_, err = conn.Conn().Prepare(t.Context(), "explained", sql)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, conn.Conn().Deallocate(t.Context(), "explained")) }()
-	rows, err := conn.Query(t.Context(), `EXPLAIN EXECUTE explained(`+args+`)`, pgx.QueryExecModeSimpleProtocol)
-	require.NoError(t, err)
-	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	return strings.Join(lines, "\n")
 }
