@@ -84,6 +84,7 @@ linters:
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
+            - github.com/semel-go/semel/internal/plural
             - github.com/semel-go/semel/internal/purgeable
             - github.com/semel-go/semel/internal/purging
             - github.com/semel-go/semel/internal/replay

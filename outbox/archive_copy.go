@@ -11,6 +11,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/plural"
 )
 
 // rowVersion identifies the version of a row that was read. Updating the row,
@@ -36,7 +38,7 @@ type archiveCopy struct {
 func (s Store) copyRows(ctx context.Context, db querier, ids []pgtype.UUID, before pgtype.Timestamptz) (c *archiveCopy, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("read %d events to be archived: %w", len(ids), err)
+			err = fmt.Errorf("read %s to be archived: %w", plural.Count(len(ids), "event"), err)
 		}
 	}()
 	rows, err := db.Query(ctx, s.queries().sql("archive_load"), ids, before)

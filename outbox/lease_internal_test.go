@@ -193,7 +193,7 @@ func TestRecordAll_TwoEpochsAndALock(t *testing.T) {
 	err = run.recordAll([]result{{event: events[0]}, {event: events[1]}})
 
 	require.NoError(t, person.Rollback(t.Context()))
-	require.ErrorContains(t, err, "has locked the rows of 1 events")
+	require.ErrorContains(t, err, "has locked 1 event:")
 	require.EqualValues(t, 1, run.Stats().Stale)
 	require.Equal(t, events[:1], run.forget)
 	require.NoError(t, run.recordAll([]result{{event: events[1]}}))

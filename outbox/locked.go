@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/plural"
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
@@ -16,7 +17,7 @@ import (
 type lockedError struct{ events int }
 
 func (e *lockedError) Error() string {
-	return fmt.Sprintf("an open transaction has locked the rows of %d events: commit it or roll it back", e.events)
+	return fmt.Sprintf("an open transaction has locked %s: commit it or roll it back", plural.Count(e.events, "event"))
 }
 
 // isLocked reports whether a statement failed on another transaction's lock.

@@ -94,7 +94,7 @@ func callsResolve(ctx context.Context, c *invocation) error {
 // resolve previews the calls and, with -yes, resolves them.
 func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
 	d := decision[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
-	d.will, d.did = "marks as done", "marked as done"
+	d.will, d.did = "mark as done", "marked as done"
 	switch r.Decision {
 	case calls.WasDone:
 		if r.Result != nil {
@@ -103,9 +103,9 @@ func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.St
 			d.will += ", without a result"
 		}
 	case calls.NotDone:
-		d.will, d.did = "marks as not done, to be repeated under a new key", "marked as not done"
+		d.will, d.did = "mark as not done, to be repeated under a new key", "marked as not done"
 	case calls.Retry:
-		d.will, d.did = "allows a retry under the same key", "marked for retry"
+		d.will, d.did = "allow a retry under the same key", "marked for retry"
 	}
 	byID := map[string]*calls.Record{}
 	var changed []string

@@ -33,6 +33,14 @@ func (c *invocation) confirmFlags(noun string) *confirmation {
 	return f
 }
 
+// willOrWould starts a preview, so that a dry run does not read like a report.
+func willOrWould(confirmed bool) string {
+	if confirmed {
+		return "will"
+	}
+	return "would"
+}
+
 // decide previews the decision and, with -yes, applies it.
 func decide[ID comparable](c *invocation, f *confirmation, d decision[ID]) error {
 	if len(d.chosen) == 0 && !f.asJSON {
@@ -59,13 +67,13 @@ func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) erro
 	case f.asJSON:
 		return writeJSON(c.stdout, d.objects)
 	case len(d.skipped) < len(d.chosen):
-		fmt.Fprintf(c.stdout, "%s:\n", d.will)
+		fmt.Fprintf(c.stdout, "%s %s:\n", willOrWould(f.yes), d.will)
 		if err := d.print(); err != nil {
 			return err
 		}
 	}
 	if len(d.skipped) > 0 && !f.yes {
-		fmt.Fprintf(c.stdout, "leaves unchanged:\n%s\n", printable(strings.Join(d.skipped, "\n")))
+		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", printable(strings.Join(d.skipped, "\n")))
 	}
 	return nil
 }

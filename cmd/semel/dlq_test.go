@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -180,23 +181,23 @@ func TestDLQ_Purge(t *testing.T) {
 		return text
 	}
 	require.Equal(t, "1, 2, 3, 4, 5, 6", remaining())
-	const will = "deletes dead letters that were resolved or discarded more than 90d ago\n" +
-		"deletes payload and header values of dead letters that were resolved or discarded more than 50d ago\n"
+	const dry = "would delete dead letters that were resolved or discarded more than 90d ago\n" +
+		"would delete payload and header values of dead letters that were resolved or discarded more than 50d ago\n"
 
 	r := semel(t, db.URL, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-schema", db.Schema)
-	require.Equal(t, result{will, "semel: nothing was done: add -yes to do it\n", 1}, r)
+	require.Equal(t, result{dry, "semel: nothing was done: add -yes to do it\n", 1}, r)
 	require.Equal(t, "1, 2, 3, 4, 5, 6", remaining())
 
 	r = semel(t, db.URL, "dlq", "purge", "-older", "90d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
 	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
-	require.Equal(t, "deletes dead letters of consumer \"shipping\" that were resolved or discarded more than 30d ago\n1 deleted\n0 redacted\n",
+	require.Equal(t, "will delete dead letters of consumer \"shipping\" that were resolved or discarded more than 30d ago\n1 deleted\n0 redacted\n",
 		mustRun(t, db, "dlq", "purge", "-older", "30d", "-consumer", "shipping", "-yes"))
 	require.Equal(t, "1, 3, 4, 5, 6", remaining())
 
-	require.Equal(t, will+"2 deleted\n2 redacted\n", mustRun(t, db, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-yes"))
+	require.Equal(t, strings.ReplaceAll(dry, "would", "will")+"2 deleted\n2 redacted\n", mustRun(t, db, "dlq", "purge", "-older", "90d", "-redact-after", "50d", "-yes"))
 	require.Equal(t, "1, 3 redacted, 4 redacted", remaining())
 
-	require.Equal(t, "deletes payload and header values of dead letters that were resolved or discarded, or are STILL OPEN and last failed, more than 70d ago\n0 deleted\n1 redacted\n",
+	require.Equal(t, "will delete payload and header values of dead letters that were resolved or discarded, or are STILL OPEN and last failed, more than 70d ago\n0 deleted\n1 redacted\n",
 		mustRun(t, db, "dlq", "purge", "-redact-after", "70d", "-open", "-yes"))
 	require.Equal(t, "1 redacted, 3 redacted, 4 redacted", remaining())
 	require.JSONEq(t, `{"deleted": 2, "redacted": 0}`, mustRun(t, db, "dlq", "purge", "-older", "70d", "-open", "-yes", "-json", "-batch", "1"))

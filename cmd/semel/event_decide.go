@@ -13,14 +13,14 @@ import (
 type decideFunc func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error)
 
 func outboxRetry(ctx context.Context, c *invocation) error {
-	d := decision[string]{will: "retries immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
+	d := decision[string]{will: "retry immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
 	return c.decideEvents(ctx, d, func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error) {
 		return store.Retry(ctx, conn, ids...)
 	})
 }
 
 func outboxDiscard(ctx context.Context, c *invocation) error {
-	d := decision[string]{will: "discards without publishing", did: "discarded", unchanged: "it cannot be discarded"}
+	d := decision[string]{will: "discard without publishing", did: "discarded", unchanged: "it cannot be discarded"}
 	return c.decideEvents(ctx, d, func(store outbox.Store, ctx context.Context, conn *pgx.Conn, ids []string) ([]string, error) {
 		return store.Discard(ctx, conn, ids...)
 	})

@@ -324,7 +324,7 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	s.startWorker(t)
 	require.Eventually(t, func() bool { return len(s.effects(t)) == 12 }, deadline, tick)
 	out := mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes")
-	require.Contains(t, out, "replays 18 dead letters, oldest first, 1000/s:\n")
+	require.Contains(t, out, " replay 18 dead letters, oldest first, 1000/s:\n")
 	require.Contains(t, out, "\n18 of 18 queued for replay: ")
 	require.Eventually(t, func() bool { return len(s.effects(t)) == n }, deadline, tick)
 	require.ElementsMatch(t, want, s.effects(t))

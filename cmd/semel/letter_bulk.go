@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/plural"
 )
 
 const (
@@ -62,13 +63,13 @@ func (c *invocation) previewBulk(r *replay, ids, redacted []int64, first []dlq.L
 	}
 	n := len(ids) - len(redacted)
 	first = slices.DeleteFunc(first, func(l dlq.Letter) bool { return !l.RedactedAt.IsZero() })
-	fmt.Fprintf(c.stdout, "replays %d dead letters, oldest first, %s:\n", n, &r.rate)
+	fmt.Fprintf(c.stdout, "%s replay %s, oldest first, %s:\n", willOrWould(r.yes), plural.Count(n, "dead letter"), &r.rate)
 	err := c.printLetters(first)
 	if more := n - len(first); more > 0 {
 		fmt.Fprintf(c.stdout, "and %d more\n", more)
 	}
 	if len(redacted) > 0 {
-		fmt.Fprintf(c.stdout, "leaves %d unchanged: the payload was deleted\n", len(redacted))
+		fmt.Fprintf(c.stdout, "%s leave %d unchanged: the payload was deleted\n", willOrWould(r.yes), len(redacted))
 	}
 	return err
 }

@@ -30,9 +30,9 @@ func dlqAssign(ctx context.Context, c *invocation) error {
 	if err := dlq.CheckOwner(*owner); err != nil {
 		return c.usage("-to: %s", err)
 	}
-	d := decision[int64]{will: fmt.Sprintf("assigns to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
+	d := decision[int64]{will: fmt.Sprintf("assign to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
 	if *owner == "" {
-		d.will, d.did = "removes the owner of", "unassigned"
+		d.will, d.did = "remove the owner of", "unassigned"
 	}
 	return c.decideLetters(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
 		assigned, err := store.Assign(ctx, conn, *owner, ids...)

@@ -22,9 +22,9 @@ func TestDLQ_DryRunPredictsTheResult(t *testing.T) {
 				FROM unnest('{discarded,open,open,replaying,resolved}'::text[]) AS state, unnest(ARRAY[now(), NULL]) AS at ORDER BY at DESC, state`)
 			mustRun(t, s.db, "dlq", "replay", "2", "-yes")
 			dry := s.semel(t, "dlq", "replay", "1")
-			require.Equal(t, "leaves unchanged:\n1 is discarded: semel dlq replay -reopen 1 makes it a new message\n", dry.stdout)
+			require.Equal(t, "would leave unchanged:\n1 is discarded: semel dlq replay -reopen 1 makes it a new message\n", dry.stdout)
 			require.Contains(t, dry.stderr, "-yes would change nothing")
-			require.Regexp(t, `(?s)replays 1 .*leaves 1 unchanged`, s.semel(t, "dlq", "replay", "-reason", "exhausted", "-limit", "2").stdout)
+			require.Regexp(t, `(?s)would replay 1 dead letter,.*would leave 1 unchanged`, s.semel(t, "dlq", "replay", "-reason", "exhausted", "-limit", "2").stdout)
 			args := strings.Fields("dlq " + command + " 1 2 3 4 5 6 7 8 9 10 -json")
 
 			var predicted, done []map[string]any

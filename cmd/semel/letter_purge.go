@@ -35,10 +35,10 @@ func dlqPurge(ctx context.Context, c *invocation) error {
 		}
 		var will strings.Builder
 		if p.older > 0 {
-			fmt.Fprintf(&will, "deletes %s that %s more than %s ago\n", which, closed, ageText(p.older))
+			fmt.Fprintf(&will, "delete %s that %s more than %s ago\n", which, closed, ageText(p.older))
 		}
 		if p.redactAfter > 0 {
-			fmt.Fprintf(&will, "deletes payload and header values of %s that %s more than %s ago\n", which, closed, ageText(p.redactAfter))
+			fmt.Fprintf(&will, "delete payload and header values of %s that %s more than %s ago\n", which, closed, ageText(p.redactAfter))
 		}
 		return c.purge(p, will.String(), func(progress func(int64, float64)) ([]tally, error) {
 			done, err := store.Purge(ctx, conn, dlq.PurgeConfig{

@@ -78,9 +78,9 @@ func (c *invocation) replayNamed(ctx context.Context, r *replay, ids []int64) er
 		}
 		return store.Replay(ctx, conn, l.ID, r.by)
 	}
-	d := decision[int64]{will: "replays", did: "queued for replay"}
+	d := decision[int64]{will: "replay", did: "queued for replay"}
 	if r.reopen {
-		d.will, d.did = "replays as new messages, last in their key's order", "queued for replay as new messages"
+		d.will, d.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
 		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.by) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
@@ -128,7 +128,7 @@ func dlqDiscard(ctx context.Context, c *invocation) error {
 		return err
 	}
 	store := inbox.NewStore(c.schema)
-	d := decision[int64]{will: "discards without handling", did: "discarded"}
+	d := decision[int64]{will: "discard without handling", did: "discarded"}
 	return c.decideEach(ctx, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
 		return store.Discard(ctx, conn, l.ID, name)
 	})

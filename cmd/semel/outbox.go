@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/plural"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -97,7 +98,7 @@ func (c *invocation) printEvents(records []outbox.Record) error {
 	t := newTable(c.stdout, "ID", "STATE", "AGGREGATE", "TYPE", "WRITTEN", "ATTEMPTS", "ERROR")
 	for i := range records {
 		r := &records[i]
-		t.row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, formatTime(r.CreatedAt), r.Attempts, r.LastError)
+		t.row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, formatTime(r.CreatedAt), r.Attempts, errorCell(r.LastError))
 	}
 	return t.flush()
 }
@@ -165,7 +166,7 @@ func (c *invocation) printStatus(st *outbox.Status) error {
 	}
 	rows := ""
 	if st.Rows >= 0 {
-		rows = fmt.Sprintf("%d events in total, ", st.Rows)
+		rows = plural.Count(st.Rows, "event") + " in total, "
 	}
 	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, sizeText(st.Bytes))
 	return nil

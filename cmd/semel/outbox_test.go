@@ -206,19 +206,19 @@ func TestPurges(t *testing.T) {
 	require.NoError(t, err)
 
 	r := semel(t, db.URL, "outbox", "purge", "-older", "14d", "-schema", db.Schema)
-	require.Equal(t, result{"deletes events that were published or discarded more than 14d ago\n", "semel: nothing was done: add -yes to do it\n", 1}, r)
+	require.Equal(t, result{"would delete events that were published or discarded more than 14d ago\n", "semel: nothing was done: add -yes to do it\n", 1}, r)
 	require.Equal(t, "published", state(t, db, 4))
 	r = semel(t, db.URL, "outbox", "purge", "-older", "14d", "-archive", "", "-yes", "-schema", db.Schema) // like an unset "$ARCHIVE"
 	require.Equal(t, 2, r.code)
 	require.Contains(t, r.stderr, "the folder name is empty")
 	require.Equal(t, "published", state(t, db, 4))
-	require.Equal(t, "deletes events that were published or discarded more than 14d ago\n1 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "14d", "-yes"))
+	require.Equal(t, "will delete events that were published or discarded more than 14d ago\n1 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "14d", "-yes"))
 	require.JSONEq(t, `{"deleted": 2}`, mustRun(t, db, "outbox", "purge", "-older", "36h", "-yes", "-json"))
 	require.Equal(t, []string{"pending", "waiting", "quarantined"}, []string{state(t, db, 1), state(t, db, 2), state(t, db, 3)})
 
 	r = semel(t, db.URL, "inbox", "purge", "-older", "14d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
 	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
-	require.Equal(t, "deletes the records of messages that consumer \"shipping\" handled more than 14d ago\n7 deleted\n",
+	require.Equal(t, "will delete the records of messages that consumer \"shipping\" handled more than 14d ago\n7 deleted\n",
 		mustRun(t, db, "inbox", "purge", "-older", "14d", "-consumer", "shipping", "-yes"))
 	require.JSONEq(t, `{"deleted": 15}`, mustRun(t, db, "inbox", "purge", "-older", "10d", "-yes", "-json", "-batch", "1"))
 }
@@ -282,4 +282,16 @@ func TestCheck_JSON(t *testing.T) {
 	require.Equal(t, 2, r.code)
 	require.JSONEq(t, `{"ok": false, "checks": [{"name": "quarantined", "value": 1, "limit": 0, "over": true},
 		{"name": "unknown_calls", "value": 0, "limit": 3, "over": false}]}`, r.stdout)
+}
+
+func TestOutboxList_LongErrorKeepsItsCause(t *testing.T) {
+	t.Parallel()
+
+	const cause = "NOT_FOUND - no exchange 'order' in vhost '/'"
+	db := pgtest.New(t)
+	events(t, db)
+	_, err := db.Pool.Exec(t.Context(), `UPDATE outbox SET last_error = $1 WHERE aggregateid = '2'`, "publish message "+eventID(2)+": "+cause)
+	require.NoError(t, err)
+
+	require.Contains(t, mustRun(t, db, "outbox", "list"), cause+"\n")
 }

@@ -63,9 +63,9 @@ func outboxPurge(ctx context.Context, c *invocation) error {
 		return err
 	}
 	cfg := outbox.PurgeConfig{Batch: p.batch, Archive: archive.store(), ArchiveRetention: time.Duration(archive.retain)}
-	will := "deletes events that were published or discarded more than %s ago\n"
+	will := "delete events that were published or discarded more than %s ago\n"
 	if cfg.Archive != nil {
-		will = "archives events that were published or discarded more than %s ago, verifies the files, and deletes the rows\n"
+		will = "archive events that were published or discarded more than %s ago, verify the files, and delete the rows\n"
 	}
 	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
 		return c.purge(p, fmt.Sprintf(will, ageText(p.older)), func(progress func(int64, float64)) ([]tally, error) {
@@ -100,7 +100,7 @@ func inboxPurge(ctx context.Context, c *invocation) error {
 			}
 			what = fmt.Sprintf("messages that consumer %q handled", *consumer)
 		}
-		will := fmt.Sprintf("deletes the records of %s more than %s ago\n", what, ageText(p.older))
+		will := fmt.Sprintf("delete the records of %s more than %s ago\n", what, ageText(p.older))
 		return c.purge(p, will, func(progress func(int64, float64)) ([]tally, error) {
 			store, cfg := dedup.NewStore(c.schema), dedup.PurgeConfig{Consumer: *consumer, Batch: p.batch, Progress: progress}
 			deleted, err := store.Purge(ctx, conn, p.older, cfg)
@@ -120,7 +120,9 @@ func inboxPurge(ctx context.Context, c *invocation) error {
 // purge prints the description will and, with -yes, runs do.
 func (c *invocation) purge(p *purge, will string, do func(progress func(int64, float64)) ([]tally, error)) error {
 	if !p.asJSON {
-		fmt.Fprint(c.stdout, will)
+		for line := range strings.Lines(will) {
+			fmt.Fprint(c.stdout, willOrWould(p.yes)+" "+line)
+		}
 	}
 	if !p.yes {
 		return errNotConfirmed

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/plural"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -103,7 +104,7 @@ func (c *invocation) printRestored(files []restoredFile, asJSON bool) error {
 		objects[i].putTime("archived_at", m.ArchivedAt)
 		objects[i].putTime("retain_until", m.RetainUntil)
 		if !asJSON {
-			fmt.Fprintf(c.stdout, "%s: %d events, %d restored, %d already present\n", printable(f.name), m.Events, f.restored, f.skipped)
+			fmt.Fprintf(c.stdout, "%s: %s, %d restored, %d already present\n", printable(f.name), plural.Count(m.Events, "event"), f.restored, f.skipped)
 		}
 	}
 	if asJSON {

@@ -33,13 +33,13 @@ func TestOutboxRestore(t *testing.T) {
 	events(t, db)
 	before := mustRun(t, db, "outbox", "list", "-json")
 	dir := t.TempDir()
-	const will = "archives events that were published or discarded more than 1h0m0s ago, verifies the files, and deletes the rows\n"
+	const action = "archive events that were published or discarded more than 1h0m0s ago, verify the files, and delete the rows\n"
 
 	r := semel(t, db.URL, "outbox", "purge", "-older", "1h", "-archive", dir, "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
-	require.Equal(t, will, r.stdout)
+	require.Equal(t, "would "+action, r.stdout)
 	require.Empty(t, archiveOf(t, dir))
-	require.Equal(t, will+"3 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-retain", "30d", "-batch", "2", "-yes"))
+	require.Equal(t, "will "+action+"3 deleted\n", mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-retain", "30d", "-batch", "2", "-yes"))
 	require.JSONEq(t, `{"deleted": 0}`, mustRun(t, db, "outbox", "purge", "-older", "1h", "-archive", dir, "-yes", "-json"))
 	require.NotEqual(t, before, mustRun(t, db, "outbox", "list", "-json"))
 	files := archiveOf(t, dir)

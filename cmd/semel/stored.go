@@ -155,7 +155,7 @@ func inboxRunNow(ctx context.Context, c *invocation) error {
 		}
 	}
 	d := decision[string]{
-		noun: "messages", will: "makes ready", did: "made ready", chosen: ids, why: make(map[string]string),
+		noun: "messages", will: "make ready", did: "made ready", chosen: ids, why: make(map[string]string),
 		unchanged: "it only waits for a running consumer",
 	}
 	for _, seq := range *seqs {

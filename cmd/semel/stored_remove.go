@@ -88,7 +88,7 @@ func (c *invocation) previewRemoval(records []inbox.Record, f *confirmation) err
 	case f.asJSON:
 		return writeJSON(c.stdout, storedObjects(records))
 	}
-	fmt.Fprintln(c.stdout, "removes from the inbox, and keeps as discarded dead letters:")
+	fmt.Fprintln(c.stdout, willOrWould(f.yes), "remove from the inbox, and keep as discarded dead letters:")
 	err := c.printStored(records[:min(len(records), bulkShown)])
 	if more := len(records) - bulkShown; more > 0 {
 		fmt.Fprintf(c.stdout, "and %d more\n", more)

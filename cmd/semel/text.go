@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -70,6 +71,16 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05
 
 // cellWidth keeps a row of a table on a line.
 const cellWidth = 60
+
+// errorCell fits an error into a cell. It cuts the start, because a wrapped
+// error ends with its cause.
+func errorCell(text string) string {
+	runes := []rune(oneLine(text, math.MaxInt))
+	if len(runes) <= cellWidth {
+		return string(runes)
+	}
+	return ellipsis + string(runes[len(runes)-cellWidth+len(ellipsis):])
+}
 
 // table aligns its columns.
 type table struct{ w *tabwriter.Writer }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/plural"
 	"github.com/semel-go/semel/internal/sqlfiles"
 )
 
@@ -38,7 +39,7 @@ func Archive(ctx context.Context, db DB, schemaName string) []Finding {
 	}
 	return []Finding{{
 		Check: archiveCheck, Object: object, Level: Warning,
-		Found: fmt.Sprintf("archiving of %d events has been stalled %s: %s", events, since, cause),
+		Found: fmt.Sprintf("archiving of %s has been stalled %s: %s", plural.Count(events, "event"), since, cause),
 		Why:   "no published event is purged until they are archived, and the table grows",
 		Do:    "read the relay logs, or reproduce the error: semel outbox purge -older 30d -archive FOLDER -yes; docs/archive.md explains each error",
 	}}

@@ -73,7 +73,7 @@ func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []Con
 		if len(topics) == 0 {
 			findings = append(findings, Finding{
 				Check: "group", Object: name, Level: NotChecked,
-				Found: "the group has committed no offsets, so its topics are not known",
+				Found: "the Kafka group has committed no offsets, so its topics are not known",
 				Why:   "a topic may keep records for longer than consumer " + c.Name + " keeps ids",
 				Do:    "name the topics with -topics, or the group of consumer " + c.Name + " with -consumer and -group",
 			})

@@ -109,7 +109,7 @@ func (p Preset) Sign(r *http.Request, at time.Time) error {
 
 func (p Preset) check() error {
 	if p.scheme == nil {
-		return errors.New("preset is empty: make one with Stripe, GitHub, StandardWebhooks or HMAC")
+		return errors.New("preset is empty: make one with Stripe, Paddle, GitHub, StandardWebhooks or HMAC")
 	}
 	return p.err
 }

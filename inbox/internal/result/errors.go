@@ -24,7 +24,7 @@ var (
 
 // These errors select the reason of a dead letter.
 var (
-	ErrUnusableID  = errors.New("message has no usable id")
+	ErrUnusableID  = errors.New("identify message") // always followed by the cause
 	ErrAmbiguousID = errors.New("ambiguous message id")
 	ErrCrashed     = errors.New("the message killed its process")
 )
