@@ -114,6 +114,13 @@ test-orm: services-up tools ## test and lint the examples for GORM, ent, bun, sq
 	@cd examples/orm && ../../bin/golangci-lint run --allow-parallel-runners ./...
 	@go -C examples/orm mod tidy -diff
 
+# Not in make test: it would compile five broker clients and the NATS server.
+.PHONY: test-loops
+test-loops: services-up tools ## test and lint the examples for other broker clients
+	@$(with_services) bash -c 'cd examples/loops && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel $(PARALLEL)'
+	@cd examples/loops && ../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C examples/loops mod tidy -diff
+
 .PHONY: test-budget
 test-budget: services-up ## run make test and check its time and memory (UNDER="busy slow-disk")
 	@scripts/budget.sh $(UNDER)
@@ -147,6 +154,7 @@ lint: tools ## check style, wording, package layers and go.mod
 fmt: tools ## format all Go files
 	@bin/golangci-lint fmt
 	@cd examples && ../bin/golangci-lint fmt
+	@cd examples/loops && ../../bin/golangci-lint fmt
 	@cd bench && ../bin/golangci-lint fmt
 	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
 
