@@ -33,6 +33,10 @@ func (closedTx) Query(context.Context, string, ...any) (pgx.Rows, error) {
 	return closedResults{}.Query()
 }
 
+func (closedTx) Prepare(context.Context, string, string) (*pgconn.StatementDescription, error) {
+	return nil, pgx.ErrTxClosed
+}
+
 func (closedTx) CopyFrom(context.Context, pgx.Identifier, []string, pgx.CopyFromSource) (int64, error) {
 	return 0, pgx.ErrTxClosed
 }

@@ -78,7 +78,7 @@ func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 
 // Prepare implements [pgx.Tx].
 func (tx *handlerTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	description, err := tx.Tx.Prepare(ctx, name, sql)
+	description, err := tx.target().Prepare(ctx, name, sql)
 	return description, tx.record(err)
 }
 
