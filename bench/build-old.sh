@@ -16,5 +16,6 @@ cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
 tags=
 [[ -e $dir/library/handler/batch.go ]] || tags=nobatch
+[[ -e $dir/library/handler/sqltx ]] || tags+=,nosqltx
 go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

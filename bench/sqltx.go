@@ -1,3 +1,5 @@
+//go:build !nosqltx
+
 package main
 
 import (
