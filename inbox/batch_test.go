@@ -280,3 +280,21 @@ func TestBatch_CallerCancels(t *testing.T) {
 	require.Equal(t, []int{1, 0}, []int{b.effects(t, "m1"), b.effects(t, "m2")})
 	require.Equal(t, inbox.Stats{Processed: 2, Batches: 1, Batched: 2, BatchesUndone: 1}, in.Stats())
 }
+
+// A trigger moves one claim into another table, so the INSERT does not count it. That
+// uncommitted row must not make the message a duplicate.
+func TestBatch_RedirectedClaimIsNoDuplicate(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.exec(t, `CREATE TABLE moved () INHERITS (processed_messages)`)
+	b.exec(t, `CREATE FUNCTION move() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN INSERT INTO moved SELECT NEW.*; RETURN NULL; EXCEPTION WHEN unique_violation THEN RETURN NULL; END $$`)
+	b.exec(t, `CREATE TRIGGER move BEFORE INSERT ON processed_messages FOR EACH ROW WHEN (NEW.message_text = 'm1') EXECUTE FUNCTION move()`)
+
+	results, err := b.inbox(t, effect, inbox.Config{MaxBatch: 10}).ProcessBatch(t.Context(), distinctKeys(2))
+
+	require.ErrorIs(t, err, inbox.ErrOutage)
+	require.Equal(t, []inbox.Result{{Outcome: handler.Processed}, {Err: err}}, results)
+	require.Zero(t, b.count(t, `SELECT count(*) FROM moved`))
+}

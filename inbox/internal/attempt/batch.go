@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
@@ -91,17 +92,31 @@ func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
 		}
 		return err
 	})
-	b.Queue(r.sql("batch_claim"), tx.claimArguments()...).Query(func(rows pgx.Rows) error {
-		var i int
-		var outcome int16
-		var seen dedup.Seen
-		_, err := pgx.ForEachRow(rows, []any{&i, &outcome, &seen.Fingerprint, &seen.Variant}, func() error {
-			seen.Found, seen.Outcome = outcome != 0, handler.Outcome(outcome)
-			tx.parts[i].unclaimed, tx.parts[i].record = true, seen
-			return nil
-		})
-		return err
+	b.Queue(r.sql("batch_claim"), tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
+		tx.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
+		return nil
 	})
+}
+
+// findDuplicates gives each unclaimed part of a batch its record. If a record is
+// missing, the unclaimed parts are unknown, and the batch ends.
+func (tx *transaction) findDuplicates(ctx context.Context) result.Result {
+	if tx.unclaimed == 0 {
+		return result.Result{}
+	}
+	var i int
+	var outcome int16
+	seen := dedup.Seen{Found: true}
+	rows, _ := tx.Query(ctx, tx.runner.sql("batch_records"), tx.claimArguments()[:2]...) // ForEachRow returns the error
+	found, err := pgx.ForEachRow(rows, []any{&i, &outcome, &seen.Fingerprint, &seen.Variant}, func() error {
+		seen.Outcome = handler.Outcome(outcome)
+		tx.parts[i].record = seen
+		return nil
+	})
+	if err != nil || found.RowsAffected() != tx.unclaimed {
+		return result.Result{Kind: result.Undone, Err: err}
+	}
+	return result.Result{}
 }
 
 func (tx *transaction) claimArguments() []any {

@@ -37,10 +37,8 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 	if i := slices.Index(claimed, false); i >= 0 {
 		return &tx.parts[i], tx.rollBackAndRead(ctx, tx.parts[i].Job)
 	}
-	for i := range tx.parts {
-		if p := &tx.parts[i]; p.unclaimed && !p.record.Found {
-			return p, result.Result{Kind: result.Undone}
-		}
+	if res := tx.findDuplicates(ctx); res.Kind != 0 {
+		return nil, res
 	}
 	defer tx.limit(0)
 	return tx.each(ctx, (*transaction).claimAliases)

@@ -26,7 +26,9 @@ type transaction struct {
 	single [1]part // the usual memory of parts
 	reader receiptReader
 
+	// Set in a batch.
 	collections []*collection
+	unclaimed   int64
 
 	markable     bool // markerSetting was off before the claim
 	mayHaveEnded bool // a handler failed and may have committed
@@ -47,9 +49,8 @@ type part struct {
 	faults     txFaults
 
 	// Set in a batch.
-	ctx       batchContext
-	unclaimed bool
-	record    dedup.Seen // of an unclaimed message
+	ctx    batchContext
+	record dedup.Seen // of an unclaimed message
 }
 
 func (r *Runner) newTransaction(jobs ...*Job) *transaction {
@@ -74,7 +75,7 @@ func (tx *transaction) claimed(ctx context.Context) iter.Seq2[context.Context, *
 			if tx.isBatch() {
 				own = &p.ctx
 			}
-			if !p.unclaimed && !yield(own, p) {
+			if !p.record.Found && !yield(own, p) {
 				return
 			}
 		}

@@ -34,7 +34,7 @@ func plants() map[string]Plant {
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "seq := stored.Last", "seq := -stored.Last"}},
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
-		"batch-runs-duplicate": {{"inbox/internal/attempt/transaction.go", "!p.unclaimed && ", ""}},
+		"batch-runs-duplicate": {{"inbox/internal/attempt/transaction.go", "!p.record.Found && ", ""}},
 		"batch-acks-undone":    {{"inbox/internal/policy/policy.go", "Action{Kind: RetryHere, Err: err}", "Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
 		"batch-without-guard":  {{"inbox/internal/attempt/queries/batch_guard.sql", "CURSOR WITH HOLD FOR", "CURSOR FOR"}},
 		"batch-func-not-run":   {{"inbox/internal/attempt/collect.go", "c == nil || c.called", "c == nil || !c.called"}},
