@@ -93,7 +93,7 @@ test-modules:
 
 .PHONY: test-all
 test-all: ## run make test with the long campaigns: cuts, kills, backlogs, models, churn
-	@SEMEL_TEST_ALL=1 $(MAKE) test test-blobstore test-peers TIMEOUT=$(TIMEOUT_ALL)
+	@SEMEL_TEST_ALL=1 $(MAKE) test test-blobstore test-orm test-loops test-peers TIMEOUT=$(TIMEOUT_ALL)
 
 # Not in make test: it would download and compile the AWS SDK and gRPC.
 .PHONY: test-blobstore
