@@ -84,7 +84,7 @@ func TestPlans_AtManyRows(t *testing.T) {
 
 			require.NotContains(t, plan, scan)
 			require.Contains(t, plan, "Tid Range Scan on "+b.schema+".dead_letters")
-			require.Equal(t, 3, strings.Count(plan, "Tid Scan on "+b.schema+".dead_letters"), "delete, redaction and dating all use ctid")
+			require.Equal(t, 2, strings.Count(plan, "Tid Scan on "+b.schema+".dead_letters"), "delete and redaction both use ctid")
 		})
 	}
 

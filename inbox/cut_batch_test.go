@@ -48,11 +48,18 @@ func TestCut_Batch(t *testing.T) {
 func (b *cutBundle) cutBatch(t *testing.T, cfg inbox.Config, p cutPoint) *recording {
 	t.Helper()
 	where := fmt.Sprintf("%d.%s.%d", p.side, p.moment, p.at)
-	in, msgs := b.inboxOn(t, b.pool, "shipping", effect, cfg), distinctKeys(4)
-	for _, msg := range msgs {
-		msg.ID += " " + where
+	var in *inbox.Inbox
+	var msgs []*handler.Message
+	// A busy machine can undo the warm-up batch, which loses the prepared statements.
+	for try := 0; in == nil || in.Stats().BatchesUndone > 0; try++ {
+		require.Less(t, try, 5, "every warm-up batch was undone")
+		in, msgs = b.inboxOn(t, b.pool, "shipping", effect, cfg), distinctKeys(4)
+		for _, msg := range msgs {
+			msg.ID += fmt.Sprintf(" %s.%d", where, try)
+		}
+		processAll(t, in, msgs[:2]...)
+		processAll(t, in, msgs[:2]...) // prepares the search for duplicates
 	}
-	processAll(t, in, msgs[:2]...)
 
 	r := b.armCut(p)
 	outcomes := processAll(t, in, msgs[1:]...)
@@ -62,7 +69,7 @@ func (b *cutBundle) cutBatch(t *testing.T, cfg inbox.Config, p cutPoint) *record
 	for _, msg := range msgs {
 		require.Equal(t, rowCounts{effects: 1}, b.rowCounts(t, msg.ID), where)
 	}
-	require.EqualValues(t, 2+3, in.Stats().Batched, where)
+	require.EqualValues(t, 2+2+3, in.Stats().Batched, where)
 	require.Zero(t, in.Stats().FailedAttempts, where)
 	b.requireNothingLeaked(t, where)
 	return r

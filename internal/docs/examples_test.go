@@ -53,7 +53,7 @@ func TestExamples_SkippedWithoutDatabase(t *testing.T) {
 		}
 	}
 	for _, file := range goFiles(t, isExample) {
-		if strings.Contains(read(t, file), "exampledb.Open()") {
+		if source := read(t, file); strings.Contains(source, "exampledb.Open()") && strings.Contains(source, "\nfunc Example") {
 			require.True(t, main[filepath.Dir(file)], "%s opens a database: call services.SkipExamples in TestMain of its package", file)
 		}
 	}

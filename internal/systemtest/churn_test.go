@@ -78,7 +78,8 @@ func TestChurn_MembersJoinAndLeave(t *testing.T) {
 			round := blockedMessages(guests + 1)
 			send(t, tp, round...)
 			blocked = append(blocked, round...)
-			await(t, "a retry pending for each of them", func() bool { return h.failing(round) })
+			// With a backlog, the first blocked message can fill the window before the others are fetched.
+			await(t, "a retry pending in each partition", func() bool { return h.failingPartitions(guests+1) == partitions })
 
 			returned := host.passed().returned
 			guest, source := join()
@@ -108,7 +109,7 @@ func TestChurn_MembersJoinAndLeave(t *testing.T) {
 type flakyHandler struct {
 	calls            atomic.Int64
 	lastAllowedRound atomic.Int64 // the last round that succeeds
-	failed           sync.Map     // ids of blocked messages that have failed
+	failed           sync.Map     // by partition, the last round that has failed
 }
 
 // of is the handler of one member.
@@ -119,7 +120,7 @@ func (h *flakyHandler) of(member int) handler.Func {
 		case err != nil:
 			return err
 		case msg.Version < 0 && -msg.Version > h.lastAllowedRound.Load():
-			h.failed.Store(msg.ID, true)
+			h.failed.Store(msg.Origin.Partition, int(-msg.Version))
 			return errFlaky
 		case h.calls.Add(1)%7 == 0:
 			return errFlaky
@@ -128,14 +129,14 @@ func (h *flakyHandler) of(member int) handler.Func {
 	}
 }
 
-// failing reports whether all of msgs were refused.
-func (h *flakyHandler) failing(msgs []*handler.Message) bool {
-	for _, msg := range msgs {
-		if _, failed := h.failed.Load(msg.ID); !failed {
-			return false
+// failingPartitions counts the partitions in which a message of round has failed.
+func (h *flakyHandler) failingPartitions(round int) (n int) {
+	for _, last := range h.failed.Range {
+		if last == round {
+			n++
 		}
 	}
-	return true
+	return n
 }
 
 // churnKeys is enough for some in each partition.
