@@ -143,7 +143,10 @@ type Config struct {
 	// Shadow turns deduplication off, to show its effect before a team relies on it. The
 	// handler also runs for duplicates, mismatches, unusable ids and expired messages, so
 	// effects can happen twice. Each such message is logged at Info and counted in
-	// [Stats]. Ids are recorded, and retries and dead letters work as usual. Defaults to false.
+	// [Stats]. Ids are recorded, and retries and dead letters work as usual.
+	//
+	// A copy runs under a new id, so the ledger of calls treats it as a new message.
+	// Shadow therefore cannot be combined with Prepare. Defaults to false.
 	Shadow bool
 
 	// Retention is how long the record of a handled message is kept. A later copy is handled

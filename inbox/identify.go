@@ -124,6 +124,9 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) (attempt.Identity, re
 			err = withIDAdvice(err, origin.Transport)
 		}
 		identity.ID, identity.Surrogate = surrogateID(msg), true
+		if in.cfg.Shadow && len(msg.Payload) > in.cfg.MaxPayload {
+			break // shadow mode overrules the id, but not the size
+		}
 		return identity, result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: %w", result.ErrUnusableID, err)}
 	}
 	if size := len(msg.Payload); size > in.cfg.MaxPayload {

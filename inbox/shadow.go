@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -26,8 +27,11 @@ func (t *task) runAnyway(ctx context.Context, action policy.Action) {
 	counter.Add(1)
 	log.InfoContext(ctx, "shadow mode: message runs although it would be skipped", slog.String("would_be", action.Outcome.String()))
 
+	if t.SentAt = (time.Time{}); errors.Is(action.Err, ErrTooOld) {
+		return // its own id is free
+	}
 	t.releaseCopies(0)
 	text := pgtype.Text{String: "shadow copy of " + result.Printable(t.Message.ID), Valid: true}
-	t.Identity, t.SentAt = attempt.Identity{Text: text, Fingerprint: t.Fingerprint}, time.Time{}
+	t.Identity = attempt.Identity{Text: text, Fingerprint: t.Fingerprint}
 	_, _ = rand.Read(t.ID[:]) // never fails
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -75,4 +76,25 @@ func TestShadow_FailingCopyBecomesADeadLetter(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, failing.Stats().ShadowDuplicates, "once for both attempts")
 	require.Equal(t, 2, b.effects(t, "a"))
+}
+
+func TestShadow_Limits(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.inbox(t, effect, inbox.Config{Shadow: true, MaxPayload: 100})
+	for _, id := range []string{"large", ""} {
+		large := &handler.Message{ID: id, Key: []byte("k"), Payload: make([]byte, 101)}
+		require.Equal(t, []handler.Outcome{handler.Dead, handler.Duplicate}, processAll(t, in, large, large), "id %q", id)
+	}
+
+	b.exec(t, `UPDATE consumers SET purged_before = now()`)
+	expired := message("expired")
+	expired.Origin.Time = time.Now().AddDate(0, -1, 0)
+	require.Equal(t, []handler.Outcome{handler.Processed}, processAll(t, in, expired))
+	require.EqualValues(t, 1, in.Stats().ShadowRejected)
+	require.Equal(t, []handler.Outcome{handler.Duplicate}, processAll(t, b.inbox(t, effect, inbox.Config{}), message("expired")))
+
+	_, err := inbox.New(b.Pool, "shipping", effect, inbox.Config{Shadow: true, Prepare: func(context.Context, *handler.Message) error { return nil }})
+	require.ErrorContains(t, err, "Shadow and Prepare")
 }

@@ -90,6 +90,9 @@ func (c Config) validate(maxConns int32) error {
 	if limit := maxWorkers(maxConns); c.Workers > limit {
 		refuse("Workers is %d; the pool has %d connections, and 2 must stay free for the engine's own writes: at most %d (raise pool_max_conns)", c.Workers, maxConns, limit)
 	}
+	if c.Shadow && c.Prepare != nil {
+		refuse("Shadow and Prepare are both set; each duplicate would repeat its calls under a new idempotency key")
+	}
 	if c.MaxBatch < 1 || c.MaxBatch > maxBatch {
 		refuse("MaxBatch is %d; it must be between 1 and %d", c.MaxBatch, maxBatch)
 	}
