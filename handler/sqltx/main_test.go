@@ -10,5 +10,6 @@ import (
 
 func TestMain(m *testing.M) {
 	services.SkipExamples()
-	goleak.VerifyTestMain(m)
+	// With any driver, database/sql leaves this goroutine behind after a panic in a query.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("database/sql.(*Tx).rollback"))
 }
