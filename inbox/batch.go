@@ -30,32 +30,79 @@ func (t *task) mayShare() bool {
 		t.Plan.Work == result.Handle && t.Failures.Attempts == 0 && t.Replay == nil && !t.isSuspect()
 }
 
-// attemptInGroup makes the first attempt of a task that shares its slot, together with
-// the others. Any other attempt has no result, and usually waits for a slot of its own.
-func (t *task) attemptInGroup(ctx context.Context) result.Result {
-	if t.batched == nil && t.Plan.Work == result.Handle && t.Plan.Claim == nil {
-		t.Context = ctx
-		t.in.schedule.Together(&t.entry, func(members []*schedule.Entry) { t.in.runBatch(ctx, members) })
-		return *t.batched
+// handleGroup is [task.handle] for messages that share a slot. It makes their first attempt
+// in one transaction. A message gets a goroutine of its own only if it may have to wait.
+func (in *Inbox) handleGroup(group []*schedule.Entry) {
+	batch := make([]*task, 0, len(group))
+	for _, e := range group {
+		if t := taskOf(e); t.joinBatch() {
+			batch = append(batch, t)
+		}
 	}
-	if t.batched != nil && t.Plan.Work == result.DeadLetter {
-		return result.Result{} // a handler has committed, so no cancellation may prevent the letter
+	if len(batch) == 0 {
+		return
 	}
-	if err := t.rest(ctx, time.After(0), nil); err != nil {
-		return stopped(err)
+	// Handlers that lock rows by key then do so in one order, in every process.
+	slices.SortFunc(batch, func(a, b *task) int { return bytes.Compare(a.Message.Key, b.Message.Key) })
+	jobs, results := make([]*attempt.Job, len(batch)), make([]result.Result, len(batch))
+	for i, t := range batch {
+		jobs[i], t.batched = &t.Job, true
 	}
-	return result.Result{}
+	in.runJobs(batch[0].Context, jobs, results)
+	in.journal.CatchUp(batch[0].Context)
+	for i, t := range batch {
+		t.proceed(t.Context, results[i])
+	}
 }
 
-// runBatch runs while the goroutines of all members wait for it.
-func (in *Inbox) runBatch(ctx context.Context, members []*schedule.Entry) {
-	// Handlers that lock rows by key then do so in one order, in every process.
-	slices.SortFunc(members, func(a, b *schedule.Entry) int { return bytes.Compare(taskOf(a).Message.Key, taskOf(b).Message.Key) })
-	jobs, results := make([]*attempt.Job, len(members)), make([]result.Result, len(members))
-	for i, e := range members {
-		jobs[i], taskOf(e).batched = &taskOf(e).Job, &results[i]
+// joinBatch begins a task and admits it without a wait. If it returns false, the task goes on alone.
+func (t *task) joinBatch() bool {
+	if err := t.owner.refuse(t); err != nil {
+		t.owner.conclude(t, 0, err)
+		return false
 	}
-	in.runJobs(ctx, jobs, results)
+	ctx := t.begin(t.Context)
+	t.Context = ctx
+	res := t.identify(ctx)
+	if res.Kind == 0 && t.copies().take(t.ID, t) == nil {
+		if res = t.takeUp(); res.Kind == 0 && t.Plan.Claim == nil {
+			return true
+		}
+	}
+	t.proceed(ctx, res)
+	return false
+}
+
+// proceed continues with a member's result, or with an attempt if it has none. It must not
+// wait, because the other members keep the slot until this goroutine reaches them.
+func (t *task) proceed(ctx context.Context, res result.Result) {
+	if res.Err != nil || res.Kind == result.Recorded && t.in.shared.probeFailed.Load() { // the decision may need a probe
+		t.crew().do(func() { t.pursueForOwner(ctx, t.decide(ctx, res)) })
+		return
+	}
+	action := attemptAtOnce
+	if res.Kind != 0 {
+		action = t.decide(ctx, res)
+	}
+	if action.Kind == policy.Acknowledge {
+		t.pursueForOwner(ctx, action)
+		return
+	}
+	t.crew().do(func() { t.pursueForOwner(ctx, action) })
+}
+
+func (t *task) pursueForOwner(ctx context.Context, action policy.Action) {
+	outcome, err := t.pursue(ctx, action)
+	t.owner.conclude(t, outcome, err)
+}
+
+// leaveSharedSlot waits for a slot of the task's own, if it shares one.
+func (t *task) leaveSharedSlot(ctx context.Context) error {
+	// If a handler of the batch has committed, no cancellation may prevent the letter.
+	if t.entry.Group() == nil || t.batched && t.Plan.Work == result.DeadLetter {
+		return nil
+	}
+	return t.rest(ctx, time.After(0), nil)
 }
 
 // runJobs runs one transaction and adapts the size of batches to its result.

@@ -4,16 +4,21 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"runtime/debug"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
+
+// errNoReturn ends the span of a batch's handler that called runtime.Goexit or was abandoned.
+var errNoReturn = errors.New("handler did not return")
 
 // Call implements [attempt.Hooks]. It runs user code in another goroutine, so that the
 // engine survives a panic, runtime.Goexit and a call that never returns.
@@ -23,71 +28,124 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx) (res result.
 		ctx, end = t.traceCall(ctx, tx)
 		defer func() { end(0, res.Err) }()
 	}
-	res = t.marked(ctx, t.suspect != nil, func() result.Result { return t.guarded(ctx, f, tx) })
+	res = t.marked(ctx, t.suspect != nil, func() result.Result {
+		timed, cancel := context.WithTimeoutCause(ctx, t.in.cfg.HandlerTimeout, ErrHandlerTimeout)
+		defer cancel()
+		c := t.newCall(timed)
+		c.f, c.tx = f, tx
+		return c.guard()
+	})
 	if res.Kind != 0 {
 		res.Stopped = context.Cause(ctx)
 	}
 	return res
 }
 
-// call is one run of user code. It is used again, so that a message allocates none.
-type call struct {
-	ctx       context.Context //nolint:containedctx // an argument for the other goroutine
-	task      *task
-	f         handler.Func
-	tx        pgx.Tx
-	start     func()
-	done      chan error  // capacity 1
-	concluded atomic.Bool // swapped by both sides, so that the second one knows
+// Guard implements [attempt.Hooks].
+func (t *task) Guard(ctx context.Context, steps func(attempt.Caller)) result.Result {
+	c := t.newCall(ctx)
+	c.steps = steps
+	return c.guard()
 }
 
-func (t *task) guarded(ctx context.Context, f handler.Func, tx pgx.Tx) (res result.Result) {
-	in := t.in
-	timed, cancel := context.WithTimeoutCause(ctx, in.cfg.HandlerTimeout, ErrHandlerTimeout)
-	defer cancel()
-	c, _ := in.shared.calls.Get().(*call)
+// call is one run of f, or of the steps of a batch, in another goroutine. It is used
+// again, so that a message allocates none.
+type call struct {
+	ctx   context.Context //nolint:containedctx // an argument for the other goroutine
+	f     handler.Func
+	tx    pgx.Tx
+	steps func(attempt.Caller)
+	start func()
+	done  chan error // capacity 1
+
+	// The other goroutine holds mu, except while it runs user code. So only user code is abandoned.
+	mu                  sync.Mutex
+	task                *task // whose user code ran last
+	returned, abandoned bool
+}
+
+func (t *task) newCall(ctx context.Context) *call {
+	c, _ := t.in.shared.calls.Get().(*call)
 	if c == nil {
 		c = &call{done: make(chan error, 1)}
 		c.start = c.run
 	}
-	c.ctx, c.task, c.f, c.tx = timed, t, f, tx
-	if t.run != nil {
-		t.run.crew.do(c.start)
-	} else {
-		in.shared.crew.do(c.start)
-	}
+	c.ctx, c.task = ctx, t
+	return c
+}
+
+// guard starts the call and waits for it.
+func (c *call) guard() (res result.Result) {
+	ctx, in := c.ctx, c.task.in
+	c.mu.Lock()
+	c.task.crew().do(c.start)
 	if res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace); res.Abandoned {
 		in.counters.stuck.Add(1)
-		t.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
-		in.observe(ctx, Event{Kind: Stuck, Message: t.Message, Err: res.Err})
+		c.task.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
+		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: c.task.Message, Err: res.Err})
 	} else {
 		*c = call{start: c.start, done: c.done}
 		in.shared.calls.Put(c)
 	}
 	if res.Err != nil {
-		res.Kind, res.Expired = result.HandlerFailed, errors.Is(context.Cause(timed), ErrHandlerTimeout)
+		res.Kind, res.Expired = result.HandlerFailed, errors.Is(context.Cause(ctx), ErrHandlerTimeout)
 	}
 	return res
 }
 
 func (c *call) run() {
 	var err error
-	returned := false
 	defer func() {
-		if value := recover(); value != nil {
-			err = &PanicError{Value: value, Stack: debug.Stack()}
-		} else if !returned {
+		if !c.returned {
 			err = &goexitError{stack: debug.Stack()}
 		}
-		if err = readable(err); c.concluded.Swap(true) {
+		c.returned = true
+		abandoned := c.abandoned
+		c.mu.Unlock()
+		if abandoned {
 			c.task.in.counters.stuck.Add(-1)
 			c.task.log().WarnContext(c.ctx, "stuck handler returned")
 			return
 		}
 		c.done <- err
 	}()
-	err = c.f(c.ctx, c.tx, c.task.Message)
-	returned = true
+	if c.steps != nil {
+		c.steps(c)
+	} else {
+		err = c.runUserCode(c.ctx, c.f, c.tx)
+	}
+	c.returned = true
+}
+
+// Call implements [attempt.Caller].
+func (c *call) Call(ctx context.Context, j *attempt.Job, f handler.Func, tx pgx.Tx) result.Result {
+	c.task = j.Hooks.(*task)
+	if c.ctx.Err() != nil { // this handler would get no grace time
+		return result.Failure(ctx, result.HandlerFailed, context.Cause(c.ctx))
+	}
+	err := errNoReturn
+	if c.task.in.cfg.Tracer != nil {
+		var end func(handler.Outcome, error)
+		ctx, end = c.task.traceCall(ctx, tx)
+		defer func() { end(0, err) }()
+	}
+	err = c.runUserCode(ctx, f, tx)
+	return result.Failure(ctx, result.HandlerFailed, err)
+}
+
+// runUserCode does not return if the call was abandoned meanwhile: the engine has gone on.
+func (c *call) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx) (err error) {
+	c.mu.Unlock()
+	defer func() {
+		if value := recover(); value != nil {
+			err = &PanicError{Value: value, Stack: debug.Stack()}
+		}
+		err = readable(err)
+		if c.mu.Lock(); c.abandoned {
+			runtime.Goexit()
+		}
+	}()
+	return f(ctx, tx, c.task.Message)
 }
 
 // wait abandons user code that has not returned a grace time after its context ended.
@@ -102,7 +160,11 @@ func (c *call) wait(grace time.Duration) (abandoned bool, err error) {
 		return false, err
 	case <-time.After(grace):
 	}
-	if c.concluded.Swap(true) { // it returned at the same moment
+	c.mu.Lock()
+	abandoned = !c.returned
+	c.abandoned = abandoned
+	c.mu.Unlock()
+	if !abandoned { // it returned at the same moment
 		return false, <-c.done
 	}
 	return true, errors.New("handler ignored the end of its context")

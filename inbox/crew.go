@@ -16,6 +16,13 @@ func newCrew(ended <-chan struct{}) *crew {
 	return &crew{work: make(chan func()), ended: ended}
 }
 
+func (t *task) crew() *crew {
+	if t.run != nil {
+		return t.run.crew
+	}
+	return t.in.shared.crew
+}
+
 // do runs f in another goroutine. It does not block. A nil crew reuses none.
 func (c *crew) do(f func()) {
 	if c == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
 // This file is the whole way of a message:
@@ -15,6 +16,9 @@ import (
 //	Deliver or Process → schedule → attempt → policy → acknowledge
 //
 // A healthy message passes each step once.
+
+// attemptAtOnce is the action that waits for nothing.
+var attemptAtOnce = policy.Action{Kind: policy.Write}
 
 // Deliver implements [handler.Sink].
 func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
@@ -26,9 +30,10 @@ func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
 }
 
 // enter waits for room in this process, then queues the message behind those of its key.
-// When its turn comes and a worker is free, the schedule starts [run.handle].
+// When its turn comes and a worker is free, the schedule calls [start].
 func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 	t.run, t.delivery, t.size, t.entry.Intake = r, d, len(d.Message.Payload), r.intake
+	t.owner, t.Context = r, r.handlers
 	if err := r.budget.take(ctx, r.drain.begun, t.size); err != nil {
 		return err
 	}
@@ -44,13 +49,38 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 	return nil
 }
 
-// handle settles a delivery, then answers its source, then lets the next of its key run.
+// start gives a goroutine to a message that has its first slot, or to all that share it.
+func start(e *schedule.Entry) {
+	t := taskOf(e)
+	t.crew().do(func() {
+		if group := e.Group(); group != nil { // see Config.MaxBatch
+			t.in.handleGroup(group)
+		} else {
+			t.handle(t.Context)
+		}
+	})
+}
+
+// handle settles a message, then tells its owner.
 // This order is the promise: an acknowledgement follows the commit.
-func (r *run) handle(ctx context.Context, t *task) {
-	err := ErrRevoked
-	if !isClosed(t.delivery.Revoked) {
-		_, err = t.settle(ctx)
+func (t *task) handle(ctx context.Context) {
+	if err := t.owner.refuse(t); err != nil {
+		t.owner.conclude(t, 0, err)
+		return
 	}
+	outcome, err := t.settle(ctx)
+	t.owner.conclude(t, outcome, err)
+}
+
+func (*run) refuse(t *task) error {
+	if isClosed(t.delivery.Revoked) {
+		return ErrRevoked
+	}
+	return nil
+}
+
+// conclude answers the source, then lets the next message of the key run.
+func (r *run) conclude(t *task, _ handler.Outcome, err error) {
 	r.answer(t, err)
 	r.leave(t, err)
 }
@@ -82,10 +112,15 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 	return outcome, in.wrap("handle", msg, err)
 }
 
-// process is enter and handle on the caller's goroutine. The caller acknowledges.
+// process is enter and handle for a caller, which acknowledges. Only a message that may
+// join a batch leaves the caller's goroutine.
 func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
 	if err := in.checkGates(); err != nil {
 		return 0, err
+	}
+	if t.entry.Shares {
+		res := in.submit(ctx, t)[0].Result
+		return res.Outcome, res.Err
 	}
 	hasSlot := in.schedule.Enter(&t.entry)
 	defer in.schedule.Leave(&t.entry, nil)
@@ -98,23 +133,20 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 }
 
 // settle makes attempts until an outcome is committed. After an error the message must come again.
-func (t *task) settle(ctx context.Context) (outcome handler.Outcome, err error) {
-	if t.in.cfg.Tracer != nil {
-		var end func(handler.Outcome, error)
-		ctx, end = t.traceMessage(ctx)
-		defer func() { end(outcome, err) }()
-	}
-	began := time.Now()
-	defer func() { t.finish(ctx, outcome, time.Since(began)) }()
-	for {
-		action := t.decide(ctx, t.attempt(ctx))
-		if action.Kind == policy.Acknowledge {
-			return action.Outcome, nil
-		}
+func (t *task) settle(ctx context.Context) (handler.Outcome, error) {
+	return t.pursue(t.begin(ctx), attemptAtOnce)
+}
+
+// pursue follows the policy's actions, beginning with the given one, up to an outcome or an error.
+func (t *task) pursue(ctx context.Context, action policy.Action) (outcome handler.Outcome, err error) {
+	defer func() { t.finish(ctx, outcome, err) }()
+	for action.Kind != policy.Acknowledge {
 		if err := t.follow(ctx, action); err != nil {
 			return 0, err
 		}
+		action = t.decide(ctx, t.attempt(ctx))
 	}
+	return action.Outcome, nil
 }
 
 // attempt runs one transaction: BEGIN with the claim, the handler, COMMIT. If the policy
@@ -125,10 +157,8 @@ func (t *task) attempt(ctx context.Context) result.Result {
 			return res
 		}
 	}
-	if t.entry.InGroup() { // see Config.MaxBatch
-		if res := t.attemptInGroup(ctx); res.Kind != 0 {
-			return res
-		}
+	if err := t.leaveSharedSlot(ctx); err != nil {
+		return stopped(err)
 	}
 	return t.isolated(ctx, t.Plan.Work == result.Handle, func() result.Result {
 		var results [1]result.Result
@@ -146,6 +176,11 @@ func (t *task) admit(ctx context.Context) result.Result {
 	if res := t.awaitCopies(ctx); res.Kind != 0 {
 		return res
 	}
+	return t.takeUp()
+}
+
+// takeUp completes the admission of a task that has the turn of its id.
+func (t *task) takeUp() result.Result {
 	t.admitted, t.turn = true, t.ID
 	t.in.shared.histories.recall(t)
 	if t.Rejection != nil {
@@ -198,20 +233,4 @@ func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
 		t.in.renew(ctx, t.Row.Owner, t.Row.ID)
 	}
 	return err
-}
-
-// finish releases the message's copies and counts its outcome, which is 0 if it has none.
-func (t *task) finish(ctx context.Context, outcome handler.Outcome, took time.Duration) {
-	t.endSuspicion(ctx)
-	t.releaseCopies(outcome)
-	if outcome == 0 || t.CallersTx != nil {
-		return
-	}
-	t.in.journal.CatchUp(ctx)
-	if t.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
-		t.countOutcome(ctx, outcome)
-	}
-	if t.caller != policy.Store {
-		t.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Attempt: t.Failures.Attempts, Outcome: outcome, Took: took})
-	}
 }

@@ -1,15 +1,14 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
 // ErrNotStarted is the error of a message that [Inbox.ProcessBatch] did not start,
@@ -52,40 +51,14 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	return results, err
 }
 
-func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, results []Result) error {
-	entries := make([]*schedule.Entry, len(msgs))
+func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, results []Result) (err error) {
+	tasks := make([]*task, len(msgs))
 	for i, msg := range msgs {
-		entries[i] = &in.newTask(msg, policy.Process).entry
+		tasks[i] = in.newTask(msg, policy.Process)
 	}
-	in.schedule.EnterAll(entries)
-
-	var running sync.WaitGroup
-	var unsettled sync.Map // the first error of each key
-	for i, e := range entries {
-		running.Add(1)
-		in.shared.crew.do(func() {
-			defer running.Done()
-			defer in.schedule.Leave(e, nil)
-			outcome, err := taskOf(e).settleAfter(ctx, &unsettled)
-			if results[i] = (Result{outcome, in.wrap("handle", msgs[i], err)}); err != nil && e.Key != 0 {
-				unsettled.LoadOrStore(e.Key, err)
-			}
-		})
+	for i, r := range in.submit(ctx, tasks...) {
+		results[i] = Result{r.Outcome, in.wrap("handle", msgs[i], r.Err)}
+		err = cmp.Or(err, results[i].Err)
 	}
-	running.Wait()
-	if i := slices.IndexFunc(results, func(r Result) bool { return r.Err != nil }); i >= 0 {
-		return results[i].Err
-	}
-	return nil
-}
-
-// settleAfter waits for the task's turn, and settles it unless its key is in unsettled.
-func (t *task) settleAfter(ctx context.Context, unsettled *sync.Map) (handler.Outcome, error) {
-	if err := t.await(ctx, nil, nil, nil); err != nil {
-		return 0, err
-	}
-	if cause, ok := unsettled.Load(t.entry.Key); ok {
-		return 0, fmt.Errorf("%w: %w", ErrNotStarted, cause.(error))
-	}
-	return t.settle(ctx)
+	return err
 }

@@ -13,6 +13,7 @@ import (
 // run is one source and its deliveries. It is the source's [handler.Sink].
 type run struct {
 	in         *Inbox
+	handlers   context.Context //nolint:containedctx // of its messages, which outlive the call of Deliver
 	intake     *schedule.Intake
 	source     availability.Source
 	crew       *crew
@@ -110,13 +111,14 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	handlers, cancelHandlers := context.WithCancelCause(context.WithoutCancel(ctx)) // they outlive ctx
 	defer cancelHandlers(nil)
 	r := &run{
-		in:      in,
-		budget:  newBudget(in.cfg.MaxInFlight, in.cfg.MaxInFlightBytes),
-		drain:   drain{make(chan struct{}), make(chan struct{}), make(chan struct{})},
-		watched: make(map[<-chan struct{}]bool),
+		in:       in,
+		handlers: handlers,
+		intake:   schedule.NewIntake(start),
+		budget:   newBudget(in.cfg.MaxInFlight, in.cfg.MaxInFlightBytes),
+		drain:    drain{make(chan struct{}), make(chan struct{}), make(chan struct{})},
+		watched:  make(map[<-chan struct{}]bool),
 	}
 	r.crew = newCrew(r.drain.ended)
-	r.intake = schedule.NewIntake(func(e *schedule.Entry) { r.crew.do(func() { r.handle(handlers, taskOf(e)) }) })
 	r.source = availability.Source{Pauser: pauser, Blocked: r.giveUp}
 	in.monitor.Add(ctx, &r.source)
 	defer in.monitor.Remove(&r.source)

@@ -39,10 +39,27 @@ type task struct {
 	delivery *handler.Delivery
 	size     int // of its payload, before a handler could change it
 
-	admitted bool           // it has its id, and its copies in this process wait for it
-	turn     dedup.ID       // that id; shadow mode replaces only the id of the claim
-	suspect  *suspicion     // set if it may have crashed a process
-	batched  *result.Result // of its batch; set by the member that runs the batch
+	owner owner // set if the schedule starts it
+	span  span
+
+	admitted bool       // it has its id, and its copies in this process wait for it
+	turn     dedup.ID   // that id; shadow mode replaces only the id of the claim
+	suspect  *suspicion // set if it may have crashed a process
+	batched  bool       // its first attempt ran in the shared slot
+}
+
+// owner is the run or the call that waits for a task without a goroutine of its own.
+type owner interface {
+	// refuse returns an error if the task must not start any more.
+	refuse(t *task) error
+	// conclude passes the task's result on, and takes it out of the schedule.
+	conclude(t *task, outcome handler.Outcome, err error)
+}
+
+// span is the time from a task's first slot to its outcome.
+type span struct {
+	began time.Time
+	end   func(handler.Outcome, error) // of the tracer, or nil
 }
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
@@ -81,6 +98,38 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 }
 
 func taskOf(e *schedule.Entry) *task { return e.Item.(*task) }
+
+// begin starts the task's span and returns its context.
+func (t *task) begin(ctx context.Context) context.Context {
+	if t.in.cfg.Tracer != nil {
+		ctx, t.span.end = t.traceMessage(ctx)
+	}
+	t.span.began = time.Now()
+	return ctx
+}
+
+// finish releases the message's copies, counts its outcome and ends its span. After an
+// error the outcome is 0.
+func (t *task) finish(ctx context.Context, outcome handler.Outcome, err error) {
+	if t.span.end != nil {
+		defer t.span.end(outcome, err)
+	}
+	took := time.Since(t.span.began)
+	t.endSuspicion(ctx)
+	t.releaseCopies(outcome)
+	if outcome == 0 || t.CallersTx != nil {
+		return
+	}
+	if !t.batched { // a batch does it once
+		t.in.journal.CatchUp(ctx)
+	}
+	if t.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
+		t.countOutcome(ctx, outcome)
+	}
+	if t.caller != policy.Store {
+		t.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Attempt: t.Failures.Attempts, Outcome: outcome, Took: took})
+	}
+}
 
 // situation collects the facts that the policy needs about a result.
 func (t *task) situation(res result.Result) policy.Situation {

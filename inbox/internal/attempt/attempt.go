@@ -44,7 +44,13 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.claim(ctx, handler.Processed); res.Kind != 0 {
 		return p, res
 	}
-	if p, res := tx.each(ctx, (*transaction).check, (*transaction).work, (*transaction).runCollected, (*transaction).conclude); p != nil {
+	if p, res := tx.each(ctx, (*transaction).check); p != nil {
+		return p, res
+	}
+	if p, res := tx.workAll(ctx); p != nil {
+		return p, res
+	}
+	if p, res := tx.each(ctx, (*transaction).conclude); p != nil {
 		return p, res
 	}
 	return nil, tx.commit(ctx)
@@ -76,11 +82,29 @@ func (*transaction) check(_ context.Context, p *part) result.Result {
 	return res
 }
 
+// workAll runs the handlers. Those of a batch share one goroutine, because a switch for each
+// would cost more than the batch's claim.
+func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
+	if !tx.isBatch() {
+		return tx.each(ctx, (*transaction).work)
+	}
+	var p *part
+	var res result.Result
+	failure := tx.parts[0].Hooks.Guard(ctx, func(caller Caller) {
+		tx.batch.caller = caller
+		p, res = tx.each(ctx, (*transaction).work, (*transaction).runCollected)
+	})
+	if last := tx.batch.last; failure.Kind != 0 {
+		return last.part, tx.afterCall(ctx, last.part, last.view, failure)
+	}
+	return p, res
+}
+
 // work runs the handler of a claimed message.
 func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	p.reach(ctx, Claimed)
 	if p.forHandler = (handlerTx{Tx: tx.Tx, txFaults: &p.faults}); tx.isBatch() {
-		p.forHandler.collections = &tx.collections
+		p.forHandler.collections = &tx.batch.collections
 	}
 	res := tx.call(ctx, p, tx.runner.cfg.Handler, &p.forHandler)
 	if res.Kind == 0 {
@@ -89,16 +113,23 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	return res
 }
 
-// call runs user code and verifies that it has left the transaction intact.
+// call runs user code with its view of the transaction.
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
-	if view.closed = tx.runner.closedTx; tx.isBatch() {
-		// A rollback is safe only if the handler's savepoints are the only ones.
-		view.atSavepoint, view.inherited = errForeignSavepoint, tx.hasSavepoint
+	own := handler.WithCause(ctx, &p.cause)
+	if view.closed = tx.runner.closedTx; !tx.isBatch() {
+		return tx.afterCall(ctx, p, view, p.Hooks.Call(own, f, view))
 	}
-	res := p.Hooks.Call(handler.WithCause(ctx, &p.cause), f, view)
+	// A rollback is safe only if the handler's savepoints are the only ones.
+	view.atSavepoint, view.inherited = errForeignSavepoint, tx.batch.hasSavepoint
+	tx.batch.last = userCall{p, view}
+	return tx.afterCall(ctx, p, view, tx.batch.caller.Call(own, p.Job, f, view))
+}
+
+// afterCall verifies that user code has left the transaction intact.
+func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, res result.Result) result.Result {
 	view.returned.Store(true)
 	if res.Kind == 0 {
-		tx.hasSavepoint = tx.hasSavepoint || view.savepoint
+		tx.batch.hasSavepoint = tx.batch.hasSavepoint || view.savepoint
 		res = result.Failure(ctx, result.HandlerFailed, tx.verify(ctx, p, view.txFaults))
 	}
 	if res.Kind != 0 {

@@ -116,5 +116,16 @@ func (h hooks) Call(ctx context.Context, f handler.Func, tx pgx.Tx) result.Resul
 	return result.Failure(ctx, result.HandlerFailed, f(ctx, tx, h.msg))
 }
 
+func (hooks) Guard(_ context.Context, steps func(attempt.Caller)) result.Result {
+	steps(unguarded{})
+	return result.Result{}
+}
+
+type unguarded struct{}
+
+func (unguarded) Call(ctx context.Context, j *attempt.Job, f handler.Func, tx pgx.Tx) result.Result {
+	return j.Hooks.Call(ctx, f, tx)
+}
+
 func (h hooks) AfterCommit(context.Context, *handler.Cause) { h.bundle.afterCommits++ }
 func (hooks) Reached(context.Context, attempt.Point, int)   {}

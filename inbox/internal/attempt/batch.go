@@ -1,9 +1,11 @@
 package attempt
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,15 +32,32 @@ var (
 	errForeignSavepoint = errors.New("the handler may have rolled back to a savepoint of another message")
 )
 
+// batch is the state that only a transaction of several messages has.
+type batch struct {
+	unclaimed    int64
+	collections  []*collection
+	hasSavepoint bool // a handler executed SAVEPOINT
+	caller       Caller
+	last         userCall
+}
+
+// userCall is one run of user code.
+type userCall struct {
+	part *part
+	view *handlerTx
+}
+
 // runBatch handles several jobs in one transaction. The end of any job's context ends it.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	ctx, end := context.WithCancelCause(context.Background())
 	cancel := func() { end(nil) }
 	defer cancel()
-	defer time.AfterFunc(maxBatchTime, func() { end(errSlowBatch) }).Stop() // after a deadline, a breaker would blame its dependency
+	// It ends by cancellation: after a deadline, a breaker would blame its dependency.
+	defer time.AfterFunc(min(maxBatchTime, r.cfg.HandlerTimeout), func() { end(errSlowBatch) }).Stop()
+	deadline := time.Now().Add(r.cfg.HandlerTimeout)
 	tx := r.newTransaction(jobs...)
 	for i, j := range jobs {
-		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context}
+		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context, deadline: deadline}
 		if i == 0 || j.Context.Done() != jobs[i-1].Context.Done() {
 			defer context.AfterFunc(j.Context, cancel)()
 		}
@@ -47,7 +66,7 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 		}
 	}
 
-	cause, res := tx.handle(&batchContext{Context: ctx, own: jobs[0].Context})
+	cause, res := tx.handle(&tx.parts[0].ctx)
 	tx.end(ctx)
 	if cause != nil { // all claims are committed or none, so one audit is enough
 		res = r.audited(cause.Context, cause.Job, res)
@@ -92,7 +111,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
 		return err
 	})
 	b.Queue(r.sql("batch_claim"), tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
-		tx.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
+		tx.batch.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
 		return nil
 	})
 }
@@ -100,30 +119,39 @@ func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
 // findDuplicates gives each unclaimed part of a batch its record. If a record is
 // missing, the unclaimed parts are unknown, and the batch ends.
 func (tx *transaction) findDuplicates(ctx context.Context) result.Result {
-	if tx.unclaimed == 0 {
+	if tx.batch.unclaimed == 0 {
 		return result.Result{}
+	}
+	ids := make([]pgtype.UUID, len(tx.parts))
+	for i := range tx.parts {
+		ids[i] = pgtype.UUID{Bytes: tx.parts[i].ID, Valid: true}
 	}
 	var i int
 	var outcome int16
 	seen := dedup.Seen{Found: true}
-	rows, _ := tx.Query(ctx, tx.runner.sql("batch_records"), tx.claimArguments()[:2]...) // ForEachRow returns the error
+	rows, _ := tx.Query(ctx, tx.runner.sql("batch_records"), tx.runner.consumer, ids) // ForEachRow returns the error
 	found, err := pgx.ForEachRow(rows, []any{&i, &outcome, &seen.Fingerprint, &seen.Variant}, func() error {
 		seen.Outcome = handler.Outcome(outcome)
 		tx.parts[i].record = seen
 		return nil
 	})
-	if err != nil || found.RowsAffected() != tx.unclaimed {
+	if err != nil || found.RowsAffected() != tx.batch.unclaimed {
 		return result.Result{Kind: result.Undone, Err: err}
 	}
 	return result.Result{}
 }
 
+// claimArguments lists the messages in the order of their ids, so that claims cannot deadlock.
 func (tx *transaction) claimArguments() []any {
 	n := len(tx.parts)
-	ids, fingerprints := make([]pgtype.UUID, n), make([]pgtype.Int8, n)
-	var texts, variants []pgtype.Text // usually empty; unnest fills them with NULL
+	jobs := make([]*Job, n)
 	for i := range tx.parts {
-		j := tx.parts[i].Job
+		jobs[i] = tx.parts[i].Job
+	}
+	slices.SortFunc(jobs, func(a, b *Job) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	ids, fingerprints := make(pgtype.FlatArray[pgtype.UUID], n), make(pgtype.FlatArray[pgtype.Int8], n)
+	var texts, variants []pgtype.Text // usually empty; unnest fills them with NULL
+	for i, j := range jobs {
 		ids[i], fingerprints[i] = pgtype.UUID{Bytes: j.ID, Valid: true}, j.Fingerprint
 		if j.Text.Valid || j.Variant.Valid {
 			if texts == nil {
@@ -139,10 +167,16 @@ func (tx *transaction) claimArguments() []any {
 type batchContext struct {
 	context.Context                 //nolint:containedctx // it is a context
 	own             context.Context //nolint:containedctx // likewise
+	deadline        time.Time       // of HandlerTimeout
 }
 
-// Deadline is that of the job, so that a handler plans as it would alone.
-func (c *batchContext) Deadline() (time.Time, bool) { return c.own.Deadline() }
+// Deadline lets a handler plan as it would alone.
+func (c *batchContext) Deadline() (time.Time, bool) {
+	if own, ok := c.own.Deadline(); ok && own.Before(c.deadline) {
+		return own, true
+	}
+	return c.deadline, true
+}
 
 // Value asks the batch first, because package context finds the cause of a cancellation that way.
 func (c *batchContext) Value(key any) any {

@@ -115,10 +115,19 @@ type Identity struct {
 type Hooks interface {
 	// Call runs f and returns the zero result if it succeeds.
 	Call(ctx context.Context, f handler.Func, tx pgx.Tx) result.Result
+	// Guard runs steps in one other goroutine, and returns the zero result if steps returns.
+	// If user code calls runtime.Goexit, or is stuck after ctx has ended, steps never continues.
+	Guard(ctx context.Context, steps func(Caller)) result.Result
 	// AfterCommit runs the functions that the handler registered.
 	AfterCommit(ctx context.Context, cause *handler.Cause)
 	// Reached tells the observer.
 	Reached(ctx context.Context, p Point, attempt int)
+}
+
+// Caller runs the user code of a job within [Hooks.Guard].
+type Caller interface {
+	// Call runs f on the calling goroutine and returns the zero result if it succeeds.
+	Call(ctx context.Context, j *Job, f handler.Func, tx pgx.Tx) result.Result
 }
 
 // Point is a place in an attempt. The events of package inbox document each one.

@@ -25,11 +25,7 @@ type transaction struct {
 	parts  []part
 	single [1]part // the usual memory of parts
 	reader receiptReader
-
-	// Set in a batch.
-	collections  []*collection
-	unclaimed    int64
-	hasSavepoint bool // a handler executed SAVEPOINT
+	batch  batch
 
 	markable bool // markerSetting was off before the claim
 	socket   net.Conn

@@ -1,64 +1,46 @@
 package schedule
 
-import "sync"
-
 // group is the entries that share one slot. The slot is free when the last one frees it.
 type group struct {
-	expected sync.WaitGroup // members that have neither called Together nor left
-	done     sync.WaitGroup // the function of Together
-
-	// Guarded by Schedule.mu.
-	running int
-	arrived []*Entry
+	members []*Entry
+	running int // guarded by Schedule.mu
 }
 
-// SetGroupSize lets up to n ready entries of one intake share their first slot. The
-// schedule never waits for more entries. They differ in key, because each leads its lane.
+// SetGroupSize lets up to n ready entries of one intake, or of [Schedule.Submit], share
+// their first slot. Only the first of them is passed to its start function. The schedule
+// never waits for more entries. They differ in key, because each leads its lane.
 func (s *Schedule) SetGroupSize(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.groupSize = n
 }
 
-// InGroup reports whether a running entry shares its slot. After [Schedule.Rest] its
-// next slot is its own. Only the goroutine that runs e may call it.
-func (e *Entry) InGroup() bool { return e.group != nil }
-
-// Together waits until each member of e's group has called it or has freed the slot.
-// The first caller then runs its f with all callers, and they return when f has.
-// An entry may call it once.
-func (s *Schedule) Together(e *Entry, f func([]*Entry)) {
-	s.mu.Lock()
-	g := e.group
-	first := len(g.arrived) == 0
-	g.arrived, e.arrived = append(g.arrived, e), true
-	s.mu.Unlock()
-
-	if g.expected.Done(); !first {
-		g.done.Wait()
-		return
+// Group returns the entries that got their slot together with e, including e. It returns nil
+// if e has a slot of its own, as after [Schedule.Rest]. Only the goroutine that runs e may call it.
+func (e *Entry) Group() []*Entry {
+	if e.group == nil {
+		return nil
 	}
-	defer g.done.Done()
-	g.expected.Wait()
-	f(g.arrived)
+	return e.group.members
 }
 
-// nextGroup returns the number of ready entries that get the next slot. For one entry the group is nil.
-func (s *Schedule) nextGroup() (*group, int) {
+// nextGroup returns the group that gets the next slot, or nil if one entry gets it.
+func (s *Schedule) nextGroup() *group {
 	head, n := s.ready.head, 0
 	for e := head; e != nil && n < s.groupSize; e = e.links[byState].next {
-		if !e.Shares || e.started || e.trial != nil || e.Intake != head.Intake || s.holds(e) {
+		if !e.Shares || e.start == nil || e.started || e.trial != nil || e.Intake != head.Intake || s.holds(e) {
 			break
 		}
 		n++
 	}
 	if n < 2 {
-		return nil, 1
+		return nil
 	}
-	g := &group{running: n, arrived: make([]*Entry, 0, n)}
-	g.expected.Add(n)
-	g.done.Add(1)
-	return g, n
+	g := &group{members: make([]*Entry, n), running: n}
+	for i, e := 0, head; i < n; i, e = i+1, e.links[byState].next {
+		g.members[i] = e
+	}
+	return g
 }
 
 // leaveGroup reports whether e was the last user of its slot.
@@ -67,9 +49,7 @@ func (e *Entry) leaveGroup() bool {
 	if g == nil {
 		return true
 	}
-	if e.group = nil; !e.arrived {
-		g.expected.Done()
-	}
+	e.group = nil
 	g.running--
 	return g.running == 0
 }

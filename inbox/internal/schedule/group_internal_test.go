@@ -1,9 +1,7 @@
 package schedule
 
 import (
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -46,7 +44,7 @@ func TestGroup_Members(t *testing.T) {
 			require.Len(t, s.started, len(tt.want))
 			for i, n := range tt.want {
 				require.Same(t, e[n], s.started[i])
-				require.Equal(t, len(tt.want) > 1, e[n].InGroup())
+				require.Equal(t, len(tt.want) > 1, e[n].Group() != nil)
 			}
 		})
 	}
@@ -66,7 +64,7 @@ func TestGroup_LastMemberFreesTheSlot(t *testing.T) {
 	s.Leave(e[2], nil)
 
 	require.Len(t, e[0].Granted(), 1)
-	require.False(t, e[0].InGroup(), "only the first slot is shared")
+	require.Nil(t, e[0].Group(), "only the first slot is shared")
 	require.Empty(t, e[1].Granted())
 }
 
@@ -85,42 +83,23 @@ func TestGroup_TrialRunsAlone(t *testing.T) {
 	require.Equal(t, e, s.started)
 }
 
-func TestTogether_WaitsForEachMember(t *testing.T) {
+// Submitted entries of different calls share a slot. Recall leaves those that have started.
+func TestSubmit(t *testing.T) {
 	t.Parallel()
 
-	tests := map[string]func(*testBundle, *Entry){
-		"Rests":  func(s *testBundle, e *Entry) { s.Rest(e) },
-		"Leaves": func(s *testBundle, e *Entry) { s.Leave(e, nil) },
-		"IsHeld": func(s *testBundle, e *Entry) { s.WaitAt(e, s.Close(Waiters)) },
+	s, e, caller := setup(1), sharing(), &Entry{}
+	s.SetGroupSize(3)
+	s.Enter(caller)
+	s.Submit(e[:1], s.intake.start)
+	s.Submit(e[1:], s.intake.start)
+	s.Leave(caller, nil)
+	require.Equal(t, e[:3], s.started)
+
+	require.Equal(t, e[3:], s.Recall(e[1:]))
+
+	for _, member := range e[:3] {
+		s.Leave(member, nil)
 	}
-	for name, freeSlot := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			synctest.Test(t, func(t *testing.T) {
-				s, e, members := setup(1), sharing(), make(chan entries)
-				s.release(e...)
-				var calls, returned atomic.Int32
-				for _, member := range e[:2] {
-					go func() {
-						s.Together(member, func(all entries) {
-							calls.Add(1)
-							members <- all
-						})
-						returned.Add(1)
-					}()
-					synctest.Wait()
-				}
-				require.Zero(t, calls.Load())
-
-				freeSlot(s, e[2])
-				synctest.Wait()
-				require.Zero(t, returned.Load(), "the function still runs")
-
-				require.Equal(t, e[:2], <-members)
-				synctest.Wait()
-				require.Equal(t, []int32{1, 2}, []int32{calls.Load(), returned.Load()})
-			})
-		})
-	}
+	running, waiting := s.Counts()
+	require.Zero(t, running+waiting)
 }

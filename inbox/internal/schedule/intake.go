@@ -20,7 +20,6 @@ func NewIntake(start func(*Entry)) *Intake {
 func (in *Intake) begin(e *Entry) {
 	in.unstarted.remove(e)
 	in.lastStarted = max(in.lastStarted, e.number)
-	in.start(e)
 }
 
 // Halt stops granting slots to the entries of an intake, permanently.

@@ -23,7 +23,7 @@ const (
 type Entry struct {
 	Item   any
 	Key    uint64  // 0: in no lane
-	Intake *Intake // nil: its caller waits for the slot, and no barrier holds it
+	Intake *Intake // nil: a caller waits for it, and no barrier holds it
 	Passes bool    // it may pass an entry that yields
 	Shares bool    // it may share its first slot, see [Schedule.SetGroupSize]
 
@@ -36,11 +36,11 @@ type Entry struct {
 	waitsAt *Barrier // of scope Waiters
 	trial   *trial
 	group   *group
-	arrived bool // it has called Together
+	start   func(*Entry) // receives its first slot; nil after Enter without an intake
 }
 
-// Granted receives once when a waiting entry gets a slot. An entry of an intake
-// gets its first slot through the intake's start function instead.
+// Granted receives once when a waiting entry gets a slot. An entry with a start
+// function gets its first slot through that function instead.
 func (e *Entry) Granted() <-chan struct{} { return e.granted }
 
 // Schedule is safe for concurrent use. It calls functions with its lock held, so
@@ -73,15 +73,28 @@ func (s *Schedule) Enter(e *Entry) bool {
 	return e.state == running
 }
 
-// EnterAll enters entries without an intake at once, so that they can share slots. Each
-// gets its slot through [Entry.Granted].
-func (s *Schedule) EnterAll(entries []*Entry) {
+// Submit enters entries without an intake at once, so that they can share slots. It calls
+// start when one of them gets its first slot.
+func (s *Schedule) Submit(entries []*Entry, start func(*Entry)) {
 	s.mu.Lock()
 	defer s.unlock()
 	for _, e := range entries {
-		e.granted = make(chan struct{}, 1)
+		e.start = start
 		s.enqueue(e)
 	}
+}
+
+// Recall removes the submitted entries that never started, and returns them.
+func (s *Schedule) Recall(entries []*Entry) (recalled []*Entry) {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, e := range entries {
+		if !e.started {
+			s.drop(e)
+			recalled = append(recalled, e)
+		}
+	}
+	return recalled
 }
 
 func (s *Schedule) enqueue(e *Entry) {
@@ -89,6 +102,7 @@ func (s *Schedule) enqueue(e *Entry) {
 	s.entered++
 	e.number = s.entered
 	if e.Intake != nil {
+		e.start = e.Intake.start
 		e.Intake.unstarted.insert(e, nil)
 	}
 	switch head := s.lanes[e.Key].head; {
@@ -175,21 +189,29 @@ func (s *Schedule) dispatch() {
 			continue
 		}
 		s.running++
-		g, n := s.nextGroup()
-		for range n {
-			s.grant(s.ready.head, g)
+		first := !e.started
+		if g := s.nextGroup(); g == nil {
+			s.grant(e, nil)
+		} else {
+			for _, member := range g.members {
+				s.grant(member, g)
+			}
+		}
+		switch {
+		case first && e.start != nil:
+			e.start(e)
+		case e.granted != nil:
+			e.granted <- struct{}{} // capacity 1, read once for each grant
 		}
 	}
 }
 
 func (s *Schedule) grant(e *Entry, g *group) {
 	s.move(e, running)
-	switch e.group, e.started = g, true; {
-	case e.granted != nil:
-		e.granted <- struct{}{} // capacity 1, read once for each grant
-	case e.Intake != nil:
+	if e.Intake != nil && !e.started {
 		e.Intake.begin(e)
 	}
+	e.group, e.started = g, true
 }
 
 // move is the only place where the state of an entry changes.

@@ -22,7 +22,11 @@ type testBundle struct {
 
 func setup(slots int) *testBundle {
 	s := &testBundle{Schedule: New(slots)}
-	start := func(e *Entry) { s.started = append(s.started, e) }
+	start := func(e *Entry) {
+		if s.started = append(s.started, e); e.Group() != nil {
+			s.started = append(s.started, e.Group()[1:]...)
+		}
+	}
 	s.intake, s.other = NewIntake(start), NewIntake(start)
 	return s
 }

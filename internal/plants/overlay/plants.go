@@ -10,8 +10,8 @@ func plants() map[string]Plant {
 			{"inbox/internal/attempt/sametx.go", "if xid != p.xid {", "if false {"}, // the real check would refuse the COMMIT
 		},
 		"ack-before-commit": {
-			{"inbox/engine.go", "r.answer(t, err)", "if answerLate { r.answer(t, err) }"},
-			{"inbox/engine.go", "if !isClosed(t.delivery.Revoked) {", "answerLate := isClosed(t.delivery.Revoked); if !answerLate { r.answer(t, nil)"},
+			{"inbox/engine.go", "r.answer(t, err)", "if t.size >= 0 { r.answer(t, err) }"},
+			{"inbox/engine.go", "return ErrRevoked\n\t}", "return ErrRevoked }; t.run.answer(t, nil); t.size = -1"},
 		},
 		"record-before-work": {{"inbox/internal/attempt/attempt.go", "p.reach(ctx, Claimed)", `p.reach(ctx, Claimed)
 			if ctx := context.Background(); tx.Commit(ctx) == nil {
