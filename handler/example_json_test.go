@@ -28,6 +28,6 @@ func ExampleJSON() {
 	fmt.Println("permanent:", handler.IsPermanent(err))
 	// Output:
 	// evt_1: order 42, total 19.90
-	// decode 26 bytes of JSON into handler_test.Order: payload cannot be decoded: a JSON number where field total has a string, at byte 25
+	// decode 26 bytes of JSON into handler_test.Order: payload cannot be decoded: a JSON number where field total has type string, at byte 25
 	// permanent: true
 }

@@ -52,7 +52,7 @@ func whereJSONFails(err error, skipped int64) string {
 		return fmt.Sprintf("not JSON at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &mistyped):
 		kind, _, _ := strings.Cut(mistyped.Value, " ") // drop the value from "number 12.50"
-		return fmt.Sprintf("a JSON %s where %s has a %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
+		return fmt.Sprintf("a JSON %s where %s has type %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
 	default:
 		return fmt.Sprintf("refused by %T", err) // a custom unmarshaler's error may quote the payload
 	}
