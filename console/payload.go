@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/escape"
 )
 
 // Limits in bytes. A download has no limit.
@@ -31,7 +32,7 @@ type content struct {
 }
 
 func contentOf(payload []byte) content {
-	c := content{Size: len(payload), Binary: !isText(payload)}
+	c := content{Size: len(payload), Binary: !escape.IsText(payload)}
 	if c.Binary {
 		c.Shown = min(c.Size, maxDumped)
 		c.Text = hex.Dump(payload[:c.Shown])
@@ -116,7 +117,7 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 // invisible characters, which only JSON reads back as the same text. A browser
 // sends one kind of line end.
 func isEditable(payload []byte) bool {
-	if len(payload) > maxEditable || !isText(payload) {
+	if len(payload) > maxEditable || !escape.IsText(payload) {
 		return false
 	}
 	if crlf := bytes.Count(payload, []byte("\r\n")); crlf > 0 && crlf != bytes.Count(payload, []byte("\n")) {

@@ -4,35 +4,20 @@ import (
 	"fmt"
 	"html/template"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/semel-go/semel/internal/escape"
 )
 
 // maxName is the number of characters that a name may take in a sentence.
 const maxName = 120
 
-// visible replaces invalid bytes and invisible characters with escapes. These
-// include the bidi controls, which could reorder the words of a page.
+// visible escapes invisible characters, except both kinds of line end.
 func visible(s string) string {
-	var b strings.Builder
-	b.Grow(len(s))
-	for len(s) > 0 {
-		r, size := utf8.DecodeRuneInString(s)
-		switch {
-		case r == utf8.RuneError && size == 1:
-			fmt.Fprintf(&b, `\x%02x`, s[0])
-		case r == '\n', r == '\t', strings.HasPrefix(s, "\r\n"), unicode.IsPrint(r):
-			b.WriteRune(r)
-		case r < utf8.RuneSelf:
-			fmt.Fprintf(&b, `\x%02x`, r)
-		case r > 0xffff:
-			fmt.Fprintf(&b, `\U%08x`, r)
-		default:
-			fmt.Fprintf(&b, `\u%04x`, r)
-		}
-		s = s[size:]
+	lines := strings.Split(s, "\r\n")
+	for i := range lines {
+		lines[i] = escape.Invisible(lines[i])
 	}
-	return b.String()
+	return strings.Join(lines, "\r\n")
 }
 
 // visiblePage applies [visible] to all text of a rendered page, so that no
@@ -68,12 +53,4 @@ func clip(n int, s string) string {
 		}
 	}
 	return s
-}
-
-// isText reports whether data is UTF-8 without control characters other than
-// line ends and tabs.
-func isText(data []byte) bool {
-	return utf8.Valid(data) && !strings.ContainsFunc(string(data), func(r rune) bool {
-		return unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t'
-	})
 }

@@ -8,32 +8,13 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/semel-go/semel/internal/escape"
 )
 
 // printable escapes control and invisible characters, because message content
 // is untrusted. It keeps newlines and tabs.
-func printable(s string) string {
-	var b strings.Builder
-	for len(s) > 0 {
-		r, size := utf8.DecodeRuneInString(s)
-		switch {
-		case r == utf8.RuneError && size == 1:
-			fmt.Fprintf(&b, `\x%02x`, s[0])
-		case r == '\n', r == '\t', unicode.IsPrint(r):
-			b.WriteRune(r)
-		case r < utf8.RuneSelf:
-			fmt.Fprintf(&b, `\x%02x`, r)
-		case r > 0xffff:
-			fmt.Fprintf(&b, `\U%08x`, r)
-		default:
-			fmt.Fprintf(&b, `\u%04x`, r)
-		}
-		s = s[size:]
-	}
-	return b.String()
-}
+func printable(s string) string { return escape.Invisible(s) }
 
 // oneLine is printable on one line of at most width characters.
 func oneLine(s string, width int) string {
@@ -44,21 +25,13 @@ func oneLine(s string, width int) string {
 	return string(runes)
 }
 
-// isText reports whether bytes are UTF-8 without control characters other than
-// line ends and tabs.
-func isText(bytes []byte) bool {
-	return utf8.Valid(bytes) && !strings.ContainsFunc(string(bytes), func(r rune) bool {
-		return unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t'
-	})
-}
-
 // dumpBytes limits the hex dump of binary data.
 const dumpBytes = 512
 
 // body formats bytes as text or, if they are binary, as a hex dump of the
 // beginning.
 func body(bytes []byte) string {
-	if isText(bytes) {
+	if escape.IsText(bytes) {
 		return strings.TrimSuffix(printable(string(bytes)), "\n") + "\n"
 	}
 	if len(bytes) <= dumpBytes {
