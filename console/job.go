@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
@@ -45,6 +46,10 @@ func (j jobState) InProgress() bool {
 func (j jobState) Orphaned() bool {
 	return j.State == repair.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
 }
+
+// Version changes with each stop of the job. A form sends it back, so that an
+// out-of-date page cannot undo a later stop.
+func (j jobState) Version() string { return strconv.FormatInt(j.EndedAt.UnixMicro(), 10) }
 
 // Remaining estimates the time until the last letter starts, or is 0.
 func (j jobState) Remaining() time.Duration {

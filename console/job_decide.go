@@ -90,6 +90,12 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	if state := (jobState{job, r.clock}); r.value("seen") != state.Version() || job.State != repair.Stopped && !state.Orphaned() {
+		return &problem{
+			Status: http.StatusConflict, Title: "Nothing changed: your page was out of date", Next: link("job", "id", job.ID),
+			Text: "The job was continued or stopped after your page was sent.",
+		}
+	}
 	if _, err := h.repair.Resume(ctx, h.pool, job.ID, r.Access.Name); errors.Is(err, repair.ErrStarted) {
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: another job was faster", Next: link("cause", "id", job.Filter.Group),

@@ -75,6 +75,20 @@ func TestJob_Assign(t *testing.T) {
 	ann.get("decisions").says(http.StatusOK, "annassigned the message (ben)")
 }
 
+// Continue on an old page undid a later stop, and accepted failures that the operator had not seen.
+func TestJob_ContinueFromAnOldPage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.KillOrders(t, 1, 60)
+	old := b.visit(t, "ann").cause().press("Replay all", "rate", "1").press("Stop")
+	running := old.press("Continue").says(http.StatusOK, "started to replay")
+
+	old.press("Continue").says(http.StatusConflict, "out of date")
+	running.press("Stop")
+	old.press("Continue").says(http.StatusConflict, "out of date").follow("Show the current state").says(http.StatusOK, "Stopped after")
+}
+
 func TestJob_StopAndContinueOnAnotherReplica(t *testing.T) {
 	t.Parallel()
 

@@ -95,7 +95,7 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	for _, v.Subject = range slices.Compact([]string{v.Query, strings.TrimSpace(v.Query)}) {
 		v.Story, err = h.stories.Find(ctx, h.pool, v.Subject)
 		if errors.Is(err, story.ErrBadQuery) {
-			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 4,096 bytes."}
+			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 1,024 bytes."}
 		}
 		if err != nil || isFound(v.Story) {
 			return err
