@@ -61,8 +61,9 @@
 // never with sum. One such process for each database is enough.
 //
 // A scrape runs four statements, and concurrent scrapes share them. Each count stops at
-// 100,000 rows. The table's figures are then lower bounds, and those of 0 are left out. If a
-// read fails, semel_backlog_up is 0 and the table has no other series.
+// 100,000 rows, except that of indexed dead letters. The table's figures are then lower
+// bounds, and those of 0 are left out. If a read fails, semel_backlog_up is 0 and the table
+// has no other series.
 //
 // An event is pending until its row is marked as published. If Debezium publishes the events,
 // mark them more often than the limit of the alert SemelEventsNotPublished.

@@ -75,6 +75,26 @@ func TestBacklog(t *testing.T) {
 	}, got)
 }
 
+// Only the newest letters were counted. One consumer's flood hid the others, and its own figure stood still.
+func TestBacklog_CountsAllDeadLetters(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	fill(t, db, 70) // these reach the index
+	exec(t, db, `UPDATE dead_letters SET consumer_id = consumer_id('idle') WHERE id = (SELECT min(id) FROM dead_letters WHERE state = 'open')`)
+	b := newBacklog(t, db)
+	b.SetLimit(3)
+
+	require.Subset(t, readBacklog(t.Context(), b), map[string]float64{
+		"backlog.truncated dead_letters": 0, "backlog.dead_letters shipping": 139, "backlog.dead_letters idle": 1,
+	})
+
+	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000`)
+	got := readBacklog(t.Context(), b)
+	require.Subset(t, got, map[string]float64{"backlog.truncated dead_letters": 1, "backlog.dead_letters shipping": 3})
+	require.NotContains(t, got, "backlog.dead_letters idle")
+}
+
 func TestBacklog_TruncatedIsNeverZero(t *testing.T) {
 	t.Parallel()
 
