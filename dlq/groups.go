@@ -49,7 +49,8 @@ type Group struct {
 	Count int64
 
 	// First is the first failure of the oldest letter or of the letter that died first,
-	// whichever is earlier. Last is the latest failure of any letter.
+	// whichever is earlier. A job that replays or discards a part of the group does not
+	// change it. Last is the latest failure of any letter.
 	First, Last time.Time
 
 	// Owner is the owner of the oldest letter, or "".
@@ -94,7 +95,10 @@ func (s Store) Groups(ctx context.Context, q querier, f Filter) (Groups, error) 
 	}
 	if err == nil {
 		all.Incomplete = left > 0
-		all.List, err = collect(ctx, q, all.decode, s.queries().sql("groups"), append(args, cmp.Or(f.Limit, defaultLimit))...)
+		all.List, err = collect(ctx, q, all.decode, s.withFilter(s.queries().sql("groups")), append(args, cmp.Or(f.Limit, defaultLimit))...)
+	}
+	if err == nil {
+		err = s.includeTaken(ctx, q, all.List)
 	}
 	if err != nil {
 		return Groups{}, fmt.Errorf("group dead letters: %w", err)
@@ -113,6 +117,22 @@ func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 	g.ID, g.First, g.Last = formatGroup(id), msgrow.UTC(first), msgrow.UTC(last)
 	g.PerMinute = float64(recent) / (recentMinutes + all.At.Sub(all.At.Truncate(time.Minute)).Minutes())
 	return g, err
+}
+
+// includeTaken moves each [Group.First] back to the letters that jobs have taken from the group.
+// A job that is older than all later failures belongs to an earlier incident.
+func (s Store) includeTaken(ctx context.Context, q querier, groups []Group) error {
+	ids, byID := make([]string, len(groups)), make(map[string]*Group, len(groups))
+	for i := range groups {
+		ids[i], byID[groups[i].ID] = groups[i].ID, &groups[i]
+	}
+	var id string
+	var created, failed pgtype.Timestamptz
+	return each(ctx, q, []any{&id, pgscan.Time(&created), pgscan.Time(&failed)}, func() {
+		if g, first := byID[id], msgrow.UTC(failed); !first.IsZero() && first.Before(g.First) && g.First.Before(created.Time) {
+			g.First = first
+		}
+	}, s.queries().sql("taken"), ids)
 }
 
 // GroupOf returns the id of a letter's group, or "" if the letter is not open.

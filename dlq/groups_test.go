@@ -72,6 +72,27 @@ func TestGroups_OldestLetterDiedLast(t *testing.T) {
 	}
 }
 
+// A try replays the oldest letters. That moved the start of their cause forward.
+func TestGroups_FirstOutlastsATry(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, ago := range []string{"9 days", "5 hours", "4 hours", "2 hours"} { // each first failed an hour earlier
+		b.die(t, 1, "order %s", ago)
+	}
+	group := b.groups(t, dlq.Filter{}).List[0].ID
+	for letter, ago := range []string{"8 days", "4 hours", "1 hour"} {
+		b.exec(t, `WITH job AS (
+				INSERT INTO semel.dead_letter_jobs (action, state, filter, filter_hash, selection_hash, decided_by, owner, rate, max_failures, try, try_wait, trying, created_at)
+				VALUES ('replay', 'done', jsonb_build_object('Group', $1::text), '', int4send($2), '', '', 1, 1, 0, '1 s', false, now() - $3::text::interval)
+				RETURNING id
+			), item AS (INSERT INTO semel.dead_letter_job_items (job_id, letter_id) SELECT id, $2 FROM job)
+			UPDATE semel.dead_letters SET state = 'resolved', resolved_at = now() WHERE id = $2`, group, letter+1, ago)
+	}
+
+	require.Equal(t, b.load(t, 2).FirstFailedAt, b.groups(t, dlq.Filter{}).List[0].First, "letter 1 belongs to an earlier incident")
+}
+
 func TestGroups(t *testing.T) {
 	t.Parallel()
 

@@ -100,12 +100,17 @@ func (s Store) page(ctx context.Context, q querier, f *Filter) (sql string, args
 // filtered chooses the statement scan while the index is incomplete. Only the index knows groups.
 func (s Store) filtered(ctx context.Context, q querier, f *Filter, indexed, scan string) (sql string, args []any, err error) {
 	if args, err = f.values(); err != nil || f.Group != "" {
-		return indexed, args, err
+		return s.withFilter(indexed), args, err
 	}
 	if left, _, err := s.backlog(ctx, q); err != nil || left > 0 {
-		return scan, args, err
+		return s.withFilter(scan), args, err
 	}
-	return indexed, args, nil
+	return s.withFilter(indexed), args, nil
+}
+
+// withFilter completes a statement with the conditions for [Filter.values].
+func (s Store) withFilter(sql string) string {
+	return strings.Replace(sql, "/* filter.sql */", s.queries().sql("filter"), 1)
 }
 
 // Total is the number of dead letters that agree in consumer, reason, type,

@@ -1,4 +1,4 @@
--- The first $8 groups of matching dead letters: growing ones, then large ones. Filter as in totals.sql.
+-- The first $8 groups of matching dead letters: growing ones, then large ones. $7 is a group, or NULL.
 -- Each row repeats the number of all groups and letters. Locks nothing. Reads one row for each group.
 -- IS TRUE forces a hash of the kinds, where a generic plan would compare each group with each kind.
 -- BETWEEN keeps the planner from walking the primary key of the entries.
@@ -12,12 +12,7 @@ WITH deltas AS MATERIALIZED (
         UNION
         SELECT kind_id, consumer_id, reason, message_type, state, owner FROM deltas
     ) AS k
-    WHERE ($1::text = '' OR k.consumer_id = semel.consumer_id($1))
-        AND ($2::text = '' OR k.state = $2)
-        AND ($3::text = '' OR k.reason = $3)
-        AND ($4::text = '' OR k.message_type = $4)
-        AND ($5::text = '' OR k.owner = $5)
-        AND (NOT $6::bool OR k.owner = '')
+    WHERE true /* filter.sql */
 ), sums AS MATERIALIZED (
     SELECT g.group_id, sum(g.letters)::bigint AS letters, sum(g.recent)::bigint AS recent
     FROM (

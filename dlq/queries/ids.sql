@@ -1,4 +1,4 @@
--- The ids of at most $10 matching dead letters between $8 and $9, ascending if $11. Filter as in totals.sql.
+-- The ids of at most $10 matching dead letters between $8 and $9, ascending if $11. $7 is a group, or NULL.
 -- It merges a page of each matching kind. The row comparisons keep the planner from walking the
 -- primary key, which is slow for a rare kind. Locks nothing.
 -- Index: dead_letter_entries_kind_id_id_idx, dead_letter_entries_group_id_kind_id_id_idx.
@@ -11,12 +11,7 @@ WITH deltas AS MATERIALIZED (
         UNION
         SELECT kind_id, consumer_id, reason, message_type, state, owner FROM deltas
     ) AS k
-    WHERE ($1::text = '' OR k.consumer_id = semel.consumer_id($1))
-        AND ($2::text = '' OR k.state = $2)
-        AND ($3::text = '' OR k.reason = $3)
-        AND ($4::text = '' OR k.message_type = $4)
-        AND ($5::text = '' OR k.owner = $5)
-        AND (NOT $6::bool OR k.owner = '')
+    WHERE true /* filter.sql */
 )
 SELECT p.id
 FROM (

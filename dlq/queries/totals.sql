@@ -1,4 +1,4 @@
--- The number of matching dead letters of each kind. An empty filter matches all. $7 is a group, or NULL.
+-- The number of matching dead letters of each kind. $7 is a group, or NULL.
 -- Locks nothing. Reads one row for each kind. Index: dead_letter_groups_pkey.
 SELECT
     coalesce((SELECT c.name FROM semel.consumers AS c WHERE c.id = k.consumer_id), ''),
@@ -17,12 +17,7 @@ FROM (
     FROM semel.dead_letter_deltas(ARRAY(SELECT letter_id FROM semel.dead_letter_changes))
     WHERE $7 IS NULL OR group_id = $7
 ) AS k
-WHERE ($1::text = '' OR k.consumer_id = semel.consumer_id($1))
-    AND ($2::text = '' OR k.state = $2)
-    AND ($3::text = '' OR k.reason = $3)
-    AND ($4::text = '' OR k.message_type = $4)
-    AND ($5::text = '' OR k.owner = $5)
-    AND (NOT $6::bool OR k.owner = '')
+WHERE true /* filter.sql */
 GROUP BY 2, 3, 4, 5, 6
 HAVING sum(k.count) > 0
 ORDER BY 1, 2, 3, 4, 5, 6
