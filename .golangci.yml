@@ -142,6 +142,7 @@ linters:
             - github.com/semel-go/semel/internal/pooler
             - github.com/semel-go/semel/internal/sqlfiles
             - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/audit
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq

@@ -14,5 +14,5 @@
 // # Retention
 //
 // A decision holds no payload and outlives its message. It stays until
-// [Store.Purge] deletes it.
+// [Store.Purge] deletes it. A consumer does so if it sets inbox.Config.DecisionRetention.
 package audit

@@ -176,6 +176,10 @@ type Config struct {
 	DeadLetterRetention   time.Duration
 	DeadLetterRedactAfter time.Duration
 
+	// DecisionRetention is how long the records of package audit are kept. It applies to
+	// the whole schema, so set it in one consumer. Zero means forever.
+	DecisionRetention time.Duration
+
 	// Codec, if set, encodes payloads in the inbox, in dead letters and in the events of
 	// DeadLetterRoute. The relay of those events needs it too. Payloads stored without a
 	// codec stay readable. See the package comment.

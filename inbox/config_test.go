@@ -182,6 +182,7 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		{name: "ActivityForever", consumer: "c", handler: nothing, cfg: inbox.Config{ActivityRetention: inbox.KeepForever}, want: "ActivityRetention is -1ns; it must be at least 1h"},
 		{name: "BadOwner", consumer: "c", handler: nothing, cfg: inbox.Config{DeadLetterOwner: "a\x00b"}, want: "DeadLetterOwner"},
 		{name: "NegativeLetterRetention", consumer: "c", handler: nothing, cfg: inbox.Config{DeadLetterRetention: -1}, want: "DeadLetterRetention is -1ns"},
+		{name: "NegativeDecisionRetention", consumer: "c", handler: nothing, cfg: inbox.Config{DecisionRetention: -1}, want: "DecisionRetention is -1ns"},
 		{name: "NegativeRedact", consumer: "c", handler: nothing, cfg: inbox.Config{DeadLetterRedactAfter: -1}, want: "DeadLetterRedactAfter -1ns"},
 		{
 			name: "RedactAfterDelete", consumer: "c", handler: nothing, cfg: inbox.Config{DeadLetterRetention: 24 * time.Hour, DeadLetterRedactAfter: 24 * time.Hour},

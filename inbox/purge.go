@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/purging"
@@ -12,12 +13,12 @@ import (
 // KeepForever is the [Config.Retention] of a consumer that purges nothing.
 const KeepForever time.Duration = -1
 
-// purge periodically deletes expired records and closed dead letters until ctx ends. One
-// process of the consumer does so at a time, on one connection.
+// purge periodically deletes expired records, closed dead letters and decisions until ctx ends.
+// One process of the consumer does so at a time, on one connection.
 func (in *Inbox) purge(ctx context.Context) {
 	purgeRecords := in.cfg.Retention >= 0
 	purgeLetters := in.cfg.DeadLetterRetention > 0 || in.cfg.DeadLetterRedactAfter > 0
-	if !purgeRecords && !purgeLetters {
+	if !purgeRecords && !purgeLetters && in.cfg.DecisionRetention == 0 {
 		return
 	}
 	purging.Loop{
@@ -43,6 +44,11 @@ func (in *Inbox) purge(ctx context.Context) {
 					Consumer: in.consumer, MaxAge: in.cfg.DeadLetterRetention, RedactAfter: in.cfg.DeadLetterRedactAfter, Progress: progress,
 				})
 				purged += letters.Deleted + letters.Redacted
+			}
+			if in.cfg.DecisionRetention > 0 && err == nil {
+				var decisions int64
+				decisions, err = audit.NewStore(in.cfg.Schema).Purge(ctx, in.pool, in.cfg.DecisionRetention)
+				purged += decisions
 			}
 			return purged, err
 		},

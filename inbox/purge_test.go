@@ -146,6 +146,21 @@ func TestRun_CancelsPurge(t *testing.T) {
 	require.NoError(t, r.wait(t))
 }
 
+func TestRun_PurgesDecisions(t *testing.T) {
+	t.Parallel()
+
+	b, log := setup(t), &lines{}
+	b.due(t)
+	b.exec(t, `INSERT INTO decisions (action, decided_at) VALUES ('replay', now() - interval '2 days'), ('look', now())`)
+
+	r := start(t, b.purging(t, b.asApplication(t), 6*time.Hour, log, inbox.Config{Retention: inbox.KeepForever, DecisionRetention: 24 * time.Hour}), newScripted())
+
+	require.Eventually(t, func() bool { return log.has("purged old rows", "deleted=1") }, deadline, tick)
+	require.Equal(t, 1, b.count(t, `SELECT count(*) FROM decisions WHERE action = 'look'`))
+	r.stop()
+	require.NoError(t, r.wait(t))
+}
+
 func TestRun_KeepsForever(t *testing.T) {
 	t.Parallel()
 

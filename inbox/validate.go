@@ -134,6 +134,9 @@ func (c Config) validate(maxConns int32) error {
 	if c.DeadLetterRetention > 0 && c.DeadLetterRedactAfter >= c.DeadLetterRetention {
 		refuse("DeadLetterRedactAfter is %s; it must be below DeadLetterRetention, which is %s", c.DeadLetterRedactAfter, c.DeadLetterRetention)
 	}
+	if c.DecisionRetention < 0 {
+		refuse("DecisionRetention is %s; it must not be negative", c.DecisionRetention)
+	}
 	if c.DeadLetterRetention < 0 || c.DeadLetterRedactAfter < 0 {
 		refuse("DeadLetterRetention is %s and DeadLetterRedactAfter %s; they must not be negative", c.DeadLetterRetention, c.DeadLetterRedactAfter)
 	}
