@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -62,9 +63,8 @@ func (s Store) replay(ctx context.Context, tx pgx.Tx, letters []letter, by strin
 // queueReplays returns the statements that put the letters into the inbox, in their order.
 func (s Store) queueReplays(letters []letter) *pgx.Batch {
 	b := s.lockKeys(letters)
-	for i := range letters {
-		l := &letters[i]
-		s.tables().rows.Of(l.claim.ConsumerID).QueueReplay(b, &l.row, l.key, 0)
+	for consumer, replays := range byConsumer(letters, func(l *letter) stored.Replay { return stored.Replay{Row: &l.row, Key: l.key} }) {
+		s.tables().rows.Of(consumer).QueueReplays(b, replays)
 	}
 	return b
 }
@@ -103,16 +103,27 @@ func (s Store) assign(ctx context.Context, tx pgx.Tx, letters []letter, by, owne
 }
 
 func (s Store) lockKeys(letters []letter) *pgx.Batch {
-	keys := map[int32][]pgtype.Int8{}
-	for i := range letters {
-		consumer := letters[i].claim.ConsumerID
-		keys[consumer] = append(keys[consumer], letters[i].row.Key)
-	}
 	b := &pgx.Batch{}
-	for _, consumer := range slices.Sorted(maps.Keys(keys)) {
-		s.tables().rows.Of(consumer).QueueLockAll(b, keys[consumer])
+	for consumer, keys := range byConsumer(letters, func(l *letter) pgtype.Int8 { return l.row.Key }) {
+		s.tables().rows.Of(consumer).QueueLockAll(b, keys)
 	}
 	return b
+}
+
+// byConsumer yields a column of each consumer's letters. The consumers are sorted, to avoid deadlocks.
+func byConsumer[T any](letters []letter, of func(*letter) T) iter.Seq2[int32, []T] {
+	columns := map[int32][]T{}
+	for i := range letters {
+		consumer := letters[i].claim.ConsumerID
+		columns[consumer] = append(columns[consumer], of(&letters[i]))
+	}
+	return func(yield func(int32, []T) bool) {
+		for _, consumer := range slices.Sorted(maps.Keys(columns)) {
+			if !yield(consumer, columns[consumer]) {
+				return
+			}
+		}
+	}
 }
 
 // decide sends b together with the new state of the letters.

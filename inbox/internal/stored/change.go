@@ -60,8 +60,36 @@ func (t *Table) QueueLockRow(b *pgx.Batch, id dedup.ID) { b.Queue(t.sql("lock_ro
 // If r has an owner, the row is leased.
 func (t *Table) QueueReplay(b *pgx.Batch, r *Row, key []byte, lease time.Duration) {
 	t.QueueLock(b, r.Key)
-	b.Queue(t.sql("enqueue"), t.consumer, r.ID, r.Key, key, r.LetterID, r.Owner, Interval(lease)).
-		QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq) })
+	t.queueEnqueue(b, []Replay{{Row: r, Key: key}}, r.Owner, lease).QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq) })
+}
+
+// Replay is the row of a dead letter, with the key of its message.
+type Replay struct {
+	Row *Row
+	Key []byte
+}
+
+// QueueReplays is [Table.QueueReplay] for many rows, in their order and without leases.
+// The caller holds the locks of their keys.
+func (t *Table) QueueReplays(b *pgx.Batch, replays []Replay) {
+	for len(replays) > 0 {
+		// A statement cannot see its own rows, so a repeated key starts the next one.
+		n, keys := 0, map[pgtype.Int8]bool{}
+		for ; n < len(replays) && !keys[replays[n].Row.Key]; n++ {
+			keys[replays[n].Row.Key] = replays[n].Row.Key.Valid
+		}
+		t.queueEnqueue(b, replays[:n], pgtype.UUID{}, 0)
+		replays = replays[n:]
+	}
+}
+
+func (t *Table) queueEnqueue(b *pgx.Batch, replays []Replay, owner pgtype.UUID, lease time.Duration) *pgx.QueuedQuery {
+	n := len(replays)
+	ids, hashes, keys, letters := make([]dedup.ID, n), make([]pgtype.Int8, n), make([][]byte, n), make([]int64, n)
+	for i, r := range replays {
+		ids[i], hashes[i], keys[i], letters[i] = r.Row.ID, r.Row.Key, r.Key, r.Row.LetterID
+	}
+	return b.Queue(t.sql("enqueue"), t.consumer, UUIDs(ids), hashes, keys, letters, owner, Interval(lease))
 }
 
 // QueueDecision queues the change of a dead letter from one of some states to another.

@@ -1,19 +1,20 @@
--- Queues the message of a dead letter, in its parked place or else at the end of its
--- key. If $6 is set, that owner holds a lease for $7.
--- The caller holds the key's lock. Locks: the row.
+-- Queues the messages of dead letters, each in its parked place or else at the end of its
+-- key. No key occurs twice. If $6 is set, that owner holds a lease for $7.
+-- The caller holds the keys' locks. Locks: the rows.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place)
 SELECT
-    $1::int, $2::uuid, $3::bigint, $4::bytea, $5::bigint, $6::uuid,
+    $1::int, m.message_id, m.key_hash, m.key, m.letter_id, $6::uuid,
     clock_timestamp() + CASE WHEN $6 IS NOT NULL THEN $7::interval ELSE interval '0' END,
     coalesce((
         SELECT CASE WHEN l.place BETWEEN 1 AND 4611686018427387903 THEN l.place ELSE 0 END
         FROM semel.inbox_messages AS l
         WHERE l.consumer_id = $1
-            AND l.key_hash = $3
+            AND l.key_hash = m.key_hash
         ORDER BY l.seq DESC
         LIMIT 1
     ), 0) + 1
+FROM unnest($2::uuid[], $3::bigint[], $4::bytea[], $5::bigint[]) AS m (message_id, key_hash, key, letter_id)
 ON CONFLICT (consumer_id, message_id) DO UPDATE
 SET parked_at = NULL,
     attempts = 0,
