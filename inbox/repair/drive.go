@@ -21,6 +21,10 @@ const (
 
 	// checkEvery is the shortest interval between two looks at the results.
 	checkEvery = 200 * time.Millisecond
+
+	// maxConflicts is the number of rolled-back steps in a row that ends [Store.Drive].
+	// Waits for a lock reach it after about half a minute.
+	maxConflicts = 100
 )
 
 // Drive advances a job until it is [Done] or [Stopped], and returns it. Both give
@@ -29,6 +33,7 @@ const (
 // Any number of processes may drive a job at once. After a cancellation, an error
 // or a crash, the job stays [Running] and the next call continues it. Drive then
 // returns the last figures that it read. The error wraps [ErrNoJob] for an unknown id.
+// Drive also fails if another session locks the next letter for about half a minute.
 func (s Store) Drive(ctx context.Context, db inbox.DB, id int64, progress func(Job)) (Job, error) {
 	d := driver{store: s, db: db, id: id, size: maxStep}
 	if err := d.run(ctx, progress); err != nil {
@@ -43,6 +48,8 @@ type driver struct {
 	id    int64
 	job   Job
 	size  int64 // of the next step, at most
+
+	conflicts int // steps in a row that were rolled back
 }
 
 func (d *driver) run(ctx context.Context, progress func(Job)) error {
@@ -81,7 +88,7 @@ func (d *driver) run(ctx context.Context, progress func(Job)) error {
 func (d *driver) check(ctx context.Context) error {
 	var st status
 	err := inTx(ctx, d.db, func(tx pgx.Tx) (err error) {
-		if st, err = d.store.settle(ctx, tx, d.id); err != nil || st.State != Running {
+		if st, err = d.store.settled(ctx, tx, d.id); err != nil || st.State != Running {
 			return err
 		}
 		state, cause, trying := st.verdict()
@@ -100,11 +107,17 @@ func (d *driver) check(ctx context.Context) error {
 }
 
 // settle locks a job and adds the results of its ended replays to its counters.
-func (s Store) settle(ctx context.Context, tx pgx.Tx, id int64) (status, error) {
-	if _, err := s.lock(ctx, tx, id); err != nil {
-		return status{}, err
+func (s Store) settle(ctx context.Context, tx pgx.Tx, id int64) error {
+	_, err := s.lock(ctx, tx, id)
+	if err == nil {
+		_, err = tx.Exec(ctx, s.sql("settle"), id)
 	}
-	if _, err := tx.Exec(ctx, s.sql("settle"), id); err != nil {
+	return err
+}
+
+// settled settles a job and returns its status.
+func (s Store) settled(ctx context.Context, tx pgx.Tx, id int64) (status, error) {
+	if err := s.settle(ctx, tx, id); err != nil {
 		return status{}, err
 	}
 	return s.status(ctx, tx, id)
@@ -173,11 +186,14 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		return err
 	})
 	if errors.Is(err, errChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
+		if d.conflicts++; d.conflicts == maxConflicts {
+			return 0, false, fmt.Errorf("its next letter stays unchanged after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
+		}
 		// Small steps get past the other letters, and hold fewer locks while they wait.
 		d.size = max(1, d.size/8)
 		return checkEvery / stepsPerSecond, false, nil
 	}
-	d.size = min(2*d.size, maxStep)
+	d.size, d.conflicts = min(2*d.size, maxStep), 0
 	return wait, ended, err
 }
 

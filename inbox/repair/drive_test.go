@@ -146,6 +146,46 @@ func TestDrive_GivesWayToAConcurrentDecision(t *testing.T) {
 	require.ElementsMatch(t, []string{"m1 bad", "m3 bad"}, b.effects(t))
 }
 
+// A trigger that drops the update looked like a concurrent decision, and the driver repeated its step forever.
+func TestDrive_LetterCannotBeChanged(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, nil)
+	b.kill(t, 1, 1)
+	b.exec(t, `CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'`)
+	b.exec(t, `CREATE TRIGGER keep BEFORE UPDATE ON dead_letters FOR EACH ROW EXECUTE FUNCTION keep()`)
+	id := b.start(t, repair.Config{Action: repair.Replay})
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+
+	_, err := b.store.Drive(ctx, b.Pool, id, nil)
+
+	require.ErrorContains(t, err, "look for a lock, trigger or policy")
+	b.exec(t, `DROP TRIGGER keep ON dead_letters`)
+	require.EqualValues(t, 1, b.drive(t, id).Started)
+}
+
+// One step holds letters with the same key, without a key, and of two consumers.
+func TestDrive_KeepsTheOrderOfAStep(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, nil)
+	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, key)
+		SELECT consumer, gen_random_uuid(), 'permanent', key::bytea
+		FROM (VALUES (1, 'a'), (1, NULL), (2, 'a'), (1, 'a'), (1, NULL), (1, 'b'), (1, 'a')) AS l (consumer, key)`)
+	sel, err := b.store.Select(t.Context(), b.Pool, dlq.Filter{})
+	require.NoError(t, err)
+	job, err := b.store.Start(t.Context(), b.Pool, sel, repair.Config{Action: repair.Replay, Rate: -1})
+	require.NoError(t, err)
+
+	b.drive(t, job.ID)
+
+	var rows []string
+	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT ARRAY(
+		SELECT concat_ws(' ', consumer_id, dead_letter_id, as_text(key), place) FROM inbox_messages ORDER BY consumer_id, seq)`).Scan(&rows))
+	require.Equal(t, []string{"1 1 a 1", "1 2 1", "1 4 a 2", "1 5 1", "1 6 b 1", "1 7 a 3", "2 3 a 1"}, rows)
+}
+
 func TestDrive_RateStopAndResume(t *testing.T) {
 	t.Parallel()
 

@@ -18,7 +18,12 @@ import (
 	"github.com/semel-go/semel/internal/pgscan"
 )
 
-const defaultJobs = 20
+const (
+	defaultJobs = 20
+
+	// maxUnsettled is the number of results that a read of an ended job may count again each time.
+	maxUnsettled = 100
+)
 
 // State is the state of a job. The texts are stored.
 type State string
@@ -94,12 +99,25 @@ type status struct {
 
 // Job returns a job with its current figures. Its cost grows with the number of
 // waiting replays. The error wraps [ErrNoJob] for an unknown id.
+//
+// If the role may write, Job and [Store.Jobs] store the results that arrived after
+// the end of a job. For other roles, these results cost as much as waiting replays.
 func (s Store) Job(ctx context.Context, db inbox.DB, id int64) (Job, error) {
+	s.settleEnded(ctx, db)
 	st, err := s.status(ctx, db, id)
 	if err != nil {
 		return Job{}, fmt.Errorf("load job %d: %w", id, err)
 	}
 	return st.Job, nil
+}
+
+// settleEnded stores late results, because an ended job has no driver that would.
+// It ignores errors: the figures are exact without it.
+func (s Store) settleEnded(ctx context.Context, db inbox.DB) {
+	ids, _ := collect(ctx, db, pgx.RowTo[int64], s.sql("unsettled"), maxUnsettled)
+	for _, id := range ids {
+		_ = inTx(ctx, db, func(tx pgx.Tx) error { return s.settle(ctx, tx, id) })
+	}
 }
 
 func (s Store) status(ctx context.Context, q querier, id int64) (status, error) {
@@ -125,6 +143,7 @@ func (s Store) Jobs(ctx context.Context, db inbox.DB, f JobFilter) ([]Job, error
 	if f.Limit < 0 {
 		return nil, fmt.Errorf("list jobs: %w: limit %d must not be negative", ErrInvalid, f.Limit)
 	}
+	s.settleEnded(ctx, db)
 	jobs, err := collect(ctx, db, func(row pgx.CollectableRow) (Job, error) {
 		st, err := decodeStatus(row)
 		return st.Job, err

@@ -144,7 +144,7 @@ func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int
 	}
 	var st status
 	err := inTx(ctx, db, func(tx pgx.Tx) (err error) {
-		if st, err = s.settle(ctx, tx, id); err != nil {
+		if st, err = s.settled(ctx, tx, id); err != nil {
 			return err
 		}
 		if st.State != from {

@@ -1,12 +1,16 @@
 -- Adds the ended replays of a job to its counters, each one once.
+-- The limit lets a caller with a deadline make progress on millions.
 -- The caller holds the job's lock. Index: dead_letter_job_items_job_id_idx, dead_letter_job_items_pkey.
 WITH results AS MATERIALIZED (
-    SELECT letter_id, result FROM semel.dead_letter_job_results WHERE job_id = $1::bigint
+    SELECT letter_id, result
+    FROM (SELECT letter_id, result FROM semel.dead_letter_job_results WHERE job_id = $1::bigint OFFSET 0) AS computed_once
+    WHERE result IN ('handled', 'superseded', 'skipped', 'died_again')
+    LIMIT 50000
 ), ended AS (
     UPDATE semel.dead_letter_job_items
     SET waiting_as = NULL
     WHERE job_id = $1
-        AND letter_id = ANY (ARRAY(SELECT letter_id FROM results WHERE result IN ('handled', 'superseded', 'skipped', 'died_again')))
+        AND letter_id = ANY (ARRAY(SELECT letter_id FROM results))
 )
 UPDATE semel.dead_letter_jobs
 SET handled = handled + (SELECT count(*) FROM results WHERE result = 'handled'),
