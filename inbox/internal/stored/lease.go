@@ -47,7 +47,7 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.D
 	var until pgtype.Interval
 	b := &pgx.Batch{}
 	b.Queue("begin isolation level read committed")
-	b.Queue("select set_config('synchronous_commit', 'off', true)")
+	b.Queue("select set_config('synchronous_commit', 'off', true), set_config('enable_seqscan', 'off', true)")
 	b.Queue(t.sql("take"), t.consumer, owner, Interval(lease), n, int64(maxBytes)).Query(func(rows pgx.Rows) (err error) {
 		taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
 		return err

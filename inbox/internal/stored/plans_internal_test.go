@@ -46,7 +46,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		name, sql, args string
 		indexes         []string
 	}{
-		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000`, []string{byTime, byID}},
+		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000`, []string{byTime, "Tid Scan"}},
 		{"NextDue", q.sql("next_due"), `0`, []string{byTime}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
 		{"GoOn", q.sql("ready_next"), `0, 1`, []string{byKey, byID}},
@@ -78,4 +78,21 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		require.Contains(t, plan, "Seq Scan on inbox_messages")
 		require.Contains(t, plan, "Sort Key")
 	})
+}
+
+// The statistics of a queue often say that it is empty. Each take then read the consumer's
+// whole backlog through the primary key, to find the rows that it had just locked.
+func TestPlans_TakeWithoutStatistics(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE inbox_messages SET (autovacuum_enabled = false);
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at) SELECT 0, gen_random_uuid(), now() FROM generate_series(1, 400)`)
+	require.NoError(t, err)
+	q := New(db.Schema, time.Minute)
+
+	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
+		plan := db.Explain(t, mode, q.sql("take"), `0, NULL, '1 min', 20, 1000000`)
+		require.Contains(t, plan, "Tid Scan", plan)
+	}
 }

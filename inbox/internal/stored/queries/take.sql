@@ -1,10 +1,12 @@
 -- Leases the longest ready messages to $2 for $3. It takes at most $4 messages and,
 -- beyond the first, at most $5 bytes. A row with an expired lease is abandoned: its
 -- worker crashed or froze.
+-- The update finds its rows by ctid. By their key, a plan with old statistics reads the whole backlog.
+-- A row that changed after the statement began is left for the next one.
 -- Locks: the rows it takes, and passes over those that others hold.
 -- Index: inbox_messages_consumer_id_ready_at_idx.
 WITH due AS MATERIALIZED (
-    SELECT i.message_id, i.ready_at, i.seq, i.lease_owner, coalesce(octet_length(i.payload), 0) AS size
+    SELECT i.ctid AS location, i.ready_at, i.seq, i.lease_owner, coalesce(octet_length(i.payload), 0) AS size
     FROM semel.inbox_messages AS i
     WHERE i.consumer_id = $1
         AND i.ready_at <= now()
@@ -19,8 +21,7 @@ WITH due AS MATERIALIZED (
     SET ready_at = clock_timestamp() + $3::interval,
         lease_owner = $2
     FROM summed AS s
-    WHERE i.consumer_id = $1
-        AND i.message_id = s.message_id
+    WHERE i.ctid = s.location
         AND (s.upto = s.size OR s.upto <= $5::bigint)
     RETURNING
         i.seq, i.message_id, i.key_hash, i.fingerprint, i.dead_letter_id, i.attempts,
