@@ -84,7 +84,7 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 				continue
 			}
 		case <-w.changed:
-			if !more || w.room() < min(in.cfg.WorkAhead/4, takeAtOnce) { // avoids a poll for each message
+			if !more || !w.worthAPoll() {
 				continue
 			}
 		}
@@ -101,8 +101,9 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 		polled = time.Now()
 		if next, ok := w.poll(ctx, r, room); ok {
 			trouble.Reset()
-			more = next == 0
-			timer.Reset(next)
+			if more = next == 0; !more || w.worthAPoll() {
+				timer.Reset(next)
+			}
 		} else {
 			timer.Reset(trouble.NextBackOff())
 		}
@@ -177,6 +178,9 @@ func (w *worker) room() int {
 	}
 	return min(max(w.in.cfg.WorkAhead-w.count(), 0), takeAtOnce)
 }
+
+// worthAPoll avoids a poll for each message while more rows are ready.
+func (w *worker) worthAPoll() bool { return w.room() >= min(w.in.cfg.WorkAhead/4, takeAtOnce) }
 
 func (w *worker) count() int {
 	w.mu.Lock()
