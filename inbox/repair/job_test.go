@@ -1,10 +1,14 @@
 package repair_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 )
 
@@ -29,4 +33,53 @@ func TestJobs_StoreLateResults(t *testing.T) {
 	var uncounted int
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM dead_letter_job_results`).Scan(&uncounted))
 	require.Equal(t, 1, uncounted)
+}
+
+// counting adds up the items of jobs that its transactions read.
+type counting struct {
+	inbox.DB
+	items int64
+}
+
+type countingTx struct {
+	pgx.Tx
+	db *counting
+}
+
+func (c *counting) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	tx, err := c.DB.BeginTx(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	return countingTx{tx, c}, c.add(ctx, tx, -1) // the server may still count earlier transactions
+}
+
+func (tx countingTx) Commit(ctx context.Context) error {
+	return errors.Join(tx.db.add(ctx, tx, 1), tx.Tx.Commit(ctx))
+}
+
+func (c *counting) add(ctx context.Context, tx pgx.Tx, sign int64) error {
+	var n int64
+	err := tx.QueryRow(ctx, `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'dead_letter_job_items'::regclass`).Scan(&n)
+	c.items += sign * n
+	return err
+}
+
+// The statistics do not know a new job. Each step and each check then read its whole list.
+func TestDrive_ReadsOnlyItsStep(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, nil)
+	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state)
+		SELECT consumer_id('shipping'), gen_random_uuid(), 'permanent', 'open' FROM generate_series(1, 1000)`)
+	id := b.start(t, repair.Config{Action: repair.Replay, Try: 20, Rate: -1, MaxFailures: -1})
+	db := &counting{DB: b.Pool}
+
+	job, err := b.store.Drive(t.Context(), db, id, func(repair.Job) {
+		b.exec(t, `UPDATE dead_letters SET state = 'open' WHERE state = 'replaying'`)
+	})
+
+	require.NoError(t, err)
+	require.EqualValues(t, 20, job.DiedAgain)
+	require.Less(t, db.items, int64(500))
 }

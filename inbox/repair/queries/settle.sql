@@ -1,5 +1,5 @@
 -- Adds the ended replays of a job to its counters, each one once.
--- The limit lets a caller with a deadline make progress on millions.
+-- The limit lets a caller with a deadline make progress on millions. The ctid pins the plan, as in pass.sql the range.
 -- The caller holds the job's lock. Index: dead_letter_job_items_job_id_idx, dead_letter_job_items_pkey.
 WITH results AS MATERIALIZED (
     SELECT letter_id, result
@@ -9,8 +9,9 @@ WITH results AS MATERIALIZED (
 ), ended AS (
     UPDATE semel.dead_letter_job_items
     SET waiting_as = NULL
-    WHERE job_id = $1
-        AND letter_id = ANY (ARRAY(SELECT letter_id FROM results))
+    WHERE ctid = ANY (ARRAY(
+        SELECT (SELECT i.ctid FROM semel.dead_letter_job_items AS i WHERE i.job_id = $1 AND i.letter_id = results.letter_id) FROM results
+    ))
 )
 UPDATE semel.dead_letter_jobs
 SET handled = handled + (SELECT count(*) FROM results WHERE result = 'handled'),
