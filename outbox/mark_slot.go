@@ -58,7 +58,11 @@ type MarkResult struct {
 // record that time. So the slot needs a start time. An administrator sets it once
 // the reader runs:
 //
-//	SELECT pg_stat_reset_replication_slot('name')
+//	SELECT pg_stat_reset_replication_slot('name') FROM pg_replication_slots
+//	WHERE slot_name = 'name' AND confirmed_flush_lsn IS NOT NULL
+//
+// The statement returns no row while the slot is being created: repeat it later.
+// Without its condition, events that the slot never sends would be marked.
 //
 // Only later events are marked. The start time vanishes when the slot is dropped,
 // and after a crash or a failover. Then MarkPublished returns an error until it is
@@ -66,8 +70,17 @@ type MarkResult struct {
 //
 // It also returns an error for a lost or temporary slot, and while a relay runs.
 // The publication must include the outbox, and must not change after the start time.
+// MarkPublished detects such a change only if an older event is still pending.
+//
+// After a restore, a failover or an upgrade, the reader's stored position may be
+// after the end of the WAL. The reader then skips events. MarkPublished returns an
+// error for that, but only until the WAL reaches the position. So delete the
+// reader's offsets whenever its slot is replaced.
+//
 // MarkPublished cannot detect a reader that confirms events without publishing
-// them, or a manual pg_replication_slot_advance.
+// them, or a manual pg_replication_slot_advance. It relies on the column created_at,
+// so writers must not set it, and the server's clock must not be set back across
+// the start time.
 //
 // The role needs the privileges of a relay, but not REPLICATION. db must be a pool
 // or a connection to the primary, not a transaction. Calls may run concurrently.

@@ -36,6 +36,9 @@ func (m *slotMarking) inspect(ctx context.Context) (s markedSlot, err error) {
 		return s, errors.New("this database has no permanent logical slot of that name")
 	case s.lost:
 		return s, errors.New("the slot is lost: drop it, create it again, and publish the pending events with a relay")
+	case s.confirmed > s.position: // the server skips every commit before the confirmed position
+		return s, errors.New("the slot has confirmed a position after the end of the WAL, so its reader skips events: " +
+			"delete the reader's offsets, create the slot again, and publish the pending events with a relay")
 	case s.publication == "":
 		return s, fmt.Errorf("publication %q does not exist, does not list the outbox, or omits some of its inserts", m.cfg.Publication)
 	case s.relayRuns: // a relay's own slot also passes events that it has not published
@@ -47,9 +50,11 @@ func (m *slotMarking) inspect(ctx context.Context) (s markedSlot, err error) {
 }
 
 // restartAdvice needs no quoting: the name of an existing slot has only letters,
-// digits and underscores.
+// digits and underscores. Its statement skips a slot that is being created, because
+// that slot never sends the commits made meanwhile.
 func (m *slotMarking) restartAdvice() string {
-	return fmt.Sprintf("run SELECT pg_stat_reset_replication_slot('%s'), then publish the older events with a relay", m.slot)
+	return fmt.Sprintf("run SELECT pg_stat_reset_replication_slot('%[1]s') FROM pg_replication_slots "+
+		"WHERE slot_name = '%[1]s' AND confirmed_flush_lsn IS NOT NULL; then publish the older events with a relay", m.slot)
 }
 
 // await returns when the slot has confirmed a position after all commits so far.

@@ -2,7 +2,10 @@ package outbox_test
 
 import (
 	"context"
+	"os"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -74,6 +77,16 @@ func (w *slotWatcher) Query(ctx context.Context, sql string, args ...any) (pgx.R
 		}
 	}
 	return w.pool.Query(ctx, sql, args...)
+}
+
+// documentedStart returns the manual's statement that sets the start time of a slot.
+func documentedStart(t *testing.T, slot string) string {
+	t.Helper()
+	page, err := os.ReadFile("../docs/outbox.md")
+	require.NoError(t, err)
+	statement := regexp.MustCompile(`SELECT pg_stat_reset_replication_slot[^;]*;`).Find(page)
+	require.NotNil(t, statement)
+	return strings.NewReplacer("debezium", slot, "\n", " ").Replace(string(statement))
 }
 
 func TestMarkPublished(t *testing.T) {
@@ -170,6 +183,43 @@ func TestMarkPublished(t *testing.T) {
 		result, err := b.markConfirmed(t, outbox.MarkConfig{Trust: true})
 		require.NoError(t, err)
 		require.Equal(t, outbox.MarkResult{Marked: 1}, result)
+	})
+
+	// The creation of a slot waits for an open transaction, and the slot never sends the
+	// events committed meanwhile. A start time from that period let them be marked.
+	b.step(t, "StartDuringTheCreation", func(t *testing.T) {
+		b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
+		open := b.begin(t)
+		require.NoError(t, b.writer.Write(t.Context(), open, order("open", 1)))
+		var creation sync.WaitGroup
+		defer creation.Wait()
+		defer func() { _ = open.Rollback(t.Context()) }()
+		creation.Go(func() { b.db.CreateSlot(t) })
+		b.db.AwaitSlot(t, `confirmed_flush_lsn IS NULL`)
+		statement := documentedStart(t, b.db.Name)
+		b.exec(t, statement)
+		b.write(t, order("unsent", 1))
+		require.NoError(t, open.Commit(t.Context()))
+		creation.Wait()
+
+		_, err := b.markConfirmed(t, outbox.MarkConfig{})
+
+		require.Empty(t, b.markedIDs(t))
+		require.ErrorContains(t, err, statement)
+	})
+
+	// A reader kept its offsets across a restore, so the server skips the commits before
+	// them. The slot's position seemed to confirm every event.
+	b.step(t, "ConfirmedAhead", func(t *testing.T) {
+		b.db.ConfirmAhead(t)
+		b.write(t, order("skipped", 1))
+
+		_, err := b.markBeside(t, outbox.MarkConfig{}, func() {})
+
+		b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
+		b.db.CreateSlot(t)
+		require.Empty(t, b.markedIDs(t))
+		require.ErrorContains(t, err, "after the end of the WAL")
 	})
 
 	b.step(t, "PublicationLackedTheTable", func(t *testing.T) {

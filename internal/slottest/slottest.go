@@ -5,12 +5,14 @@ package slottest
 import (
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -126,16 +128,44 @@ func (db *DB) Confirm(ctx context.Context) error {
 // Connect makes the slot active until the test ends. The reader confirms nothing.
 func (db *DB) Connect(tb testing.TB) {
 	tb.Helper()
+	db.connect(tb)
+}
+
+// ConfirmAhead confirms a position far after the end of the WAL, like a reader with
+// the offsets of another server. pg_replication_slot_advance refuses to do that.
+func (db *DB) ConfirmAhead(tb testing.TB) {
+	tb.Helper()
+	conn := db.connect(tb)
+	update := []byte{'r'}
+	for range 3 { // written, flushed, applied
+		update = binary.BigEndian.AppendUint64(update, 1<<60)
+	}
+	conn.Frontend().Send(&pgproto3.CopyData{Data: append(update, make([]byte, 9)...)}) // no time, no reply
+	require.NoError(tb, conn.Frontend().Flush())
+	db.AwaitSlot(tb, `confirmed_flush_lsn > pg_current_wal_insert_lsn()`)
+	require.NoError(tb, conn.Conn().Close())
+	db.AwaitSlot(tb, `NOT active`)
+}
+
+func (db *DB) connect(tb testing.TB) *pgconn.PgConn {
+	tb.Helper()
 	config := db.Pool.Config().ConnConfig.Config
 	config.RuntimeParams = map[string]string{"replication": "database", "wal_sender_timeout": "0"}
 	conn, err := pgconn.ConnectConfig(tb.Context(), &config)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = conn.Conn().Close() })
 	conn.Exec(context.WithoutCancel(tb.Context()), `START_REPLICATION SLOT `+db.Name+` LOGICAL 0/0 (proto_version '1', publication_names '`+db.Name+`')`)
-	require.Eventually(tb, func() (active bool) {
-		err := db.Pool.QueryRow(tb.Context(), `SELECT active FROM pg_replication_slots WHERE slot_name = $1`, db.Name).Scan(&active)
-		return err == nil && active
-	}, deadline, tick)
+	db.AwaitSlot(tb, `active`)
+	return conn
+}
+
+// AwaitSlot waits until the slot's row in pg_replication_slots meets an SQL condition.
+func (db *DB) AwaitSlot(tb testing.TB, condition string) {
+	tb.Helper()
+	require.Eventually(tb, func() (ok bool) {
+		err := db.Pool.QueryRow(tb.Context(), `SELECT `+condition+` FROM pg_replication_slots WHERE slot_name = $1`, db.Name).Scan(&ok)
+		return err == nil && ok
+	}, deadline, tick, condition)
 }
 
 // retry repeats do while it fails with one of the SQLSTATE codes.
