@@ -90,7 +90,7 @@ func (r *reader) loadAnnounced(ctx context.Context) (events []*event, seen snaps
 	}
 	var last int64
 	b := &pgx.Batch{}
-	b.Queue(r.sql("snapshot")).QueryRow(func(row pgx.Row) error { return row.Scan(&seen.next, &seen.open, &last, nil) })
+	b.Queue(r.sql("snapshot")).QueryRow(func(row pgx.Row) error { return row.Scan(&seen.next, &seen.open, &last, nil, nil) })
 	b.Queue(r.sql("announced"), ids).Query(func(rows pgx.Rows) (err error) {
 		events, err = r.collect(rows)
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,15 @@ const (
 func (r *relayRun) recordResults() {
 	backoff := jitter.New(50*time.Millisecond, time.Second)
 	failing, refusing := false, false
+	var began time.Time // of the last write
+	next := func() []result {
+		r.gatherResults(began.Add(recordLinger))
+		results := r.takeResults()
+		if len(results) > 0 {
+			began = time.Now()
+		}
+		return results
+	}
 	for {
 		select {
 		case <-r.work.Done():
@@ -47,7 +57,7 @@ func (r *relayRun) recordResults() {
 		if r.moreToRecord() {
 			r.sleep(recordLinger)
 		}
-		for results := r.takeResults(); len(results) > 0; results = r.takeResults() {
+		for results := next(); len(results) > 0; results = next() {
 			err := r.recordAll(results)
 			if err == nil {
 				if failing {
@@ -82,6 +92,25 @@ func (r *relayRun) moreToRecord() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !r.stopped && len(r.results) < r.cfg.Batch && len(r.inMemory) > len(r.results)+len(r.forget)
+}
+
+// gatherResults waits until the given time while the results can wait. Otherwise a
+// steady flow of single events would cost one commit each.
+func (r *relayRun) gatherResults(until time.Time) {
+	for time.Now().Before(until) && r.resultsCanWait() {
+		select {
+		case <-r.toRecord:
+		case <-time.After(time.Until(until)):
+		}
+	}
+}
+
+// resultsCanWait reports whether there are few results, and none delays other events.
+func (r *relayRun) resultsCanWait() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.stopped && !r.holding && len(r.results) > 0 && len(r.results) < r.cfg.Batch &&
+		!slices.ContainsFunc(r.results, func(res result) bool { return res.err != nil || res.event.retry })
 }
 
 // sleep waits for d or until the relay has stopped.
