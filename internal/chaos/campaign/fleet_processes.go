@@ -72,6 +72,9 @@ func (f *fleet) armRelays() {
 		r.point, r.armed, f.pendingKills = f.pendingKills[0], time.Now(), f.pendingKills[1:]
 		f.lastArmed = r.armed
 		order := wire.Order{Point: r.point, Skip: rand.IntN(4)}
+		if r.point == wire.MidRenewal {
+			order.Skip = 0 // each skipped renewal takes a second
+		}
 		if r.point == wire.Stopped {
 			holds := []wire.Point{wire.AfterRead, wire.AfterSend, wire.AfterConfirm, wire.BeforeMark}
 			order.Hold = holds[rand.IntN(len(holds))]

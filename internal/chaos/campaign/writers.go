@@ -20,7 +20,9 @@ const (
 	insertOnly        = "entry"   // aggregates without such a row
 	aggregatesPerKind = 60
 	maxEvents         = 4    // of a transaction
+	maxBurst          = 100  // replaces maxEvents in a burst
 	rolledBackIn      = 15   // one in this many transactions is rolled back
+	burstIn           = 6    // likewise: is a burst
 	lateIn            = 40   // likewise: commits late
 	maxBacklog        = 3000 // unpublished events above which the writers wait
 )
@@ -79,6 +81,9 @@ func (w *writers) one(ctx context.Context, kind, id string, late bool) error {
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
 	n := 1 + rand.IntN(maxEvents)
+	if rand.IntN(burstIn) == 0 {
+		n = 1 + rand.IntN(maxBurst)
+	}
 	last, err := w.take(ctx, tx, kind, id, n)
 	if err != nil {
 		return fmt.Errorf("lock %s %s: %w", kind, id, err)

@@ -39,6 +39,7 @@ func (t tracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceQu
 	}
 	switch rows := data.CommandTag.RowsAffected(); {
 	case q.renews:
+		t.trap.awaitEvent()
 		t.trap.pass(wire.MidRenewal)
 	case q.reads && rows > 0:
 		t.trap.pass(wire.AfterRead)

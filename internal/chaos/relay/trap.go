@@ -5,6 +5,7 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/semel-go/semel/internal/chaos/wire"
 )
@@ -41,6 +42,19 @@ func (t *trap) reportFromLog(events int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_ = t.reports.Encode(wire.Report{Kind: wire.FromLog, Copy: events})
+}
+
+// awaitEvent delays an armed renewal until an event is in flight. Renewals are rare,
+// so a campaign would otherwise wait long for that coincidence.
+func (t *trap) awaitEvent() {
+	for began := time.Now(); time.Since(began) < wire.RelayLease/6; time.Sleep(time.Millisecond) {
+		t.mu.Lock()
+		waits := t.order.Point == wire.MidRenewal && t.inFlight == 0
+		t.mu.Unlock()
+		if !waits {
+			return
+		}
+	}
 }
 
 // pass is called at each crash point. A triggered trap blocks forever, except
