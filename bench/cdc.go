@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -25,41 +24,13 @@ func logEngine() relayEngine {
 		name:      "replication",
 		configure: func(cfg *outbox.RelayConfig) { cfg.Engine = replication.Engine{} },
 		ready:     func(r *outbox.Relay) bool { return r.Stats().FollowsLog },
+		fromLog:   func(r *outbox.Relay) int64 { return r.Stats().FromLog },
 	}
 }
 
 // cdcLatency is relayLatency with a relay that follows the log.
 func (b *bench) cdcLatency(ctx context.Context) (result, error) {
 	return b.latencyOverRaw(ctx, logEngine())
-}
-
-// cdcAgainstPolling compares the engines on a backlog.
-func (b *bench) cdcAgainstPolling(ctx context.Context) (result, error) {
-	db, err := newDatabase(ctx, relayConns)
-	if err != nil {
-		return result{}, err
-	}
-	defer db.drop()
-	l, err := db.newBacklog(ctx, "backlog", b.events, newMessage)
-	if err != nil {
-		return result{}, err
-	}
-	cpu := map[string][]float64{}
-	drained := func(e relayEngine) side {
-		return side{e.name, func(ctx context.Context) (float64, error) {
-			db.engine = e
-			return l.relayedAfter(batch, []handler.Publisher{null{}}, func(ctx context.Context) (func(), error) {
-				before := db.serverCPU(ctx)
-				return func() { cpu[e.name] = append(cpu[e.name], db.serverCPU(ctx).since(before).Seconds()) }, nil
-			})(ctx)
-		}}
-	}
-	r, err := b.pairs(ctx, drained(logEngine()), drained(pollingEngine()))
-	if ours, theirs := cpu[logEngine().name], cpu[pollingEngine().name]; len(theirs) > 0 && !slices.Contains(theirs, 0) {
-		r.details = append(r.details, fmt.Sprintf("[database CPU of a round: replication %.2f s, polling %.2f s]", median(ours), median(theirs)))
-	}
-	r.details = append(r.details, fmt.Sprintf("one relay, batch %d, %d events of %d bytes", batch, b.events, payloadBytes))
-	return r, err
 }
 
 // cdcBesideBulk measures the latency of events while another table gets a huge
@@ -80,35 +51,41 @@ func (b *bench) cdcBesideBulk(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	defer done()
+	cpu, shares := db.newCPUMeter(), map[string][]float64{}
 	beside := func(e relayEngine) side {
 		return side{e.name, func(ctx context.Context) (float64, error) {
 			db.engine = e
-			return db.p99BesideBulk(ctx, newTimedPublisher(publishers[0].(handler.OrderedPublisher)))
+			p99, share, err := db.p99BesideBulk(ctx, newTimedPublisher(publishers[0].(handler.OrderedPublisher)), cpu)
+			shares[e.name] = append(shares[e.name], share)
+			return p99, err
 		}}
 	}
 	ours := comparison{of: func(ours, _ float64) float64 { return ours }, format: "%.0f ms"}
 	r, err := b.compare(ctx, ours, beside(logEngine()), beside(pollingEngine()))
-	r.details = append(r.details, fmt.Sprintf("p99 at %d events/s beside %d rows in one transaction, one relay, no notifier", time.Second/latencyPace, bulkRows))
+	r.details = append(r.details, cpu.detail(logEngine().name, pollingEngine().name),
+		fmt.Sprintf("p99 at %d events/s beside %d rows in one transaction, one relay, no notifier, %.0f%% of the events from the log",
+			time.Second/latencyPace, bulkRows, median(shares[logEngine().name])))
 	return r, err
 }
 
 // p99BesideBulk writes events until two seconds after the bulk's commit, because the
 // server may still decode it then.
-func (db *database) p99BesideBulk(ctx context.Context, w *timedPublisher) (p99 float64, err error) {
+func (db *database) p99BesideBulk(ctx context.Context, w *timedPublisher, cpu *cpuMeter) (p99, logShare float64, err error) {
 	if err := db.exec(ctx, `DROP TABLE IF EXISTS bulk`, `CREATE TABLE bulk (filler text)`); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	pool, err := newPool(ctx, db.schema, relayConns, nil)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer pool.Close()
 	relays, err := db.startRelays(ctx, pool, batch, []handler.Publisher{w})
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer func() { err = errors.Join(err, relays.end()) }()
 	relays.resume()
+	defer cpu.start(ctx, db.engine.name)()
 	write := w.timing(db.writeEvent())
 	var bulk errgroup.Group
 	inserting, inserted := context.WithCancel(ctx)
@@ -121,7 +98,8 @@ func (db *database) p99BesideBulk(ctx context.Context, w *timedPublisher) (p99 f
 		err = paced(ctx, 200*time.Millisecond, latencyPace, write)
 	}
 	if err = errors.Join(err, bulk.Wait(), paced(ctx, 2*time.Second, latencyPace, write)); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return w.p99(ctx)
+	p99, err = w.p99(ctx)
+	return p99, relays.logShare(db.engine), err
 }

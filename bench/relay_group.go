@@ -42,6 +42,7 @@ type relayEngine struct {
 	name      string
 	configure func(*outbox.RelayConfig)
 	ready     func(*outbox.Relay) bool
+	fromLog   func(*outbox.Relay) int64 // nil for polling
 }
 
 func pollingEngine() relayEngine {
@@ -113,6 +114,17 @@ func (g *relayGroup) sent() int64 {
 		sent += r.Stats().Kinds[aggregateType].Sent
 	}
 	return sent
+}
+
+// logShare returns the percentage of the sent events that an engine found through the log.
+func (g *relayGroup) logShare(e relayEngine) float64 {
+	var found int64
+	for _, r := range g.relays {
+		if e.fromLog != nil {
+			found += e.fromLog(r)
+		}
+	}
+	return min(100, 100*float64(found)/float64(max(1, g.sent()))) // the last marks may be in progress
 }
 
 // end stops the relays and returns their errors. A lost lease, an outage or a

@@ -58,11 +58,11 @@ func (b *bench) latencyOverRaw(ctx context.Context, engine relayEngine) (r resul
 	}
 	defer func() { err = errors.Join(err, relays.end()) }()
 	relays.resume()
-	wake, woken := func() {}, "the log"
-	if engine.name == pollingEngine().name {
+	wake := func() {}
+	if engine.fromLog == nil {
 		n := outbox.NewNotifier(pool, db.schema)
 		relays.group.Go(func() error { return n.Run(relays.run) })
-		wake, woken = n.Wake, "a notifier"
+		wake = n.Wake
 	}
 
 	write := w.timing(db.writeEvent())
@@ -86,8 +86,14 @@ func (b *bench) latencyOverRaw(ctx context.Context, engine relayEngine) (r resul
 		}
 		return times.p99()
 	}}
-	r, err = b.compareWarm(relays.run, difference("%.1f ms"), relayed, produced)
-	r.details = append(r.details, fmt.Sprintf("p99 at %d events/s, one relay, woken by %s", time.Second/latencyPace, woken))
+	cpu := db.newCPUMeter()
+	r, err = b.compareWarm(relays.run, difference("%.1f ms"), cpu.around(relayed), cpu.around(produced))
+	source := "woken by a notifier"
+	if engine.fromLog != nil {
+		source = fmt.Sprintf("%.0f%% of the events from the log", relays.logShare(engine))
+	}
+	r.details = append(r.details, cpu.detail(relayed.name, produced.name),
+		fmt.Sprintf("p99 at %d events/s, one relay, %s", time.Second/latencyPace, source))
 	return r, err
 }
 
