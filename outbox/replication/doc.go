@@ -12,7 +12,10 @@
 // The relay polls at its start, after its shards have changed, and while it has a
 // backlog. It also polls while the log is unavailable or lags, and after a
 // transaction with more than 1,000 events. [outbox.Stats] shows the current source.
-// The engine does not make a backlog drain faster.
+//
+// The engine shortens the delay of events, and does not raise the throughput. The
+// marks of published events limit both engines. A server without a free core drains a
+// backlog slower with this engine, because it also decodes those marks.
 //
 // # Requirements
 //
