@@ -24,15 +24,20 @@ func requireReturned(tb testing.TB, pool *pgxpool.Pool) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	for _, conn := range pool.AcquireAllIdle(ctx) {
+	conns := pool.AcquireAllIdle(ctx)
+	var pids []uint32
+	for _, conn := range conns {
 		defer conn.Release()
-		var sum, locks int
-		err := conn.QueryRow(ctx, `
-			SELECT (SELECT sum(n) FROM generate_series(1, 10) AS n),
-			       (SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory')`,
-		).Scan(&sum, &locks)
-		require.NoError(tb, err, "use a connection after the test")
-		require.Equal(tb, 55, sum, "a connection returns the result of another query")
+		pids = append(pids, conn.Conn().PgConn().PID())
+	}
+	for _, conn := range conns {
+		var answer int
+		require.NoError(tb, conn.QueryRow(ctx, `SELECT 55`).Scan(&answer), "use a connection after the test")
+		require.Equal(tb, 55, answer, "a connection returns the result of another query")
+	}
+	if len(conns) > 0 { // one session asks for all, because the first use of pg_locks is slow
+		var locks int
+		require.NoError(tb, conns[0].QueryRow(ctx, `SELECT count(*) FROM pg_locks WHERE pid = ANY ($1) AND locktype = 'advisory'`, pids).Scan(&locks))
 		require.Zero(tb, locks, "a connection still holds advisory locks")
 	}
 }

@@ -16,6 +16,10 @@ import (
 //go:embed shape.sql
 var shapeSQL string
 
+// useIndexes fixes the plans of the catalog queries. The catalog grows faster than
+// its statistics, so the planner would scan it, and plan again for each test.
+const useIndexes = `SET enable_seqscan = off; SET enable_bitmapscan = off; SET plan_cache_mode = force_generic_plan`
+
 // spares holds the emptied schemas of this process. A migration costs more than
 // most tests, so a schema whose definitions are unchanged serves the next test.
 var spares schemaPool
@@ -76,7 +80,7 @@ func (s *testSchema) prepare(ctx context.Context, url string) (err error) {
 		if _, err := schema.Up(ctx, s.conn, s.name, 0); err != nil {
 			return err
 		}
-		if _, err := s.conn.Exec(ctx, `CREATE TEMP TABLE first_leases AS SELECT lo, hi FROM relay_leases`); err != nil {
+		if _, err := s.conn.Exec(ctx, `CREATE TEMP TABLE first_leases AS SELECT lo, hi FROM relay_leases;`+useIndexes); err != nil {
 			return err
 		}
 	}
@@ -108,7 +112,9 @@ func (s *testSchema) forEach(ctx context.Context, format, condition string) erro
 	err := s.conn.QueryRow(ctx, `
 		SELECT coalesce(string_agg(format($1, relname), '') FILTER (WHERE `+condition+`), '')
 		FROM pg_class
-		WHERE relnamespace = $2::text::regnamespace`, format, s.name).Scan(&script)
+		WHERE oid = ANY (ARRAY(
+			SELECT objid FROM pg_depend -- pg_class has no index on the schema
+			WHERE refclassid = 'pg_namespace'::regclass AND refobjid = $2::text::regnamespace AND classid = 'pg_class'::regclass))`, format, s.name).Scan(&script)
 	if err == nil {
 		_, err = s.conn.Exec(ctx, script)
 	}
