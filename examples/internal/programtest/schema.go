@@ -2,8 +2,7 @@ package programtest
 
 import (
 	"context"
-	"crypto/rand"
-	"strings"
+	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -11,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/examples/internal/database"
+	"github.com/semel-go/semel/internal/pgtest"
+	"github.com/semel-go/semel/internal/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -20,27 +21,18 @@ type Schema struct {
 	Name string
 }
 
-// Schema creates a schema that is dropped when the test ends.
+// Schema returns an empty schema that belongs to the test until it ends.
 func (p *Package) Schema(t *testing.T, tables string) Schema {
 	t.Helper()
-	ctx := context.WithoutCancel(t.Context())
-	s := Schema{Name: "semel_test_" + strings.ToLower(rand.Text()[:8])}
-	var err error
-	s.Pool, err = database.NewPool(ctx, p.database(t), s.Name, "test", 6)
-	require.NoError(t, err)
-	t.Cleanup(s.Pool.Close)
-	_, err = schema.Up(ctx, s.Pool, s.Name, 0)
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		_, err := s.Pool.Exec(ctx, "DROP SCHEMA "+pgx.Identifier{s.Name}.Sanitize()+" CASCADE")
-		require.NoError(t, err)
-	})
+	p.startServer(t)
+	db := pgtest.New(t)
+	s := Schema{Pool: db.Pool, Name: db.Schema}
 	s.Exec(t, tables)
 	return s
 }
 
-// database returns the URL of the server that the tests of the package share.
-func (p *Package) database(t *testing.T) string {
+// startServer starts the server that the tests of the package share, and names it to pgtest.
+func (p *Package) startServer(t *testing.T) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,8 +40,8 @@ func (p *Package) database(t *testing.T) string {
 		server, err := database.Open(context.WithoutCancel(t.Context()), func(text string) { t.Log(text) })
 		require.NoError(t, err)
 		p.server = server
+		require.NoError(t, os.Setenv(services.PostgresVariable, server.URL))
 	}
-	return p.server.URL
 }
 
 // Exec runs statements, replacing the qualifier semel with the schema name.
