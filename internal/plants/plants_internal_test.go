@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -57,8 +58,7 @@ func TestSkipped(t *testing.T) { t.Skip("no service") }
 		{File: "well.go", Old: "42", New: "41"},
 		{File: "other/other_test.go", Old: "{}", New: "{ undefined() }"},
 	}}
-	out := t.TempDir()
-	return &builder{root: dir, dir: out, overlay: func(name string) (string, error) { return plants[name].Write(dir, out) }}
+	return &builder{root: dir, dir: t.TempDir(), find: func(name string) (overlay.Plant, error) { return plants[name], nil }}
 }
 
 func TestProve(t *testing.T) {
@@ -112,4 +112,29 @@ func TestChoose(t *testing.T) {
 	require.Equal(t, all, chosen)
 	_, err = choose(all, []string{"c"})
 	require.EqualError(t, err, `unknown plant "c"`)
+}
+
+func TestWithProofs(t *testing.T) {
+	t.Parallel()
+
+	all := []plant{{"a", []proof{{test: "TestQuick"}, {test: "TestSlow"}}}}
+	first, err := withProofs(all, "first")
+	require.NoError(t, err)
+	require.Equal(t, []plant{{"a", []proof{{test: "TestQuick"}}}}, first)
+	every, err := withProofs(all, "all")
+	require.NoError(t, err)
+	require.Len(t, every[0].proofs, 2)
+	_, err = withProofs(all, "some")
+	require.EqualError(t, err, `-proofs is "some": use all or first`)
+}
+
+func TestOmitOtherTests(t *testing.T) {
+	t.Parallel()
+
+	const source = "package a\nfunc TestMain(m *testing.M) {}\nfunc TestCut(t *testing.T) {}\nfunc TestCu(t *testing.T) {}"
+
+	edits, err := omitOtherTests(fstest.MapFS{"a/a_test.go": {Data: []byte(source)}}, "./a", []proof{{test: "TestCut/Handled"}})
+
+	require.NoError(t, err)
+	require.Equal(t, overlay.Plant{{File: "a/a_test.go", Old: "\nfunc TestCu(t *testing.T)", New: "\nfunc _(t *testing.T)"}}, edits)
 }

@@ -81,7 +81,7 @@ func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.te
 
 // passes returns an error unless the proof passes without a plant.
 func (p proof) passes(ctx context.Context, b *builder) error {
-	if out, err := p.run(ctx, b, "", nil); err != nil {
+	if out, err := p.run(ctx, b, plant{}, nil); err != nil {
 		return fmt.Errorf("%s fails without a plant too: %w\n%s", p.test, err, out)
 	}
 	return nil
@@ -90,9 +90,9 @@ func (p proof) passes(ctx context.Context, b *builder) error {
 // catches returns an error unless the proof catches the plant. A build error, a
 // skip, or a failure for another reason does not count.
 func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
-	builtWith, env := pl.name, []string(nil)
+	builtWith, env := pl, []string(nil)
 	if p.plantEnv != "" {
-		builtWith, env = "", []string{p.plantEnv + "=" + pl.name}
+		builtWith, env = plant{}, []string{p.plantEnv + "=" + pl.name}
 	}
 	failed := regexp.MustCompile(`(?m)^\s*--- FAIL: ` + p.test + `\b`)
 	var missed error
@@ -114,8 +114,8 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 
 // run runs the test with all services required, and checks that it was not
 // skipped.
-func (p proof) run(ctx context.Context, tests *builder, plant string, env []string) (out string, err error) {
-	binary, err := tests.binary(ctx, p.pkg, plant)
+func (p proof) run(ctx context.Context, tests *builder, pl plant, env []string) (out string, err error) {
+	binary, err := tests.binary(ctx, p.pkg, pl)
 	if err != nil {
 		return "", err
 	}
