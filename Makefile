@@ -9,6 +9,9 @@ MAKEFLAGS += --no-print-directory
 PACKAGES ?= 2
 PARALLEL ?= 8
 
+# 2 tests the other modules beside the library, and 1 after it.
+MODULES ?= 2
+
 # The time limit of one package in make test, and in make test-all.
 TIMEOUT     ?= 20m
 TIMEOUT_ALL ?= 1h
@@ -20,6 +23,9 @@ RUN ?=
 
 # PostgreSQL major versions for make test-versions. Empty means all.
 VERSIONS ?=
+
+# For make plants: "all" runs every proof of a plant, and "first" only its quickest.
+PROOFS ?= all
 
 # For make chaos: N is the number of consumer kills. EVENTS is the number of
 # events published while relays are killed. 0 skips that part. POINT and BROKER
@@ -82,7 +88,7 @@ test: services-up ## run the tests against real services, with -race, without th
 	@scripts/pgbouncer.sh
 	@scripts/psycopg.sh
 	@scripts/tools.sh gotestsum
-	@$(MAKE) -j2 -k test-library test-modules
+	@$(MAKE) -j$(MODULES) -k test-library test-modules
 
 # The library's tests often wait for brokers, so the other modules run beside them.
 .PHONY: test-library test-modules
@@ -90,19 +96,30 @@ test-library:
 	@$(with_services) scripts/gotest.sh '$(PKG)' -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARALLEL) -run '$(RUN)'
 
 test-modules:
-	@cd examples && packages=$$(go list -find ./... | grep -v '/blobstore$$') && ../scripts/gotest.sh "$$packages" -p 1 -count=1 -timeout $(TIMEOUT)
+	@cd examples && ../scripts/gotest.sh ./... -p 1 -count=1 -timeout $(TIMEOUT)
 	@$(with_services) bash -c 'cd bench && ../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
 	@cd $(EMBEDDED) && ../../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)
 
+# Long tests start servers and processes of their own, so fewer run at once.
 .PHONY: test-all
 test-all: ## run make test with the long campaigns: cuts, kills, backlogs, models, churn
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) test test-blobstore test-orm test-loops test-peers test-debezium test-telemetry test-console TIMEOUT=$(TIMEOUT_ALL)
+	@SEMEL_TEST_ALL=1 $(MAKE) -k test test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
+		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
-# Not in make test: it would download and compile the AWS SDK and gRPC.
+# Not in make test or make lint: they would download and compile the AWS SDK and gRPC.
 .PHONY: test-blobstore
-test-blobstore: ## test the example of an archive in object storage
-	@cd examples && ../scripts/gotest.sh ./internal/blobstore -count=1 -timeout $(TIMEOUT)
+test-blobstore: tools ## test and lint the example of an archive in object storage
+	@cd examples/internal/blobstore && ../../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)
+	@cd examples/internal/blobstore && ../../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C examples/internal/blobstore mod tidy -diff
+
+# Not in make test or make lint: they would download and compile the SDKs of Stripe and GitHub.
+.PHONY: test-sdk
+test-sdk: tools ## test the webhook presets against the providers' libraries
+	@cd bench/sdk && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)
+	@cd bench/sdk && ../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C bench/sdk mod tidy -diff
 
 # Not in make test or make lint: they would download and compile the peers.
 .PHONY: test-peers
@@ -161,6 +178,11 @@ examples: $(if $(filter real,$(WHERE)),services-up) ## run the six examples on e
 test-versions: ## run the database tests on PostgreSQL 14 to 18 (VERSIONS="14 18")
 	@scripts/versions.sh $(VERSIONS)
 
+.PHONY: test-matrix
+test-matrix: ## run the tests of SQL on the oldest and the newest PostgreSQL, then Debezium
+	@scripts/versions.sh sql 14 18
+	@$(MAKE) test-debezium
+
 .PHONY: test-released
 test-released: services-up ## check that the API, the CLI and the stored data of the release still work
 	@$(with_services) scripts/released.sh
@@ -181,15 +203,17 @@ lint: tools ## check style, wording, package layers and go.mod
 fmt: tools ## format all Go files
 	@bin/golangci-lint fmt
 	@cd examples && ../bin/golangci-lint fmt
+	@cd examples/internal/blobstore && ../../../bin/golangci-lint fmt
 	@cd examples/loops && ../../bin/golangci-lint fmt
 	@cd telemetry/otel && ../../bin/golangci-lint fmt
 	@cd telemetry/prometheus && ../../bin/golangci-lint fmt
 	@cd bench && ../bin/golangci-lint fmt
+	@cd bench/sdk && ../../bin/golangci-lint fmt
 	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
 
 .PHONY: plants
-plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10)
-	@$(with_services) go run ./internal/plants '$(PLANT)'
+plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10 PROOFS=first)
+	@$(with_services) go run ./internal/plants -proofs '$(PROOFS)' '$(PLANT)'
 
 .PHONY: chaos
 chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD= BATCH= ENGINE=)

@@ -9,7 +9,7 @@ tool() {
 	if [ ! -x "bin/$1-$2" ]; then
 		echo "tools     $1 $2, compiled once"
 		mkdir -p bin
-		GOBIN=$PWD/bin GOWORK=off GOFLAGS= go install "$3@$2"
+		GOBIN=$PWD/bin GOWORK=off go install "$3@$2"
 		mv "bin/$1" "bin/$1-$2"
 	fi
 	ln -sf "$1-$2" "bin/$1"

@@ -82,20 +82,31 @@ postgres_clear() {
 	rm -f "$1/postmaster.pid"
 }
 
+# postgres_data prints the real path of data folder $1. If SEMEL_POSTGRES_PARENT is
+# set, a new data folder is a link into that folder. CI names one in memory.
+postgres_data() {
+	if [ ! -d "$1" ] && [ -n "${SEMEL_POSTGRES_PARENT:-}" ]; then
+		ln -sfn "$(mktemp -d "$SEMEL_POSTGRES_PARENT/postgres.XXXXXX")" "$1"
+		[ "$(id -u)" != 0 ] || chown 65534:65534 "$(readlink -f "$1")"
+	fi
+	accessible_dir "$1"
+}
+
+# postgres_start passes its arguments to the server.
 postgres_start() {
 	local bin data port dir=$state/postgres
 	bin=$(postgres_bin)
-	data=$(accessible_dir "$dir/data")
+	data=$(postgres_data "$dir/data")
 	[ -s "$data/PG_VERSION" ] && [ -s "$dir/password" ] || postgres_create "$data" "$bin"
 	postgres_clear "$data"
 	port=$(choose_port postgres 15499 1)
 	echo "$port" >"$dir/port"
 	echo "postgres://semel:$(cat "$dir/password")@127.0.0.1:$port/postgres?sslmode=disable" >"$dir/url"
-	# Sized for a small test machine. fsync stays on: the crash tests need it.
+	# Sized for a small test machine. fsync stays on: the benchmarks need it.
 	exec_unprivileged setsid "$bin/postgres" -D "$data" -p "$port" \
 		-c listen_addresses=127.0.0.1 -c unix_socket_directories= \
 		-c max_connections=500 -c shared_buffers=256MB -c max_wal_size=2GB -c wal_level=logical \
-		-c log_checkpoints=off -c log_min_error_statement=panic \
+		-c log_checkpoints=off -c log_min_error_statement=panic "$@" \
 		>>"$dir/out" 2>&1 </dev/null &
 	record_pid postgres $!
 	wait_until postgres postgres_ready "$data"
