@@ -6,7 +6,7 @@
 -- Locks: the rows it takes, and passes over those that others hold.
 -- Index: inbox_messages_consumer_id_ready_at_idx.
 WITH due AS MATERIALIZED (
-    SELECT i.ctid AS location, i.ready_at, i.seq, i.lease_owner, coalesce(octet_length(i.payload), 0) AS size
+    SELECT i.tableoid AS relation, i.ctid AS location, i.ready_at, i.seq, i.lease_owner, coalesce(octet_length(i.payload), 0) AS size
     FROM semel.inbox_messages AS i
     WHERE i.consumer_id = $1
         AND i.ready_at <= now()
@@ -22,6 +22,7 @@ WITH due AS MATERIALIZED (
         lease_owner = $2
     FROM summed AS s
     WHERE i.ctid = s.location
+        AND i.tableoid = s.relation -- a ctid repeats in each partition
         AND (s.upto = s.size OR s.upto <= $5::bigint)
     RETURNING
         i.seq, i.message_id, i.key_hash, i.fingerprint, i.dead_letter_id, i.attempts,
