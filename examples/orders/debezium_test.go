@@ -60,7 +60,7 @@ func TestDebezium(t *testing.T) {
 		return d.Pool.QueryRow(t.Context(), `SELECT active FROM pg_replication_slots WHERE slot_name = $1`, d.db.Name).Scan(&active) == nil && active &&
 			d.written(t, heartbeatTopic+d.suffix) > 0
 	})
-	d.db.Exec(t, d.documented(t, "`(SELECT pg_stat_reset.*?)`"))
+	d.db.Exec(t, d.documented(t, "(SELECT pg_stat_reset[^;]*);"))
 	kill()
 	receive(interchanges / 4)
 	output, err := d.semel(t, "outbox", "purge", "-older", "1us", "-published-by", d.db.Name, "-slot-wait", "1s", "-yes")
