@@ -16,7 +16,8 @@ packages=(./schema ./dedup ./dlq ./outbox/... ./handler/sqltx ./inbox/... ./stor
 
 # These tests of inbox and outbox vary timing and failures in the engines. Other
 # tests send the same statements, so "sql" skips them.
-repeating='^Test(Codec|Copies|Cut|Dependency|Gate|IDs|MissingID|Retry|RetryOf|Room|Route|Run|Stalled|TooOld|Tracer|Trips)_|^Test(Cut|Gate|Model)$'
+repeating='^Test(Codec|Copies|Cut|Gate|IDs|MissingID|Retry|RetryOf|Room|Route|Run|TooOld|Tracer|Trips)_|^Test(Cut|Gate|Model)$'
+repeating+='|^Test(Dependency_[^R]|Stalled_[^H])' # the remaining ones have statements of their own
 repeating+='|^TestRelay_(Backlog|Bad|Codec|ComeAndGo|Damaged|Endpoint|Key|Large|Limited|Long|Many|MoreThan|OneType|Outage|Partial|Retry|Slow)'
 skip=
 [ "${1:-}" != sql ] || skip=$repeating
