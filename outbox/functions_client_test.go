@@ -66,12 +66,13 @@ func TestFunctions_FromOtherLanguages(t *testing.T) {
 	}
 }
 
-// example is the one block of docs/outbox.md in this language.
+// example is the one block in this language under "Other languages" in docs/outbox.md.
 func example(t *testing.T, language string) string {
 	t.Helper()
 	page, err := os.ReadFile("../docs/outbox.md")
 	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
+	_, section, _ := strings.Cut(string(page), "\n## Other languages\n")
+	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(section, -1)
 	require.Len(t, blocks, 1)
 	return blocks[0][1]
 }
