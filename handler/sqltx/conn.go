@@ -1,7 +1,6 @@
 package sqltx
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -11,33 +10,27 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// conn is the driver's connection and transaction.
+// conn is the driver's connection and transaction for one call of a handler.
 // All statements go through tx, never tx.Conn(), so that the engine sees their failures.
 type conn struct {
-	refused atomic.Bool // the handler called Commit or Rollback
+	handlerCtx context.Context //nolint:containedctx // for the methods of sql.Tx that take none
+	refused    atomic.Bool     // Commit or Rollback was called
 
 	// mu is held during I/O, so that detach waits for other goroutines. For
 	// example, database/sql closes rows in the background when their context ends.
-	mu         sync.Mutex
-	tx         pgx.Tx          // nil after detach
-	latest     pgx.Rows        // only these can be open in pgx
-	unreleased int             // open rows, and calls that panicked: database/sql holds a lock for each
-	handlerCtx context.Context //nolint:containedctx // for the methods of sql.Tx that take none; nil after detach
+	mu     sync.Mutex
+	tx     pgx.Tx   // nil after detach
+	latest pgx.Rows // only these can be open
 }
 
 // Begin implements [driver.Conn]. The transaction is already open.
 func (c *conn) Begin() (driver.Tx, error) { return c, nil }
 
 // Commit refuses.
-func (c *conn) Commit() error { return cmp.Or(c.Rollback(), sql.ErrTxDone) }
+func (c *conn) Commit() error { return c.Rollback() }
 
-// Rollback refuses, until the handler has returned.
+// Rollback refuses.
 func (c *conn) Rollback() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.handlerCtx == nil {
-		return nil
-	}
 	c.refused.Store(true)
 	return ErrEngineOwnsTx
 }
@@ -67,7 +60,6 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 		}
 		if result, err = newRows(c, source); err == nil {
 			c.latest = source
-			c.unreleased++
 		}
 		return err
 	})
@@ -85,7 +77,7 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 
 // Prepare implements [driver.Conn].
 func (c *conn) Prepare(query string) (driver.Stmt, error) {
-	return c.PrepareContext(context.Background(), query)
+	return c.PrepareContext(c.handlerCtx, query)
 }
 
 // use gives f exclusive access to the transaction, unless the handler has returned.
@@ -95,27 +87,17 @@ func (c *conn) use(f func(pgx.Tx) error) error {
 	if c.tx == nil {
 		return sql.ErrTxDone
 	}
-	c.unreleased++
-	err := f(c.tx)
-	c.unreleased--
-	return err
-}
-
-func (c *conn) attach(ctx context.Context, tx pgx.Tx) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.handlerCtx, c.tx = ctx, tx
+	return f(c.tx)
 }
 
 // detach returns the transaction to the engine.
-func (c *conn) detach() (locked bool) {
+func (c *conn) detach() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.tx = nil
 	if c.latest != nil {
 		c.latest.Close() // the engine sees a failure in the state of the connection
 	}
-	c.handlerCtx, c.tx, c.latest = nil, nil, nil
-	return c.unreleased > 0
 }
 
 // contextFor lets a timeout or a shutdown interrupt Exec, Query and Prepare,
@@ -134,3 +116,15 @@ func arguments(args []driver.NamedValue, options ...any) []any {
 	}
 	return all
 }
+
+// connector is a driver with a single connection.
+type connector struct{ conn *conn }
+
+// Connect implements [driver.Connector].
+func (c connector) Connect(context.Context) (driver.Conn, error) { return c.conn, nil }
+
+// Driver implements [driver.Connector].
+func (c connector) Driver() driver.Driver { return c }
+
+// Open implements [driver.Driver].
+func (c connector) Open(string) (driver.Conn, error) { return c.conn, nil }

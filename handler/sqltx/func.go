@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/jackc/pgx/v5"
 
@@ -28,9 +27,8 @@ func Func(h func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error) h
 	if h == nil {
 		panic("sqltx: handler is nil")
 	}
-	var bs bridges
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		return bs.run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, msg) })
+		return run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, msg) })
 	}
 }
 
@@ -41,32 +39,28 @@ func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.M
 	if h == nil {
 		panic("sqltx: JSON handler is nil")
 	}
-	var bs bridges
 	return handler.JSON(func(ctx context.Context, tx pgx.Tx, value T, msg *handler.Message) error {
-		return bs.run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, value, msg) })
+		return run(ctx, tx, func(tx *sql.Tx) error { return h(ctx, tx, value, msg) })
 	})
 }
 
-// bridges holds the unused bridges of one handler.
-type bridges struct{ idle sync.Pool }
+func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) error {
+	c := &conn{tx: tx, handlerCtx: ctx}
+	db := sql.OpenDB(connector{c}) // a shared one would need a goroutine that never ends
+	defer db.Close()               //nolint:errcheck // conn.Close cannot fail
 
-func (bs *bridges) run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) error {
-	b, _ := bs.idle.Get().(*bridge)
-	if b == nil {
-		b = new(bridge)
-	}
-	sqlTx, err := b.open(ctx, tx)
+	// Cancellation releases the sql.Tx in the background. Rollback could block
+	// forever, for example on open rows that were scanned into sql.RawBytes.
+	lifetime, release := context.WithCancel(context.Background())
+	defer release()
+	defer c.detach()
+	sqlTx, err := db.BeginTx(lifetime, nil)
 	if err != nil {
 		return fmt.Errorf("open the transaction for database/sql: %w", err)
 	}
-	defer func() {
-		if b.close(sqlTx) {
-			bs.idle.Put(b)
-		}
-	}()
 
 	err = work(sqlTx)
-	switch refused := b.conn.refused.Load(); {
+	switch refused := c.refused.Load(); {
 	case refused && err == nil:
 		return ErrEngineOwnsTx
 	case refused && errors.Is(err, sql.ErrTxDone):

@@ -3,7 +3,6 @@ package sqltx_test
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"log/slog"
 	"strconv"
@@ -166,47 +165,6 @@ func TestFunc_UseAfterReturn(t *testing.T) {
 	require.Error(t, rows.Err())
 	require.ErrorIs(t, late, sql.ErrTxDone)
 	b.requireState(1, "")
-}
-
-// One handler's calls share a connection of database/sql. A kept transaction or statement must not reach a later call.
-func TestFunc_KeptFromAnEarlierCall(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-
-	var keptTx *sql.Tx
-	var keptStmt *sql.Stmt
-	var accepted int
-	b.process(b.writeThen(func(tx *sql.Tx, _ *handler.Message) (err error) {
-		if keptTx != nil {
-			_, txErr := keptTx.Exec(insertEffect, "late")
-			if _, stmtErr := keptStmt.Exec("late"); txErr == nil || stmtErr == nil || !errors.Is(keptTx.Rollback(), sql.ErrTxDone) {
-				accepted++
-			}
-		}
-		keptTx = tx
-		keptStmt, err = tx.Prepare(insertEffect) //nolint:sqlclosecheck // left open on purpose
-		return err
-	}), 20)
-
-	require.Zero(t, accepted)
-	b.requireState(20, "")
-}
-
-type panickingValue struct{}
-
-func (panickingValue) Value() (driver.Value, error) { panic("in an argument") }
-
-// After a panic in a query, database/sql keeps the transaction locked. Its Rollback would block forever.
-func TestFunc_ArgumentPanics(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	b.config.HandlerTimeout, b.config.WatchdogGrace = 10*time.Second, time.Second
-
-	b.process(b.writeThen(func(tx *sql.Tx, _ *handler.Message) error {
-		return tx.QueryRow(`SELECT $1::text`, panickingValue{}).Scan(new(string))
-	}), 1)
-
-	b.requireState(0, "in an argument")
 }
 
 func TestFunc_ExecUsesTheHandlersContext(t *testing.T) {

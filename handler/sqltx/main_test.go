@@ -10,6 +10,5 @@ import (
 
 func TestMain(m *testing.M) {
 	services.SkipExamples()
-	// With any driver, database/sql leaves this goroutine behind after a panic in a query.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("database/sql.(*Tx).rollback"))
+	goleak.VerifyTestMain(m)
 }

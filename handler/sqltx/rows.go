@@ -54,7 +54,6 @@ func (r *rows) Next(dest []driver.Value) error {
 // Close implements [driver.Rows].
 func (r *rows) Close() error {
 	return r.conn.use(func(pgx.Tx) error {
-		r.conn.unreleased--
 		r.source.Close()
 		return r.source.Err()
 	})
