@@ -14,10 +14,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/pgtest"
+	"github.com/semel-go/semel/internal/services"
 	"github.com/semel-go/semel/story"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	services.SkipExamples()
+	goleak.VerifyTestMain(m)
+}
 
 type testBundle struct {
 	*pgtest.DB
