@@ -63,6 +63,22 @@ func TestBatch_HandlerDoesNotReturn(t *testing.T) {
 	}
 }
 
+// An observer exits the batch's goroutine before any handler has run, as t.Fatal does.
+func TestBatch_ObserverExits(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var first sync.Once
+	in := b.inbox(t, effect, inbox.Config{MaxBatch: 10, Observer: inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
+		if e.Kind == inbox.Claimed {
+			first.Do(runtime.Goexit)
+		}
+	})})
+
+	require.Equal(t, []handler.Outcome{handler.Processed, handler.Processed}, processAll(t, in, distinctKeys(2)...))
+	require.Equal(t, 2, b.count(t, `SELECT count(*) FROM effects`))
+}
+
 // A handler sees the earlier of HandlerTimeout and its caller's deadline, as it would alone.
 func TestBatch_Deadline(t *testing.T) {
 	t.Parallel()

@@ -133,7 +133,7 @@ func (c *call) Call(ctx context.Context, j *attempt.Job, f handler.Func, tx pgx.
 	return result.Failure(ctx, result.HandlerFailed, err)
 }
 
-// runUserCode does not return if the call was abandoned meanwhile: the engine has gone on.
+// runUserCode does not return if the call was abandoned meanwhile: the engine has rolled its transaction back.
 func (c *call) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx) (err error) {
 	c.mu.Unlock()
 	defer func() {

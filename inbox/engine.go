@@ -17,7 +17,7 @@ import (
 //
 // A healthy message passes each step once.
 
-// attemptAtOnce is the action that waits for nothing.
+// attemptAtOnce is the action that starts an attempt without a wait.
 var attemptAtOnce = policy.Action{Kind: policy.Write}
 
 // Deliver implements [handler.Sink].
@@ -112,8 +112,8 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 	return outcome, in.wrap("handle", msg, err)
 }
 
-// process is enter and handle for a caller, which acknowledges. Only a message that may
-// join a batch leaves the caller's goroutine.
+// process queues and settles a message for a caller. The caller acknowledges it. Only a
+// message that may join a batch leaves the caller's goroutine.
 func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
 	if err := in.checkGates(); err != nil {
 		return 0, err

@@ -120,7 +120,7 @@ func (t *task) finish(ctx context.Context, outcome handler.Outcome, err error) {
 	if outcome == 0 || t.CallersTx != nil {
 		return
 	}
-	if !t.batched { // a batch does it once
+	if !t.batched { // handleGroup has done it for the whole batch
 		t.in.journal.CatchUp(ctx)
 	}
 	if t.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted

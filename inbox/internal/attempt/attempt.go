@@ -90,6 +90,7 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 	}
 	var p *part
 	var res result.Result
+	tx.batch.last = userCall{&tx.parts[0], &handlerTx{txFaults: &txFaults{}}} // an observer may exit before the first handler
 	failure := tx.parts[0].Hooks.Guard(ctx, func(caller Caller) {
 		tx.batch.caller = caller
 		p, res = tx.each(ctx, (*transaction).work, (*transaction).runCollected)
