@@ -90,6 +90,7 @@ func (l link) connect(outer context.Context) (*connection, error) {
 	}
 
 	var err error
+	began := time.Now()
 	c.amqp, err = amqp.DialConfig(l.url, config)
 	if !release() && err == nil {
 		err = ctx.Err() // the socket was closed a moment after the handshake
@@ -101,6 +102,8 @@ func (l link) connect(outer context.Context) (*connection, error) {
 			err = outer.Err()
 		case ctx.Err() != nil:
 			err = fmt.Errorf("no answer within %s: %w", l.connectTimeout, ctx.Err())
+		case handshakeCut(err, time.Since(began)):
+			err = errHandshakeCut
 		}
 		return nil, fmt.Errorf("connect to RabbitMQ at %s: %w", l.broker(), err)
 	}

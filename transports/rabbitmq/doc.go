@@ -100,8 +100,8 @@
 //   - an invalid or unsupported request (503, 540)
 //   - a denied deprecated feature, such as a transient queue (541)
 //
-// For a wrong password the broker just closes the socket. The source treats
-// this as a refusal when it happens twice in a row.
+// For a wrong password the broker just closes the socket after 3 s. The source
+// treats this as a refusal when it happens twice in a row.
 //
 // All other errors are retried: network errors, timeouts, a broker shutdown, a
 // connection or channel limit, and another exclusive consumer. After the source

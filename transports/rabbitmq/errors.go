@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"errors"
 	"strings"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -41,6 +42,18 @@ var errShared = errors.New("the queue cannot be kept in order")
 // errOccupied makes an exclusive consumer wait and retry.
 var errOccupied = errors.New("another consumer may have the queue")
 
+// errHandshakeCut replaces a refusal that the client library only guessed.
+var errHandshakeCut = errors.New("the connection closed during the handshake")
+
+// minRefusalDelay is less than the 3 s for which RabbitMQ is silent after a wrong password.
+const minRefusalDelay = 2 * time.Second
+
+// handshakeCut reports whether err, after a handshake of this duration, blames the
+// settings for a network failure. The broker refuses a virtual host with an answer of its own.
+func handshakeCut(err error, took time.Duration) bool {
+	return errors.Is(err, amqp.ErrVhost) || errors.Is(err, amqp.ErrCredentials) && took < minRefusalDelay
+}
+
 // refused reports whether the broker rejected the configuration, which only an
 // operator can fix. Other errors may be temporary: a resource locked by a dying
 // connection, a forced close, an internal error, a network failure.
@@ -70,11 +83,8 @@ func refused(err error) bool {
 }
 
 // assumedRefusal reports whether the client library inferred a refusal from a
-// socket that closed during the handshake. Both a wrong password and a network
-// failure cause this.
-func assumedRefusal(err error) bool {
-	return errors.Is(err, amqp.ErrCredentials) || errors.Is(err, amqp.ErrVhost)
-}
+// socket that closed long after the password was sent. A slow network can cause this too.
+func assumedRefusal(err error) bool { return errors.Is(err, amqp.ErrCredentials) }
 
 // hasCode reports whether the broker answered with code.
 func hasCode(err error, code int) bool {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -197,8 +198,8 @@ func (w *testConn) SetWriteDeadline(t time.Time) error {
 
 func (w *testConn) Close() error {
 	w.once.Do(func() { close(w.closed) })
+	_ = w.arrivals.Close() // first, so that a blocked frame is lost
 	w.blockReads(false)
-	_ = w.arrivals.Close()
 	return w.Conn.Close()
 }
 
@@ -207,6 +208,16 @@ func (w *testConn) blockReads(readsBlocked bool) {
 	defer w.mu.Unlock()
 	w.readsBlocked = readsBlocked
 	w.unblocked.Broadcast()
+}
+
+// cutAtWrite closes the connection instead of the nth write. It must precede the first one.
+func (w *testConn) cutAtWrite(n int) {
+	var writes atomic.Int64
+	w.onWrite = func([]byte) {
+		if writes.Add(1) == int64(n) {
+			_ = w.Close()
+		}
+	}
 }
 
 // blackHole silently stops traffic in both directions.

@@ -2,7 +2,9 @@ package rabbitmq_test
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
+	"net"
 	"net/url"
 	"testing"
 	"time"
@@ -56,6 +58,34 @@ func TestSource_RefusedAtStart(t *testing.T) {
 			require.ErrorContains(t, err, tt.want)
 			require.ErrorContains(t, err, "consume queue")
 			require.NotContains(t, err.Error()+log.String(), "s3cret")
+		})
+	}
+}
+
+// A load balancer drops several connections in the middle of their handshakes. The
+// client library blames the password or the virtual host, but Run must go on.
+func TestSource_HandshakeCutAtStart(t *testing.T) {
+	t.Parallel()
+
+	for name, cutAt := range map[string]int{"Password": 2, "VirtualHost": 4} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			l := &testNetwork{}
+			config := setup(t).sourceConfig()
+			config.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+				conn, err := l.dial(ctx, network, addr)
+				if err == nil && l.dialled() <= 2 {
+					conn.(*testConn).cutAtWrite(cutAt)
+				}
+				return conn, err
+			}
+
+			r := run(t, config, transporttest.SinkConfig{})
+
+			r.await(t, rabbitmq.Consuming)
+			require.ErrorContains(t, r.source.Stats().LastError, "closed during the handshake")
+			r.stop(t)
 		})
 	}
 }
