@@ -23,12 +23,8 @@ func (t *task) crew() *crew {
 	return t.in.shared.crew
 }
 
-// do runs f in another goroutine. It does not block. A nil crew reuses none.
+// do runs f in another goroutine. It does not block.
 func (c *crew) do(f func()) {
-	if c == nil {
-		go f()
-		return
-	}
 	select {
 	case c.work <- f:
 	default:

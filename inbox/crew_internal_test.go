@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An idle goroutine runs the next function. The crew of ProcessBatch has no end, so
+// An idle goroutine runs the next function. The crew of Process has no end, so
 // its goroutines must exit by themselves.
 func TestCrew_WaitsForWorkOnlyBriefly(t *testing.T) {
 	t.Parallel()

@@ -58,7 +58,7 @@ type shared struct {
 	probeFailed       atomic.Bool  // the result of the last probe
 	calls             sync.Pool    // of *call
 	batchSize         batchSize
-	crew              *crew // of calls outside a run; nil without batches
+	crew              *crew // of calls outside a run
 	warnedOfMissingID sync.Once
 
 	working  chan struct{} // capacity 1, held by the worker
@@ -92,13 +92,10 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		journal:  journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
 		startup:  startup{running: make(chan struct{}, 1)},
-		shared:   shared{working: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
+		shared:   shared{working: make(chan struct{}, 1), rowReady: make(chan struct{}, 1), crew: newCrew(nil)},
 		purges:   purging.Usual(),
 	}
 	in.shared.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
-	if cfg.MaxBatch > 1 {
-		in.shared.crew = newCrew(nil)
-	}
 	in.activity = in.newRecorder()
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
