@@ -80,7 +80,7 @@ func (t *task) proceed(ctx context.Context, res result.Result) {
 		t.crew().do(func() { t.pursueForOwner(ctx, t.decide(ctx, res)) })
 		return
 	}
-	action := attemptAtOnce
+	action := attemptAtOnce()
 	if res.Kind != 0 {
 		action = t.decide(ctx, res)
 	}

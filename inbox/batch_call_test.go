@@ -100,6 +100,42 @@ func TestBatch_Deadline(t *testing.T) {
 	}
 }
 
+// Each handler returns within HandlerTimeout, but together they exceed it.
+func TestBatch_HandlerTimeoutBoundsTheBatch(t *testing.T) {
+	t.Parallel()
+
+	const each, messages = 100 * time.Millisecond, 7 // below the general limit of a second
+	in := setup(t).inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
+		time.Sleep(each)
+		return nil
+	}, inbox.Config{MaxBatch: 10, HandlerTimeout: (messages - 1) * each})
+
+	outcomes := processAll(t, in, distinctKeys(messages)...)
+
+	require.Equal(t, slices.Repeat([]handler.Outcome{handler.Processed}, messages), outcomes)
+	require.EqualValues(t, 1, in.Stats().BatchesUndone)
+}
+
+// A handler starts a goroutine with its context. That goroutine must not outlive the batch.
+func TestBatch_ContextEndsWithTheBatch(t *testing.T) {
+	t.Parallel()
+
+	done := make(chan (<-chan struct{}), 4) // two handlers, and a repeat of each after a slow batch
+	in := setup(t).inbox(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+		done <- ctx.Done()
+		return nil
+	}, inbox.Config{MaxBatch: 10})
+
+	processAll(t, in, distinctKeys(2)...)
+
+	require.EqualValues(t, 1, in.Stats().Batches)
+	select {
+	case <-<-done:
+	default:
+		require.Fail(t, "the handler's context has not ended")
+	}
+}
+
 // The only worker is busy with another call. A cancelled caller must not wait for that worker.
 func TestBatch_WaitingCallerCancels(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 // A healthy message passes each step once.
 
 // attemptAtOnce is the action that starts an attempt without a wait.
-var attemptAtOnce = policy.Action{Kind: policy.Write}
+func attemptAtOnce() policy.Action { return policy.Action{Kind: policy.Write} }
 
 // Deliver implements [handler.Sink].
 func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
@@ -134,7 +134,7 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 
 // settle makes attempts until an outcome is committed. After an error the message must come again.
 func (t *task) settle(ctx context.Context) (handler.Outcome, error) {
-	return t.pursue(t.begin(ctx), attemptAtOnce)
+	return t.pursue(t.begin(ctx), attemptAtOnce())
 }
 
 // pursue follows the policy's actions, beginning with the given one, up to an outcome or an error.

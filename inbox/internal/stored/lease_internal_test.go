@@ -53,3 +53,23 @@ func TestTake_DueInThousandsOfYears(t *testing.T) {
 		require.NoError(t, err)
 	}
 }
+
+// An operator has partitioned the inbox by consumer. The first rows of two partitions have the same ctid.
+func TestTake_Partitioned(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		ALTER TABLE inbox_messages RENAME TO plain;
+		CREATE TABLE inbox_messages (LIKE plain INCLUDING DEFAULTS) PARTITION BY LIST (consumer_id);
+		CREATE TABLE ours PARTITION OF inbox_messages FOR VALUES IN (1);
+		CREATE TABLE theirs PARTITION OF inbox_messages FOR VALUES IN (2);
+		INSERT INTO inbox_messages (seq, consumer_id, message_id, ready_at)
+		SELECT n, n, gen_random_uuid(), now() FROM generate_series(1, 2) AS n`)
+	require.NoError(t, err)
+
+	taken, _, err := New(db.Schema, time.Minute).Of(1).Take(t.Context(), db.Pool, NewOwner(), time.Minute, 10, 1<<20)
+
+	require.NoError(t, err)
+	require.Len(t, taken, 1)
+}
