@@ -54,6 +54,7 @@ func benchmarks() []benchmark {
 		{"inline.with_all_activity", noTarget(), (*bench).withAllActivity},
 		{"inline.remote_vs_handwritten", atLeast(1.2), (*bench).remote},
 		{"duplicate.vs_handwritten", atLeast(0.85), (*bench).duplicate},
+		{"floor.claim_vs_handwritten", noTarget(), (*bench).claimAlone},
 		{"floor.vs_pgbench", atLeast(0.85), (*bench).baselineAgainstPgbench},
 		{"kafka_run.vs_parts", atLeast(0.9), (*bench).kafkaRun},
 		{"amqp_run.vs_parts", atLeast(0.9), (*bench).amqpRun},
