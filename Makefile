@@ -178,10 +178,9 @@ examples: $(if $(filter real,$(WHERE)),services-up) ## run the six examples on e
 test-versions: ## run the database tests on PostgreSQL 14 to 18 (VERSIONS="14 18")
 	@scripts/versions.sh $(VERSIONS)
 
-.PHONY: test-matrix
-test-matrix: ## run the tests of SQL on the oldest and the newest PostgreSQL, then Debezium
-	@scripts/versions.sh sql 14 18
-	@$(MAKE) test-debezium
+.PHONY: test-oldest
+test-oldest: ## run the tests of SQL on the oldest PostgreSQL
+	@scripts/versions.sh sql 14
 
 .PHONY: test-released
 test-released: services-up ## check that the API, the CLI and the stored data of the release still work

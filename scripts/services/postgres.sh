@@ -1,9 +1,9 @@
-# PostgreSQL, from PATH or the distribution. It refuses to run as root, so under
-# root the server runs as uid 65534.
+# PostgreSQL, from SEMEL_TEST_POSTGRES_BIN, PATH or the distribution. It refuses to
+# run as root, so under root the server runs as uid 65534.
 
 postgres_bin() {
 	local dir
-	for dir in "$(dirname "$(readlink -f "$(command -v initdb || echo /none/initdb)")")" $(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -rV); do
+	for dir in "${SEMEL_TEST_POSTGRES_BIN:-/none}" "$(dirname "$(readlink -f "$(command -v initdb || echo /none/initdb)")")" $(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -rV); do
 		if [ -x "$dir/initdb" ] && [ -x "$dir/postgres" ]; then
 			echo "$dir"
 			return
@@ -13,7 +13,7 @@ postgres_bin() {
 }
 
 postgres_packages() {
-	postgres_bin >/dev/null || echo postgresql
+	{ postgres_bin && command -v psql; } >/dev/null || echo postgresql
 }
 
 # exec_unprivileged replaces this shell with a command run as the database's
@@ -97,7 +97,8 @@ postgres_start() {
 	local bin data port dir=$state/postgres
 	bin=$(postgres_bin)
 	data=$(postgres_data "$dir/data")
-	[ -s "$data/PG_VERSION" ] && [ -s "$dir/password" ] || postgres_create "$data" "$bin"
+	# A server cannot open the data of another major version. It is only test data.
+	[[ -s $dir/password && -s $data/PG_VERSION && $("$bin/postgres" -V) == *") $(<"$data/PG_VERSION")"[!0-9]* ]] || postgres_create "$data" "$bin"
 	postgres_clear "$data"
 	port=$(choose_port postgres 15499 1)
 	echo "$port" >"$dir/port"
