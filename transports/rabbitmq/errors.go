@@ -48,8 +48,8 @@ var errHandshakeCut = errors.New("the connection closed during the handshake")
 // minRefusalDelay is less than the 3 s for which RabbitMQ is silent after a wrong password.
 const minRefusalDelay = 2 * time.Second
 
-// handshakeCut reports whether err, after a handshake of this duration, blames the
-// settings for a network failure. The broker refuses a virtual host with an answer of its own.
+// handshakeCut reports whether the network ended a handshake, although err names a refusal.
+// RabbitMQ refuses a virtual host with code 530, and a password only after a delay.
 func handshakeCut(err error, took time.Duration) bool {
 	return errors.Is(err, amqp.ErrVhost) || errors.Is(err, amqp.ErrCredentials) && took < minRefusalDelay
 }
