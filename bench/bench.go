@@ -31,6 +31,9 @@ type bench struct {
 	sized    int
 	letters  int
 
+	// standby selects a private primary with a synchronous standby.
+	standby bool
+
 	// loaded is the database that [bench.fixture] has filled.
 	loaded *database
 

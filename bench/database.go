@@ -142,7 +142,8 @@ func serverSettings(ctx context.Context) (string, error) {
 		SELECT 'PostgreSQL ' || current_setting('server_version')
 		    || ', fsync=' || current_setting('fsync')
 		    || ', synchronous_commit=' || current_setting('synchronous_commit')
-		    || ', shared_buffers=' || current_setting('shared_buffers')`).Scan(&settings)
+		    || ', shared_buffers=' || current_setting('shared_buffers')
+		    || coalesce(', synchronous_standby_names=' || nullif(current_setting('synchronous_standby_names'), ''), '')`).Scan(&settings)
 	if err != nil {
 		return "", fmt.Errorf("read the server's settings: %w", err)
 	}

@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err error) {
 	if len(args) > 0 {
 		switch args[0] {
 		case consumeArgument:
@@ -45,6 +45,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	b, err := configure(args, stdout, stderr)
 	if err != nil {
 		return err
+	}
+	if b.standby {
+		removeServers, startErr := useStandby(ctx)
+		if startErr != nil {
+			return startErr
+		}
+		defer func() { err = errors.Join(err, removeServers()) }()
 	}
 	stopProfiles, err := b.startProfiles()
 	if err != nil {
@@ -74,6 +81,7 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
 	flags.IntVar(&b.letters, "letters", 5_000_000, "dead letters in dlq.*_ms; twice as many messages are handled")
 	flags.StringVar(&b.old, "old", "", "compare with the library at these comma-separated git revisions, instead of the baselines")
+	flags.BoolVar(&b.standby, "standby", false, "measure on a private primary with a synchronous standby, instead of the test database")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of everything measured to this file")
 	flags.StringVar(&b.memProfile, "memprofile", "", "write a profile of every allocation to this file")
 	if err := flags.Parse(args); err != nil {
