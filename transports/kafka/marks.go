@@ -41,6 +41,9 @@ type marks struct {
 
 	// refused is set once the brokers have refused the group for good.
 	refused bool
+
+	// behind is set if the last save has failed. The next one must then include idle partitions.
+	behind bool
 }
 
 // load returns the ids of the available topics, and the marks that belong to them and to
@@ -122,8 +125,9 @@ func (k *marks) save(ctx context.Context, rows map[loss.Partition]loss.Mark) {
 	if err == nil {
 		err = results.Error()
 	}
+	k.behind = err != nil
 	if err != nil && ctx.Err() == nil && !k.isRefusal(ctx, err) {
-		k.report.warn("offsets are not marked; the next commit tries again", err)
+		k.report.warn("offsets are not marked; retrying", err)
 	}
 }
 

@@ -215,7 +215,7 @@ func (p *prover) sync(ctx context.Context) error {
 
 	written := make(map[loss.Partition]loss.Mark)
 	for i, v := range verdicts {
-		if v.Step == loss.Continue && partitions[i].IsNew() {
+		if v.Step == loss.Continue && (partitions[i].IsNew() || p.marks.behind) {
 			written[partitions[i].Partition] = v.Mark
 		}
 	}

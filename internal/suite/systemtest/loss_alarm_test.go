@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"crypto/rand"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -156,10 +157,7 @@ func TestLoss_RoleWithoutGrants(t *testing.T) {
 func TestLoss_MarksAreForbidden(t *testing.T) {
 	t.Parallel()
 
-	b := &lossBundle{testBundle: setupDatabase(t)}
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(lossPartitions, "payments"))
-	require.NoError(t, err)
-	t.Cleanup(cluster.Close)
+	b, cluster := setupLossOnFake(t)
 	cluster.ControlKey(kmsg.FindCoordinator.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		req := request.(*kmsg.FindCoordinatorRequest)
@@ -170,12 +168,6 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: "shipping.semel", ErrorCode: kerr.GroupAuthorizationFailed.Code}}
 		return resp, nil, true
 	})
-	b.opts = []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)}
-	client, err := kgo.NewClient(b.opts...)
-	require.NoError(t, err)
-	t.Cleanup(client.Close)
-	b.topic = &topic{brokers: cluster.ListenAddrs(), name: "payments", group: "shipping", admin: kadm.NewClient(client)}
-	b.source = kafka.SourceConfig{Group: "shipping", Topics: []string{"payments"}, Logger: b.logger()}
 
 	r, _ := b.loseRound(t)
 
@@ -183,4 +175,61 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 	b.decide(t, loss.GoBack)
 	b.requireRecovered(t, r)
 	require.Len(t, b.log.Lines("Kafka refuses the group of marks"), 1)
+}
+
+// Case F6: Kafka failed to take the last marks, and the partitions then stayed idle.
+// The marks were never repeated, so a consumer that started after a restore noticed nothing.
+func TestLoss_FailedMarksAreRepeated(t *testing.T) {
+	t.Parallel()
+
+	b, cluster := setupLossOnFake(t)
+	var failing atomic.Bool
+	cluster.ControlKey(kmsg.OffsetCommit.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		req := request.(*kmsg.OffsetCommitRequest)
+		if req.Group != "shipping.semel" || !failing.Load() {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
+		for _, topic := range req.Topics {
+			failed := kmsg.OffsetCommitResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+			for _, p := range topic.Partitions {
+				failed.Partitions = append(failed.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code})
+			}
+			resp.Topics = append(resp.Topics, failed)
+		}
+		return resp, nil, true
+	})
+	r := b.consume(t)
+	b.handleRound(t)
+	restore := b.backUp(t)
+	failing.Store(true)
+	b.handleRound(t)
+	require.True(t, b.log.Has("offsets are not marked"))
+
+	failing.Store(false)
+
+	testkit.Await(t, "the repeated marks", func() bool {
+		marks, err := b.topic.admin.FetchOffsets(t.Context(), "shipping.semel")
+		return err == nil && marks["payments"][0].At == 2*lossRound && marks["payments"][1].At == 2*lossRound
+	})
+	r.finish(t)
+	restore()
+	b.awaitPause(t, lossRound, 2*lossRound, b.consume(t))
+}
+
+// setupLossOnFake makes a bundle for the group "shipping" on a fake Kafka, whose answers a test can change.
+func setupLossOnFake(t *testing.T) (*lossBundle, *kfake.Cluster) {
+	t.Helper()
+	b := &lossBundle{testBundle: setupDatabase(t)}
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(lossPartitions, "payments"))
+	require.NoError(t, err)
+	t.Cleanup(cluster.Close)
+	b.opts = []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)}
+	client, err := kgo.NewClient(b.opts...)
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	b.topic = &topic{brokers: cluster.ListenAddrs(), name: "payments", group: "shipping", admin: kadm.NewClient(client)}
+	b.source = kafka.SourceConfig{Group: "shipping", Topics: []string{"payments"}, Logger: b.logger()}
+	return b, cluster
 }
