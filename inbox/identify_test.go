@@ -581,21 +581,23 @@ func TestEnvelope_KeepsRecordedIdentity(t *testing.T) {
 	}
 }
 
+// cloudRecord returns a Kafka record with a structured CloudEvent. The previous release does not unwrap it.
+func cloudRecord(unwrap bool) *handler.Message {
+	msg := &handler.Message{
+		ContentType: "application/cloudevents+json", Origin: handler.Origin{Transport: "kafka", Position: "t/0/1"},
+		Payload: []byte(`{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":[1]}`),
+	}
+	if unwrap {
+		msg.ReadHeaders()
+	}
+	return msg
+}
+
 // Case B10: the previous release dead-letters a structured CloudEvent under a surrogate id.
 // Whichever release gets the record first, it has one effect, with the event's data.
 func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
 	t.Parallel()
 
-	record := func(unwrap bool) *handler.Message {
-		msg := &handler.Message{
-			ContentType: "application/cloudevents+json", Origin: handler.Origin{Transport: "kafka", Position: "t/0/1"},
-			Payload: []byte(`{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":[1]}`),
-		}
-		if unwrap {
-			msg.ReadHeaders()
-		}
-		return msg
-	}
 	for _, oldFirst := range []bool{true, false} {
 		b := setup(t)
 		var payloads []string
@@ -604,18 +606,18 @@ func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
 			return nil
 		}, inbox.Config{})
 		if oldFirst {
-			requireOutcome(t, b.Inbox(t, effect, inbox.Config{BadID: inbox.BadIDRequire}), record(false), handler.Dead)
-			requireOutcome(t, in, record(true), handler.Duplicate)
+			requireOutcome(t, b.Inbox(t, effect, inbox.Config{BadID: inbox.BadIDRequire}), cloudRecord(false), handler.Dead)
+			requireOutcome(t, in, cloudRecord(true), handler.Duplicate)
 			_, err := in.Replay(t.Context(), b.Letters(t)[0].ID)
 			require.NoError(t, err)
 		} else {
-			requireOutcome(t, in, record(true), handler.Processed)
+			requireOutcome(t, in, cloudRecord(true), handler.Processed)
 		}
 
-		resent := record(true)
+		resent := cloudRecord(true)
 		resent.Origin.Position = "t/0/2"
 		requireOutcome(t, in, resent, handler.Duplicate)
-		requireOutcome(t, in, record(true), handler.Duplicate)
+		requireOutcome(t, in, cloudRecord(true), handler.Duplicate)
 		require.Equal(t, []string{"[1]"}, payloads)
 		surrogate := dedup.HashID([]byte("surrogate"), []byte("kafka"), []byte("t/0/1"))
 		require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_id = $1`, surrogate), "the previous release finds a record")

@@ -133,6 +133,7 @@ func (b *standbyBundle) testDuplicate(t *testing.T) {
 	plain, other := keyed("evt_1", "k"), &handler.Message{ID: "evt_1", Payload: []byte("other")}
 	aliased := &handler.Message{ID: "evt_1", AliasID: "evt_0"}
 	batches, strict := inbox.Config{Workers: 1, MaxBatch: 2}, inbox.Config{Ordering: inbox.Strict}
+	preparing := inbox.Config{BadID: inbox.BadIDRequire, Prepare: func(context.Context, *handler.Message) error { return nil }}
 	tests := []struct {
 		name         string
 		cfg          inbox.Config
@@ -149,6 +150,7 @@ func (b *standbyBundle) testDuplicate(t *testing.T) {
 		{name: "StoreInOrder", cfg: strict, h: effect, accept: viaStore, first: plain, again: plain, want: handler.Duplicate},
 		{name: "StoreAll", h: effect, accept: viaStoreAll, first: plain, again: plain, want: handler.Duplicate},
 		{name: "WithAlias", h: effect, accept: viaProcess, first: aliased, again: aliased, want: handler.Duplicate},
+		{name: "FormerIDBeforePrepare", cfg: preparing, h: effect, accept: viaProcess, first: cloudRecord(false), again: cloudRecord(true), want: handler.Duplicate},
 		{name: "Dead", h: refuse, accept: viaProcess, first: plain, again: plain, want: handler.Duplicate},
 		{name: "WithoutID", h: effect, accept: viaProcess, first: message(""), again: asRedelivery(message("")), want: handler.Duplicate},
 		{name: "Mismatch", h: effect, accept: viaProcess, first: plain, again: other, want: handler.Mismatch},

@@ -53,6 +53,19 @@ func TestSynchronousStandby(t *testing.T) {
 		}
 	})
 
+	// Case F2: the standby is unavailable, and the wait of semel recover -accept is cancelled.
+	// The command must not succeed, because a failover would open the loss again.
+	t.Run("AcceptLoss", func(t *testing.T) {
+		pair.Primary.Exec(t, `INSERT INTO semel.losses (consumer_id, source, lost_since, lost_until) VALUES (1, '', now(), now())`)
+		pair.Standby.Stop()
+
+		r := cancellingWaits(t, pair, "recover", "-accept")
+
+		pair.StartStandby(t)
+		require.Equal(t, 1, r.code, r.stdout)
+		require.Contains(t, r.stderr, "a failover can still undo this change")
+	})
+
 	// Case F1: the standby is unavailable, and the waits of an import and of its repeat are cancelled.
 	// Neither run succeeds, because the failover removes the records and their messages would run again.
 	t.Run("Import", func(t *testing.T) {
