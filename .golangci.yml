@@ -58,6 +58,7 @@ linters:
             - "**/internal/heapwalk/*.go"
             - "**/internal/jitter/*.go"
             - "**/internal/pgscan/*.go"
+            - "**/internal/preparation/*.go"
             - "**/internal/primary/*.go"
             - "**/internal/purging/*.go"
             - "**/internal/replay/*.go"
@@ -65,6 +66,7 @@ linters:
           allow:
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
+            - github.com/semel-go/semel/internal/preparation
             - github.com/semel-go/semel/internal/primary
             - github.com/semel-go/semel/internal/replay
             - github.com/semel-go/semel/internal/spring
@@ -142,6 +144,7 @@ linters:
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
+            - github.com/semel-go/semel/internal/preparation
             - github.com/semel-go/semel/internal/replay
             - github.com/semel-go/semel/internal/sqlfiles
             - github.com/semel-go/semel/internal/sqlstate
@@ -178,6 +181,7 @@ linters:
             - github.com/semel-go/semel/internal/jitter
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
+            - github.com/semel-go/semel/internal/preparation
             - github.com/semel-go/semel/internal/purging
             - github.com/semel-go/semel/internal/spring
             - github.com/semel-go/semel/outbox

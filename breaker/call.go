@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/semel-go/semel/internal/preparation"
 	"github.com/semel-go/semel/internal/replay"
 )
 
@@ -120,6 +121,8 @@ const (
 func (c *Call) classify(ctx context.Context, err error) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
+	case errors.Is(err, preparation.ErrPending): // as middleware, the breaker judges the handler's second pass
+		return unknown
 	case err == nil:
 		return answered
 	case errors.Is(ended, context.DeadlineExceeded):

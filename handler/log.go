@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/preparation"
 )
 
 // Log returns a middleware that logs each run of a handler at debug level, with
 // message id, type, duration and error. It never logs the payload. A nil logger
 // means [slog.Default]. The engine separately logs the consequence of a
-// failure.
+// failure. The first pass of a [Prepared] handler is not logged.
 func Log(logger *slog.Logger) Middleware {
 	return func(next Func) Func {
 		return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
@@ -24,6 +26,9 @@ func Log(logger *slog.Logger) Middleware {
 			}
 			start := time.Now()
 			err := next(ctx, tx, msg)
+			if preparation.Asked(ctx) {
+				return err
+			}
 			l.LogAttrs(ctx, slog.LevelDebug, "handler ran",
 				slog.String("message_id", msg.ID), slog.String("message_type", msg.Type),
 				slog.Duration("took", time.Since(start)), slog.Any("error", err))

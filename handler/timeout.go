@@ -18,7 +18,8 @@ var ErrRouteTimeout = errors.New("route timeout")
 // consumer's handler timeout. It cancels the context after limit. A handler
 // that ignores its context is left to the engine's watchdog. A handler that
 // returns after the limit fails with [ErrRouteTimeout], even if it returns nil:
-// its last statements may not have been sent.
+// its last statements may not have been sent. With a [Prepared] handler, the limit
+// applies twice: up to the end of its prepare function, and to its second pass.
 //
 // It panics if limit is not positive.
 func Timeout(limit time.Duration) Middleware {

@@ -153,7 +153,7 @@ type batchSize struct {
 // history can change after it is made, so [task.joinBatch] asks again.
 func (t *task) mayShare() bool {
 	usesBatches := t.in.cfg.MaxBatch > 1 && t.in.cfg.Prepare == nil
-	if !usesBatches || len(t.Message.Payload) > maxBatchedPayload {
+	if !usesBatches || len(t.Message.Payload) > maxBatchedPayload || t.in.runner.MayAskForStep(t.Message.Type) {
 		return false
 	}
 	// A message that has failed before, or may have crashed a process, could undo the batch.
@@ -254,6 +254,9 @@ func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []res
 	if undone >= 0 {
 		in.counters.batchesUndone.Add(1)
 		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(jobs)), slog.Any("error", results[undone].Err))
+		if errors.Is(results[undone].Err, result.ErrUnprepared) { // that type joins no later batch
+			return
+		}
 	}
 
 	b := &in.batchSize

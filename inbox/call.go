@@ -31,7 +31,13 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 	if t.in.cfg.Tracer != nil {
 		var end func(handler.Outcome, error)
 		ctx, end = t.traceCall(ctx, tx)
-		defer func() { end(0, res.Err) }()
+		defer func() {
+			if res.Kind == 0 && attempt.IsFirstPass(tx) {
+				t.span.endHandle = end
+				return
+			}
+			end(0, res.Err)
+		}()
 	}
 	res = t.marked(ctx, t.suspect != nil, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, t.in.cfg.HandlerTimeout, ErrHandlerTimeout)

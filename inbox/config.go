@@ -124,6 +124,9 @@ type Config struct {
 	// Prepare, if set, runs before each attempt's transaction and holds no connection. Use
 	// it for outbound calls. Its errors are treated like a handler's. It passes results to
 	// the handler with [handler.Cause.Keep].
+	//
+	// It runs for messages of every type, before all middleware. Prefer [handler.Prepared],
+	// which runs only for the valid messages that reach its route.
 	Prepare func(ctx context.Context, msg *handler.Message) error
 
 	// ID, if set, returns the id under which a message is claimed, for example a natural key

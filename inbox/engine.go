@@ -217,6 +217,7 @@ func (t *task) takeUp() result.Result {
 // decide asks the policy, and answers its questions, until it has an action. Every result
 // passes here, so the policy never sees a record that a failover could still remove.
 func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
+	t.endFirstPass(res.Err)
 	res = t.in.runner.Confirm(ctx, &t.Job, res)
 	res.Err = t.in.explainPooler(res.Err)
 	s := t.situation(res)

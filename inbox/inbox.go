@@ -184,6 +184,7 @@ func (c Config) forAttempts(pool *primary.Pool, consumer string, h handler.Func)
 		Schema:           c.Schema,
 		Consumer:         consumer,
 		Handler:          attempt.FailAfterContext(withoutSpringQuotes(h)),
+		Shadow:           c.Shadow,
 		TxOptions:        c.TxOptions,
 		DeadLetterOwner:  c.DeadLetterOwner,
 		Codec:            c.Codec,

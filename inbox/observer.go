@@ -159,9 +159,10 @@ const (
 	StepCall
 	// StepStored: a message from the inbox, which may be a retry or a replay.
 	StepStored
-	// StepPrepare: one run of [Config.Prepare].
+	// StepPrepare: one run of [Config.Prepare], or of the prepare function of a
+	// [handler.Prepared]. The latter is nested in its StepHandle.
 	StepPrepare
-	// StepHandle: one run of the handler.
+	// StepHandle: one run of the handler. It includes both passes of a [handler.Prepared].
 	StepHandle
 	// StepBatch: one run of a [handler.BatchFunc] that was postponed to the end of a batch.
 	StepBatch
@@ -184,12 +185,24 @@ func (t *task) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(
 	switch batch := attempt.Collected(tx); {
 	case batch != nil:
 		return t.startStep(ctx, StepBatch, batch)
+	case tx != nil && t.span.endHandle != nil: // ctx has the values of the first pass
+		end := t.span.endHandle
+		t.span.endHandle = nil
+		return ctx, end
 	case tx != nil:
 		return t.startStep(ctx, StepHandle, []*handler.Cause{cause})
 	case t.admitted:
 		return t.startStep(ctx, StepPrepare, []*handler.Cause{cause})
 	}
 	return ctx, func(handler.Outcome, error) {} // Config.ID and Config.Fingerprint get no span
+}
+
+// endFirstPass ends the step of a [handler.Prepared] whose attempt had no second pass.
+func (t *task) endFirstPass(err error) {
+	if end := t.span.endHandle; end != nil {
+		t.span.endHandle = nil
+		end(0, err)
+	}
 }
 
 // startStep recovers from panics of the tracer, which would leak the claim's connection.

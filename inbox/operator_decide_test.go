@@ -336,11 +336,13 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 		name        string
 		edit        bool
 		prepares    bool
+		routes      bool
 		wantState   dlq.State
 		wantEffects []int // of the original payload, and of the edited one
 	}{
 		{name: "StaysOpen", wantState: dlq.Open, wantEffects: []int{0, 0}},
 		{name: "Edited", edit: true, wantState: dlq.Resolved, wantEffects: []int{0, 1}},
+		{name: "WithPrepared", edit: true, routes: true, wantState: dlq.Resolved, wantEffects: []int{0, 1}},
 		{name: "WithPrepare", edit: true, prepares: true, wantState: dlq.Resolved, wantEffects: []int{0, 1}},
 	}
 	for _, tt := range tests {
@@ -356,11 +358,18 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 
 			cfg := inbox.Config{Ordering: inbox.Strict, Workers: 1, Lease: time.Hour, HandlerTimeout: 10 * time.Minute}
 			var calledWithOriginal atomic.Bool
+			call := func(_ context.Context, msg *handler.Message) error {
+				calledWithOriginal.CompareAndSwap(false, string(msg.Payload) == "original")
+				return nil
+			}
+			h := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				return effect(ctx, tx, message(string(msg.Payload)))
+			}
 			if tt.prepares {
-				cfg.Prepare = func(_ context.Context, msg *handler.Message) error {
-					calledWithOriginal.CompareAndSwap(false, string(msg.Payload) == "original")
-					return nil
-				}
+				cfg.Prepare = call
+			}
+			if tt.routes {
+				h = preparedForAnyPayload(call, h)
 			}
 
 			// The late worker takes the replay, but has no free slot.
@@ -369,7 +378,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 				if msg.ID == "slow" {
 					return slow.handle(ctx, tx, msg)
 				}
-				return effect(ctx, tx, message(string(msg.Payload)))
+				return h(ctx, tx, msg)
 			}, cfg)
 			_, err := late.Store(t.Context(), message("slow"))
 			require.NoError(t, err)

@@ -76,6 +76,9 @@ type owner interface {
 type span struct {
 	began time.Time
 	end   func(handler.Outcome, error) // end is nil without a tracer.
+
+	// endHandle is set between the two passes of a [handler.Prepared], which share one step.
+	endHandle func(handler.Outcome, error)
 }
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sync/atomic"
 	"time"
@@ -13,14 +14,18 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/preparation"
 	"github.com/semel-go/semel/internal/replay"
 )
 
 // Do makes the call for one step of a message, stores the result and returns
-// it. Call it from Config.Prepare of the inbox, outside any transaction: each
-// of its statements commits separately. If the step is already done for this
-// message, Do returns the stored result without calling. A message that makes
-// two calls therefore needs two steps.
+// it. If the step is already done for this message, Do returns the stored result
+// without calling. A message that makes two calls therefore needs two steps.
+//
+// Call it outside any transaction: from the prepare function of [handler.Prepared],
+// as [Step] does, or from the inbox's Config.Prepare. In a handler it still works, and
+// logs one warning for each consumer. The handler then holds its connection and its locks
+// during the call, and Do needs a second connection.
 //
 // The error determines how the inbox treats the message; see the package
 // documentation. If ctx ends during the call, the outcome is unknown.
@@ -35,6 +40,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	l.warnInTransaction(ctx, t.call)
 	defer l.releaseIfHeld(ctx, t)
 	// The intent commits first, so a crash cannot leave a call without a record.
 	if err := l.take(ctx, t); err != nil {
@@ -44,6 +50,17 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		return nil, err
 	}
 	return l.settle(ctx, t)
+}
+
+// warnInTransaction warns once for each consumer. Steps are no key, because a program may make up any number.
+func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
+	if preparation.Running(ctx) == nil {
+		return
+	}
+	if _, warned := l.warned.LoadOrStore(c.Consumer, true); !warned {
+		l.cfg.Logger.WarnContext(ctx, "call is made inside a handler's transaction: move it to handler.Prepared",
+			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
+	}
 }
 
 // try is the state of one invocation of Do.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -91,6 +92,9 @@ type Ledger struct {
 	barrier *durable.Barrier
 	cfg     Config
 	sql     sqlfiles.Set
+
+	// warned holds the consumers that have made a call inside a transaction.
+	warned sync.Map
 }
 
 // New returns a ledger that uses pool, or an error if pool is nil or cfg is

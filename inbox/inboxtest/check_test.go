@@ -195,6 +195,46 @@ func TestCalls_PrepareNeedsALedger(t *testing.T) {
 	}))
 }
 
+type amount int
+
+func (a amount) Validate() error {
+	if a <= 0 {
+		return errors.New("amount must be positive")
+	}
+	return nil
+}
+
+// The faults of a check must reach the second pass of a Prepared handler, which has the statements.
+func TestCheck_Prepared(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	ledger, err := calls.New(b.db.Pool, calls.Config{})
+	require.NoError(t, err)
+	pay := func(_ context.Context, _ string, a amount) ([]byte, error) {
+		if a <= 0 {
+			t.Error("an invalid message has made a request")
+		}
+		b.calls.Add(1)
+		return []byte("paid"), nil
+	}
+	withLedger := calls.Step(ledger, "pay", pay, calls.Options{})
+	check := func(prepare func(context.Context, amount, *handler.Message) ([]byte, error), handle func(payment) error) string {
+		h := handler.Prepared(prepare, func(ctx context.Context, tx pgx.Tx, a amount, _ []byte, msg *handler.Message) error {
+			return handle(payment{ctx: ctx, tx: tx, msg: msg, amount: int(a)})
+		})
+		return b.check(t, func(p payment) error { return h(p.ctx, p.tx, p.msg) }, inboxtest.Messages(30, 0, 12))
+	}
+	correct := func(p payment) error { return p.exec(insert) }
+
+	require.Contains(t, check(func(ctx context.Context, a amount, _ *handler.Message) ([]byte, error) {
+		return pay(ctx, "", a)
+	}, correct), "calls the service again")
+	require.Empty(t, check(withLedger, correct))
+	require.Contains(t, check(withLedger, func(p payment) error { return p.readThenWrite("") }), "loses an update")
+	require.Contains(t, check(withLedger, func(p payment) error { return handler.Permanent(correct(p)) }), "interrupted attempt")
+}
+
 func TestCheck_InvalidOptions(t *testing.T) {
 	t.Parallel()
 

@@ -9,7 +9,7 @@ import (
 // Each mistake is one sentence with its remedy.
 var (
 	errWritesOutside = errors.New("the handler writes outside its transaction, so a rollback leaves the write behind: run every write on tx")
-	errCallsInside   = errors.New("the handler calls a service in its transaction, so retries repeat the call: use the outbox, or a calls.Ledger in Config.Prepare")
+	errCallsInside   = errors.New("the handler calls a service in its transaction, so retries repeat the call: use the outbox, or handler.Prepared with calls.Step")
 	errCallsAgain    = errors.New("a retry calls the service again: make the call through a calls.Ledger")
 	errKeepsState    = errors.New("the handler keeps state in memory between attempts: use a table, or update memory in Cause.AfterCommit and test with CheckNew")
 	errNeedsOrder    = errors.New("the handler depends on the order across keys: give these messages one key, or make the effect independent of their order")

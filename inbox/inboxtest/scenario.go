@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/preparation"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -77,7 +78,9 @@ func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 	err := a.run(ctx, func(ctx context.Context) error {
 		return withShortDelay(s.handler(ctx, watchedTx{Tx: tx, setBased: &s.setBased}, msg))
 	})
-	if h.after != nil {
+	// The first pass of a Prepared handler never commits, so the hook waits for the second.
+	awaitsSecondPass := preparation.Asked(ctx) && !a.injected
+	if h.after != nil && !awaitsSecondPass {
 		return h.after(ctx, a, err)
 	}
 	return err

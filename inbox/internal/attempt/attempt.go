@@ -39,10 +39,7 @@ func (r *Runner) run(ctx context.Context, jobs []*Job, results []result.Result) 
 	case j.Plan.Work == result.Store:
 		results[0] = r.store(ctx, j)
 	default:
-		tx := r.newTransaction(j)
-		_, res := tx.handle(ctx)
-		tx.end(ctx) // first, because resultOf may need a connection
-		results[0] = tx.resultOf(ctx, &tx.parts[0], res)
+		results[0] = r.handleAlone(ctx, j)
 	}
 }
 
@@ -69,6 +66,9 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 
 // prepare runs Config.Prepare, unless the handler would not run after it.
 func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
+	if p.secondPass {
+		return result.Result{}
+	}
 	r := tx.runner
 	if res := r.auditEarlier(ctx, p.Job); res.Kind != 0 {
 		return res
@@ -84,6 +84,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	res := p.Hooks.Call(handler.WithCause(ctx, &cause), r.cfg.Prepare, nil, msg)
 	if res.Kind == 0 { // otherwise Prepare may still run and use cause
 		p.cause.Keep(cause.Kept())
+		p.prepared = &afterPrepare{message: copyMessage(msg), kept: cause.Kept()}
 	}
 	return res
 }
@@ -120,7 +121,9 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 
 // work runs the handler of a claimed message.
 func (tx *transaction) work(ctx context.Context, p *part) result.Result {
-	p.reach(ctx, Claimed)
+	if !p.secondPass {
+		p.reach(ctx, Claimed)
+	}
 	p.causes[0] = &p.cause
 	p.state.causes = p.causes[:]
 	p.forHandler = handlerTx{Tx: tx.Tx, txState: &p.state}
@@ -157,6 +160,10 @@ func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, 
 	}
 	if res.Kind != 0 {
 		return tx.diagnose(p, view.txState, res)
+	}
+	if IsFirstPass(view) {
+		tx.runner.preparedTypes.add(p.Message.Type)
+		return result.Result{Kind: result.Unprepared, Err: result.ErrUnprepared}
 	}
 	return res
 }

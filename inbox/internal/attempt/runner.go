@@ -40,6 +40,9 @@ type Config struct {
 	// Prepare may be nil. It gets no transaction.
 	Prepare handler.Func
 
+	// Shadow refuses the messages that reach a [handler.Prepared].
+	Shadow bool
+
 	TxOptions       pgx.TxOptions
 	Codec           handler.Codec
 	Route           route.Route
@@ -81,13 +84,14 @@ type Runner struct {
 	// engine. See [transaction.conclude].
 	swapsSettings atomic.Bool
 
-	room room
+	room          room
+	preparedTypes *preparedTypes
 }
 
 // New returns a runner. It does no I/O.
 func New(cfg Config, rows *stored.Table) *Runner {
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
-	cfg.Handler = sealing(cfg.Handler)
+	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
 	return &Runner{
 		cfg:         cfg,
 		consumer:    dedup.ConsumerID(cfg.Consumer),
@@ -99,6 +103,8 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
 		batchLimits: dedup.NewLimits(batchLockTimeout, idle),
 		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
+
+		preparedTypes: newPreparedTypes(),
 	}
 }
 

@@ -58,6 +58,11 @@ type part struct {
 	// user code first runs, see [part.ownMessage].
 	own handler.Message
 
+	// secondPass reports that the attempt's first transaction has reached a [handler.Prepared].
+	// prepared is set after Config.Prepare, for such a second pass. See prepared.go.
+	secondPass bool
+	prepared   *afterPrepare
+
 	cause      handler.Cause
 	forHandler handlerTx
 	state      txState

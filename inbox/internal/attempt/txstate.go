@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/preparation"
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
@@ -23,6 +24,9 @@ var errBusy = errors.New("conn busy: close the rows of the previous query first,
 type txState struct {
 	// causes are those of the messages that the handler runs for.
 	causes []*handler.Cause
+
+	// pass is the handler's context. It has its own lock.
+	pass preparation.Pass
 
 	// batched reports that other handlers share the transaction, and inherited that an
 	// earlier one has executed SAVEPOINT.
@@ -61,17 +65,21 @@ type txState struct {
 	collection *collection
 }
 
-// sealing seals the transaction at the moment when h returns. The end of its context comes
-// later, and would hide a running statement by interrupting it.
+// sealing runs h as a pass, and seals the transaction at the moment when h returns. The end
+// of its context comes later, and would hide a running statement by interrupting it.
 func sealing(h handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		defer tx.(*handlerTx).seal()
-		return h(ctx, tx, msg)
+		view := tx.(*handlerTx)
+		defer view.seal()
+		return h(view.pass.Begin(ctx), tx, msg)
 	}
 }
 
 // seal refuses all further statements. The real transaction may stay open for the next handler of a batch.
-func (s *txState) seal() { s.update(func() { s.returned = true }) }
+func (s *txState) seal() {
+	s.update(func() { s.returned = true })
+	s.pass.End()
+}
 
 // update runs change under the lock, unless the handler has returned.
 func (s *txState) update(change func()) {

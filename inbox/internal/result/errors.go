@@ -30,6 +30,9 @@ var (
 	ErrCrashed     = errors.New("the message killed its process")
 )
 
+// ErrUnprepared is the error of [Unprepared], and of the messages whose batch it has undone.
+var ErrUnprepared = errors.New("a message must be prepared outside the transaction")
+
 // EventError says that a dead letter could be written, but not its event.
 type EventError struct{ Err error }
 

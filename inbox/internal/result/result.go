@@ -17,17 +17,18 @@ type Kind int8
 // The kinds of results. Only Committed, HandlerCommitted and Escaped have changed
 // the database for certain; CommitFailed may have.
 const (
-	Committed Kind = iota + 1 // The transaction committed with Outcome.
-	Recorded                  // The id has a record already, with Outcome.
-	Alias                     // The record is another message's alias. Err is set if the message may be a copy.
-	Distinct                  // The message has no usable id, and is not known to be a copy of the one with its surrogate id.
-	Behind                    // An earlier message of the key is in the inbox.
-	TooOld                    // The message's record may be purged.
-	Gone                      // The message's row belongs to another process, or an operator decided on it.
-	Full                      // The inbox has no room.
-	Rejected                  // The message's id or size is unusable, or it has crashed too many processes.
-	Repeat                    // The next attempt avoids the error.
-	Undone                    // The message's batch was rolled back.
+	Committed  Kind = iota + 1 // The transaction committed with Outcome.
+	Recorded                   // The id has a record already, with Outcome.
+	Alias                      // The record is another message's alias. Err is set if the message may be a copy.
+	Distinct                   // The message has no usable id, and is not known to be a copy of the one with its surrogate id.
+	Behind                     // An earlier message of the key is in the inbox.
+	TooOld                     // The message's record may be purged.
+	Gone                       // The message's row belongs to another process, or an operator decided on it.
+	Full                       // The inbox has no room.
+	Rejected                   // The message's id or size is unusable, or it has crashed too many processes.
+	Repeat                     // The next attempt avoids the error.
+	Undone                     // The message's batch was rolled back.
+	Unprepared                 // The handler has asked for a step outside the transaction. The policy never sees this kind.
 
 	HandlerFailed    // The handler or Prepare failed.
 	HandlerCommitted // The handler failed after it committed Claim itself.

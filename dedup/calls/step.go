@@ -1,0 +1,32 @@
+package calls
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// Step returns a prepare function for [handler.Prepared] that makes one call through
+// [Ledger.Do]. send is a [Func] that also gets the message's value. The handler gets the
+// stored result, so it needs no [Ledger.Result].
+//
+// The name identifies the call among those of its message. Keep it stable: under a new
+// name, a message that is retried makes the call again. The function is safe for
+// concurrent use if send is.
+//
+// It panics if l or send is nil, or if [Ledger.Check] refuses name or o.
+func Step[T any](
+	l *Ledger, name string, send func(ctx context.Context, key string, value T) (result []byte, err error), o Options,
+) func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {
+	if l == nil || send == nil {
+		panic("calls: Step ledger or function is nil")
+	}
+	if err := l.Check(name, o); err != nil {
+		panic(fmt.Sprintf("calls: Step: %v", err))
+	}
+	return func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {
+		call := func(ctx context.Context, key string) ([]byte, error) { return send(ctx, key, value) }
+		return l.Do(ctx, msg, name, call, o)
+	}
+}

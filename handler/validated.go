@@ -1,0 +1,42 @@
+package handler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ErrInvalid is returned by [Validated] and [Prepared] for a payload that its
+// Validate method refuses. It is always [Permanent].
+var ErrInvalid = errors.New("payload is invalid")
+
+// Validator is a payload that checks itself.
+type Validator interface {
+	// Validate must depend only on the value. Its error is stored and logged, so
+	// it must not quote the payload.
+	Validate() error
+}
+
+// Validated is like [JSON], and runs h only for a valid value. Any other value fails
+// with [ErrInvalid], and the message becomes a dead letter. If T is a pointer, the
+// payload null is invalid. The handler is safe for concurrent use if h is.
+//
+// It panics if h is nil.
+func Validated[T Validator](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) error) Func {
+	if h == nil {
+		panic("handler: Validated handler is nil")
+	}
+	isPointer := reflect.TypeFor[T]().Kind() == reflect.Pointer
+	return JSON(func(ctx context.Context, tx pgx.Tx, value T, msg *Message) error {
+		if isPointer && reflect.ValueOf(value).IsNil() {
+			return Permanent(fmt.Errorf("%w: it is null", ErrInvalid))
+		}
+		if err := value.Validate(); err != nil {
+			return Permanent(fmt.Errorf("%w: %w", ErrInvalid, err))
+		}
+		return h(ctx, tx, value, msg)
+	})
+}

@@ -1,0 +1,160 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// A message that reaches a [handler.Prepared] has two transactions in one attempt. The first
+// lets the claim and the middleware decide, and is rolled back. Then the handler's step runs,
+// without a connection. The second is an ordinary transaction, which trusts nothing of the first.
+
+// errShadowed is permanent. Otherwise all copies would wait in the inbox, and make
+// their calls as soon as shadow mode ends.
+var errShadowed = handler.Permanent(errors.New("a Prepared handler cannot run with Shadow, because each duplicate would repeat its calls: " +
+	"turn Shadow off, and replay only one dead letter of each message"))
+
+// allowingSteps makes a first pass succeed. The pass decides and not the error, because
+// middleware may wrap, replace or drop [handler.ErrNotPrepared].
+func allowingSteps(h handler.Func, shadow bool) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		pass := &tx.(*handlerTx).pass
+		err := h(ctx, tx, msg)
+		switch conflict := pass.Conflict(); {
+		case conflict != nil:
+			return conflict
+		case pass.Request().Step == nil:
+			return err
+		case shadow:
+			return errShadowed
+		}
+		return context.Cause(ctx)
+	}
+}
+
+// IsFirstPass reports whether the handler that got tx has asked for a step.
+func IsFirstPass(tx pgx.Tx) bool {
+	view, ok := tx.(*handlerTx)
+	return ok && view.pass.Request().Step != nil
+}
+
+// handleAlone makes the attempt of a message that is not part of a batch.
+func (r *Runner) handleAlone(ctx context.Context, j *Job) result.Result {
+	tx := r.newTransaction(j)
+	_, res := tx.handle(ctx)
+	tx.end(ctx) // first, because the step must hold no connection, and resultOf may need one
+	if res.Kind == result.Unprepared {
+		first := &tx.parts[0]
+		tx = r.newTransaction(j)
+		res = tx.handleAfter(ctx, first)
+	}
+	return tx.resultOf(ctx, &tx.parts[0], res)
+}
+
+// handleAfter runs the step that a first pass has asked for, and then the second pass.
+func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Result {
+	p := &tx.parts[0]
+	p.followFirstPass(first)
+	// The claim has not checked an ordered row, or the calls of an alias.
+	settled, res := tx.runner.preview(ctx, p.Job)
+	if !settled && res.Kind == 0 {
+		res = p.runStep(ctx, first)
+	}
+	if res.Kind != 0 {
+		return res
+	}
+	_, res = tx.handle(withValuesOf(ctx, &first.state.pass)) // the values continue the tracer's span
+	tx.end(ctx)
+	if res.Kind == result.Unprepared { // the record that the preview saw is gone
+		res.Kind = result.Repeat
+	}
+	return res
+}
+
+// afterPrepare holds the message and the value that Config.Prepare has left for the handler.
+type afterPrepare struct {
+	message handler.Message
+	kept    any
+}
+
+// followFirstPass gives middleware the same input as in the first pass, where it may have changed the message.
+func (p *part) followFirstPass(first *part) {
+	p.secondPass = true
+	p.cause.Trace = first.cause.Trace
+	if first.prepared != nil {
+		p.cause.Message = &first.prepared.message
+		p.cause.Keep(first.prepared.kept)
+	}
+}
+
+func (p *part) runStep(ctx context.Context, first *part) result.Result {
+	request := first.state.pass.Request()
+	cause := p.cause // the step may outlive its attempt
+	cause.Message = first.cause.Message
+	cause.Keep(first.cause.Kept())
+	run := FailAfterContext(func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error { return request.Step.Run(ctx) })
+	res := p.Hooks.Call(handler.WithCause(withValuesOf(ctx, request.Route), &cause), run, nil, cause.Message)
+	if res.Kind == 0 {
+		p.state.pass.Finished = request.Step
+	}
+	return res
+}
+
+// borrowedValues is a context with the values of another one, which may have ended.
+type borrowedValues struct {
+	context.Context //nolint:containedctx // this type is a context
+
+	values context.Context //nolint:containedctx // this type is a context
+}
+
+func withValuesOf(ctx, other context.Context) context.Context {
+	return &borrowedValues{Context: ctx, values: context.WithoutCancel(other)}
+}
+
+// Value falls back to the own context, because package context finds the cause of a cancellation that way.
+func (c *borrowedValues) Value(key any) any {
+	if value := c.values.Value(key); value != nil {
+		return value
+	}
+	return c.Context.Value(key)
+}
+
+// maxPreparedTypes bounds the memory, because producers choose the types.
+const maxPreparedTypes = 1000
+
+// preparedTypes holds the message types that have asked for a step. Such a message would
+// roll back its batch. Correctness does not depend on this set.
+type preparedTypes struct {
+	seed maphash.Seed
+
+	mu     sync.RWMutex // guards hashes
+	hashes map[uint64]bool
+}
+
+func newPreparedTypes() *preparedTypes {
+	return &preparedTypes{seed: maphash.MakeSeed(), hashes: make(map[uint64]bool)}
+}
+
+func (s *preparedTypes) add(messageType string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.hashes) < maxPreparedTypes {
+		s.hashes[maphash.String(s.seed, messageType)] = true
+	}
+}
+
+// MayAskForStep reports whether a message of this type has reached a [handler.Prepared].
+// After too many such types it reports true for all.
+func (r *Runner) MayAskForStep(messageType string) bool {
+	s := r.preparedTypes
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.hashes) == maxPreparedTypes || s.hashes[maphash.String(s.seed, messageType)]
+}
