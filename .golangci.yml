@@ -105,6 +105,7 @@ linters:
             - github.com/semel-go/semel/internal/pgscan
             - github.com/semel-go/semel/internal/msgrow
             - github.com/semel-go/semel/internal/nodelist
+            - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/plural
             - github.com/semel-go/semel/internal/purgeable
             - github.com/semel-go/semel/internal/purging
@@ -164,6 +165,7 @@ linters:
           allow:
             - github.com/semel-go/semel/inbox/internal
             - github.com/semel-go/semel/internal/loss
+            - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/pooler
             - github.com/semel-go/semel/internal/sequences
             - github.com/semel-go/semel/internal/sqlfiles
@@ -189,6 +191,35 @@ linters:
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the engine imports stores and the base layer; transports reach it as handler.Source"
+        service:
+          list-mode: lax
+          files:
+            - "${config-path}/*.go"
+            - "!$test"
+          allow:
+            - github.com/semel-go/semel/handler$
+            - github.com/semel-go/semel/inbox$
+            - github.com/semel-go/semel/internal/control
+            - github.com/semel-go/semel/internal/jitter
+            - github.com/semel-go/semel/internal/primary
+            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/outbox$
+            - github.com/semel-go/semel/schema
+          deny:
+            - pkg: github.com/semel-go/semel
+              desc: "the service imports only its parts; transports reach it as handler.Source and handler.Publisher"
+        below-the-service:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!$test"
+            - "!**/cmd/**.go"
+            - "!**/internal/suite/**.go"
+            - "!**/examples/**.go"
+            - "!**/bench/**.go"
+          deny:
+            - pkg: github.com/semel-go/semel$
+              desc: "only programs import the service"
         schedule:
           list-mode: strict
           files:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -30,6 +31,8 @@ import (
 
 // Inbox handles the messages of one consumer. It is safe for concurrent use.
 type Inbox struct {
+	controlled
+
 	pool     *pgxpool.Pool
 	watched  *primary.Pool // watched is pool, for the statements that a silent primary must not hold up.
 	consumer string
@@ -71,6 +74,9 @@ type Inbox struct {
 	// outage holds the error of the last probe that ran to its end, or nil if it succeeded.
 	outage atomic.Pointer[error]
 
+	// probedForReady is the time of the last probe of Ready. It is nil after a failure.
+	probedForReady atomic.Pointer[time.Time]
+
 	// calls holds idle values of *call for reuse.
 	calls sync.Pool
 
@@ -84,6 +90,9 @@ type Inbox struct {
 
 	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
 	rowReady chan struct{}
+
+	// drainEnded is closed when a semel.Service has no more time for running handlers.
+	drainEnded chan struct{}
 }
 
 // New returns the inbox of a consumer: the stable name of one logical
@@ -136,6 +145,8 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		MaxDelay: cfg.OutageMaxDelay,
 		Patience: cfg.QuickMaxDelay,
 	})
+	in.drainEnded = make(chan struct{})
+	in.controlled = in.newHandle()
 	return in, nil
 }
 

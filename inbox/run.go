@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/availability"
@@ -187,8 +188,11 @@ func (r *run) giveUp() {
 
 // limitDrain cancels the handlers that still run after the drain time.
 func (r *run) limitDrain(ctx context.Context, cancel context.CancelCauseFunc) {
-	if !sleep(r.in.cfg.DrainTimeout, r.drain.ended) {
+	select {
+	case <-r.drain.ended:
 		return
+	case <-time.After(r.in.cfg.DrainTimeout):
+	case <-r.in.drainEnded:
 	}
 	if running, _ := r.in.schedule.Counts(); running > 0 {
 		r.in.log().WarnContext(ctx, "drain timeout expired: cancelling running handlers", slog.Int("running", running))

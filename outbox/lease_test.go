@@ -167,3 +167,20 @@ func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 	require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relay_leases WHERE owner IS NOT NULL`))
 	require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.relays`))
 }
+
+// A restarted relay publishes nothing until the leases of its killed predecessor expire. It must say so.
+func TestRelay_LogsItsWaitForOldLeases(t *testing.T) {
+	t.Parallel()
+
+	const waits, killed = "relay waits until other relays release their leases", "'00000000-0000-7000-8000-000000000001'"
+	b, log := setup(t), &testkit.Log{}
+	b.exec(t, `INSERT INTO semel.relays (id, name, alive_until) VALUES (`+killed+`, 'killed', now() + interval '1 h')`)
+	b.exec(t, `UPDATE semel.relay_leases SET owner = `+killed+`, epoch = 7, expires_at = now() + interval '1 h'`)
+	b.relay(t, &recorder{}, outbox.RelayConfig{Logger: log.Logger(slog.LevelInfo)})
+	testkit.Await(t, "the log of the wait", func() bool { return log.Has(waits, "shards=128", "held_by=killed", "expire_in=") })
+
+	b.exec(t, `UPDATE semel.relay_leases SET expires_at = now()`)
+
+	testkit.Await(t, "the log of its end", func() bool { return log.Has("relay has taken over the leases that it waited for") })
+	require.Len(t, log.Lines(waits), 1)
+}

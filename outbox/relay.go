@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/purging"
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
@@ -20,6 +21,8 @@ const HeaderAttempt = relay.HeaderAttempt
 // of processes, share the work by leasing shards. All events of an aggregate
 // are in one shard. Create a Relay with [NewRelay].
 type Relay struct {
+	controlled
+
 	// inner publishes the events. This type adds the settings and the purge.
 	inner *relay.Relay
 
@@ -31,9 +34,13 @@ type Relay struct {
 	purged purgeCounter
 }
 
+// controlled lets a semel.Service control the relay.
+type controlled = control.Handle[control.Relay]
+
 // NewRelay returns a relay that sends the outbox to publisher. It does no I/O
 // and reports all invalid settings together. The caller keeps ownership of pool
-// and publisher. The relay uses four connections of the pool. While a statement gets no
+// and publisher. The pool must allow four connections. The relay holds them only for single
+// statements, and keeps one more outside the pool for LISTEN. While a statement gets no
 // answer, it also connects briefly outside the pool, to look for a new primary.
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
@@ -48,6 +55,7 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	}
 	r := &Relay{pool: pool, cfg: cfg, purges: purging.Usual()}
 	r.inner = relay.New(pool, publisher, cfg.forInner(r.purge))
+	r.controlled = control.NewHandle(control.Relay{EndAttempts: r.inner.EndAttempts})
 	return r, nil
 }
 
@@ -56,7 +64,8 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 func (r *Relay) Wake() { r.inner.Wake() }
 
 // Run blocks and publishes events until ctx ends. Then it records the confirmed
-// events, releases its shards and returns nil.
+// events, releases its shards and returns nil. To publish the pending events
+// first, call [Relay.Flush] before you end ctx.
 //
 // While the database or the broker is unavailable, Run logs that and waits
 // without spending attempts. It returns an error if it cannot start. That
@@ -70,6 +79,32 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // If the outbox table or its sequence is replaced or restarted meanwhile, Run logs an
 // error and gives its shards back. It continues as soon as it could start on the new table.
 func (r *Relay) Run(ctx context.Context) error { return r.inner.Run(ctx) }
+
+// Flush wakes the relays and waits until the events that were committed before the call are
+// published, by any relay. It does not wait for an event that has spent an attempt, or for
+// the later events that such an event blocks. It is safe for concurrent use.
+//
+// Call it while [Relay.Run] runs, and give ctx a deadline: Flush also waits while the broker or
+// the database is unavailable. It returns an error if ctx ends first, or if the outbox
+// is missing or inaccessible. The remaining events stay in the outbox.
+func (r *Relay) Flush(ctx context.Context) error {
+	if err := r.inner.Flush(ctx); err != nil {
+		return fmt.Errorf("flush the outbox of schema %q: %w", r.cfg.Schema, err)
+	}
+	return nil
+}
+
+// Ready returns nil if the start checks of [Relay.Run] pass and the database answers as a
+// primary. Use it to answer a readiness probe. The broker does not count, because events
+// are written without it.
+//
+// Once the checks have passed, a call costs one read. It needs no Run, and is safe for concurrent use.
+func (r *Relay) Ready(ctx context.Context) error {
+	if err := r.inner.Ready(ctx); err != nil {
+		return fmt.Errorf("check the relay of schema %q: %w", r.cfg.Schema, err)
+	}
+	return nil
+}
 
 // forInner converts the settings for the inner relay, which also runs the purge loop.
 func (c RelayConfig) forInner(purge func(context.Context)) relay.Config {

@@ -23,6 +23,9 @@ import (
 // ErrSilent marks an error whose cause is a server that accepts no connection in time.
 var ErrSilent = errors.New("a database server is silent")
 
+// ErrReadOnly refuses a server that is a standby or a former primary.
+var ErrReadOnly = errors.New("the server is read-only")
+
 // Pool is a user's pool. It watches the connections of Acquire, Exec, QueryRow and SendBatch,
 // if the connection string has target_session_attrs and connect_timeout. Without the first, a
 // standby would pass for the primary. Without the second, no server would count as silent.
@@ -103,6 +106,23 @@ func (p *Pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 		defer c.Release()
 		return c.Explain(c.QueryRow(ctx, sql, args...).Scan(targets...))
 	})
+}
+
+// RequireWritable makes one read. It returns [ErrReadOnly] if the server takes no writes, and
+// then closes the connection, because the next one may reach a new primary.
+func (p *Pool) RequireWritable(ctx context.Context) error {
+	c, err := p.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Release()
+	var readOnly bool
+	err = c.QueryRow(ctx, `SELECT pg_catalog.current_setting('transaction_read_only') = 'on'`, pgx.QueryExecModeExec).Scan(&readOnly)
+	if err != nil || !readOnly {
+		return c.Explain(err)
+	}
+	_ = c.Conn().Close(ctx)
+	return ErrReadOnly
 }
 
 type rowFunc func(targets ...any) error

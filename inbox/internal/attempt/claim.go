@@ -20,19 +20,17 @@ import (
 // recorded ones of a batch.
 func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*part, result.Result) {
 	r := tx.runner
-	conn, res := r.acquire(ctx)
-	if res.Kind != 0 {
+	if res := tx.connect(ctx); res.Kind != 0 {
 		return nil, res
 	}
-	tx.conn, tx.socket = conn, conn.Conn().PgConn().Conn()
 	tx.markable = tx.pg().ParameterStatus(markerSetting) == "off"
 	b := &pgx.Batch{}
 	claimed := make([]bool, tx.queueOpening(b, outcome))
 	tx.limit(r.cfg.LockTimeout + r.cfg.StatementTimeout)
-	results := conn.Conn().SendBatch(ctx, b)
+	results := tx.conn.Conn().SendBatch(ctx, b)
 	tx.Tx, tx.reader = results.Tx(), receiptReader{BatchResults: results, parts: tx.parts}
 	if err := dedup.ReadClaim(&tx.reader, claimed); err != nil {
-		closeIfMisconfigured(ctx, conn, err)
+		closeIfMisconfigured(ctx, tx.conn, err)
 		return nil, result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim message: %w", err))
 	}
 	if i := slices.Index(claimed, false); i >= 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
@@ -86,6 +87,9 @@ type Runner struct {
 
 	room          room
 	preparedTypes *preparedTypes
+
+	// turns, if set, limits the handlers' transactions of all consumers on the pool.
+	turns *semaphore.Weighted
 }
 
 // New returns a runner. It does no I/O.
@@ -107,6 +111,12 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		preparedTypes: newPreparedTypes(),
 	}
 }
+
+// ShareTurns makes each transaction of a handler take one unit of turns. Call it before the first attempt.
+//
+// Such a transaction may need a second connection, for a crash mark. So the handlers of
+// several consumers would deadlock if together they held the whole pool.
+func (r *Runner) ShareTurns(turns *semaphore.Weighted) { r.turns = turns }
 
 // Job is one message in an attempt. The runner changes no exported field.
 type Job struct {

@@ -28,6 +28,9 @@ type transaction struct {
 	// socket belongs to conn. It carries the deadlines, and is safe to close beside a stuck handler.
 	socket net.Conn
 
+	// hasTurn reports that the transaction holds a unit of the runner's turns.
+	hasTurn bool
+
 	// parts has one element for each job. For a single job it points to single, which
 	// saves an allocation.
 	parts  []part
@@ -119,6 +122,34 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 	return nil, result.Result{}
 }
 
+// connect gives the transaction its connection. The wait for a turn has no limit, because
+// it is the wait for another consumer's handler, and no outage.
+func (tx *transaction) connect(ctx context.Context) result.Result {
+	r := tx.runner
+	if r.turns != nil && tx.parts[0].Plan.Work == result.Handle {
+		if err := r.turns.Acquire(ctx, 1); err != nil {
+			return engineFailed(ctx, "wait for the handlers of other consumers", err)
+		}
+		tx.hasTurn = true
+	}
+	conn, res := r.acquire(ctx)
+	if res.Kind != 0 {
+		tx.disconnect()
+		return res
+	}
+	tx.conn, tx.socket = conn, conn.Conn().PgConn().Conn()
+	return result.Result{}
+}
+
+// disconnect follows the release of the connection.
+func (tx *transaction) disconnect() {
+	tx.conn = nil
+	if tx.hasTurn {
+		tx.hasTurn = false
+		tx.runner.turns.Release(1)
+	}
+}
+
 // acquire waits for a limited time, because an exhausted pool is an outage too.
 func (r *Runner) acquire(ctx context.Context) (*primary.Conn, result.Result) {
 	timed, cancel := r.timed(ctx)
@@ -139,7 +170,7 @@ func (tx *transaction) end(ctx context.Context) {
 func (tx *transaction) release() {
 	tx.limit(0)
 	tx.conn.Release()
-	tx.conn = nil
+	tx.disconnect()
 }
 
 // abandon leaves the connection to user code that may still use it. Only the socket
@@ -147,7 +178,7 @@ func (tx *transaction) release() {
 func (tx *transaction) abandon() {
 	tx.conn.Hijack()
 	_ = tx.socket.Close()
-	tx.conn = nil
+	tx.disconnect()
 }
 
 // limit bounds the next round trips by a deadline of the socket; 0 removes it. Unlike a

@@ -53,6 +53,12 @@ func (t *Table) IsFull(ctx context.Context, db DB, limit int) (full bool, err er
 	return full, err
 }
 
+// HasPending reports whether a message of at least this age is ready, or leased for at most lease.
+func (t *Table) HasPending(ctx context.Context, db DB, age, lease time.Duration) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("has_pending"), Interval(age), Interval(lease))
+	return n > 0, err
+}
+
 // DrawSeq returns the next seq. It inserts a row, so the caller must roll tx back.
 func (t *Table) DrawSeq(ctx context.Context, tx pgx.Tx) (seq pgtype.Int8, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)

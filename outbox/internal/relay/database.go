@@ -19,7 +19,7 @@ var (
 
 	// errReadOnly refuses a read. A standby lags and lists no open writers, and a former
 	// primary gets no new events.
-	errReadOnly = errors.New("the server is read-only")
+	errReadOnly = primary.ErrReadOnly
 )
 
 // database runs statements on the user's pool, and leads them away from a former primary.
@@ -90,6 +90,19 @@ func (d database) readOn(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) (dur
 		err = errServerChanged
 	}
 	return seen.Server, err
+}
+
+// readPrimary runs a batch outside a run. Its results count only if they come from a primary.
+func (d database) readPrimary(ctx context.Context, b *pgx.Batch) error {
+	var seen serverState
+	seen.queue(b)
+	return d.use(ctx, func(conn *pgx.Conn) error {
+		err := conn.SendBatch(ctx, b).Close()
+		if err == nil && seen.readOnly {
+			return errReadOnly
+		}
+		return err
+	})
 }
 
 // use calls f with a connection of the pool.

@@ -22,6 +22,9 @@ type keeper struct {
 	state *state
 	owner uuid.UUID
 	peers peers
+
+	// waiting is active while other relays hold leases of the share.
+	waiting trouble
 }
 
 // run renews and rebalances the leases until ctx ends. The statements use work instead.
@@ -69,6 +72,30 @@ func (k *keeper) maintain(ctx context.Context, renew bool) error {
 		return err
 	}
 	k.peers.compare(ctx, members)
+	return k.reportWait(ctx, share)
+}
+
+// reportWait logs the start and the end of a wait for other relays' leases. After a crash
+// that wait takes up to a lease, and the relay would seem to hang.
+func (k *keeper) reportWait(ctx context.Context, share lease.Set) error {
+	k.state.mu.Lock()
+	missing := share &^ k.state.leases.Held()
+	k.state.mu.Unlock()
+	if missing == 0 && k.waiting.ends() {
+		k.log.InfoContext(ctx, "relay has taken over the leases that it waited for")
+	}
+	if missing == 0 || k.waiting.active {
+		return nil
+	}
+	var shards, seconds int
+	var holders string
+	if err := k.db.each(ctx, []any{&shards, &holders, &seconds}, func() {}, k.sql("holders"), k.owner, missing.FirstShards()); err != nil {
+		return fmt.Errorf("look for the holders of leases: %w", err)
+	}
+	if shards > 0 && k.waiting.begins() {
+		k.log.InfoContext(ctx, "relay waits until other relays release their leases, or until they expire",
+			slog.Int("shards", shards), slog.String("held_by", holders), slog.Duration("expire_in", time.Duration(seconds)*time.Second))
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -25,6 +26,13 @@ type Relay struct {
 	env       *env
 	publisher handler.Publisher
 	written   signal // written tells the reader that events were written.
+
+	// usable reports that the start checks passed when they last ran.
+	usable atomic.Bool
+
+	// attempts is cancelled by EndAttempts.
+	attempts    context.Context //nolint:containedctx // It is a signal for all runs.
+	EndAttempts context.CancelFunc
 }
 
 // env is the surroundings of all workers.
@@ -44,6 +52,7 @@ func (e env) on(server durable.Server) *env {
 
 // New returns a relay. It does no I/O.
 func New(pool *pgxpool.Pool, publisher handler.Publisher, cfg Config) *Relay {
+	attempts, endAttempts := context.WithCancel(context.Background())
 	return &Relay{
 		env: &env{
 			cfg:      cfg,
@@ -52,8 +61,10 @@ func New(pool *pgxpool.Pool, publisher handler.Publisher, cfg Config) *Relay {
 			log:      cfg.Logger.With(slog.String("relay", cfg.Name)),
 			counters: &counters{},
 		},
-		publisher: publisher,
-		written:   newSignal(),
+		publisher:   publisher,
+		written:     newSignal(),
+		attempts:    attempts,
+		EndAttempts: endAttempts,
 	}
 }
 
@@ -75,14 +86,27 @@ func (r *Relay) Run(ctx context.Context) error {
 	self := r.newMember()
 	defer self.activity.Attend(nil)()
 	for outbox != nil {
-		r.newRun(outbox, self).publish(ctx)
+		r.newRun(outbox, self).publish(ctx, r.attempts)
 		outbox = r.reopen(ctx)
 	}
 	return nil
 }
 
+// Ready returns nil if the relay can work. outbox.Relay.Ready has the contract.
+func (r *Relay) Ready(ctx context.Context) error {
+	if !r.usable.Load() {
+		if _, err := r.open(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.env.cfg.StatementTimeout)
+	defer cancel()
+	return r.env.db.pool.RequireWritable(ctx)
+}
+
 // open checks the schema and the role's rights, and returns the outbox.
-func (r *Relay) open(ctx context.Context) (*table, error) {
+func (r *Relay) open(ctx context.Context) (_ *table, err error) {
+	defer func() { r.usable.Store(err == nil) }()
 	pool, cfg := r.env.db.pool.Pool, r.env.cfg
 	ctx, cancel := context.WithTimeout(ctx, 3*cfg.StatementTimeout)
 	defer cancel()

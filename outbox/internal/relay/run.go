@@ -59,10 +59,14 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 
 // publish runs the workers until ctx ends, or the server or the table changes. Then it
 // finishes the attempts in progress, records their results, and releases the leases.
-func (r *run) publish(ctx context.Context) {
+// The end of attempts cancels them instead.
+func (r *run) publish(ctx, attempts context.Context) {
 	ctx, stopReading := context.WithCancel(ctx)
 	work, stopWorking := context.WithCancel(context.WithoutCancel(ctx)) // The drain outlives ctx.
 	defer stopWorking()
+	sending, stopSending := context.WithCancel(work)
+	defer stopSending()
+	defer context.AfterFunc(attempts, stopSending)()
 
 	var leasing, recording, purging sync.WaitGroup
 	leasing.Go(func() { r.keeper.run(ctx, work) })
@@ -70,7 +74,7 @@ func (r *run) publish(ctx context.Context) {
 	leasing.Go(func() { r.reader.follower.runEngine(ctx) })
 	purging.Go(func() { r.cfg.Purge(ctx) })
 	recording.Go(func() { r.recorder.run(work) })
-	r.sender.work = work
+	r.sender.work = sending
 	r.reader.run(ctx)
 
 	stopReading()

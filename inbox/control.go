@@ -1,0 +1,40 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/internal/control"
+)
+
+// flushPoll is the pause between two reads of [Inbox.flush].
+const flushPoll = 20 * time.Millisecond
+
+// controlled lets a semel.Service control the inbox.
+type controlled = control.Handle[control.Inbox]
+
+func (in *Inbox) newHandle() controlled {
+	return control.NewHandle(control.Inbox{
+		ShareTurns: in.runner.ShareTurns,
+		Flush:      in.flush,
+		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
+	})
+}
+
+// flush is [control.Inbox.Flush]. It retries a failed read, because one broken connection is no outage.
+func (in *Inbox) flush(ctx context.Context) error {
+	signal(in.rowReady) // another process may have stored a message
+	began := time.Now()
+	for {
+		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)
+		if err == nil && !pending {
+			return nil
+		}
+		if !sleep(flushPoll, ctx.Done()) {
+			return fmt.Errorf("handle the stored messages of consumer %q: %w", in.consumer, cmp.Or(err, context.Cause(ctx)))
+		}
+	}
+}

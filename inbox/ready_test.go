@@ -1,0 +1,81 @@
+package inbox_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/schema"
+)
+
+func TestReady_RunsTheStartChecks(t *testing.T) {
+	t.Parallel()
+
+	in, err := inbox.New(setup(t).Pool, "orders", handler.Skip, inbox.Config{Schema: "never_migrated"})
+	require.NoError(t, err)
+
+	require.ErrorIs(t, in.Ready(t.Context()), schema.ErrOutdated)
+}
+
+// The database answers reads. A failed Store reveals that it refuses writes, and Ready must not wait for its next probe.
+func TestReady_FollowsAnOutageOfWrites(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.Inbox(t, handler.Skip, inbox.Config{})
+	require.NoError(t, in.Ready(t.Context()))
+	b.Exec(t, `ALTER TABLE inbox_messages RENAME TO elsewhere`)
+	_, err := in.Store(t.Context(), message("1"))
+	require.ErrorIs(t, err, inbox.ErrOutage)
+
+	require.ErrorIs(t, in.Ready(t.Context()), inbox.ErrOutage)
+
+	b.Exec(t, `ALTER TABLE elsewhere RENAME TO inbox_messages`)
+	require.NoError(t, in.Ready(t.Context()))
+}
+
+// batchCounter counts batches. Of the statements of Ready, only the probe is one.
+type batchCounter struct {
+	batches atomic.Int64
+}
+
+func (*batchCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return ctx
+}
+
+func (c *batchCounter) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
+	c.batches.Add(1)
+	return ctx
+}
+
+func (*batchCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)     {}
+func (*batchCounter) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+func (*batchCounter) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
+
+func TestReady_RarelyWrites(t *testing.T) {
+	t.Parallel()
+
+	b, counter := setup(t), &batchCounter{}
+	config := b.Pool.Config()
+	config.ConnConfig.Tracer = counter
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	in := b.InboxOn(t, pool, "orders", handler.Skip, inbox.Config{Activity: inbox.ActivityOff})
+	began := time.Now()
+	require.NoError(t, in.Ready(t.Context()))
+	counter.batches.Store(0)
+
+	for range 30 {
+		require.NoError(t, in.Ready(t.Context()))
+	}
+
+	require.LessOrEqual(t, counter.batches.Load(), int64(time.Since(began)/(10*time.Second)), "probes")
+}

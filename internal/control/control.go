@@ -1,0 +1,39 @@
+// Package control gives semel.Service the controls of its parts that users do not need.
+package control
+
+import (
+	"context"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Inbox holds the controls of an inbox.
+type Inbox struct {
+	// ShareTurns makes each transaction of a handler take one unit of turns. Call it
+	// before the inbox is used.
+	ShareTurns func(turns *semaphore.Weighted)
+
+	// Flush waits until the messages that were stored before the call have left the inbox.
+	// It does not wait for a delayed or parked message, or for the messages behind it.
+	Flush func(ctx context.Context) error
+
+	// EndDrain ends the drain timeout of all runs, now and in the future.
+	EndDrain func()
+}
+
+// Relay holds the controls of a relay.
+type Relay struct {
+	// EndAttempts cancels all attempts to publish, now and in the future.
+	EndAttempts func()
+}
+
+// Handle holds controls. A part embeds it under an unexported alias, which adds nothing to its API.
+type Handle[T Inbox | Relay] struct{ held *T }
+
+// NewHandle returns a handle for a part to embed.
+func NewHandle[T Inbox | Relay](controls T) Handle[T] { return Handle[T]{&controls} }
+
+func (h Handle[T]) controls() *T { return h.held }
+
+// Of returns the controls of a part.
+func Of[T Inbox | Relay](part interface{ controls() *T }) *T { return part.controls() }
