@@ -3,6 +3,7 @@ package otel
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"slices"
 	"time"
@@ -19,8 +20,8 @@ import (
 var errNoAnswer = errors.New("the publisher gave no answer for this message")
 
 // Publisher wraps the publisher of a relay. Each attempt for an event gets a send span, and
-// counts in the messaging.client metrics. The result keeps the order, the limit and the
-// timeout of next. It is nil if next is nil, and safe for concurrent use.
+// counts in the messaging.client metrics. The result keeps the order, the limit, the
+// timeout and the Close of next. It is nil if next is nil, and safe for concurrent use.
 func (t *Telemetry) Publisher(next handler.Publisher) handler.Publisher {
 	if next == nil {
 		return nil
@@ -109,4 +110,15 @@ func (p *publisher) AttemptTimeout() time.Duration {
 		return slow.AttemptTimeout()
 	}
 	return 0
+}
+
+// Close lets a semel.Service close the wrapped publisher.
+func (p *publisher) Close(ctx context.Context) error {
+	switch next := p.next.(type) {
+	case interface{ Close(context.Context) error }:
+		return next.Close(ctx)
+	case io.Closer:
+		return next.Close()
+	}
+	return nil
 }

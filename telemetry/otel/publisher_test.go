@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"os"
 	"testing"
 	"time"
 
@@ -59,4 +60,27 @@ func TestPublisher_KeepsAbilities(t *testing.T) {
 	require.Equal(t, []any{true, 7, time.Hour}, abilities(ablePublisher{}))
 	require.Equal(t, []any{false, math.MaxInt, time.Duration(0)}, abilities(publisherFunc(nil)))
 	require.Nil(t, tel.Publisher(nil))
+}
+
+type closingPublisher struct{ publisherFunc }
+
+func (closingPublisher) Close(context.Context) error { return os.ErrClosed }
+
+type plainClosingPublisher struct{ publisherFunc }
+
+func (plainClosingPublisher) Close() error { return os.ErrClosed }
+
+// A service sees only the wrapper, and must still close the connection to the broker.
+func TestPublisher_ForwardsClose(t *testing.T) {
+	t.Parallel()
+
+	tel, err := semelotel.New(semelotel.Config{})
+	require.NoError(t, err)
+	closeWrapped := func(next handler.Publisher) error {
+		return tel.Publisher(next).(interface{ Close(context.Context) error }).Close(t.Context())
+	}
+
+	require.ErrorIs(t, closeWrapped(closingPublisher{}), os.ErrClosed)
+	require.ErrorIs(t, closeWrapped(plainClosingPublisher{}), os.ErrClosed)
+	require.NoError(t, closeWrapped(publisherFunc(nil)))
 }
