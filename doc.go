@@ -7,10 +7,28 @@
 // Either the effect happens once, or the message becomes a dead letter for an
 // operator.
 //
+// # Service
+//
+// Most programs start with a [Service]. It runs consumers, relays, HTTP servers
+// and your own tasks, and shuts them down in order:
+//
+//	service, err := semel.New(pool, semel.Config{
+//		Consumers: []semel.Consumer{{Name: "payments", Handler: markPaid, Source: source}},
+//		Relays:    []semel.Relay{{Publisher: publisher}},
+//		Migrate:   true,
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	return service.Run(ctx)
+//
+// A Service changes no guarantee of its parts. Its shutdown publishes the last
+// events if the database and the broker answer in time. Otherwise, and after a
+// crash, the next process does so.
+//
 // # Packages
 //
-// This package contains no code. Most programs start with inbox; the other
-// packages also work without it.
+// The parts also work without a Service, and without each other.
 //
 //   - inbox: runs handlers. [github.com/semel-go/semel/inbox.Inbox.Run]
 //     consumes a source, [github.com/semel-go/semel/inbox.Inbox.Process]
@@ -40,6 +58,13 @@
 // # Terms
 //
 // Each term has one meaning in Go, SQL, logs and commands.
+//
+// Running:
+//
+//   - service: the consumers, relays and servers of one process, which start and
+//     stop together
+//   - task: a function of yours that runs as long as the service
+//   - flush: the wait until stored messages are handled, or events are published
 //
 // Consuming:
 //

@@ -23,6 +23,7 @@ const (
 	DuplicatePrepared  = "42P05"
 	DiskFull           = "53100"
 	TooManyConnections = "53300"
+	NotAccepting       = "55000" // A database refuses connections with it; statements use it for other states.
 	LockTimeout        = "55P03"
 )
 

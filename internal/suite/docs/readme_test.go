@@ -24,7 +24,7 @@ func TestReadme_Program(t *testing.T) {
 	b.exec(t, `CREATE TABLE updates (id int, status text)`)
 	b.exec(t, `CREATE RULE record_update AS ON UPDATE TO orders DO ALSO INSERT INTO updates VALUES (NEW.id, NEW.status)`)
 
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "payments"))
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(1, "payments"))
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic("payments"))
@@ -38,7 +38,7 @@ func TestReadme_Program(t *testing.T) {
 	).FirstErr())
 
 	cmd := command(t, database, buildReadmeProgram(t))
-	cmd.Env = append(cmd.Env, "KAFKA_BROKERS="+cluster.ListenAddrs()[0])
+	cmd.Env = append(cmd.Env, "KAFKA_BROKERS="+strings.Join(cluster.ListenAddrs(), ","))
 	cmd.Stderr = os.Stderr
 	require.NoError(t, cmd.Start())
 
@@ -58,8 +58,13 @@ func buildReadmeProgram(t *testing.T) string {
 	t.Helper()
 	snippets := blocks(read(t, "README.md"), "go")
 	require.Len(t, snippets, 1)
-	program := filepath.Join(t.TempDir(), "consumer")
-	require.NoError(t, os.WriteFile(program+".go", []byte(snippets[0]), 0o600))
+	return buildProgram(t, snippets[0])
+}
+
+func buildProgram(t *testing.T, source string) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "program")
+	require.NoError(t, os.WriteFile(program+".go", []byte(source), 0o600))
 	out, err := command(t, "", "go", "build", "-o", program, program+".go").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program

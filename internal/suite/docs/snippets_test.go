@@ -14,12 +14,13 @@ func TestSnippets_AreExamples(t *testing.T) {
 	for _, file := range goFiles(t, isExample) {
 		examples.WriteString(withoutComments(read(t, file)))
 	}
+	service := serviceProgram(t) // TestStart_WholeService runs it
 	for _, page := range documents(t) {
 		if page == "README.md" {
 			continue // TestReadme_Program runs its only snippet
 		}
 		for _, snippet := range blocks(read(t, page), "go") {
-			if !strings.Contains(examples.String(), withoutComments(snippet)) {
+			if snippet != service && !strings.Contains(examples.String(), withoutComments(snippet)) {
 				t.Errorf("%s: no example_*_test.go and no file under examples contains:\n%s", page, snippet)
 			}
 		}

@@ -1,0 +1,146 @@
+package semel
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
+)
+
+// Config lists the parts of a [Service]. It needs at least one consumer or relay.
+// [New] copies it and never writes to it.
+type Config struct {
+	// Consumers must have different names.
+	Consumers []Consumer
+
+	// Relays must have different schemas, because two relays of one outbox split its events.
+	Relays []Relay
+
+	// Servers listen from the start of Run until its shutdown, so that probes get an answer
+	// during a migration or an outage. A server with a TLSConfig serves HTTPS with its
+	// certificates. You may add routes to their handlers after New.
+	Servers []*http.Server
+
+	// Migrate makes Run apply Semel's migrations to the schemas of all parts. The database
+	// role must then own these schemas, or may create them. Defaults to false.
+	Migrate bool
+
+	// ShutdownTimeout limits the whole shutdown; [Service.Run] lists its stages. Keep it below
+	// the time after which the process is killed, 30 s in Kubernetes. Defaults to 25 s.
+	ShutdownTimeout time.Duration
+
+	// Logger is also the default of the parts. Defaults to [slog.Default].
+	Logger *slog.Logger
+}
+
+// Consumer holds the arguments of [inbox.New] and [inbox.Inbox.Run].
+type Consumer struct {
+	// Name is the consumer's stable name. A renamed consumer recognises no earlier message.
+	Name string
+
+	// Handler is required.
+	Handler handler.Func
+
+	// Source supplies messages. If it is nil, they arrive only through [Service.Inbox],
+	// for example from a webhook.
+	Source handler.Source
+
+	// Config holds the optional settings. The handlers of all consumers together use at most
+	// the pool's size minus 2. Workers defaults to an equal share of the connections that
+	// the other consumers' Workers leave, and is at least 1.
+	Config inbox.Config
+}
+
+// Relay holds the arguments of [outbox.NewRelay].
+type Relay struct {
+	// Publisher is required. If it has a method Close(context.Context) error or Close() error,
+	// Run calls it once, at its end. A client that you passed to the publisher stays yours.
+	Publisher handler.Publisher
+
+	// Config holds the optional settings.
+	Config outbox.RelayConfig
+}
+
+func (c Config) withDefaults(maxConns int32) Config {
+	c.ShutdownTimeout = cmp.Or(c.ShutdownTimeout, 25*time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Consumers, c.Relays, c.Servers = slices.Clone(c.Consumers), slices.Clone(c.Relays), slices.Clone(c.Servers)
+	workers := c.defaultWorkers(maxConns)
+	for i := range c.Consumers {
+		cfg := &c.Consumers[i].Config
+		cfg.Schema = cmp.Or(cfg.Schema, schema.Default)
+		cfg.Workers = cmp.Or(cfg.Workers, workers)
+		cfg.Logger = cmp.Or(cfg.Logger, c.Logger)
+	}
+	for i := range c.Relays {
+		cfg := &c.Relays[i].Config
+		cfg.Schema = cmp.Or(cfg.Schema, schema.Default)
+		cfg.Logger = cmp.Or(cfg.Logger, c.Logger)
+	}
+	return c
+}
+
+// handlerConns returns how many connections the handlers of all consumers may hold.
+//
+// Only a handler holds a connection for long, or while it waits for a second one. Relays,
+// webhooks, probes and the ledger run short statements, so they can queue for the other two.
+func handlerConns(maxConns int32) int { return max(int(maxConns)-2, 1) }
+
+// defaultWorkers divides the connections, so that a slow consumer cannot hold those of the others.
+func (c Config) defaultWorkers(maxConns int32) int {
+	left, sharing := handlerConns(maxConns), 0
+	for _, consumer := range c.Consumers {
+		left -= max(consumer.Config.Workers, 0)
+		if consumer.Config.Workers == 0 {
+			sharing++
+		}
+	}
+	return max(left/max(sharing, 1), 1)
+}
+
+// validate leaves the settings of the parts to their constructors.
+func (c Config) validate() error {
+	var errs []error
+	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if len(c.Consumers)+len(c.Relays) == 0 {
+		refuse("there is no consumer and no relay")
+	}
+	for i, consumer := range c.Consumers {
+		if slices.ContainsFunc(c.Consumers[:i], func(other Consumer) bool { return other.Name == consumer.Name }) {
+			refuse("two consumers have the name %.64q", consumer.Name)
+		}
+	}
+	for i, relay := range c.Relays {
+		if slices.ContainsFunc(c.Relays[:i], func(other Relay) bool { return other.Config.Schema == relay.Config.Schema }) {
+			refuse("two relays have the schema %.64q; each would publish only a part of its events", relay.Config.Schema)
+		}
+	}
+	if i := slices.Index(c.Servers, nil); i >= 0 {
+		refuse("Servers[%d] is nil", i)
+	}
+	if c.ShutdownTimeout < time.Millisecond || c.ShutdownTimeout > 24*time.Hour {
+		refuse("ShutdownTimeout is %s; it must be between 1ms and 24h", c.ShutdownTimeout)
+	}
+	return errors.Join(errs...)
+}
+
+// schemas returns each schema of the parts once.
+func (c Config) schemas() []string {
+	var names []string
+	for _, consumer := range c.Consumers {
+		names = append(names, consumer.Config.Schema)
+	}
+	for _, relay := range c.Relays {
+		names = append(names, relay.Config.Schema)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

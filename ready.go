@@ -1,0 +1,127 @@
+package semel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+)
+
+// readyTimeout is below the default timeout of a Kubernetes probe, one second.
+const readyTimeout = 900 * time.Millisecond
+
+var (
+	errNotStarted   = errors.New("the service has not started")
+	errShuttingDown = errors.New("the service is shutting down")
+)
+
+// Ready returns nil if [Service.Run] has started the parts, is not shutting down, and each
+// part is ready. Only the database counts: a webhook is stored and an event is written
+// without brokers and gates. It returns an error if ctx ends before the database answers.
+//
+// A call costs one read for each part, and every 10 s one commit for each consumer.
+// Concurrent calls share that work, and use one connection.
+func (s *Service) Ready(ctx context.Context) error {
+	r := s.run.Load()
+	switch {
+	case r != nil && r.intake.ctx.Err() != nil:
+		return errShuttingDown
+	case r == nil || !isClosed(r.started):
+		return errNotStarted
+	}
+	answer := make(chan error, 1) // buffered, because the caller may stop waiting
+	for checks := r.checks; ; {
+		select {
+		case checks <- answer:
+			checks = nil
+		case err := <-answer:
+			return err
+		case <-r.intake.ctx.Done():
+			return errShuttingDown
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the database: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// answerChecks makes the checks of [Service.Ready] until ctx ends. A check outlasts an impatient
+// caller, because pgx closes the connection of a cancelled statement.
+func (r *run) answerChecks(ctx context.Context) error {
+	for {
+		var waiting []chan<- error
+		select {
+		case answer := <-r.checks:
+			waiting = append(r.otherChecks(), answer)
+		case <-ctx.Done():
+			return nil
+		}
+		err := r.checkParts(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		for _, answer := range waiting {
+			answer <- err
+		}
+	}
+}
+
+// otherChecks returns the requests that wait now.
+func (r *run) otherChecks() (waiting []chan<- error) {
+	for {
+		select {
+		case answer := <-r.checks:
+			waiting = append(waiting, answer)
+		default:
+			return waiting
+		}
+	}
+}
+
+func (r *run) checkParts(ctx context.Context) error {
+	for _, in := range r.inboxes {
+		if err := in.Ready(ctx); err != nil {
+			return err
+		}
+	}
+	for _, relay := range r.relays {
+		if err := relay.Ready(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ServeReady answers a readiness probe within a second: 200, or 503 if [Service.Ready] fails.
+// The reason goes only to the log, because the port may be public. It is logged once for
+// each outage.
+func (s *Service) ServeReady(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)
+	defer cancel()
+	err := s.Ready(ctx)
+	s.logReadiness(ctx, err)
+	if err != nil {
+		http.Error(w, "not ready", http.StatusServiceUnavailable)
+		return
+	}
+	w.WriteHeader(http.StatusOK)
+}
+
+// logReadiness logs changes. Run logs the start and the shutdown itself.
+func (s *Service) logReadiness(ctx context.Context, err error) {
+	callerLeft := errors.Is(ctx.Err(), context.Canceled)
+	if callerLeft || errors.Is(err, errNotStarted) || errors.Is(err, errShuttingDown) {
+		return
+	}
+	switch wasUnready := s.unready.Swap(err != nil); {
+	case err != nil && !wasUnready:
+		s.cfg.Logger.WarnContext(ctx, "service is not ready", slog.Any("error", err))
+	case err == nil && wasUnready:
+		s.cfg.Logger.InfoContext(ctx, "service is ready again")
+	}
+}
+
+// ServeLive answers a liveness probe with 200. It checks no dependency, because a restart
+// cannot end an outage. If a part fails, [Service.Run] returns instead.
+func (*Service) ServeLive(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }

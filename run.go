@@ -1,0 +1,174 @@
+package semel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Run runs the parts and the caller's tasks until ctx ends or one of them fails. It
+// blocks. A second call returns an error.
+//
+// The servers start first. Run then waits for the database, migrates, and starts consumers,
+// relays and tasks. It waits out an outage, however long. Refused credentials, a missing
+// database and a failed start check are errors.
+//
+// A task must return soon after its context ends. If it returns nil earlier, the service
+// goes on. Its error or panic shuts the service down.
+//
+// The shutdown has these stages. Each ends as soon as its work is done. The times are the
+// limits with the default [Config.ShutdownTimeout] of 25 s, and scale with it.
+//
+//  1. [Service.Ready] fails. Servers, tasks and sources stop taking work.
+//  2. Consumers handle the stored messages that are ready, for 5 s, and at most until second 10.
+//  3. Running handlers and requests finish. At second 15 they are cancelled.
+//  4. Relays publish the pending events, for 5 s. At second 20 their attempts are cancelled.
+//  5. Relays release their leases, and the publishers are closed.
+//
+// Messages and events that miss a limit stay in the database for the next process. That is
+// logged, and is no error.
+//
+// Run returns the errors of all parts and tasks, or nil after a clean shutdown. If one of
+// them has not stopped at second 25, Run returns an error and leaves its goroutine behind.
+func (s *Service) Run(ctx context.Context, tasks ...func(context.Context) error) error {
+	if i := slices.IndexFunc(tasks, func(task func(context.Context) error) bool { return task == nil }); i >= 0 {
+		return fmt.Errorf("run service: task %d is nil", i+1)
+	}
+	r := s.newRun(ctx)
+	defer r.stop()
+	if !s.run.CompareAndSwap(nil, r) {
+		return errors.New("run service: Run was called before")
+	}
+	r.launch(tasks)
+	<-r.intake.ctx.Done()
+	r.shutDown(context.WithoutCancel(ctx))
+	return r.result()
+}
+
+// run is the one call of [Service.Run].
+type run struct {
+	*Service
+	log *slog.Logger
+
+	// The stages stop in this order. Intake has the servers, the tasks and the sources.
+	intake, working, relaying, closing *stage
+
+	// started is closed when all parts have passed their start checks. Starter makes them.
+	started chan struct{}
+	starter *member
+
+	// checks takes the requests of [Service.Ready].
+	checks chan chan<- error
+
+	mu   sync.Mutex // guards errs
+	errs []error
+}
+
+func (s *Service) newRun(ctx context.Context) *run {
+	r := &run{Service: s, log: s.cfg.Logger, started: make(chan struct{}), checks: make(chan chan<- error)}
+	lasting := context.WithoutCancel(ctx)
+	r.intake = newStage(ctx, r.fail)
+	r.working = newStage(lasting, r.fail)
+	r.relaying = newStage(lasting, r.fail)
+	r.closing = newStage(lasting, r.fail)
+	return r
+}
+
+// launch starts all goroutines.
+func (r *run) launch(tasks []func(context.Context) error) {
+	for _, server := range r.cfg.Servers {
+		r.intake.spawn(fmt.Sprintf("server %q", server.Addr), func(ctx context.Context) error { return r.serve(ctx, server) })
+	}
+	r.intake.spawn("readiness check", r.answerChecks)
+	r.starter = r.working.spawn("start", r.start)
+	for i, task := range tasks {
+		r.intake.spawn(fmt.Sprintf("task %d", i+1), r.afterStart(task))
+	}
+	for i, in := range r.inboxes {
+		name := fmt.Sprintf("consumer %q", in.Consumer())
+		// Work outlasts the source, because stored messages are handled during the shutdown.
+		r.working.spawn(name, r.afterStart(in.Work))
+		if source := r.cfg.Consumers[i].Source; source != nil {
+			r.intake.spawn("source of "+name, r.afterStart(func(ctx context.Context) error { return in.Run(ctx, source) }))
+		}
+	}
+	for i, relay := range r.relays {
+		name := fmt.Sprintf("relay of schema %q", r.cfg.Relays[i].Config.Schema)
+		r.relaying.spawn(name, r.afterStart(func(ctx context.Context) error { return r.retryInOutage(ctx, relay.Run) }))
+	}
+}
+
+// afterStart returns a function that calls f once the service has started.
+func (r *run) afterStart(f func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-r.started:
+			return f(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// serve runs a server until ctx ends. Requests then get as much time as handlers.
+func (r *run) serve(ctx context.Context, server *http.Server) error {
+	ended := make(chan error, 1) // buffered, so that the goroutine always ends
+	go func() { ended <- listenAndServe(server) }()
+	select {
+	case err := <-ended:
+		return errors.Join(err, server.Close())
+	case <-ctx.Done():
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.limit(handlersEnd))
+	defer cancel()
+	if err := server.Shutdown(ctx); err != nil {
+		r.log.WarnContext(ctx, "service closes the connections of unfinished requests", slog.String("server", server.Addr), slog.Any("error", err))
+		_ = server.Close() // It could only repeat an error of closing the listener.
+	}
+	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func listenAndServe(server *http.Server) error {
+	if server.TLSConfig != nil {
+		return server.ListenAndServeTLS("", "")
+	}
+	return server.ListenAndServe()
+}
+
+// limit returns a percentage of the shutdown timeout.
+func (r *run) limit(percent int) time.Duration {
+	return r.cfg.ShutdownTimeout * time.Duration(percent) / 100
+}
+
+// fail records an error and begins the shutdown.
+func (r *run) fail(err error) {
+	r.mu.Lock()
+	r.errs = append(r.errs, err)
+	r.mu.Unlock()
+	r.intake.stop()
+}
+
+func (r *run) stages() []*stage { return []*stage{r.intake, r.working, r.relaying, r.closing} }
+
+func (r *run) stop() {
+	for _, s := range r.stages() {
+		s.stop()
+	}
+}
+
+func (r *run) result() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := errors.Join(r.errs...); err != nil {
+		return fmt.Errorf("run service: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package semel
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
+)
+
+// Service runs the consumers, relays and HTTP servers of one process on one pool. Create
+// one with [New]. It is safe for concurrent use.
+type Service struct {
+	pool    *pgxpool.Pool
+	cfg     Config
+	inboxes []*inbox.Inbox  // inboxes has the order of cfg.Consumers.
+	relays  []*outbox.Relay // relays has the order of cfg.Relays.
+
+	// run is nil until Run is called.
+	run atomic.Pointer[run]
+
+	// unready reports that ServeReady has logged a failure, and no success since.
+	unready atomic.Bool
+}
+
+// New builds the parts. It does no I/O, and reports all invalid settings together.
+// The pool stays the caller's. pgx's default size is enough for any number of parts.
+func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
+	if pool == nil {
+		return nil, errors.New("make service: pool is nil")
+	}
+	maxConns := pool.Config().MaxConns
+	s := &Service{pool: pool, cfg: cfg.withDefaults(maxConns)}
+	errs := []error{s.cfg.validate()}
+	for _, c := range s.cfg.Consumers {
+		in, err := inbox.New(pool, c.Name, c.Handler, c.Config)
+		s.inboxes, errs = append(s.inboxes, in), append(errs, err)
+	}
+	for _, r := range s.cfg.Relays {
+		relay, err := outbox.NewRelay(pool, r.Publisher, r.Config)
+		s.relays, errs = append(s.relays, relay), append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, fmt.Errorf("make service: %w", err)
+	}
+	turns := semaphore.NewWeighted(int64(handlerConns(maxConns)))
+	for _, in := range s.inboxes {
+		control.Of[control.Inbox](in).ShareTurns(turns)
+	}
+	return s, nil
+}
+
+// Inbox returns the inbox of a consumer, for a webhook handler or for metrics. Do not call
+// its Run or Work. It panics if the service has no consumer of that name.
+func (s *Service) Inbox(consumer string) *inbox.Inbox {
+	i := slices.IndexFunc(s.cfg.Consumers, func(c Consumer) bool { return c.Name == consumer })
+	if i < 0 {
+		panic(fmt.Sprintf("semel: the service has no consumer %q", consumer))
+	}
+	return s.inboxes[i]
+}
+
+// Relay returns the relay of a schema, for its Wake or for metrics. An empty name means
+// [schema.Default]. Do not call its Run. It panics if the service has no such relay.
+func (s *Service) Relay(schemaName string) *outbox.Relay {
+	schemaName = cmp.Or(schemaName, schema.Default)
+	i := slices.IndexFunc(s.cfg.Relays, func(r Relay) bool { return r.Config.Schema == schemaName })
+	if i < 0 {
+		panic(fmt.Sprintf("semel: the service has no relay of schema %q", schemaName))
+	}
+	return s.relays[i]
+}

@@ -1,0 +1,165 @@
+package semel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
+)
+
+// These limits are percentages of [Config.ShutdownTimeout], counted from the shutdown's start.
+// So a stage that hangs cannot use the time of the later ones.
+const (
+	storedEnd   = 40 // Workers take no more stored messages.
+	handlersEnd = 60 // Handlers and requests are cancelled.
+	attemptsEnd = 80 // Attempts to publish are cancelled.
+	relaysEnd   = 90 // Publishers are closed, even if a relay still waits for the database.
+	closingEnd  = 95 // Publishers stop waiting for their broker.
+	shutdownEnd = 100
+)
+
+// stepLength limits one flush, and the closing of a publisher. Without it, each shutdown
+// with a backlog or in an outage would take the whole timeout.
+const stepLength = 20
+
+// shutDown stops the stages in order. [Service.Run] has the contract.
+func (r *run) shutDown(ctx context.Context) {
+	r.log.InfoContext(ctx, "service is shutting down")
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	until := func(percent int) context.Context {
+		limited, release := context.WithDeadline(ctx, began.Add(r.limit(percent)))
+		context.AfterFunc(ctx, release)
+		return limited
+	}
+	context.AfterFunc(until(handlersEnd), r.cancelHandlers)
+	context.AfterFunc(until(attemptsEnd), r.cancelAttempts)
+
+	r.intake.await(until(storedEnd))
+	r.finishStart(until(storedEnd))
+	r.flushInboxes(until(storedEnd))
+
+	r.working.stop()
+	r.intake.await(until(handlersEnd))
+	r.working.await(until(handlersEnd))
+	r.flushRelays(until(attemptsEnd))
+
+	r.relaying.stop()
+	r.relaying.await(until(relaysEnd))
+	r.closePublishers(until(closingEnd))
+
+	r.awaitAll(until(shutdownEnd))
+}
+
+// finishStart waits for a start in progress if an inbox has already accepted a message. A
+// webhook can do that as soon as the tables exist, and its events must be published too.
+func (r *run) finishStart(ctx context.Context) {
+	hasAccepted := func(in *inbox.Inbox) bool {
+		stats := in.Stats()
+		return stats.Stored+stats.Processed > 0
+	}
+	if slices.ContainsFunc(r.inboxes, hasAccepted) {
+		r.starter.await(ctx)
+	}
+}
+
+func (r *run) flushInboxes(ctx context.Context) {
+	var flushes []func(context.Context) error
+	for _, in := range r.inboxes {
+		flushes = append(flushes, control.Of[control.Inbox](in).Flush)
+	}
+	if err := r.flush(ctx, flushes); err != nil {
+		r.log.WarnContext(ctx, "service may leave stored messages to the next process", slog.Any("error", err))
+	}
+}
+
+func (r *run) flushRelays(ctx context.Context) {
+	var flushes []func(context.Context) error
+	for _, relay := range r.relays {
+		flushes = append(flushes, relay.Flush)
+	}
+	if err := r.flush(ctx, flushes); err != nil {
+		r.log.WarnContext(ctx, "service may leave events to the next process", slog.Any("error", err))
+	}
+}
+
+// flush runs the flushes concurrently, if their parts have started.
+func (r *run) flush(ctx context.Context, flushes []func(context.Context) error) error {
+	if !isClosed(r.started) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.limit(stepLength))
+	defer cancel()
+	errs := make([]error, len(flushes))
+	var flushing sync.WaitGroup
+	for i, flush := range flushes {
+		flushing.Go(func() { errs[i] = flush(ctx) })
+	}
+	flushing.Wait()
+	return errors.Join(errs...)
+}
+
+func (r *run) cancelHandlers() {
+	for _, in := range r.inboxes {
+		control.Of[control.Inbox](in).EndDrain()
+	}
+}
+
+func (r *run) cancelAttempts() {
+	for _, relay := range r.relays {
+		control.Of[control.Relay](relay).EndAttempts()
+	}
+}
+
+// closePublishers begins to close each publisher once. Several relays may share one.
+func (r *run) closePublishers(ctx context.Context) {
+	for i, relay := range r.cfg.Relays {
+		isSame := func(other Relay) bool {
+			return reflect.ValueOf(relay.Publisher).Comparable() && other.Publisher == relay.Publisher
+		}
+		if slices.ContainsFunc(r.cfg.Relays[:i], isSame) {
+			continue
+		}
+		name := fmt.Sprintf("closing of the publisher of schema %q", relay.Config.Schema)
+		r.closing.spawn(name, func(context.Context) error { return r.closePublisher(ctx, relay.Publisher) })
+	}
+}
+
+func (r *run) closePublisher(ctx context.Context, publisher handler.Publisher) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.limit(stepLength))
+	defer cancel()
+	switch p := publisher.(type) {
+	case interface{ Close(context.Context) error }:
+		err = p.Close(ctx)
+	case io.Closer:
+		err = p.Close()
+	}
+	if ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) { // The events are still in the outbox.
+		r.log.WarnContext(ctx, "service closed a publisher before its broker answered", slog.Any("error", err))
+		return nil
+	}
+	return err
+}
+
+// awaitAll waits for all goroutines. Those that outlast ctx are an error.
+func (r *run) awaitAll(ctx context.Context) {
+	var left []string
+	for _, s := range r.stages() {
+		s.await(ctx)
+		left = append(left, s.running()...)
+	}
+	if len(left) > 0 {
+		r.fail(fmt.Errorf("not stopped within the ShutdownTimeout of %s: %s", r.cfg.ShutdownTimeout, strings.Join(left, ", ")))
+	}
+}

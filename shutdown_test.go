@@ -1,0 +1,328 @@
+package semel_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/internal/testkit/slottest"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/outbox/replication"
+	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/memory"
+)
+
+// No message has run when the shutdown begins, and they are more than a worker prefetches.
+func TestShutdown_PublishesTheEventsOfStoredMessages(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name   string
+		change func(*semel.Consumer)
+	}{
+		{name: "Plain", change: func(*semel.Consumer) {}},
+		{name: "Strict", change: func(c *semel.Consumer) { c.Config.Ordering = inbox.Strict }},
+		{name: "BesideASource", change: func(c *semel.Consumer) { c.Source = memory.NewSource(memory.NewQueue("idle")) }},
+		{name: "Batches", change: func(c *semel.Consumer) { c.Config.MaxBatch = 4 }},
+		{name: "ViaInbox", change: func(c *semel.Consumer) { c.Config.Ordering = inbox.ViaInbox }},
+		{name: "Shadow", change: func(c *semel.Consumer) { c.Config.Shadow = true }},
+		{name: "Encrypted", change: func(c *semel.Consumer) { c.Config.Codec = codectest.New("key") }},
+	}
+	for _, tt := range services.Sample(tests, 3) {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, ids := setup(t), numbered("m", 20)
+			b.cfg.Consumers[0].Handler = b.writeEventAtShutdown
+			tt.change(&b.cfg.Consumers[0])
+			r := b.start(t)
+			r.store(t, "one order", ids...)
+
+			require.NoError(t, r.stop(t))
+
+			require.ElementsMatch(t, ids, b.broker.payloads())
+			require.Zero(t, b.count(t, "outbox WHERE published_at IS NULL"))
+			require.Zero(t, b.count(t, "relay_leases WHERE owner IS NOT NULL"))
+			require.Equal(t, 1, b.broker.closed())
+		})
+	}
+}
+
+func TestShutdown_WithTheRelayOnTheLog(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b, ids := setupOn(t, slottest.New(t).DB), numbered("m", 5)
+	b.cfg.Consumers[0].Handler = b.writeEventAtShutdown
+	b.cfg.Relays[0].Config.Engine = replication.Engine{}
+	r := b.start(t)
+	testkit.Await(t, "a relay on the log", func() bool { return r.Relay("").Stats().FollowsLog })
+	r.store(t, "", ids...)
+
+	require.NoError(t, r.stop(t))
+
+	require.ElementsMatch(t, ids, b.broker.payloads())
+}
+
+func TestShutdown_WithASynchronousStandby(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	services.Postgres(t) // skips the test where database tests are skipped
+	db := &pgtest.DB{Schema: schema.Default, URL: pgserver.StartPair(t, pgserver.PairConfig{}).URL()}
+	b, ids := setupOn(t, db), numbered("m", 20)
+	b.cfg.Migrate, b.cfg.Consumers[0].Handler = true, b.writeEventAtShutdown
+	r := b.start(t)
+	r.store(t, "", ids...)
+
+	require.NoError(t, r.stop(t))
+
+	require.ElementsMatch(t, ids, b.broker.payloads())
+}
+
+// A source's handler, a request and a task all write their event after the shutdown has begun.
+func TestShutdown_PublishesTheEventsOfWorkInProgress(t *testing.T) {
+	t.Parallel()
+
+	b, queue := setup(t), memory.NewQueue("orders")
+	var inProgress atomic.Int32
+	write := func(ctx context.Context, id string) error {
+		inProgress.Add(1)
+		return pgx.BeginFunc(ctx, b.db.Pool, func(tx pgx.Tx) error { return b.writeEventAtShutdown(ctx, tx, &handler.Message{ID: id}) })
+	}
+	b.cfg.Consumers[0].Source = memory.NewSource(queue)
+	b.cfg.Consumers[0].Handler = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		inProgress.Add(1)
+		return b.writeEventAtShutdown(ctx, tx, msg)
+	}
+	s := b.addSite()
+	s.HandleFunc("/", func(_ http.ResponseWriter, req *http.Request) { _ = write(req.Context(), "request") })
+	r := b.start(t, func(ctx context.Context) error { return write(context.WithoutCancel(ctx), "task") })
+	require.NoError(t, queue.Publish(t.Context(), []*handler.Message{{ID: "delivery"}})[0])
+	go func() {
+		_ = testkit.Poll(t.Context(), "three writers", func() bool { return inProgress.Load() == 3 })
+		r.cancel()
+	}()
+
+	require.Equal(t, http.StatusOK, s.get(t, "/"))
+
+	require.NoError(t, r.wait(t))
+	require.ElementsMatch(t, []string{"delivery", "request", "task"}, b.broker.payloads())
+	require.NoError(t, queue.Wait(t.Context()), "the delivery is acknowledged")
+}
+
+// The inbox has accepted a message, but the start still waits for the check of the relay.
+func TestShutdown_FinishesAStartThatHasAcceptedAMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	type caller struct{}
+	b.connect(t, func(config *pgxpool.Config) {
+		config.PrepareConn = func(ctx context.Context, _ *pgx.Conn) (bool, error) {
+			if ctx.Value(caller{}) == nil {
+				return true, nil
+			}
+			return true, testkit.Poll(ctx, "the shutdown", b.isShuttingDown)
+		}
+	})
+	service := b.newService(t)
+	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), caller{}, "Run"))
+	ended := make(chan error, 1)
+	go func() { ended <- service.Run(ctx) }()
+	_, err := service.Inbox(payments).Store(t.Context(), &handler.Message{ID: "early"})
+
+	cancel()
+
+	require.NoError(t, errors.Join(err, <-ended))
+	require.Equal(t, []string{"early"}, b.broker.payloads())
+}
+
+// The other process owns half of the shards. The shutdown waits until it has published their events.
+func TestShutdown_BesideAnotherProcess(t *testing.T) {
+	t.Parallel()
+
+	b, ids := setup(t), numbered("m", 20)
+	other := setupOn(t, b.db)
+	other.cfg.Consumers = nil
+	other.start(t)
+	b.cfg.Consumers[0].Handler = b.writeEventAtShutdown
+	r := b.start(t)
+	testkit.Await(t, "two owners", func() bool {
+		return b.count(t, "(SELECT DISTINCT owner FROM relay_leases WHERE owner IS NOT NULL) AS o") == 2
+	})
+	r.store(t, "", ids...)
+
+	require.NoError(t, r.stop(t))
+
+	require.ElementsMatch(t, ids, append(b.broker.payloads(), other.broker.payloads()...))
+}
+
+// Such messages and events wait for a retry or an operator, so a wait for them would take the whole timeout.
+func TestShutdown_DoesNotWaitForFailures(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	later := handler.RetryAfter(time.Hour, errRefused)
+	b.cfg.Consumers[0].Config.Ordering = inbox.Strict
+	b.cfg.Consumers[0].Handler = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		switch msg.ID {
+		case "delayed":
+			return later
+		case "parked":
+			return handler.Permanent(errRefused)
+		}
+		return b.writeEventAtShutdown(ctx, tx, msg)
+	}
+	b.cfg.Relays[0].Config.Validate = func(msg *handler.Message) error {
+		switch string(msg.Payload) {
+		case "failing":
+			return errRefused
+		case "quarantined":
+			return handler.Permanent(errRefused)
+		}
+		return nil
+	}
+	r := b.start(t)
+	for _, bad := range []string{"delayed", "parked", "failing", "quarantined"} {
+		r.store(t, bad, bad, "behind "+bad)
+	}
+	r.store(t, "", "good")
+
+	require.NoError(t, r.stop(t))
+
+	require.Equal(t, []string{"good"}, b.broker.payloads())
+	require.Empty(t, b.log.Lines("service may leave"))
+}
+
+// requireEnded accepts the error of a shutdown whose short timeout a loaded machine has missed.
+func requireEnded(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		require.ErrorContains(t, err, "not stopped within the ShutdownTimeout")
+	}
+}
+
+// The handler, the request and the attempt would each wait for an hour.
+func TestShutdown_CancelsWorkThatHangs(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var hanging atomic.Int32
+	hang := func(ctx context.Context) error {
+		hanging.Add(1)
+		defer hanging.Add(-1)
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	b.cfg.ShutdownTimeout = time.Second
+	consumer, relay := &b.cfg.Consumers[0], &b.cfg.Relays[0]
+	consumer.Config.HandlerTimeout, consumer.Config.DrainTimeout = time.Hour, time.Hour
+	consumer.Handler = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.ID == "hangs" {
+			return hang(ctx)
+		}
+		return b.writeEvent(ctx, tx, msg)
+	}
+	relay.Config.AttemptTimeout, relay.Config.Lease = time.Hour, 3*time.Hour
+	b.broker.answer = func(ctx context.Context, _ string) error { return hang(ctx) }
+	s := b.addSite()
+	s.HandleFunc("/", func(_ http.ResponseWriter, req *http.Request) { _ = hang(req.Context()) })
+	r := b.start(t)
+	r.store(t, "", "event")
+	testkit.Await(t, "an attempt", func() bool { return hanging.Load() == 1 })
+	r.store(t, "", "hangs")
+	url := "http://" + s.awaitAddress(t)
+	go func() { _, _ = http.Get(url) }() // It gets no response.
+	testkit.Await(t, "a handler and a request", func() bool { return hanging.Load() == 3 })
+
+	requireEnded(t, r.stop(t))
+
+	testkit.Await(t, "the end of all work", func() bool {
+		leases := b.count(t, "relay_leases WHERE owner IS NOT NULL") + b.count(t, "inbox_messages WHERE lease_owner IS NOT NULL")
+		return hanging.Load() == 0 && leases == 0 && b.broker.closed() == 1
+	})
+	require.Equal(t, 1, b.count(t, "inbox_messages WHERE attempts = 0"))
+	require.Equal(t, 1, b.count(t, "outbox WHERE published_at IS NULL AND attempts = 0"))
+	require.True(t, b.log.Has("service may leave stored messages"))
+	require.True(t, b.log.Has("service may leave events"))
+}
+
+func TestShutdown_EndsWithoutTheDatabase(t *testing.T) {
+	t.Parallel()
+
+	for _, fault := range []string{"Cut", "Silent"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.cfg.ShutdownTimeout = time.Second
+			b.cfg.Consumers[0].Config.StatementTimeout, b.cfg.Relays[0].Config.StatementTimeout = time.Hour, time.Hour
+			proxy := b.throughProxy(t)
+			defer proxy.Resume()
+			r := b.start(t)
+			if fault == "Cut" {
+				proxy.Refuse(true)
+				proxy.Cut()
+			} else {
+				proxy.Pause()
+			}
+
+			requireEnded(t, r.stop(t))
+
+			testkit.Await(t, "a closed publisher", func() bool { return b.broker.closed() == 1 })
+		})
+	}
+}
+
+func TestShutdown_NamesATaskThatIgnoresItsContext(t *testing.T) {
+	t.Parallel()
+
+	b, entered, release := setup(t), make(chan struct{}), make(chan struct{})
+	defer close(release)
+	b.cfg.ShutdownTimeout = 500 * time.Millisecond
+	r := b.start(t, func(context.Context) error { close(entered); <-release; return nil })
+	<-entered
+
+	require.Regexp(t, "not stopped within the ShutdownTimeout of 500ms: .*task 1", r.stop(t))
+}
+
+// plainCloser has the method of io.Closer. It cannot be compared, so == would panic.
+type plainCloser struct {
+	handler.Publisher
+	onClose func() error
+}
+
+func (c plainCloser) Close() error { return c.onClose() }
+
+func TestShutdown_ClosesEachPublisherOnce(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var plainCloses atomic.Int32
+	plain := plainCloser{onClose: func() error { plainCloses.Add(1); return errRefused }}
+	b.cfg.Consumers, b.cfg.Relays = nil, nil
+	for i, publisher := range []handler.Publisher{b.broker, plain, b.broker, plain, memory.NewQueue("without Close")} {
+		b.cfg.Relays = append(b.cfg.Relays, semel.Relay{Publisher: publisher, Config: outbox.RelayConfig{Schema: numbered("never_migrated", 5)[i]}})
+	}
+
+	err := run(t, b.newService(t)).wait(t)
+
+	require.ErrorIs(t, err, errRefused)
+	require.Equal(t, 1, b.broker.closed())
+	require.EqualValues(t, 2, plainCloses.Load(), "two values that cannot be compared")
+}

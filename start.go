@@ -1,0 +1,103 @@
+package semel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/schema"
+)
+
+const (
+	// reachTimeout limits the first round trip. A migration has no limit, so it would wait
+	// for a silent server without a word in the log.
+	reachTimeout = 10 * time.Second
+
+	// retryDelay and retryMaxDelay shape the pauses between two starts.
+	retryDelay, retryMaxDelay = 100 * time.Millisecond, 5 * time.Second
+
+	// logOutageEvery is the minimum interval between two logs of one outage.
+	logOutageEvery = time.Minute
+)
+
+// start migrates and waits until all parts are ready. Then it lets them run.
+func (r *run) start(ctx context.Context) error {
+	err := r.retryInOutage(ctx, func(ctx context.Context) error {
+		if err := r.migrate(ctx); err != nil {
+			return err
+		}
+		return r.checkParts(ctx)
+	})
+	if err == nil && ctx.Err() == nil {
+		r.log.InfoContext(ctx, "service started")
+		close(r.started)
+	}
+	return err
+}
+
+func (r *run) migrate(ctx context.Context) error {
+	reaching, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	// This also closes a connection to a former primary, on which each migration would fail.
+	if err := primary.Watch(r.pool).RequireWritable(reaching); err != nil {
+		return fmt.Errorf("reach the database: %w", err)
+	}
+	if !r.cfg.Migrate {
+		return nil
+	}
+	for _, name := range r.cfg.schemas() {
+		applied, err := schema.Up(ctx, r.pool, name, 0)
+		if len(applied) > 0 {
+			r.log.InfoContext(ctx, "service migrated a schema", slog.String("schema", name), slog.Int("version", applied[len(applied)-1].Version))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retryInOutage repeats f while the database is unavailable, because a restart of the
+// process would not end the outage. It returns nil when ctx ends.
+func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) error {
+	var logged time.Time
+	for n := 1; ; n++ {
+		err := f(ctx)
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return nil
+		case !isOutage(err):
+			return err
+		case time.Since(logged) >= logOutageEvery:
+			logged = time.Now()
+			r.log.ErrorContext(ctx, "service waits for the database", slog.Any("error", err))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(jitter.Draw(retryDelay, retryMaxDelay, n)):
+		}
+	}
+}
+
+// isOutage reports whether a failed start may succeed without an operator's change to the service.
+func isOutage(err error) bool {
+	refusal, answered := errors.AsType[*pgconn.PgError](err)
+	if answered && errors.As(err, new(*pgconn.ConnectError)) {
+		// The server's answer decides, because a wrong password also fails to connect.
+		return sqlstate.IsOutage(refusal) || refusal.Code == sqlstate.NotAccepting
+	}
+	readOnly := errors.Is(err, primary.ErrReadOnly) || errors.Is(err, inbox.ErrReadOnlyDatabase)
+	unreachable := sqlstate.IsOutage(err) || sqlstate.IsUnanswered(err) || errors.Is(err, primary.ErrSilent)
+	codecUnavailable := handler.IsUnavailable(err)
+	return readOnly || unreachable || codecUnavailable || errors.Is(err, inbox.ErrOutage)
+}
