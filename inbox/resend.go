@@ -139,9 +139,6 @@ func (in *Inbox) syncSpans(ctx context.Context) {
 func (in *Inbox) recordSpans(ctx context.Context, spans []loss.Loss) ([]loss.Loss, error) {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
-	if err := in.store.t.claims.Register(ctx, in.pool, in.consumer); err != nil { // its name may be lost too
-		return nil, err
-	}
 	store := loss.NewStore(in.cfg.Schema)
 	for _, l := range spans {
 		if err := store.Note(ctx, in.pool, l); err != nil {

@@ -197,3 +197,16 @@ func TestOffsets_Standby(t *testing.T) {
 	pair.Primary.CancelWaiting(t)
 	require.ErrorIs(t, <-failed, durable.ErrCancelled)
 }
+
+// A restore to before a consumer's first start also removed its name. The consumer kept
+// running, and commands showed a number for it.
+func TestOffsets_NameIsLostToo(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	o := newOwner(newOffsets(db.Pool, db.Schema), 100)
+
+	require.Equal(t, loss.Wait, o.sync(t, 100))
+
+	require.Equal(t, "billing", o.open[0].Consumer)
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
@@ -20,7 +19,7 @@ var queries embed.FS
 // DB is a pool, a connection or a transaction.
 type DB interface {
 	pgscan.Querier
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	dedup.DB
 }
 
 // Store reads and writes the losses of one schema. It is safe for concurrent use.
@@ -28,17 +27,23 @@ type DB interface {
 // A role may lack the grants on these tables. Its errors then have SQLSTATE 42501, and a
 // consumer must continue without them.
 type Store struct {
-	sql sqlfiles.Set
+	sql       sqlfiles.Set
+	consumers dedup.Store
 }
 
 // NewStore returns the store of a schema. An empty name means the default schema.
 func NewStore(schemaName string) Store {
-	return Store{sql: sqlfiles.Load(queries, schemaName)}
+	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName)}
 }
 
 // Note records the Consumer, Source, Gap, Since and Until of l. It may be repeated if l
 // has an ID or a gap. The database draws a missing ID.
+//
+// It also registers the consumer, because a restore may have removed its name.
 func (s Store) Note(ctx context.Context, db DB, l Loss) error {
+	if err := s.consumers.Register(ctx, db, l.Consumer); err != nil {
+		return fmt.Errorf("note lost commits: %w", err)
+	}
 	var gap gapColumns
 	if l.Gap != nil {
 		gap = gapColumns{&l.Gap.Topic, &l.Gap.TopicID, &l.Gap.Number, &l.Gap.From, &l.Gap.To}

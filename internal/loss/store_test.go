@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/loss"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
@@ -36,7 +35,6 @@ func TestStore_Decide(t *testing.T) {
 
 			ctx, db := t.Context(), pgtest.New(t)
 			store, since := loss.NewStore(db.Schema), time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-			require.NoError(t, dedup.NewStore(db.Schema).Register(ctx, db.Pool, "billing"))
 			id := pgtype.UUID{Bytes: [16]byte{1}, Valid: true}
 			noted := loss.Loss{ID: id, Consumer: "billing", Source: "group", Gap: tt.gap, Since: since, Until: since.Add(time.Minute)}
 			require.NoError(t, store.Note(ctx, db.Pool, noted))
