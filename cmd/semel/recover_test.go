@@ -95,6 +95,17 @@ func TestRecover_ShowsProgress(t *testing.T) {
 	require.Regexp(t, `SINCE\nshipping +shop +orders +0 +130-139 +10 +2026-03-01 10:00:05Z\n\n`, out)
 }
 
+// Processes note their partitions in any order. An operator reads them by consumer and partition.
+func TestRecover_SortsItsGaps(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	_, err := db.Pool.Exec(t.Context(), `UPDATE losses SET topic = 'orders', noticed_at = noticed_at - partition * interval '1 s' WHERE topic IS NOT NULL`)
+	require.NoError(t, err)
+
+	require.Regexp(t, `orders +0 .*\n.*orders +1 `, transcript(t, db, "recover"))
+}
+
 func TestRecover_RecordsItsDecisions(t *testing.T) {
 	t.Parallel()
 

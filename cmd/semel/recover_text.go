@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,6 +77,11 @@ func (r *recoverCommand) printGaps(heading string, losses []loss.Loss) error {
 	if len(losses) == 0 {
 		return nil
 	}
+	// Each process notes its partitions in its own time, which would mix the consumers.
+	slices.SortStableFunc(losses, func(a, b loss.Loss) int {
+		return cmp.Or(cmp.Compare(a.Consumer, b.Consumer), cmp.Compare(a.Source, b.Source),
+			cmp.Compare(a.Gap.Topic, b.Gap.Topic), cmp.Compare(a.Gap.Number, b.Gap.Number))
+	})
 	fmt.Fprintf(r.stdout, "\n%s\n", heading)
 	t := newTable(r.stdout, "CONSUMER", "GROUP", "TOPIC", "PARTITION", "OFFSETS", "RECORDS", "SINCE")
 	for _, l := range losses {
@@ -112,6 +118,8 @@ func (r *recoverCommand) printNext(open, decided []loss.Loss) {
 			fmt.Fprintf(r.stdout, "%s goes back, reads %s again and continues in order\n", name, records)
 		case s.State == loss.Resend:
 			fmt.Fprintf(r.stdout, "%s: the loss from %s to %s is closed\n", name, formatTime(s.Since), formatTime(s.Until))
+		case s.State == loss.GoingBack:
+			fmt.Fprintf(r.stdout, "%s: the gap is closed with %s left. A consumer that has already gone back keeps reading; otherwise their effects stay lost\n", name, records)
 		default:
 			fmt.Fprintf(r.stdout, "%s continues without going back: the effects of up to %s stay lost\n", name, records)
 		}
