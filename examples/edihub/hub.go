@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/examples/internal/as2"
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/as2"
+	"github.com/semel-go/semel/examples/edifact"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )

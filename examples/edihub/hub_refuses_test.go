@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 )
 
 // Different content with a known Message-ID becomes a dead letter that has a

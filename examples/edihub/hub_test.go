@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 	"github.com/semel-go/semel/examples/internal/programtest"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 )
 
 // invoic is an interchange with one invoice. The una interchange has two

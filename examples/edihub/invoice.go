@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/edifact"
 )
 
 // document is the canonical form of an interchange. It is independent of the

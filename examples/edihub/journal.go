@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 	"github.com/semel-go/semel/examples/internal/example"
 )
 

@@ -2,15 +2,14 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -82,25 +81,19 @@ func serve(ctx context.Context, c childConfig) error {
 		responder: as2.Responder{ReportingUA: "edihub.example; Semel edihub", Domain: "edihub.example"},
 	}
 	j := journal{events: outbox.NewWriter(c.Schema).AfterCommit(notifier.Wake), responder: h.responder}
-	h.inbox, err = inbox.New(pool, edihub, handler.JSON(j.accept), inbox.Config{
-		Schema: c.Schema, Workers: workers, Retention: resendWindow, DrainTimeout: 2 * time.Second, Logger: c.Logger(),
+	mux, server := http.NewServeMux(), example.AnnouncedServer("/as2")
+	service, err := semel.New(pool, semel.Config{
+		Consumers: []semel.Consumer{{
+			Name: edihub, Handler: handler.JSON(j.accept), Config: inbox.Config{Schema: c.Schema, Workers: workers, Retention: resendWindow},
+		}},
+		Servers: []*http.Server{server}, ShutdownTimeout: 5 * time.Second, Logger: c.Logger(),
 	})
 	if err != nil {
 		return err
 	}
-	mux := http.NewServeMux()
+	h.inbox, server.Handler = service.Inbox(edihub), mux
 	mux.Handle("POST /as2", beforeMDN(h, c.killPoint(answerPoint)))
-	server, err := example.Listen(ctx, mux)
-	if err != nil {
-		return err
-	}
-	fmt.Println(server.URL + "/as2")
-
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return h.inbox.Work(ctx) }) // retries stored messages while partners keep resending
-	g.Go(func() error { return notifier.Run(ctx) })
-	g.Go(func() error { return server.Run(ctx) })
-	return g.Wait()
+	return service.Run(ctx, notifier.Run)
 }
 
 // relay publishes the outbox.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
@@ -32,17 +32,16 @@ func relay(ctx context.Context, c example.Services) error {
 		return err
 	}
 	defer client.Close()
-	relay, err := outbox.NewRelay(pool, kafka.NewPublisher(client).To(c.Topic), outbox.RelayConfig{
-		Schema: c.Schema, Name: c.Name, AttemptTimeout: attemptTimeout, Lease: lease, Logger: c.Logger(),
-	})
+	service, err := semel.New(pool, semel.Config{ShutdownTimeout: 5 * time.Second, Logger: c.Logger(), Relays: []semel.Relay{{
+		Publisher: kafka.NewPublisher(client).To(c.Topic),
+		Config:    outbox.RelayConfig{Schema: c.Schema, Name: c.Name, AttemptTimeout: attemptTimeout, Lease: lease},
+	}}})
 	if err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return relay.Run(ctx) })
-	g.Go(func() error {
+	return service.Run(ctx, func(ctx context.Context) error {
 		return printStats(ctx, os.Stdout, func() childStats {
-			stats := relay.Stats()
+			stats := service.Relay(c.Schema).Stats()
 			n := childStats{Failed: stats.Outages, Contended: stats.Stale + stats.LeasesLost}
 			for _, kind := range stats.Kinds {
 				n.Failed += kind.Failed
@@ -50,5 +49,4 @@ func relay(ctx context.Context, c example.Services) error {
 			return n
 		})
 	})
-	return g.Wait()
 }

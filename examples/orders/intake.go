@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/edifact"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )

@@ -7,7 +7,7 @@ import (
 	"math/big"
 	"slices"
 
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/edifact"
 )
 
 // order is the content of one ORDERS message.

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/edifact"
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"

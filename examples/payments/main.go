@@ -24,7 +24,7 @@ func main() {
 		Name: "payments",
 		Run:  runExample,
 		Roles: map[string]example.Role{
-			serviceRole:  example.Child(serve),
+			serviceRole:  example.Child(runService),
 			consumerRole: example.Child(consume),
 		},
 	})

@@ -2,14 +2,14 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"log/slog"
 	"net/http"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/examples/internal/example"
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/outbox"
@@ -28,67 +28,54 @@ const (
 	// endpoint is the first part of every message's id: the provider's name.
 	endpoint = "stripe"
 
-	// workers is the handler concurrency of each process.
-	workers = 4
-
 	// lease is the delay before other processes take over the messages of a
 	// killed one. The default is a minute.
 	lease = 4 * time.Second
 )
 
-// serve is the service. It runs until ctx ends, and then drains.
-func serve(ctx context.Context, c childConfig) error {
-	pool, err := c.Pool(ctx, 3*workers)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(lease/4), kgo.SeedBrokers(c.Brokers...))...)
+// settings configures one process of the service.
+type settings struct {
+	Name, Schema, Topic, Secret string
+
+	Brokers  []string
+	MaxBody  int64
+	Fallback handler.Func // Fallback handles the types without a route.
+	Logger   *slog.Logger
+}
+
+// serve runs the service until ctx ends, and then shuts it down in order.
+func serve(ctx context.Context, pool *pgxpool.Pool, server *http.Server, s settings) error {
+	client, err := kgo.NewClient(append(kafka.WithinAttempt(lease/4), kgo.SeedBrokers(s.Brokers...))...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 
-	notifier := outbox.NewNotifier(pool, c.Schema)
-	h := newHandler(c.Schema, outbox.NewWriter(c.Schema).AfterCommit(notifier.Wake), c.fallback())
-	in, err := inbox.New(pool, payments, handler.Chain(h, handler.Log(c.Logger())), inbox.Config{
-		Schema: c.Schema, Workers: workers,
-		HandlerTimeout: lease / 2, Lease: lease, DrainTimeout: 2 * time.Second, Logger: c.Logger(),
+	notifier := outbox.NewNotifier(pool, s.Schema)
+	h := newHandler(s.Schema, outbox.NewWriter(s.Schema).AfterCommit(notifier.Wake), s.Fallback)
+	service, err := semel.New(pool, semel.Config{
+		Consumers: []semel.Consumer{{
+			Name: payments, Handler: handler.Chain(h, handler.Log(s.Logger)),
+			Config: inbox.Config{Schema: s.Schema, HandlerTimeout: lease / 2, Lease: lease},
+		}},
+		Relays: []semel.Relay{{
+			Publisher: kafka.NewPublisher(client).To(s.Topic),
+			Config:    outbox.RelayConfig{Schema: s.Schema, Name: s.Name, AttemptTimeout: lease / 4, Lease: lease},
+		}},
+		Servers: []*http.Server{server}, ShutdownTimeout: 5 * time.Second, Logger: s.Logger,
 	})
 	if err != nil {
 		return err
 	}
-	hook, err := webhook.NewHandler(in, webhook.Stripe(c.Secret), webhook.Config{Endpoint: endpoint, MaxBody: maxBody, Logger: c.Logger()})
+	hook, err := webhook.NewHandler(service.Inbox(payments), webhook.Stripe(s.Secret),
+		webhook.Config{Endpoint: endpoint, MaxBody: s.MaxBody, Logger: s.Logger})
 	if err != nil {
 		return err
 	}
-	relay, err := outbox.NewRelay(pool, kafka.NewPublisher(client).To(c.Topic), outbox.RelayConfig{
-		Schema: c.Schema, Name: c.Name, AttemptTimeout: lease / 4, Lease: lease, Logger: c.Logger(),
-	})
-	if err != nil {
-		return err
-	}
-
 	mux := http.NewServeMux()
 	mux.Handle("POST /webhooks/stripe", hook)
-	server, err := example.Listen(ctx, mux)
-	if err != nil {
-		return err
-	}
-	fmt.Println(server.URL + "/webhooks/stripe")
-
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return in.Work(ctx) })
-	g.Go(func() error { return relay.Run(ctx) })
-	g.Go(func() error { return notifier.Run(ctx) })
-	g.Go(func() error { return server.Run(ctx) })
-	return g.Wait()
-}
-
-// fallback returns the handler for types without a route.
-func (c childConfig) fallback() handler.Func {
-	if c.AnyType {
-		return recordOnly
-	}
-	return refuseType
+	mux.HandleFunc("GET /readyz", service.ServeReady)
+	mux.HandleFunc("GET /livez", service.ServeLive)
+	server.Handler = mux
+	return service.Run(ctx, notifier.Run)
 }

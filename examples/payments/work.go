@@ -8,12 +8,16 @@ import (
 
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/examples/internal/procs"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/schema"
 )
 
 const (
 	firstKill = 300 * time.Millisecond
 	killEvery = time.Second
+
+	// workers is the handler concurrency of each process.
+	workers = 4
 )
 
 // victims are killed in this order.
@@ -25,6 +29,27 @@ type childConfig struct {
 	Secret string // webhook signing secret
 	// AnyType records a message whose type has no route, so that it does not become a dead letter.
 	AnyType bool
+}
+
+// runService is the process of one service.
+func runService(ctx context.Context, c childConfig) error {
+	pool, err := c.Pool(ctx, workers+2)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return serve(ctx, pool, example.AnnouncedServer("/webhooks/stripe"), settings{
+		Name: c.Name, Schema: c.Schema, Topic: c.Topic, Secret: c.Secret,
+		Brokers: c.Brokers, MaxBody: maxBody, Fallback: c.fallback(), Logger: c.Logger(),
+	})
+}
+
+// fallback returns the handler for types without a route.
+func (c childConfig) fallback() handler.Func {
+	if c.AnyType {
+		return recordOnly
+	}
+	return refuseType
 }
 
 // work sends the callbacks while it kills processes. It returns when the

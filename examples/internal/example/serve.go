@@ -56,3 +56,12 @@ func (s *Server) Run(ctx context.Context) error {
 	})
 	return g.Wait()
 }
+
+// AnnouncedServer returns a server for the service of a child process. It listens on a free
+// port, and then prints the URL of path for the parent.
+func AnnouncedServer(path string) *http.Server {
+	return &http.Server{Addr: "127.0.0.1:0", ReadHeaderTimeout: 5 * time.Second, BaseContext: func(l net.Listener) context.Context {
+		fmt.Println("http://" + l.Addr().String() + path)
+		return context.Background()
+	}}
+}

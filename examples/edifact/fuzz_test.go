@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/examples/internal/edifact"
+	"github.com/semel-go/semel/examples/edifact"
 	"github.com/semel-go/semel/internal/testkit/publicdata"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/examples/internal/as2"
+	"github.com/semel-go/semel/examples/as2"
 )
 
 const interchange = "UNB+UNOA:3+SENDER+RECIPIENT+260101:1200+1'\r\nUNZ+0+1'\r\n"
