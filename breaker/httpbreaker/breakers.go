@@ -119,7 +119,7 @@ func hostOf(req *http.Request) string {
 	if req.URL == nil {
 		return ""
 	}
-	host := strings.ToLower(req.URL.Host)
+	host := strings.TrimSuffix(strings.ToLower(req.URL.Host), ":") // as http.NewRequest does
 	switch req.URL.Scheme {
 	case "https":
 		return strings.TrimSuffix(host, ":443")

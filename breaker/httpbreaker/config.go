@@ -29,8 +29,8 @@ type Config struct {
 	Name func(req *http.Request) string
 
 	// MaxBreakers limits the number of breakers. At the limit, a closed breaker
-	// that [Transport.Breaker] never returned is evicted. If there is none, new
-	// names share one breaker. Defaults to 1000.
+	// that [Transport.BreakerFor] and [Transport.Breaker] never returned is evicted.
+	// If there is none, new names share one breaker. Defaults to 1000.
 	MaxBreakers int
 
 	// Breaker configures each breaker.

@@ -13,6 +13,9 @@
 //	}
 //	defer resp.Body.Close()
 //
+// To pause a consumer while the bank is unavailable, put the result of
+// [Transport.BreakerFor] into the Gates of its inbox.
+//
 // # Failures
 //
 // The breaker of a host opens after three consecutive failures. Failures are

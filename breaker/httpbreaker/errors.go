@@ -84,6 +84,11 @@ func targetOf(req *http.Request) Target {
 // String returns method, host and path.
 func (t Target) String() string { return strings.TrimSpace(t.Method + " " + t.Host + t.Path) }
 
+var (
+	errBadURL = errors.New("find the breaker of a URL: the URL must have the form http://host[:port] or https://host[:port]")
+	errNoName = errors.New("find the breaker of a URL: Config.Name returns no name for it: call Breaker with the name")
+)
+
 var errNoResponse = errors.New("the base transport returned neither a response nor an error")
 
 // errTimeout ends a request after RequestTimeout.

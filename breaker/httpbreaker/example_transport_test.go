@@ -19,6 +19,11 @@ func ExampleTransport() {
 			return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: io.NopCloser(strings.NewReader("back at nine"))}, nil
 		}),
 	})
+	gate, err := bank.BreakerFor("https://bank.example")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
 	client := bank.Client()
 	for range 3 {
 		resp, err := client.Post("https://bank.example/charges?secret=1", "application/json", strings.NewReader(`{}`))
@@ -30,7 +35,7 @@ func ExampleTransport() {
 		fmt.Println(err)
 		fmt.Println("unavailable:", handler.IsUnavailable(err))
 	}
-	fmt.Println(bank.Breaker("bank.example").State())
+	fmt.Println(gate.State())
 	// Output:
 	// POST bank.example/charges: status 503 Service Unavailable
 	// unavailable: true

@@ -2,6 +2,7 @@ package httpbreaker
 
 import (
 	"net/http"
+	"net/url"
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
@@ -38,8 +39,32 @@ func (t *Transport) Client() *http.Client {
 	}
 }
 
-// Breaker returns the breaker with this name (see [Config.Name]), creating it
-// if necessary. It is never evicted, so it can serve as a consumer's gate.
+// BreakerFor returns the breaker that requests to rawURL use, creating it if
+// necessary. It is never evicted, so it can serve as a consumer's gate.
+//
+// It returns an error unless rawURL is an absolute http or https URL. A custom
+// [Config.Name] receives a GET request without headers, and must not return an
+// empty name. If your names depend on more than the URL, use [Transport.Breaker].
+func (t *Transport) BreakerFor(rawURL string) (*breaker.Breaker, error) {
+	req, err := http.NewRequest(http.MethodGet, rawURL, nil)
+	if err != nil || !isAbsolute(req.URL) {
+		return nil, errBadURL // err would quote the URL, which may hold a secret
+	}
+	name := t.cfg.Name(req)
+	if name == "" {
+		return nil, errNoName
+	}
+	return t.Breaker(name), nil
+}
+
+func isAbsolute(u *url.URL) bool {
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+}
+
+// Breaker returns the breaker with this name, creating it if necessary. It is
+// never evicted. A name that [Config.Name] never returns, such as a host without
+// its port, gives a breaker that no request uses. So for a gate, prefer
+// [Transport.BreakerFor].
 func (t *Transport) Breaker(name string) *breaker.Breaker {
 	return t.breakers.of(name, true).breaker
 }

@@ -61,6 +61,68 @@ func TestTransport_BreakerPerHost(t *testing.T) {
 	require.Equal(t, []string{"down.example", "down.example:8443", "up.example"}, names)
 }
 
+// A gate that was named after its host, without the port, was a breaker that no
+// request used. The consumer never paused.
+func TestTransport_BreakerForIsTheBreakerOfTheRequests(t *testing.T) {
+	t.Parallel()
+
+	byPath := func(req *http.Request) string { return req.URL.Path }
+	tests := []struct {
+		name, gate, request string
+		nameOf              func(*http.Request) string
+	}{
+		{name: "Port", gate: "https://down.example:8443", request: "https://down.example:8443/charges"},
+		{name: "DefaultPortInGate", gate: "https://down.example:443", request: "https://down.example/charges"},
+		{name: "DefaultPortInRequest", gate: "http://down.example", request: "http://down.example:80/charges"},
+		{name: "PortOfTheOtherScheme", gate: "http://down.example:443", request: "http://down.example:443/charges"},
+		{name: "EmptyPort", gate: "https://down.example:", request: "https://down.example:/charges"},
+		{name: "Case", gate: "HTTPS://DOWN.example:443", request: "https://down.Example/charges"},
+		{name: "IPv6", gate: "http://[2001:DB8::1]:8080", request: "http://[2001:db8::1]:8080/charges"},
+		{name: "UserPathAndQuery", gate: "https://shop:secret@down.example/v1?a=b#c", request: "https://down.example/charges"},
+		{name: "CustomName", gate: "https://a.example/charges", request: "https://b.example/charges", nameOf: byPath},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			refuse := roundTrip(func(*http.Request) (*http.Response, error) { return nil, io.ErrUnexpectedEOF })
+			tr := httpbreaker.New(httpbreaker.Config{Base: refuse, Logger: quiet, Name: tt.nameOf, MaxBreakers: 1})
+			gate, err := tr.BreakerFor(tt.gate)
+			require.NoError(t, err)
+			require.Error(t, get(t, tr, "https://other.example/other"), "this request must not evict the gate")
+
+			for range 3 {
+				require.Same(t, gate, breaker.Of(get(t, tr, tt.request)))
+			}
+			require.Equal(t, breaker.Open, gate.State())
+		})
+	}
+}
+
+func TestTransport_BreakerForRefusesBadURLs(t *testing.T) {
+	t.Parallel()
+
+	tr := httpbreaker.New(httpbreaker.Config{})
+	for _, url := range []string{
+		"", "bank.example", "bank.example:8443", "192.0.2.1:8443", "//bank.example", "/charges", "https://", "https://:8443",
+		"https:/bank.example", "htps://bank.example", " https://bank.example", "https://shop:secret/1@bank.example",
+	} {
+		gate, err := tr.BreakerFor(url)
+		require.ErrorContains(t, err, "https://host[:port]", url)
+		require.NotContains(t, err.Error(), "secret")
+		require.Nil(t, gate)
+	}
+	require.Empty(t, tr.Stats())
+}
+
+func TestTransport_BreakerForRefusesANameFromAHeader(t *testing.T) {
+	t.Parallel()
+
+	tr := httpbreaker.New(httpbreaker.Config{Name: func(req *http.Request) string { return req.Header.Get("Tenant") }})
+	_, err := tr.BreakerFor("https://bank.example")
+	require.ErrorContains(t, err, "Config.Name returns no name")
+}
+
 func TestTransport_BreakerByName(t *testing.T) {
 	t.Parallel()
 
