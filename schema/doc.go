@@ -1,5 +1,6 @@
 // Package schema creates and migrates Semel's tables. The versioned up and down
-// migrations are embedded, and can be printed for another migration tool.
+// migrations are embedded. [Print] writes them for a DBA, and a [Tool] for goose
+// or golang-migrate.
 //
 //	applied, err := schema.Up(ctx, pool, schema.Default, 0) // to the newest
 //	...

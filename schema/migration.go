@@ -17,9 +17,10 @@ const Version = 14
 //go:embed migrations/*.sql
 var files embed.FS
 
-// Migrations returns the migration files, for use with another migration tool.
-// They refer to tables as "semel.table"; see [Qualify]. Run them with a
-// lock_timeout, or workers wait behind a migration that waits for a table.
+// Migrations returns the bare SQL of the migrations, for reading. It refers to
+// tables as "semel.table"; see [Qualify]. It neither creates the schema nor
+// records the versions that [Check] reads, so a migration tool needs
+// [Tool.Files] instead.
 func Migrations() fs.FS {
 	sub, err := fs.Sub(files, "migrations")
 	if err != nil {

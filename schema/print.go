@@ -3,33 +3,48 @@ package schema
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
 // Print writes the SQL that migrates a schema up or down between two versions,
 // for a DBA to review and run. Each migration is one transaction and includes
 // the bookkeeping that [Check] reads. It waits for locks as [Up] does, and refuses
-// to run after an earlier migration of the script has failed.
+// to run after an earlier migration of the script has failed. For a migration
+// tool, use [Tool.Print].
 func Print(w io.Writer, schemaName string, from, to int) error {
-	if err := CheckName(schemaName); err != nil {
-		return err
-	}
-	if min(from, to) < 0 || max(from, to) > Version {
-		return fmt.Errorf("print migrations of schema %s from version %d to %d: this program knows versions 0 to %d", quote(schemaName), from, to, Version)
-	}
-	known, err := embedded()
+	migrations, err := between(schemaName, from, to)
 	if err != nil {
 		return err
 	}
 	var b strings.Builder
-	for v := from + 1; v <= to; v++ {
-		printUp(&b, known[v-1], schemaName)
-	}
-	for v := from; v > to; v-- {
-		printDown(&b, known[v-1], schemaName)
+	if from <= to {
+		for _, m := range migrations {
+			printUp(&b, m, schemaName)
+		}
+	} else {
+		for _, m := range slices.Backward(migrations) {
+			printDown(&b, m, schemaName)
+		}
 	}
 	_, err = io.WriteString(w, b.String())
 	return err
+}
+
+// between validates a request to print, and returns the migrations that lie
+// between its two versions, oldest first.
+func between(schemaName string, from, to int) ([]Migration, error) {
+	if err := CheckName(schemaName); err != nil {
+		return nil, err
+	}
+	if min(from, to) < 0 || max(from, to) > Version {
+		return nil, fmt.Errorf("print migrations of schema %s from version %d to %d: this program knows versions 0 to %d", quote(schemaName), from, to, Version)
+	}
+	known, err := embedded()
+	if err != nil {
+		return nil, err
+	}
+	return known[min(from, to):max(from, to)], nil
 }
 
 func printUp(b *strings.Builder, m Migration, schemaName string) {

@@ -18,7 +18,7 @@ func migrateCommands() []command {
 		{name: "up", synopsis: " [flags]", summary: "Apply the migrations that are missing.", do: migrateUp},
 		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Revert migrations and drop the objects that they created.", do: migrateDown},
 		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", do: migrateStatus},
-		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA to run; needs no database.", do: migratePrint},
+		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", do: migratePrint},
 		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", do: migrateGrants},
 	}
 }
@@ -169,6 +169,7 @@ func migrationObjects(migrations []schema.Migration) []object {
 }
 
 func migratePrint(_ context.Context, c *invocation) error {
+	format := c.flags.String("format", "sql", "`name` of the format: sql, or goose or golang-migrate for one migration file of that tool")
 	down := c.flags.Bool("down", false, "print the down migrations")
 	from := c.flags.Int("from", -1, "current `version` of the schema (default 0, with -down the newest)")
 	to := c.flags.Int("to", -1, "target `version` (default the newest, with -down 0)")
@@ -192,7 +193,16 @@ func migratePrint(_ context.Context, c *invocation) error {
 	if wrongWay || max(first, last) > schema.Version {
 		return c.usage("cannot migrate %s from version %d to %d; the newest is %d", direction, first, last, schema.Version)
 	}
-	return schema.Print(c.stdout, c.schema, first, last)
+	switch tool := schema.Tool(*format); {
+	case *format == "sql":
+		return schema.Print(c.stdout, c.schema, first, last)
+	case tool == schema.Goose && *down:
+		return c.usage("a file for goose holds both directions: omit -down")
+	case tool == schema.Goose, tool == schema.GolangMigrate:
+		return tool.Print(c.stdout, c.schema, first, last)
+	default:
+		return c.usage("-format %q: must be sql, goose or golang-migrate", masked(*format))
+	}
 }
 
 func migrateGrants(_ context.Context, c *invocation) error {

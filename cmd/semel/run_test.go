@@ -71,6 +71,8 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "SchemaTooLong", args: []string{"migrate", "print", "-schema", strings.Repeat("x", 64)}, code: 2, want: "64 bytes, PostgreSQL allows 63"},
 		{name: "UpTooFar", args: []string{"migrate", "up", "-to", "99"}, code: 2, want: "-to 99: must be from 1 to "},
 		{name: "DownWithoutTarget", args: []string{"migrate", "down", "-yes"}, code: 2, want: "give the target version with -to"},
+		{name: "PrintUnknownFormat", args: []string{"migrate", "print", "-format", "flyway"}, code: 2, want: "must be sql, goose or golang-migrate"},
+		{name: "PrintGooseDown", args: []string{"migrate", "print", "-format", "goose", "-down"}, code: 2, want: "omit -down"},
 		{name: "PrintWrongWay", args: []string{"migrate", "print", "-from", "1", "-to", "0"}, code: 2, want: "cannot migrate up from version 1 to 0"},
 		{name: "GrantsWithoutRole", args: []string{"migrate", "grants"}, code: 2, want: "name a database role: -application, -operator, -relay or -writer"},
 		{name: "GrantsToPublic", args: []string{"migrate", "grants", "-operator", "public"}, code: 2, want: `-operator: invalid role "public"`},
