@@ -87,6 +87,9 @@ export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
 # The module of the embedded PostgreSQL for inboxtest.
 EMBEDDED := inbox/inboxtest/embedded
 
+# The module that tests goose and golang-migrate.
+MIGRATORS := internal/suite/migrators
+
 # with_services runs a command with the addresses of the test services.
 SERVICES_ENV = ./.services/env
 with_services = set -a && . $(SERVICES_ENV) && set +a && SEMEL_SERVICES=required
@@ -128,6 +131,7 @@ test-setup: services-up
 test-all: ## run make test and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
 	@SEMEL_TEST_ALL=1 $(MAKE) -k test test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
+		test-migrators lint-migrators test-install \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
@@ -179,6 +183,21 @@ test-telemetry: services-up tools ## test and lint the modules for Prometheus an
 		(cd $$module && ../../bin/golangci-lint run --allow-parallel-runners ./... && go mod tidy -diff) && \
 		($(with_services) bash -c "cd $$module && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4") || exit; \
 	done
+
+# Not in make test-suites: it would download and compile both tools.
+.PHONY: test-migrators
+test-migrators: services-up ## run the printed migrations with goose and golang-migrate
+	@$(with_services) env -C $(MIGRATORS) ../../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4 -run '$(RUN)'
+
+# Not in CI: tidying downloads the test dependencies of both tools.
+.PHONY: lint-migrators
+lint-migrators: tools
+	@cd $(MIGRATORS) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
+	@go -C $(MIGRATORS) mod tidy -diff
+
+.PHONY: test-install
+test-install: services-up ## install all public modules outside the checkout, and run the README's programs
+	@$(with_services) scripts/install.sh
 
 # Not in make test: it would install Chromium and compile its driver.
 .PHONY: test-console
@@ -233,6 +252,7 @@ fmt: tools ## format all Go files
 	@cd bench && ../bin/golangci-lint fmt
 	@cd bench/sdk && ../../bin/golangci-lint fmt
 	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
+	@cd $(MIGRATORS) && ../../../bin/golangci-lint fmt
 
 .PHONY: plants
 plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10 PROOFS=first)

@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -65,7 +66,8 @@ func buildProgram(t *testing.T, source string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "program")
 	require.NoError(t, os.WriteFile(program+".go", []byte(source), 0o600))
-	out, err := command(t, "", "go", "build", "-o", program, program+".go").CombinedOutput()
+	module := cmp.Or(os.Getenv("SEMEL_TEST_MODULE"), ".") // scripts/install.sh names a module that has installed Semel
+	out, err := command(t, "", "go", "build", "-C", module, "-o", program, program+".go").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }

@@ -1,0 +1,196 @@
+#!/usr/bin/env bash
+# Installs the working tree as a user does, into empty modules outside the checkout,
+# and runs the programs of README.md and docs/start.md. It installs twice: from a git
+# repository without tags, and from zips. CONTRIBUTING.md explains the versions of the modules.
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+export LC_ALL=C GOWORK=off
+
+semel=github.com/semel-go/semel
+telemetry=(telemetry/otel telemetry/prometheus)
+addons=("${telemetry[@]}" inbox/inboxtest/embedded)
+
+checkout=$PWD
+tmp=$(mktemp -d)
+trap 'chmod -R u+w "$tmp"; rm -rf "$tmp"' EXIT
+
+# published stands for the public repository.
+published=$tmp/published
+
+fail() {
+	echo "INSTALL BROKEN: $1" >&2
+	exit 1
+}
+
+# quietly runs a command, and shows its output only if it fails.
+quietly() {
+	"$@" >"$tmp/log" 2>&1 || fail "$* in ${PWD##*/}:"$'\n'"$(grep -v '^go: downloading' "$tmp/log")"
+}
+
+# in_published ignores the user's settings of git, such as hooks and signatures.
+in_published() {
+	GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1 git -C "$published" -c user.name=Semel -c user.email=semel@example.com "$@"
+}
+
+# version_of prints the pseudo-version of commit $1.
+version_of() {
+	TZ=UTC in_published log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h "$1"
+}
+
+# commit_after commits all files a second after commit $1. Pseudo-versions sort by time, and this clock may be behind.
+commit_after() {
+	in_published add --all
+	GIT_COMMITTER_DATE="$(($(in_published log -1 --format=%ct "$1") + 1)) +0000" in_published commit -q --allow-empty -m 'working tree'
+}
+
+# publish makes a repository with the checkout's history, and its working tree as the last commit.
+publish() {
+	mkdir "$published"
+	in_published init -q -b main
+	in_published --work-tree="$checkout" add --all
+	in_published checkout-index --all --force
+	if [ -e .git ] && [ "$(git rev-parse --is-shallow-repository)" = false ]; then
+		git pack-objects -q --revs --stdout <<<HEAD | in_published index-pack --stdin >/dev/null
+		in_published update-ref HEAD "$(git rev-parse HEAD)"
+	else
+		invent_history
+	fi
+	commit_after HEAD
+}
+
+# invent_history lets the telemetry modules require the working tree, in place of a missing commit.
+invent_history() {
+	local module
+	echo "INSTALL INCOMPLETE: this checkout lacks the git history, so the version that the telemetry modules require is not checked." \
+		"For a shallow clone, run: git fetch --unshallow" >&2
+	in_published commit -q -m 'working tree'
+	for module in "${telemetry[@]}"; do
+		go -C "$published/$module" mod edit -require "$semel@$(version_of HEAD)"
+	done
+}
+
+# required_version prints the version of the library that the telemetry modules require.
+required_version() {
+	local version
+	version=$(cd "$published" && awk -v semel="$semel" '$1 == semel { print $2 }' "${telemetry[@]/%//go.mod}" | sort -u)
+	[[ $version =~ ^v0\.0\.0-[0-9]{14}-[0-9a-f]{12}$ ]] ||
+		fail "the telemetry modules must require the library at the pseudo-version of one commit, not at ${version//$'\n'/ and }"
+	in_published cat-file -e "${version##*-}" 2>/dev/null ||
+		fail "the telemetry modules require the library at $version, but that commit is not in the history of HEAD: require a commit of main"
+	echo "$version"
+}
+
+# new_module enters an empty module named $1. It has the checkout's checksums in place of the checksum database.
+new_module() {
+	mkdir "$tmp/$1"
+	cd "$tmp/$1"
+	quietly go mod init "example.com/$1"
+	(cd "$published" && sort -u go.sum "${addons[@]/%//go.sum}") >go.sum
+}
+
+# import_packages makes the current module import the folders $@ of Semel.
+import_packages() {
+	mkdir -p imports
+	{
+		echo 'package imports'
+		printf "import _ \"$semel/%s\"\n" "$@"
+	} >imports/imports.go
+}
+
+# copy_programs gives each complete program on the pages $@ a folder in the current module.
+copy_programs() {
+	awk '/^```/ { file = "" }
+		/^package main$/ { system("mkdir program" NR); file = "program" NR "/main.go" }
+		file { print > file }' "$@"
+}
+
+# run_program runs test $1 of the manual, which builds its program in the current module.
+run_program() {
+	SEMEL_TEST_MODULE=$PWD quietly env -C "$checkout/internal/suite/docs" "$tmp/docs.test" -test.v -test.run "^$1\$"
+	grep -q "^--- PASS: $1 " "$tmp/log" || fail "$1 did not run: $(cat "$tmp/log")"
+}
+
+# tidy_and_build also checks that the module has the library at version $1.
+tidy_and_build() {
+	local selected
+	quietly go mod tidy
+	quietly go build ./imports
+	selected=$(go list -m -f '{{.Version}}' "$semel")
+	[ "$selected" = "$1" ] || fail "${PWD##*/} has the library at $selected, not at $1"
+}
+
+# check_telemetry installs only the telemetry modules, which bring the library that they require.
+check_telemetry() {
+	local source=$1
+	new_module "$source-telemetry"
+	quietly go get "${telemetry[@]/#/$semel/}"
+	import_packages "${telemetry[@]}"
+	tidy_and_build "$required"
+}
+
+# check_together follows the README, with all modules.
+check_together() {
+	local source=$1 module
+	new_module "$source-all"
+	quietly go get "$semel"
+	for module in "${addons[@]}"; do
+		quietly go get "$semel/$module"
+	done
+	import_packages inbox/inboxtest "${addons[@]}"
+	copy_programs "$published/README.md" "$published/docs/start.md"
+	tidy_and_build "$newest"
+
+	GOBIN=$PWD quietly go install "$semel/cmd/semel@latest"
+	[[ $(./semel version) == "semel $newest,"* ]] || fail "the command from $source is not at $newest: $(./semel version)"
+
+	run_program TestReadme_Program
+	run_program TestStart_WholeService
+}
+
+# check_older builds earlier telemetry modules with the newest library, as after an upgrade of the library alone.
+check_older() {
+	local module
+	new_module older-telemetry
+	in_published archive "${required##*-}" "${telemetry[@]}" | tar -x
+	for module in "${telemetry[@]}"; do
+		go -C "$module" mod edit -require "$semel@$newest"
+		go mod edit -replace "$semel/$module=./$module"
+	done
+	import_packages "${telemetry[@]}"
+	tidy_and_build "$newest"
+	echo "INSTALL older telemetry ok"
+}
+
+check_source() {
+	check_telemetry "$1"
+	check_together "$1"
+	echo "INSTALL $1 ok"
+}
+
+publish
+newest=$(version_of HEAD)
+required=$(required_version)
+go test -vet=off -c -o "$tmp/docs.test" ./internal/suite/docs
+
+# A private module cache neither holds nor leaves a version of Semel. Other modules come from the shared cache, if it has them.
+others=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+export GOMODCACHE=$tmp/cache GOSUMDB=off
+
+# That cache makes the compiler repeat its work on all dependencies. Without optimisation it is faster.
+GOFLAGS=$(go env GOFLAGS)
+for packages in github.com go.opentelemetry.io golang.org google.golang.org; do
+	GOFLAGS+=" '-gcflags=$packages/...=-N -l -dwarf=false'"
+done
+export GOFLAGS
+
+export GOPROXY=$others GONOPROXY=${semel%/*}
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$published.insteadOf GIT_CONFIG_VALUE_0=https://$semel
+check_source git
+check_older
+
+# The downloads of a module cache have the form of a proxy, with the zips that a proxy would make.
+mv "$GOMODCACHE/cache/download" "$tmp/zips"
+go clean -modcache
+export GOPROXY=file://$tmp/zips GONOPROXY=none
+check_source zips
