@@ -112,7 +112,7 @@ func (c *consumer) config() inbox.Config {
 		case batches:
 			cfg.MaxBatch = 8
 		case ledger:
-			cfg.Prepare = c.prepare
+			cfg.Prepare = c.prepareIfWanted
 		case gate:
 			cfg.Gates = []*breaker.Breaker{c.breaker}
 		case letterRoute:
@@ -336,10 +336,11 @@ func (c *consumer) handler() handler.Func {
 			})
 		})
 	}
+	h = c.route(h)
 	if c.w.History.Settings.has(versionGuard) {
-		return handler.Chain(h, c.countLostConnections, dedup.NewStore(c.w.Schema).VersionGuard(dedup.GuardConfig{}))
+		h = handler.Chain(h, c.countLostConnections, dedup.NewStore(c.w.Schema).VersionGuard(dedup.GuardConfig{}))
 	}
-	return h
+	return c.filter(h)
 }
 
 // countLostConnections notes the failures of a guard's statements, which the handler does not see.
@@ -347,7 +348,7 @@ func (c *consumer) handler() handler.Func {
 func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		err := next(ctx, tx, msg)
-		if err != nil && !errors.Is(err, errModel) {
+		if err != nil && !errors.Is(err, errModel) && !errors.Is(err, handler.ErrNotPrepared) {
 			c.w.seen.failed(nameOf(msg))
 		}
 		return err
@@ -358,7 +359,8 @@ func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 func (c *consumer) handle(ctx context.Context, msg *handler.Message, exec statements) error {
 	m, mode := c.w.seen.attempt(msg)
 	err := exec(`INSERT INTO took VALUES ($1, $2, $3, $4)`, m.Name, c.w.seen.now(), c.w.seen.today(), string(msg.Payload) == editedBody)
-	if err == nil && !c.settings.has(ledger) && c.settings.has(gate) {
+	hasCalled := c.settings.has(ledger) || c.settings.has(prepared)
+	if err == nil && !hasCalled && c.settings.has(gate) {
 		err = c.breaker.Do(ctx, func(context.Context) error { return c.w.provider.ping() })
 	}
 	if err != nil {

@@ -12,14 +12,14 @@ import (
 // The features, by the place where a history uses them.
 var (
 	processSettings = features{
-		batches, setBased, databaseSQL, ledger, gate, shadow, letterRoute,
+		batches, setBased, databaseSQL, ledger, prepared, gate, shadow, letterRoute,
 		naturalIDs, allActivity, neverPauses, oneWorker, smallWindows, serializable,
 	}
 	orderings       = features{strict, viaInbox}
 	loopWays        = append(features{byProcess, byProcessBatch}, storingWays...)
 	storingWays     = features{byStore, byStoreTx, byStoreAll}
 	serviceSettings = features{codec, versionGuard, twoProcesses}
-	messageKinds    = features{withoutID, twoIDs, reusedIDs, positions, nearLimit, failing, slow, floods}
+	messageKinds    = features{withoutID, twoIDs, reusedIDs, positions, nearLimit, failing, slow, floods, skipped, invalid}
 	operatorSteps   = features{fix, replay, replayHere, replayJob, discard, discardJob, reopen, remove, edit, importIDs}
 	routineSteps    = features{resend, redeliver, passDays, restart, reconfigure}
 	faultSteps      = features{databaseAway, tableLocked, providerAway, crash}
@@ -32,7 +32,9 @@ var exclusions = [][2]feature{
 	{viaInbox, serializable},
 	{setBased, databaseSQL},
 	{shadow, ledger},
-	{batches, ledger}, // Prepare turns batches off
+	{shadow, prepared},
+	{ledger, prepared}, // they make the same call
+	{batches, ledger},  // Prepare turns batches off
 }
 
 var crashPoints = []inbox.EventKind{
@@ -165,6 +167,9 @@ func (d *drawer) message(key string) sent {
 		b := oneOf(d, []behaviour{{failures: 1}, {failures: 3}, {persistent: permanent}, {persistent: retryable}})
 		m.Failures, m.Persistent = b.failures, b.persistent
 		m.Way = oneOf(d, []string{withError, withPanic, ignoredError, connectionCut})
+	}
+	if unwanted := oneOf(d, features{skipped, invalid}); d.sometimes(unwanted, 0.15) {
+		m.Unwanted = unwanted
 	}
 	if len(d.messages) > 0 {
 		d.relate(&m)

@@ -38,6 +38,7 @@ const (
 	setBased     feature = "handler.Batch"
 	databaseSQL  feature = "sqltx"
 	ledger       feature = "ledger"
+	prepared     feature = "handler.Prepared"
 	gate         feature = "gate"
 	shadow       feature = "Shadow"
 	letterRoute  feature = "DeadLetterRoute"
@@ -76,6 +77,8 @@ const (
 	failing   feature = "failing"
 	slow      feature = "slow"
 	floods    feature = "floods"
+	skipped   feature = "skipped"
+	invalid   feature = "invalid"
 )
 
 // Steps. Every history sends messages and waits.
@@ -147,6 +150,9 @@ type sent struct {
 	HasPosition bool
 	NearLimit   bool
 
+	// Unwanted is skipped or invalid for a message that must have no effect and make no call.
+	Unwanted feature `json:",omitempty"`
+
 	// Its handler fails Failures times, or until it is fixed if Persistent is set.
 	Failures   int
 	Persistent failureMode
@@ -196,6 +202,7 @@ func (m sent) String() string {
 	describe(&b, "version", m.Version)
 	describe(&b, "position", m.HasPosition)
 	describe(&b, "near_limit", m.NearLimit)
+	describe(&b, "unwanted", m.Unwanted)
 	describe(&b, "failures", m.Failures)
 	describe(&b, "fails_until_fixed", m.Persistent)
 	describe(&b, "fails_with", m.Way)

@@ -17,6 +17,7 @@ const (
 	doubled         = "doubled"
 	reordered       = "reordered"
 	staleWins       = "an older version replaced a newer one"
+	needlessCall    = "a message that must not run has made a call"
 	altered         = "a message was altered"
 	notRouted       = "a dead letter has no event"
 	decisionRefused = "a decision was refused"
@@ -88,6 +89,8 @@ func (j *judge) verdict() verdict {
 			return verdict{lost, j.story(m)}
 		case len(j.effects[m.Name]) > most, j.works[m.Name] > most+j.sharedCalls(m):
 			return verdict{doubled, j.story(m)}
+		case j.ranNeedlessly(m):
+			return verdict{needlessCall, j.story(m)}
 		case j.missedItsEdit(m):
 			return verdict{altered, "its edit was ignored: " + j.story(m)}
 		case j.hasOpenLetter(m) && j.allLives(period{to: never}, routesLetters) && !slices.Contains(j.routed, m.Name):
@@ -102,6 +105,20 @@ func (j *judge) verdict() verdict {
 	return verdict{}
 }
 
+// ranNeedlessly reports whether a skipped, invalid or superseded message has reached its
+// prepare function or its handler. A newer version holds the guard's lock from before its
+// effect until its commit. So every pass that begins after that effect must see it.
+func (j *judge) ranNeedlessly(m *fate) bool {
+	if m.Unwanted != "" {
+		return m.preparedAt != 0 || j.works[m.Name] > 0 || len(j.effects[m.Name]) > 0
+	}
+	return j.isGuarded(m) && m.preparedAt != 0 && slices.ContainsFunc(j.fates, func(other *fate) bool {
+		effects := j.effects[other.Name]
+		isNewer := other.Key == m.Key && other.Version > m.Version
+		return isNewer && len(effects) > 0 && effects[0].Moment <= m.preparedAt
+	})
+}
+
 // missedItsEdit reports whether an edited message took effect with its original payload. Only a
 // copy may bring that payload again.
 func (j *judge) missedItsEdit(m *fate) bool {
@@ -113,7 +130,7 @@ func routesLetters(l *life) bool { return l.settings.has(letterRoute) }
 // isAccountedFor reports whether a message has taken effect, is in front of a person, or was
 // rightly left out.
 func (j *judge) isAccountedFor(m *fate) bool {
-	return len(j.effects[m.Name]) > 0 || j.hasOpenLetter(m) || m.discarded ||
+	return len(j.effects[m.Name]) > 0 || j.hasOpenLetter(m) || m.discarded || m.Unwanted == skipped ||
 		j.waitsBehindLetter(m) || j.isSuperseded(m) || j.looksLikeRedelivery(m) || j.ranUnderAlias(m)
 }
 

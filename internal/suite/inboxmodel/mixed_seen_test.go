@@ -57,6 +57,9 @@ type fate struct {
 	// failures counts the runs of its handler, its guard or Prepare that failed.
 	failures int
 
+	// preparedAt is the start of the latest first pass that has led to a prepare function.
+	preparedAt moment
+
 	// reasons holds the reasons of all letters that it has had.
 	reasons []dlq.Reason
 
@@ -160,6 +163,15 @@ func (o *observations) failed(name string) { o.update(name, func(m *fate) { m.fa
 func (o *observations) edit(name string)   { o.update(name, func(m *fate) { m.edited = true }) }
 func (o *observations) reopen(name string) { o.update(name, func(m *fate) { m.discarded = false }) }
 
+func (o *observations) unwanted(name string) (how feature) {
+	o.update(name, func(m *fate) { how = m.Unwanted })
+	return how
+}
+
+func (o *observations) prepare(name string, firstPass moment) {
+	o.update(name, func(m *fate) { m.preparedAt = max(m.preparedAt, firstPass) })
+}
+
 func (o *observations) replayHere(name string) {
 	o.update(name, func(m *fate) { m.replayedHere = true })
 }
@@ -183,16 +195,22 @@ func (o *observations) unfixed() (names []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, m := range o.fates {
-		if m.behaviour != (behaviour{}) {
+		if m.behaviour != (behaviour{}) || m.Unwanted == invalid {
 			names = append(names, m.Name)
 		}
 	}
 	return names
 }
 
+// fix ends the failures of messages. The service skips an invalid one from then on.
 func (o *observations) fix(names []string) {
 	for _, name := range names {
-		o.update(name, func(m *fate) { m.behaviour = behaviour{} })
+		o.update(name, func(m *fate) {
+			m.behaviour = behaviour{}
+			if m.Unwanted == invalid {
+				m.Unwanted = skipped
+			}
+		})
 	}
 }
 

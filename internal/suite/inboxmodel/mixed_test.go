@@ -32,6 +32,7 @@ import (
 //	mixed_draw_test.go      from a seed to a history
 //	mixed_world_test.go     plays a history: broker, faults and time
 //	mixed_consumer_test.go  one process of the service, with its handler
+//	mixed_route_test.go     its filter, its validation and its Prepared handler
 //	mixed_operator_test.go  the operator's decisions
 //	mixed_seen_test.go      the observations of broker, handler and operator
 //	mixed_judge_test.go     the promises that those observations must keep

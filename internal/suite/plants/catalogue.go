@@ -90,6 +90,13 @@ func catalogue() []plant {
 			unit("./inbox", "TestVersionGuard_DeletedBeforeUpdated"),
 			unit("./inbox", "TestVersionGuard_TwoProcesses"),
 		}},
+		{"call-for-invalid", []proof{ // a Prepared handler makes its call without validating
+			unit("./inbox", "TestPrepared_OnlyHandledMessagesMakeRequests"),
+		}},
+		{"call-without-preview", []proof{ // a Prepared handler calls for an outdated row, or after the call of an alias
+			unit("./inbox", "TestPrepared_CallOfAnAliasIsNotRepeated"),
+			unit("./inbox", "TestReplay_OutlivedByItsWorker/WithPrepared"),
+		}},
 		{"mark-before-confirm", []proof{
 			unit("./outbox", "TestRelay_MarksAfterTheConfirm"),
 			relays("after-send", "(lost|reordered)"),

@@ -6,6 +6,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"time"
 
@@ -34,9 +35,9 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 		return err
 	}
 	consumer := &consumer{ledger: ledger, client: newClient(setup.Provider, trap), trap: trap}
-	in, err := inbox.New(pool, setup.Consumer, consumer.handle, inbox.Config{
+	h := skipUnwanted(handler.Prepared(consumer.prepare, record))
+	in, err := inbox.New(pool, setup.Consumer, h, inbox.Config{
 		Schema:         setup.Schema,
-		Prepare:        consumer.prepare,
 		Workers:        setup.Workers,
 		HandlerTimeout: 3 * time.Second, // a stopped process holds its claims for this time plus the grace
 		WatchdogGrace:  time.Second,
@@ -62,33 +63,46 @@ type consumer struct {
 	trap   *trap
 }
 
-// prepare makes the call.
-func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
-	c.trap.report(wire.Delivered, wire.CopyOf(msg))
-	var invoice provider.Invoice
-	if err := json.Unmarshal(msg.Payload, &invoice); err != nil {
-		return handler.Permanent(err)
+// invoice is the payload of a message.
+type invoice struct{ provider.Invoice }
+
+// Validate implements [handler.Validator].
+func (i invoice) Validate() error {
+	if i.Number == "" {
+		return errors.New("the invoice has no number")
 	}
-	_, err := c.ledger.Do(ctx, msg, wire.CallStep, c.client.create(msg.Type, invoice), c.client.options(msg.Type, invoice))
-	if err != nil {
-		c.trap.report(wire.Returned, wire.CopyOf(msg))
-		return err
-	}
-	c.trap.pass(wire.BeforeHandlerTx)
 	return nil
 }
 
-// handle inserts one row. The table has no unique key on the message, so
-// duplicates stay visible.
-func (c *consumer) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	result, err := c.ledger.Result(ctx, tx, msg, wire.CallStep)
-	if err != nil {
-		return err
+// skipUnwanted is the middleware that must keep a message from making its call.
+func skipUnwanted(next handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.Type == wire.Unwanted {
+			return handler.Skip(ctx, tx, msg)
+		}
+		return next(ctx, tx, msg)
 	}
+}
+
+// prepare makes the call. Its options depend on the message, so it does not use calls.Step.
+func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message) ([]byte, error) {
+	c.trap.report(wire.Delivered, wire.CopyOf(msg))
+	result, err := c.ledger.Do(ctx, msg, wire.CallStep, c.client.create(msg.Type, i.Invoice), c.client.options(msg.Type, i.Invoice))
+	if err != nil {
+		c.trap.report(wire.Returned, wire.CopyOf(msg))
+		return nil, err
+	}
+	c.trap.pass(wire.BeforeHandlerTx)
+	return result, nil
+}
+
+// record inserts one row. The table has no unique key on the message, so
+// duplicates stay visible.
+func record(ctx context.Context, tx pgx.Tx, _ invoice, result []byte, msg *handler.Message) error {
 	var receipt provider.Receipt
 	if err := json.Unmarshal(result, &receipt); err != nil {
 		return handler.Permanent(err)
 	}
-	_, err = tx.Exec(ctx, `INSERT INTO receipts (message, number, invoice) VALUES ($1, $2, $3)`, msg.ID, receipt.Number, receipt.ID)
+	_, err := tx.Exec(ctx, `INSERT INTO receipts (message, number, invoice) VALUES ($1, $2, $3)`, msg.ID, receipt.Number, receipt.ID)
 	return err
 }

@@ -61,6 +61,10 @@ type clients struct {
 	// repeatFaults says whether the provider injects faults into repeated calls.
 	repeatFaults bool
 
+	// unwanted says whether each wave has a message to skip. The callers of a release skip none.
+	unwanted bool
+
+	// sent holds the messages that must make a call.
 	sent []*handler.Message
 
 	// active holds the numbers of the messages that each client has in progress.
@@ -97,6 +101,7 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 		spec: result.spec, store: db, log: c.logOf(result.spec), inbox: in,
 		ledger:       filepath.Join(c.dir, db.name+".jsonl"),
 		repeatFaults: !c.old.misreadsRepeats,
+		unwanted:     c.config.Old == "",
 		active:       map[*process]map[int]bool{},
 		again:        map[int]bool{},
 	}
@@ -211,8 +216,21 @@ func (g *clients) publish(ctx context.Context) error {
 		}
 	}
 	g.sent = append(g.sent, wave...)
+	if g.unwanted {
+		wave = append(wave, unwantedMessage(len(g.sent)))
+	}
 	_, err := g.inbox.StoreAll(ctx, wave)
 	return err
+}
+
+// unwantedMessage is valid, so only middleware keeps it from making an invoice. The count
+// would find that invoice without a message.
+func unwantedMessage(n int) *handler.Message {
+	number := "unwanted-" + numberOf(n)
+	return &handler.Message{
+		ID: number, Type: wire.Unwanted,
+		Payload: fmt.Appendf(nil, `{"number":%q,"tax_number":"DE123456789","amount":1}`, number),
+	}
 }
 
 // numberOf is the business number of a message's invoice.

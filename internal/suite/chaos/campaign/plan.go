@@ -23,7 +23,7 @@ type Config struct {
 	Old string
 
 	// MaxBatch is that of the consumers. Above 1, a batch must commit on each broker.
-	// Callers use Prepare, so they have no batches.
+	// Callers prepare all their messages, so they have no batches.
 	MaxBatch int
 
 	// Plant, if set, names a planted bug that the children are built with.

@@ -30,6 +30,9 @@ const (
 	KeyedAsked = "keyed-asked" // keys; the provider is queried if a repeat does not resolve the call
 )
 
+// Unwanted is the type of the messages that a caller's middleware skips.
+const Unwanted = "unwanted"
+
 // A call times out after CallTimeout, and has certainly ended after a further
 // CallGrace. Late work finishes in between. On an overloaded machine, the
 // provider rejects work older than CallPatience.

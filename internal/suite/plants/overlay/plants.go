@@ -63,6 +63,9 @@ func plants() map[string]Plant {
 		"multiple-ack":     {{"transports/rabbitmq/acks.go", "case s.tag < lowest:", "case s.tag < lowest || true:"}},
 		"requeue-on-pause": {{"transports/rabbitmq/hold.go", "return c.queue.mayCount() && c.config.HoldTime > 0", "return false"}},
 
+		"call-without-preview": {{"inbox/internal/attempt/prepared.go", "tx.runner.preview(ctx, p.Job)", "false, result.Result{}"}},
+		"call-for-invalid":     {{"handler/prepared.go", "firstPass := Validated(", "firstPass := JSON("}},
+
 		"guard-lets-older-run": {{"dedup/guard.go", "return true, v.below, nil", "return false, v.below, nil"}},
 		"no-intent": {
 			{"dedup/calls/do.go", "type try struct {", "type try struct { tx querier"},
