@@ -8,6 +8,9 @@
 //		return err
 //	})
 //
+// [Validated] also checks the value. [Prepared] calls another service first, outside
+// the transaction. [Mux] selects a handler by the message's type.
+//
 // # Rules for handlers
 //
 // A handler writes only through tx. It neither commits nor rolls back, and does

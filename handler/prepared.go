@@ -37,8 +37,9 @@ var ErrNotPrepared = preparation.ErrPending
 //     deadline, as [Timeout] does, prepare gets the time that the first pass has left.
 //   - Middleware does not see the error of prepare. The second pass gets a new copy of the
 //     message, so only the result carries values from prepare to h.
-//   - No lock is held between the passes. If a newer version commits meanwhile, a version
-//     guard skips the second pass. The call is then made, and h does not run.
+//   - No lock is held between the passes, or between attempts. If a newer version commits
+//     meanwhile, a version guard skips the message although its call may be made. h does not
+//     run then, and the ledger does not resolve a lost answer.
 //
 // # Limits
 //

@@ -3,16 +3,16 @@
 // without an answer its outcome is unknown. A ledger therefore records the
 // intent before each call and the result after it.
 //
-//	prepare := func(ctx context.Context, msg *handler.Message) error { // inbox.Config.Prepare
-//		_, err := ledger.Do(ctx, msg, "create-invoice", func(ctx context.Context, key string) ([]byte, error) {
-//			return provider.CreateInvoice(ctx, key, msg.Payload) // key: its Idempotency-Key
-//		}, calls.Options{})
-//		return err
+//	send := func(ctx context.Context, key string, order Order) ([]byte, error) {
+//		return provider.CreateInvoice(ctx, key, order) // key: its Idempotency-Key
 //	}
-//	handle := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-//		invoice, err := ledger.Result(ctx, tx, msg, "create-invoice")
+//	record := func(ctx context.Context, tx pgx.Tx, order Order, invoice []byte, msg *handler.Message) error {
 //		...
 //	}
+//	h := handler.Prepared(calls.Step(ledger, "create-invoice", send, calls.Options{}), record)
+//
+// [Step] makes one call for a route. For several calls, use [Ledger.Do] in a prepare
+// function of your own.
 //
 // # What the answer of a call means
 //

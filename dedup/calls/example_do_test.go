@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/exampledb"
 )
 
-// Prepare creates an invoice at a provider that supports idempotency keys. The
-// handler stores the invoice number in its transaction.
+// The inbox's Config.Prepare creates an invoice for every message, before all middleware.
+// The handler reads the result in its transaction. For one route, use Step instead.
 func ExampleLedger_Do() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()

@@ -17,8 +17,9 @@
 //	create order              Writer
 //	├─ send order             Publisher, for each attempt
 //	└─ process orders         each delivery, up to its outcome
-//	   ├─ prepare shipping    each run of Prepare
+//	   ├─ prepare shipping    each run of Config.Prepare
 //	   └─ handle shipping     each run of the handler
+//	      ├─ prepare shipping the call of a handler.Prepared
 //	      └─ create parcel    and so on
 //
 // A process span links to the producer's span. That span is also its parent, unless the caller
