@@ -9,7 +9,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/testkit/provider"
 )
 
 // documentType is the type of the messages that senders handle.
@@ -24,18 +23,18 @@ type adapter struct {
 // request returns a handler that requests a document for an order. The request,
 // the sender's message and the event's claim share one transaction. The message
 // key is the order ID, so a credit note never overtakes its invoice.
-func (a adapter) request(documentOf func(order) provider.Invoice) handler.Func {
+func (a adapter) request(documentOf func(order) document) handler.Func {
 	return handler.JSON(func(ctx context.Context, tx pgx.Tx, o order, msg *handler.Message) error {
-		document := documentOf(o)
-		payload, err := json.Marshal(document)
+		d := documentOf(o)
+		payload, err := json.Marshal(d)
 		if err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, `INSERT INTO invoice_requests (order_id, number, payload) VALUES ($1, $2, $3)`, o.ID, document.Number, payload); err != nil {
+		if _, err := tx.Exec(ctx, `INSERT INTO invoice_requests (order_id, number, payload) VALUES ($1, $2, $3)`, o.ID, d.Number, payload); err != nil {
 			return err
 		}
 		outcome, err := a.senderOf(o).StoreTx(ctx, tx, &handler.Message{
-			ID:            document.Number,
+			ID:            d.Number,
 			Type:          documentType,
 			Key:           []byte(o.ID),
 			CorrelationID: msg.CorrelationID,
@@ -43,7 +42,7 @@ func (a adapter) request(documentOf func(order) provider.Invoice) handler.Func {
 			Payload:       payload,
 		})
 		if err == nil && outcome != handler.Stored {
-			return handler.Permanent(fmt.Errorf("request document %q: already requested (%s)", document.Number, outcome))
+			return handler.Permanent(fmt.Errorf("request document %q: already requested (%s)", d.Number, outcome))
 		}
 		return err
 	})

@@ -16,7 +16,6 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/testkit/provider"
 )
 
 // api is a provider's API. All calls go through its breaker.
@@ -34,6 +33,12 @@ type account struct {
 	Keys bool // supports idempotency keys
 }
 
+// receipt is the provider's answer for a document.
+type receipt struct {
+	ID     string `json:"id"`
+	Number string `json:"number"`
+}
+
 // opensAfter is how many failures in a row open the breaker of a provider.
 const opensAfter = 3
 
@@ -47,8 +52,12 @@ func newAPI(a account, logger *slog.Logger) api {
 }
 
 // create creates a document and returns the provider's ID for it.
-func (a api) create(ctx context.Context, key, number string, document []byte) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader(document))
+func (a api) create(ctx context.Context, key string, d document) ([]byte, error) {
+	body, err := json.Marshal(d)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -56,12 +65,12 @@ func (a api) create(ctx context.Context, key, number string, document []byte) ([
 	if a.Keys {
 		req.Header.Set("Idempotency-Key", key)
 	}
-	var made provider.Receipt
+	var made receipt
 	if err := a.do(req, &made); err != nil {
-		return nil, fmt.Errorf("send document %q to %s: %w", number, a.Name, err)
+		return nil, fmt.Errorf("send document %q to %s: %w", d.Number, a.Name, err)
 	}
-	if made.Number != number {
-		return nil, fmt.Errorf("send document %q to %s: response is for a different document", number, a.Name)
+	if made.Number != d.Number {
+		return nil, fmt.Errorf("send document %q to %s: response is for a different document", d.Number, a.Name)
 	}
 	return []byte(made.ID), nil
 }
@@ -72,7 +81,7 @@ func (a api) find(ctx context.Context, number string) ([]byte, calls.Answer, err
 	if err != nil {
 		return nil, calls.Unclear, err
 	}
-	var made []provider.Receipt
+	var made []receipt
 	if err := a.do(req, &made); err != nil {
 		return nil, calls.Unclear, fmt.Errorf("ask %s for document %q: %w", a.Name, number, err)
 	}

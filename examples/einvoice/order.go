@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/semel-go/semel/internal/testkit/provider"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -46,11 +45,11 @@ func (o order) event(aggregate, kind string) (outbox.Event, error) {
 
 // invoice returns the order's invoice. A sent invoice cannot be withdrawn, so
 // creditNote reverses it. The ERP assigns both numbers.
-func (o order) invoice() provider.Invoice    { return o.document("INV-", o.Amount) }
-func (o order) creditNote() provider.Invoice { return o.document("CN-", -o.Amount) }
+func (o order) invoice() document    { return o.document("INV-", o.Amount) }
+func (o order) creditNote() document { return o.document("CN-", -o.Amount) }
 
-func (o order) document(prefix string, amount int) provider.Invoice {
-	return provider.Invoice{Number: prefix + o.ID, TaxNumber: o.TaxNumber, Amount: amount}
+func (o order) document(prefix string, amount int) document {
+	return document{Number: prefix + o.ID, TaxNumber: o.TaxNumber, Amount: amount}
 }
 
 func (o order) check() error {

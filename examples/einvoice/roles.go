@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -74,36 +73,33 @@ func runServices(ctx context.Context, c childConfig) error {
 		return err
 	}
 	events := outbox.NewWriter(c.Schema)
-	g, ctx := errgroup.WithContext(ctx)
-	for consumer, routes := range map[string]map[string]handler.Func{
+	cfg := semel.Config{Logger: c.Logger()}
+	for name, routes := range map[string]map[string]handler.Func{
 		adapterName: {orderConfirmed: a.request(order.invoice), orderCancelled: a.request(order.creditNote)},
 		cashierName: {orderConfirmed: handler.JSON(cashier{events}.charge)},
 		erpName:     {paymentFailed: handler.JSON(erp{events}.cancel)},
 	} {
-		in, err := inbox.New(pool, consumer, handler.Mux(routes, handler.Skip), inbox.Config{
-			Schema: c.Schema, Workers: 2, DrainTimeout: 5 * time.Second, DeadLetterOwner: "erp-team", Logger: c.Logger(),
-		})
-		if err != nil {
-			return errors.Join(err, g.Wait())
-		}
-		g.Go(func() error {
-			return in.Run(ctx, kafka.NewSource(
-				kafka.SourceConfig{Group: c.Group(consumer), Topics: []string{c.Topic}, DrainTimeout: 4 * time.Second, Logger: c.Logger()},
-				kgo.SeedBrokers(c.Brokers...), kgo.FetchMaxWait(250*time.Millisecond)))
+		cfg.Consumers = append(cfg.Consumers, semel.Consumer{
+			Name:    name,
+			Handler: handler.Mux(routes, handler.Skip),
+			Source: kafka.NewSource(
+				kafka.SourceConfig{Group: c.Group(name), Topics: []string{c.Topic}, DrainTimeout: 4 * time.Second, Logger: c.Logger()},
+				kgo.SeedBrokers(c.Brokers...), kgo.FetchMaxWait(250*time.Millisecond)),
+			Config: inbox.Config{Schema: c.Schema, Workers: 2, DrainTimeout: 5 * time.Second, DeadLetterOwner: "erp-team"},
 		})
 	}
-	return g.Wait()
+	service, err := semel.New(pool, cfg)
+	if err != nil {
+		return err
+	}
+	return service.Run(ctx)
 }
 
 // newAdapter returns an adapter that stores messages for the sender processes.
 func newAdapter(pool *pgxpool.Pool, c childConfig) (adapter, error) {
-	senders := make(map[string]*inbox.Inbox)
-	for _, a := range c.Accounts {
-		in, err := newSenderInbox(pool, c, newAPI(a, c.Logger()))
-		if err != nil {
-			return adapter{}, err
-		}
-		senders[a.Name] = in
+	senders, err := newSenders(pool, c)
+	if err != nil {
+		return adapter{}, err
 	}
-	return adapter{senderOf: func(o order) *inbox.Inbox { return senders[providerOf(o, c.Accounts).Name] }}, nil
+	return adapter{senderOf: func(o order) *inbox.Inbox { return senders.Inbox(senderPrefix + providerOf(o, c.Accounts).Name) }}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/provider"
 )
 
@@ -33,6 +34,14 @@ func serveProvider(t *testing.T, keys bool, script ...provider.Fault) (a account
 	return a, p, server.Close
 }
 
+// sender returns the inbox of the consumer that sends to a provider.
+func (b *testBundle) sender(t *testing.T, a account) *inbox.Inbox {
+	t.Helper()
+	senders, err := newSenders(b.Pool, b.config(a))
+	require.NoError(t, err)
+	return senders.Inbox(senderPrefix + a.Name)
+}
+
 // After any fault in the first call, the provider has one document and its ID
 // is recorded. This holds with and without idempotency keys.
 func TestSender_Faults(t *testing.T) {
@@ -46,8 +55,7 @@ func TestSender_Faults(t *testing.T) {
 				account, p, stopProvider := serveProvider(t, keys, fault)
 				a, err := newAdapter(b.Pool, b.config(account))
 				require.NoError(t, err)
-				in, err := newSenderInbox(b.Pool, b.config(account), newAPI(account, slog.New(slog.DiscardHandler)))
-				require.NoError(t, err)
+				in := b.sender(t, account)
 				o := order{ID: "o1", TaxNumber: "DE123", Amount: 100}
 				event, err := o.event("order", orderConfirmed)
 				require.NoError(t, err)
@@ -79,8 +87,7 @@ func TestSender_Refused(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	account, p, _ := serveProvider(t, false)
-	in, err := newSenderInbox(b.Pool, b.config(account), newAPI(account, slog.New(slog.DiscardHandler)))
-	require.NoError(t, err)
+	in := b.sender(t, account)
 
 	outcome, err := in.Process(t.Context(), &handler.Message{ID: "INV-o1", CorrelationID: "o1", Payload: []byte(`{"number":"INV-o1","tax_number":"de 1","amount":1}`)})
 
@@ -98,14 +105,26 @@ func TestSender_RefusedAfterLostRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	account, p, _ := serveProvider(t, true, provider.ResetBefore)
-	in, err := newSenderInbox(b.Pool, b.config(account), newAPI(account, slog.New(slog.DiscardHandler)))
-	require.NoError(t, err)
+	in := b.sender(t, account)
 
-	_, err = in.Process(t.Context(), &handler.Message{ID: "INV-o1", Payload: []byte(`{"number":"INV-o1","tax_number":"de 1","amount":1}`)})
+	_, err := in.Process(t.Context(), &handler.Message{ID: "INV-o1", Payload: []byte(`{"number":"INV-o1","tax_number":"de 1","amount":1}`)})
 
 	require.NoError(t, err)
 	require.Equal(t, []string{"permanent"}, b.Texts(t, `SELECT reason FROM semel.dead_letters`))
 	require.Positive(t, p.Counts().Queries)
+}
+
+// An incomplete document becomes a dead letter without a request.
+func TestSender_Invalid(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	account, p, _ := serveProvider(t, true)
+
+	outcome, err := b.sender(t, account).Process(t.Context(), &handler.Message{ID: "INV-o1", Payload: []byte(`{"number":"INV-o1"}`)})
+
+	require.NoError(t, err)
+	require.Equal(t, handler.Dead, outcome)
+	require.Zero(t, p.Counts().Calls)
 }
 
 // A document that was never requested must not be marked as sent.
@@ -113,8 +132,7 @@ func TestSender_NotRequested(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	account, _, _ := serveProvider(t, true)
-	in, err := newSenderInbox(b.Pool, b.config(account), newAPI(account, slog.New(slog.DiscardHandler)))
-	require.NoError(t, err)
+	in := b.sender(t, account)
 
 	outcome, err := in.Process(t.Context(), &handler.Message{ID: "INV-o1", Payload: []byte(`{"number":"INV-o1","amount":1}`)})
 
@@ -135,7 +153,7 @@ func TestAPI_WrongDocument(t *testing.T) {
 	t.Cleanup(server.Close)
 	a := newAPI(account{Name: variantQuery, URL: server.URL}, slog.New(slog.DiscardHandler))
 
-	_, err := a.create(t.Context(), "k", "INV-o1", []byte(`{}`))
+	_, err := a.create(t.Context(), "k", document{Number: "INV-o1"})
 	require.ErrorContains(t, err, "a different document")
 	_, _, err = a.find(t.Context(), "INV-o1")
 	require.ErrorContains(t, err, "a different document")

@@ -6,11 +6,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
 
@@ -21,45 +20,40 @@ func runSender(ctx context.Context, c childConfig) error {
 		return err
 	}
 	defer pool.Close()
-	var senders []*inbox.Inbox
-	for _, a := range c.Accounts {
-		in, err := newSenderInbox(pool, c, newAPI(a, c.Logger()))
-		if err != nil {
-			return err
-		}
-		senders = append(senders, in)
+	senders, err := newSenders(pool, c)
+	if err != nil {
+		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	for _, in := range senders {
-		g.Go(func() error { return in.Work(ctx) })
-	}
-	return g.Wait()
+	return senders.Run(ctx)
 }
 
-// newSenderInbox returns the inbox for one provider. The adapter stores
-// messages in it, and senders process them.
-func newSenderInbox(pool *pgxpool.Pool, c childConfig, api api) (*inbox.Inbox, error) {
+// newSenders returns a service with one consumer for each provider. The adapter
+// stores messages in their inboxes, and the sender processes run the service.
+func newSenders(pool *pgxpool.Pool, c childConfig) (*semel.Service, error) {
 	ledger, err := calls.New(pool, calls.Config{Schema: c.Schema, Grace: callGrace, Logger: c.Logger()})
 	if err != nil {
 		return nil, err
 	}
-	s, err := newSender(api, ledger)
-	if err != nil {
-		return nil, err
+	cfg := semel.Config{Logger: c.Logger()}
+	for _, account := range c.Accounts {
+		api := newAPI(account, c.Logger())
+		cfg.Consumers = append(cfg.Consumers, semel.Consumer{
+			Name:    senderPrefix + api.Name,
+			Handler: sendDocument(api, ledger),
+			Config: inbox.Config{
+				Schema:          c.Schema,
+				Workers:         4,
+				Gates:           []*breaker.Breaker{api.breaker},
+				Ordering:        inbox.Strict,
+				HandlerTimeout:  3 * callTimeout, // covers a query and a call
+				Lease:           6 * callTimeout, // delay before a killed process's messages are taken over
+				DrainTimeout:    5 * time.Second,
+				DeadLetterOwner: "billing",
+				Observer:        gateRecorder{pool, c.Name, api.Name},
+			},
+		})
 	}
-	return inbox.New(pool, senderPrefix+api.Name, handler.JSON(s.sent), inbox.Config{
-		Schema:          c.Schema,
-		Workers:         4,
-		Prepare:         s.prepare,
-		Gates:           []*breaker.Breaker{api.breaker},
-		Ordering:        inbox.Strict,
-		HandlerTimeout:  3 * callTimeout, // covers a query and a call
-		Lease:           6 * callTimeout, // delay before a killed process's messages are taken over
-		DrainTimeout:    5 * time.Second,
-		DeadLetterOwner: "billing",
-		Observer:        gateRecorder{pool, c.Name, api.Name},
-		Logger:          c.Logger(),
-	})
+	return semel.New(pool, cfg)
 }
 
 // gateRecorder records when a sender pauses and resumes, for the report.
