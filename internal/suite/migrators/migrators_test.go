@@ -51,7 +51,7 @@ func TestPrint_MixedWithUp(t *testing.T) {
 		tool := b.open(t)
 		require.NoError(t, tool.up())
 		require.Equal(t, schema.Version-13, b.upWithSemel(t, b.name, 0))
-		require.ErrorContains(t, tool.down(), fmt.Sprintf("revert Semel's migration %d first", schema.Version))
+		require.Contains(t, serverMessage(t, tool.down()), fmt.Sprintf("revert Semel's migration %d first", schema.Version))
 
 		b.addPrinted(t, "2", 13, schema.Version)
 		require.NoError(t, b.open(t).retry())
@@ -67,7 +67,7 @@ func TestPrint_RefusesAGap(t *testing.T) {
 		b.upWithSemel(t, b.name, 1)
 		b.addPrinted(t, "1", 2, 3)
 
-		require.ErrorContains(t, b.open(t).up(), "apply Semel's migration 2 first")
+		require.Contains(t, serverMessage(t, b.open(t).up()), "apply Semel's migration 2 first")
 		require.Equal(t, 1, b.version(t))
 	})
 }
@@ -84,7 +84,7 @@ func TestPrint_ResumesAfterALockTimeout(t *testing.T) {
 		b.addPrinted(t, "1", 7, schema.Version)
 		tool := b.open(t)
 
-		require.ErrorContains(t, tool.up(), "gave up after 5s")
+		require.Contains(t, serverMessage(t, tool.up()), "gave up after 5s")
 		require.Equal(t, 9, b.version(t))
 
 		b.exec(t, "DROP FUNCTION "+b.name+".refuse CASCADE")
@@ -160,12 +160,12 @@ func TestPrint_InTheSchemaOfTheTool(t *testing.T) {
 
 	eachTool(t, func(t *testing.T, b *testBundle) {
 		b.name = b.own
-		b.addPrinted(t, "20260101120000", 0, schema.Version)
+		b.addPrinted(t, "42", 0, schema.Version)
 
 		err := b.open(t).up()
 
 		if b.tool.format == schema.GolangMigrate {
-			require.ErrorContains(t, err, "another tool has a table schema_migrations")
+			require.Contains(t, serverMessage(t, err), "another tool has a table schema_migrations")
 			require.NotContains(t, b.definitions(t, b.name), "processed_messages")
 			return
 		}

@@ -11,6 +11,8 @@ import (
 	migratepgx "github.com/golang-migrate/migrate/v4/database/pgx/v5"
 	"github.com/golang-migrate/migrate/v4/database/postgres"
 	"github.com/golang-migrate/migrate/v4/source/iofs"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/lib/pq"
 	"github.com/pressly/goose/v3"
 	"github.com/stretchr/testify/require"
 
@@ -82,4 +84,19 @@ func openGolangMigrate(t *testing.T, driverName string, db *sql.DB, folder fs.FS
 		down:  func() error { return m.Steps(-1) },
 		retry: func() error { return errors.Join(m.Force(database.NilVersion), m.Up()) },
 	}
+}
+
+// serverMessage returns the message of PostgreSQL in err. The text of golang-migrate's
+// error quotes the whole file, and so contains every message that the file can raise.
+func serverMessage(t *testing.T, err error) string {
+	t.Helper()
+	if failed, ok := errors.AsType[database.Error](err); ok {
+		err = failed.OrigErr
+	}
+	if refusal, ok := errors.AsType[*pq.Error](err); ok {
+		return refusal.Message
+	}
+	var refusal *pgconn.PgError
+	require.ErrorAs(t, err, &refusal)
+	return refusal.Message
 }
