@@ -75,9 +75,11 @@ func Example_prepared() {
 	routes := handler.Mux(map[string]handler.Func{
 		"payment.authorized": handler.Prepared(calls.Step(ledger, "capture", send, calls.Options{}), record),
 	}, handler.Skip)
-	in, err := inbox.New(pool, "captures", routes, inbox.Config{
-		Gates: []*breaker.Breaker{transport.Breaker("api.provider.example")},
-	})
+	gate, err := transport.BreakerFor(provider.URL)
+	if err != nil {
+		log.Fatal(err)
+	}
+	in, err := inbox.New(pool, "captures", routes, inbox.Config{Gates: []*breaker.Breaker{gate}})
 	if err != nil {
 		log.Fatal(err)
 	}
