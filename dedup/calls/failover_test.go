@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"
@@ -177,8 +178,10 @@ func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 	t.Parallel()
 
 	pair := startReplicated(t)
-	leaveAt := func(r replicated, point calls.Point, nth int) {
+	leaveAt := func(r replicated, point calls.Point, nth int) <-chan struct{} {
+		left := make(chan struct{})
 		r.ledger = r.newLedger(t, patient, func(cfg *calls.Config) {
+			cfg.Lease = 2 * time.Hour
 			cfg.Trace = func(_ context.Context, p calls.Point, _ calls.Call) {
 				if p != point {
 					return
@@ -186,9 +189,11 @@ func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 				nth--
 				if nth == 0 {
 					pair.Standby.Stop()
+					close(left)
 				}
 			}
 		})
+		return left
 	}
 	requireDoneOnce := func(t *testing.T, r replicated) {
 		t.Helper()
@@ -243,6 +248,40 @@ func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 		require.Empty(t, r.provider.requests())
 		require.Equal(t, "ready", r.state(t))
 		requireDoneOnce(t, r)
+	})
+
+	// The wait used up most of the call's time. The request then timed out, and needed an operator.
+	late := func(t *testing.T, r replicated, intent int) {
+		t.Helper()
+		hurried, requests := calls.Options{KeyTTL: -1, Timeout: 2 * time.Second}, r.provider.requests()
+		left, ended := leaveAt(r, calls.BeforeIntent, intent), make(chan error, 1)
+		go func() {
+			_, err := r.do(t, hurried)
+			ended <- err
+		}()
+		select {
+		case <-left:
+			pair.Primary.Await(t, `SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - $1::interval`, hurried.Timeout/3)
+		case err := <-ended: // on a slow machine, the wait before the intent can be too long already
+			ended <- err
+			pair.Standby.Stop()
+		}
+
+		pair.SetSynchronous(t, false)
+
+		require.ErrorIs(t, <-ended, durable.ErrUnconfirmed)
+		require.Equal(t, requests, r.provider.requests())
+		r.ledger = r.newLedger(t, patient)
+		requireDoneOnce(t, r)
+		pair.SetSynchronous(t, true)
+	}
+	t.Run("LateForANewCall", func(t *testing.T) { late(t, setupReplicated(t, pair), 1) })
+	t.Run("LateForANewGeneration", func(t *testing.T) {
+		r := setupReplicated(t, pair)
+		r.provider.fails = []error{handler.Permanent(errReset)}
+		_, err := r.do(t, keyless)
+		require.ErrorIs(t, err, errReset)
+		late(t, r, 2)
 	})
 
 	// The inbox's probe succeeds here, which must not turn the wait into a failed attempt.

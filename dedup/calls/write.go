@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pgscan"
 )
@@ -68,14 +69,16 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 	if t.fresh && !t.opts.AskFirst {
 		t.before = rowState{state: Ready} // before this attempt nothing was sent
 	}
-	if !t.taken && t.before.state != Done {
-		return nil // the message only waits
+	switch {
+	case t.taken:
+		err = l.awaitStandbyInTime(ctx, t)
+	case t.before.state == Done: // in other states the message only waits
+		err = l.awaitStandby(ctx, t)
 	}
-	if err := l.awaitStandby(ctx, t); err != nil {
+	if err != nil {
 		t.onRelease = t.before
-		return err
 	}
-	return nil
+	return err
 }
 
 // intend commits the intent in an existing row. It reports false if the lease
@@ -98,7 +101,7 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	}
 	t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
 	t.onRelease = rowState{Started, sentFirst, deadline}
-	if err := l.awaitStandby(ctx, t); err != nil {
+	if err := l.awaitStandbyInTime(ctx, t); err != nil {
 		t.outcome = t.notSent(err)
 		return true, err
 	}
@@ -163,6 +166,19 @@ func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, er
 func (l *Ledger) awaitStandby(ctx context.Context, t *try) error {
 	if err := l.barrier.Wait(ctx, t.server); err != nil {
 		return handler.Outage(fmt.Errorf("%s: %w", t.call.name(), err))
+	}
+	return nil
+}
+
+// awaitStandbyInTime is awaitStandby before a request. The row's deadline is fixed by then, so the
+// wait shortens the request's time. A request that times out for that reason could need an operator.
+func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
+	if err := l.awaitStandby(ctx, t); err != nil {
+		return err
+	}
+	if waited := time.Since(t.began); t.server.Standby && waited > t.opts.Timeout/4 {
+		return handler.Outage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
+			t.call.name(), durable.ErrUnconfirmed, waited.Round(time.Millisecond)))
 	}
 	return nil
 }
