@@ -63,12 +63,16 @@ type worker struct {
 	// held has the rows that the engine has not answered yet. The worker renews their leases.
 	held map[dedup.ID]*stored.Row
 
-	// returned lists the rows that came back unhandled. The next poll releases their leases.
-	returned []dedup.ID
+	// returned has the rows that came back unhandled, each with the latest end of its lease.
+	// Each poll tries to release them until then.
+	returned map[dedup.ID]time.Time
 }
 
 func newWorker(in *Inbox) *worker {
-	return &worker{in: in, owner: stored.NewOwner(), held: make(map[dedup.ID]*stored.Row), changed: make(chan struct{}, 1)}
+	return &worker{
+		in: in, owner: stored.NewOwner(), changed: make(chan struct{}, 1),
+		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
+	}
 }
 
 // Pause implements [handler.Pauser].
@@ -176,6 +180,7 @@ func (w *worker) hold(taken []*stored.Row) []*stored.Row {
 	taken = slices.DeleteFunc(taken, func(row *stored.Row) bool { return row.Abandoned && w.held[row.ID] != nil })
 	for _, row := range taken {
 		w.held[row.ID] = row
+		delete(w.returned, row.ID)
 	}
 	return taken
 }
@@ -212,7 +217,7 @@ func (w *worker) end(row *stored.Row, returned error) {
 		delete(w.held, row.ID)
 	}
 	if returned != nil {
-		w.returned = append(w.returned, row.ID)
+		w.returned[row.ID] = time.Now().Add(w.in.cfg.Lease)
 	}
 	signal(w.changed)
 }
@@ -243,12 +248,27 @@ func (w *worker) renewAll(ctx context.Context) {
 	}
 }
 
+// releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections
+// at the same time, and their keys would otherwise wait for the end of the lease.
 func (w *worker) releaseReturned(ctx context.Context) {
 	w.mu.Lock()
-	ids := w.returned
-	w.returned = nil
+	maps.DeleteFunc(w.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
+	ids := slices.Collect(maps.Keys(w.returned))
 	w.mu.Unlock()
-	w.in.release(ctx, w.owner, ids...)
+	if len(ids) == 0 {
+		return
+	}
+	if err := w.in.rows.Release(ctx, w.in.watched, w.owner, ids...); err != nil {
+		if ctx.Err() != nil || w.logged.due() {
+			w.in.warnOfLease(context.WithoutCancel(ctx), err)
+		}
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range ids {
+		delete(w.returned, id)
+	}
 }
 
 // read returns the message of a row, and its dead letter if it is a replay. It loads a nil letter.
