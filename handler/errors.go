@@ -78,9 +78,9 @@ func IsInFlight(err error) bool {
 
 // Outage marks err as the failure of a statement on Semel's own tables. If a
 // probe finds the database unavailable, the message waits and spends no
-// attempt. It also waits if a table or a privilege is missing, but that wait is
-// bounded. Twenty such errors over at least two minutes count as one failed
-// attempt. In all other cases the attempt has failed. Outage(nil) is nil.
+// attempt. It also waits after a failover, or if a table or a privilege is missing,
+// but that wait is bounded. Twenty such errors over at least two minutes count as
+// one failed attempt. In all other cases the attempt has failed. Outage(nil) is nil.
 func Outage(err error) error {
 	if err == nil {
 		return nil

@@ -35,7 +35,8 @@ type Config struct {
 	MaxBatch int
 
 	// HandlerTimeout limits one run of Prepare and one run of the handler. When it expires,
-	// the context is cancelled and the attempt fails. Defaults to 30 s.
+	// the context is cancelled and the attempt fails. During an outage of the database, it does
+	// not count. Defaults to 30 s.
 	HandlerTimeout time.Duration
 
 	// WatchdogGrace is how long after its context ended a handler may still

@@ -225,8 +225,10 @@ func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 		action, next := policy.Decide(t.history, res, s, &t.in.policy)
 		switch action.Kind {
 		case policy.Probe:
-			s.ProbeErr, res.Stopped = t.probe(ctx)
+			var probed durable.Server
+			probed, s.ProbeErr, res.Stopped = t.probe(ctx)
 			s.Available = answer(s.ProbeErr == nil)
+			s.OtherServer = !res.Server.Started.IsZero() && !probed.Is(res.Server)
 		case policy.FindHolder:
 			s.Held = answer(t.reportHolder(ctx))
 		default:

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/durable"
 )
 
 // pauses is the state of the pauses that concern one source only.
@@ -31,18 +32,24 @@ type pauses struct {
 
 // probe decides whether the database is available.
 func (in *Inbox) probe(ctx context.Context) error {
-	err := in.runner.Probe(ctx)
+	_, err := in.probeServer(ctx)
+	return err
+}
+
+// probeServer is probe, and also returns the server that has answered.
+func (in *Inbox) probeServer(ctx context.Context) (durable.Server, error) {
+	server, err := in.runner.Probe(ctx)
 	in.probeFailed.Store(err != nil)
 	if err == nil {
 		in.outage.Store(nil)
 		in.journal.CatchUp(ctx)
-		return nil
+		return server, nil
 	}
 	err = fmt.Errorf("probe the database: %w", err)
 	if ctx.Err() == nil {
 		in.outage.Store(&err)
 	}
-	return err
+	return server, err
 }
 
 // noticeOutage begins an outage if a probe fails. An idle consumer has no message that would do so.

@@ -36,11 +36,11 @@ func (in *Inbox) checkWritable(ctx context.Context) error {
 	probe := in.runner.Probe // an impatient caller must not tell the engine of an outage
 	switch {
 	case in.outage.Load() != nil:
-		probe = in.probe // without a source, nothing else may notice the recovery
+		probe = in.probeServer // without a source, nothing else may notice the recovery
 	case last != nil && now.Sub(*last) < readyProbeEvery:
 		return nil
 	}
-	if err := probe(ctx); err != nil {
+	if _, err := probe(ctx); err != nil {
 		return err
 	}
 	in.probedForReady.Store(&now)

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -125,6 +126,7 @@ func TestStandby(t *testing.T) {
 	t.Run("DuplicatesShareOneWait", b.testDuplicatesShareOneWait)
 	t.Run("StoreTx", b.testStoreTx)
 	t.Run("ReadOnly", b.testReadOnly)
+	t.Run("TimeoutBehindWaitingCommit", b.testTimeoutBehindWaitingCommit)
 }
 
 // A redelivery found a record that the standby lacked, and was acknowledged.
@@ -331,6 +333,49 @@ func (b *standbyBundle) testStoreTx(t *testing.T) {
 	}
 }
 
+// A COMMIT that waited for the standby kept its row locks. The handlers behind it timed out, and used attempts.
+func (b *standbyBundle) testTimeoutBehindWaitingCommit(t *testing.T) {
+	b.Exec(t, `CREATE TABLE balances AS SELECT 0 AS amount`)
+	tests := []struct {
+		name, limit    string
+		handlerTimeout time.Duration
+	}{
+		{name: "HandlerTimeout", limit: `lock_timeout = 0`, handlerTimeout: 50 * time.Millisecond},
+		{name: "LockTimeout", limit: `lock_timeout = 50`, handlerTimeout: time.Minute},
+		{name: "StatementTimeout", limit: `statement_timeout = 50`, handlerTimeout: time.Minute},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			book := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+				_, err := tx.Exec(ctx, `SET LOCAL `+tt.limit+`; UPDATE balances SET amount = amount + 1`)
+				return err
+			}
+			in := b.Inbox(t, book, inbox.Config{HandlerTimeout: tt.handlerTimeout, StatementTimeout: time.Minute, Activity: inbox.ActivityOff})
+			_, err := in.StoreAll(t.Context(), nil)
+			require.NoError(t, err)
+			giveUp := b.requireStandby(t)
+			committed, processed := make(chan error, 1), make(chan error, 1)
+			go func() {
+				_, err := b.Pool.Exec(t.Context(), `SET LOCAL synchronous_commit = on; UPDATE balances SET amount = 1`)
+				committed <- err
+			}()
+			b.pair.Primary.AwaitWaiting(t, 1)
+
+			go func() {
+				_, err := in.Process(t.Context(), message(t.Name()))
+				processed <- err
+			}()
+			b.pair.Primary.AwaitWaiting(t, 2) // the second commit is the probe's
+			b.cancelWaits(t, func() bool { return len(processed) > 0 })
+
+			require.ErrorIs(t, <-processed, inbox.ErrOutage)
+			require.Zero(t, in.Stats().FailedAttempts)
+			giveUp()
+			<-committed // it was cancelled too
+		})
+	}
+}
+
 // A former primary turned read-only and kept its connections.
 // Those that had refused a write went back to the pool, and refused the next one too.
 func (b *standbyBundle) testReadOnly(t *testing.T) {
@@ -397,4 +442,96 @@ func TestFailover_CancelledCommit(t *testing.T) {
 	require.Eventually(t, func() bool { return source.answer("evt_1") == "settled" }, deadline, tick)
 	effects := pgserver.Query[int](t, b.pair.Primary, `SELECT count(*) FROM semel.effects`)
 	require.Equal(t, 1, effects, "the acknowledged message has one effect on the new primary")
+}
+
+// A failover broke the connections of user code, and was over before the probe. So the messages used attempts.
+func TestFailover_BeforeTheProbe(t *testing.T) {
+	t.Parallel()
+
+	b := setupStandby(t, "")
+	var running sync.WaitGroup
+	failedOver := make(chan struct{})
+	// interrupted returns user code whose first run ends with fail, after the failover.
+	interrupted := func(fail func(context.Context, pgx.Tx) error) handler.Func {
+		var ran atomic.Bool
+		running.Add(1)
+		return func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+			if ran.Swap(true) {
+				return nil
+			}
+			running.Done()
+			<-failedOver
+			return fail(ctx, tx)
+		}
+	}
+	statement := func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `SELECT`)
+		return err
+	}
+	ledger := interrupted(func(context.Context, pgx.Tx) error { return handler.Outage(io.ErrUnexpectedEOF) })
+	tests := []struct {
+		name    string
+		h       handler.Func
+		prepare func(context.Context, *handler.Message) error
+	}{
+		{name: "handler", h: interrupted(statement)},
+		{name: "prepare", h: effect, prepare: func(ctx context.Context, msg *handler.Message) error { return ledger(ctx, nil, msg) }},
+	}
+	inboxes := make([]*inbox.Inbox, len(tests))
+	for i, tt := range tests {
+		cfg := inbox.Config{Prepare: tt.prepare, MaxBatch: 1, HandlerTimeout: time.Hour, StatementTimeout: time.Minute, Activity: inbox.ActivityOff}
+		inboxes[i] = b.InboxOn(t, b.Pool, tt.name, tt.h, cfg)
+		_, err := inboxes[i].StoreAll(t.Context(), nil)
+		require.NoError(t, err)
+	}
+	b.pair.StartStandby(t)
+	b.pair.AwaitReplay(t)
+	results := make(chan error, len(tests))
+	for _, in := range inboxes {
+		go func() {
+			_, err := in.Process(t.Context(), message("evt_1"))
+			results <- err
+		}()
+	}
+	running.Wait()
+
+	b.pair.Failover(t)
+	b.Pool.Reset() // otherwise a broken connection would fail the probe
+	close(failedOver)
+
+	for range tests {
+		require.NoError(t, <-results)
+	}
+	for i, tt := range tests {
+		require.Zero(t, inboxes[i].Stats().FailedAttempts, tt.name)
+	}
+}
+
+// After a failover the worker returns its rows. If their release failed once, they waited for the end of the lease.
+func TestFailover_ReleaseFails(t *testing.T) {
+	t.Parallel()
+
+	b := setupStandby(t, "")
+	b.Exec(t, `
+		CREATE SEQUENCE releases;
+		CREATE FUNCTION fail_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			IF nextval('releases') = 1 THEN RAISE 'the release fails'; END IF;
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER fail_once BEFORE UPDATE ON inbox_messages FOR EACH ROW
+			WHEN (OLD.lease_owner IS NOT NULL AND NEW.lease_owner IS NULL) EXECUTE FUNCTION fail_once()`)
+	h := &blocking{release: make(chan struct{})}
+	in := b.freshInbox(t, h.handle, inbox.Config{Lease: time.Hour, MaxBatch: 1})
+	_, err := in.Store(t.Context(), message("evt_1"))
+	require.NoError(t, err)
+	runWith(t, in)
+	require.Eventually(t, func() bool { return h.running.Load() > 0 }, deadline, tick)
+	b.pair.StartStandby(t)
+	b.pair.AwaitReplay(t)
+
+	b.pair.Failover(t)
+	close(h.release)
+
+	b.pair.Primary.Await(t, `SELECT count(*) = 1 FROM semel.effects`)
+	require.Greater(t, pgserver.Query[int](t, b.pair.Primary, `SELECT last_value FROM semel.releases`), 1, "a release has failed")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/durable"
 )
 
 // rest frees the task's slot until timer or wake fires, then waits for a slot again.
@@ -39,7 +40,7 @@ func (t *task) waitOut(ctx context.Context, action policy.Action) error {
 }
 
 // probe tests the database. If the task is cancelled or revoked first, it returns that cause.
-func (t *task) probe(ctx context.Context) (failure, cause error) {
+func (t *task) probe(ctx context.Context) (server durable.Server, failure, cause error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	if t.run != nil {
@@ -51,11 +52,11 @@ func (t *task) probe(ctx context.Context) (failure, cause error) {
 			}
 		})
 	}
-	failure = t.in.probe(ctx)
+	server, failure = t.in.probeServer(ctx)
 	if failure != nil {
 		cause = context.Cause(ctx)
 	}
-	return failure, cause
+	return server, failure, cause
 }
 
 // await waits until the task has a slot. Timer and wake resume a resting task, and stop

@@ -44,6 +44,12 @@ func Is(err error, codes ...string) bool {
 // IsCollision reports a serialization failure or a deadlock.
 func IsCollision(err error) bool { return Is(err, Serialization, Deadlock) }
 
+// IsTimeout reports a statement that the server or pgx has cancelled, usually for its time.
+func IsTimeout(err error) bool {
+	const queryCanceled = "57014"
+	return Is(err, LockTimeout, queryCanceled) || pgconn.Timeout(err)
+}
+
 // IsMisinstalled reports a missing table, schema or privilege.
 func IsMisinstalled(err error) bool { return Is(err, Forbidden, NoTable, NoSchema) }
 

@@ -214,7 +214,7 @@ func (r *Runner) read(ctx context.Context, j *Job, c *checks) (seen dedup.Seen, 
 		r.rows.QueueExists(b, j.Row, &c.hasRow)
 	}
 	r.queueRecord(b, j, &seen)
-	if j.isBound() {
+	if j.isBound() || c != nil { // after an error of Prepare, the server reveals a failover
 		durable.Queue(b, &j.server)
 	}
 	if c != nil {

@@ -16,14 +16,15 @@ import (
 // Probe claims a random id, writes to the engine's other tables and
 // commits. A savepoint undoes the claim, because the role may lack the right to
 // delete it. The COMMIT still waits for the disk. An absent synchronous standby fails the probe.
-func (r *Runner) Probe(ctx context.Context) error {
+// Probe returns the server that has answered.
+func (r *Runner) Probe(ctx context.Context) (durable.Server, error) {
 	ctx, cancel := r.timed(ctx)
 	defer cancel()
 	var server durable.Server
 	if err := r.probePrimary(ctx, &server); err != nil {
-		return err
+		return server, err
 	}
-	return r.barrier.Wait(ctx, server)
+	return server, r.barrier.Wait(ctx, server)
 }
 
 func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error {

@@ -24,6 +24,9 @@ const (
 	// ManyStalled is the number of stalling messages that shows a common cause, if none is handled.
 	ManyStalled = 10
 
+	// maxFreeTimeouts is the number of a message's timeouts that an outage can explain.
+	maxFreeTimeouts = 20
+
 	// MaxTooOld is the number of dead letters too_old in a row. One more halts the source.
 	MaxTooOld = 100
 
@@ -59,6 +62,9 @@ type Stalls struct {
 	// attempts counts the attempts that failed by stalling, the first of them at firstFailed.
 	attempts    int
 	firstFailed time.Time
+
+	// freeTimeouts counts the timeouts of user code that have used no attempt.
+	freeTimeouts int
 }
 
 // Relapses counts how often a message's call failed again, although its breaker had closed
@@ -111,6 +117,17 @@ func (d *decision) repeat(cause error) Action {
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
 	}
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages), Err: cause}
+}
+
+// timedOut decides about a timeout of user code. A COMMIT that waits for an unavailable standby
+// keeps its row locks, so the handlers behind it time out although their messages are healthy.
+// The bound is needed because slow handlers can fail the probe themselves, by exhausting the pool.
+func (d *decision) timedOut(cause error) Action {
+	if d.Stalls.freeTimeouts >= maxFreeTimeouts || !d.databaseInDoubt() {
+		return d.fail(cause)
+	}
+	d.Stalls.freeTimeouts++
+	return d.repeat(cause)
 }
 
 // stall counts a stall. If the bound has a consequence, it returns that action and true.

@@ -34,7 +34,7 @@ func (d *decision) handlerFailed(err error) Action {
 	case errors.Is(err, durable.ErrUnconfirmed), errors.Is(err, primary.ErrSilent): // even if the probe then succeeds
 		return d.repeat(err)
 	case d.r.Expired:
-		return d.fail(err)
+		return d.timedOut(err)
 	case handler.IsPermanent(err):
 		return d.permanent(err)
 	case sqlstate.IsCollision(err):
@@ -43,11 +43,17 @@ func (d *decision) handlerFailed(err error) Action {
 		return d.repeat(err)
 	case errors.Is(err, pooler.ErrLoses), handler.IsOutage(err) && sqlstate.IsMisinstalled(err):
 		return d.repeat(err)
-	case mayBeOutage && d.s.Available != Yes:
-		return d.probeOrWait(err)
+	case mayBeOutage && d.databaseInDoubt():
+		return d.repeat(err)
+	case sqlstate.IsTimeout(err):
+		return d.timedOut(err)
 	}
 	return d.fail(err)
 }
+
+// databaseInDoubt reports whether the database may have caused the handler's error.
+// After a quick failover the probe succeeds, but on another server.
+func (d *decision) databaseInDoubt() bool { return d.s.Available != Yes || d.s.OtherServer }
 
 func (d *decision) engineFailed(err error) Action {
 	switch {

@@ -39,6 +39,7 @@ func TestDecide_AsDocumented(t *testing.T) {
 		"`handler.Permanent`":                              {{Err: handler.Permanent(plain)}},
 		"40001, 40P01":                                     codes("40001", "40P01"),
 		"55P03":                                            codes("55P03"),
+		"57014; a timeout of pgx":                          codes("57014"),
 		"53100: a full disk":                               codes("53100"),
 		"a cancelled or failed wait for the standby":       {{Err: durable.ErrCancelled}, {Err: errors.Join(durable.ErrUnconfirmed, pgError("57014"))}},
 		"lost connection; class 08, 53 (not 53400), 58; 57P01–03; 25006": append(codes("08006", "53200", "58030", "57P01", "57P02", "57P03", "25006"), lost),

@@ -49,10 +49,11 @@ func TestDecide(t *testing.T) {
 		overdue    = stalledFor(19, time.Hour)
 		afterCall  = History{Failures: result.Failures{Attempts: 1}, FailedCalls: []FailedCall{{Breaker: b}}}
 
-		down     = Situation{Available: No}
-		draining = Situation{Draining: true}
-		hasRow   = Situation{Stored: true}
-		open     = Situation{Breakers: map[*breaker.Breaker]Breaker{b: {Open: true}}}
+		down       = Situation{Available: No}
+		failedOver = Situation{OtherServer: true}
+		draining   = Situation{Draining: true}
+		hasRow     = Situation{Stored: true}
+		open       = Situation{Breakers: map[*breaker.Breaker]Breaker{b: {Open: true}}}
 
 		retried   = verdict{kind: RetryHere}
 		failed    = verdict{kind: RetryHere, note: AttemptFailed, failed: true}
@@ -75,10 +76,15 @@ func TestDecide(t *testing.T) {
 		{name: "Stopped/Permanent", r: result.Result{Kind: result.HandlerFailed, Err: permanent, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Engine", r: result.Result{Kind: result.EngineFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Commit", r: result.Result{Kind: result.Committed, Outcome: handler.Processed}, s: draining, want: acknowledged(handler.Processed)},
-		{name: "Expired/Permanent", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: permanent}, s: down, want: failed, wantErr: result.ErrHandlerTimeout},
-		{name: "Expired/Outage", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: pgError("57P01"), ConnLost: true}, s: down, want: failed, wantErr: result.ErrHandlerTimeout},
-		{name: "Expired/Stuck", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain, Abandoned: true}, s: down, want: failed, wantErr: result.ErrHandlerTimeout},
-		{name: "Expired/InFlight", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: inFlight}, s: down, want: failed, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/Permanent", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: permanent}, want: failed, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/Outage", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: pgError("57P01"), ConnLost: true}, want: failed, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/Stuck", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain, Abandoned: true}, want: failed, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/InFlight", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: inFlight}, want: failed, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/Down", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain}, s: down, want: waits, wantErr: result.ErrHandlerTimeout},
+		{name: "Expired/Failover", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain}, s: failedOver, want: stalled},
+		{name: "Failover/ConnLost", r: result.Result{Kind: result.HandlerFailed, Err: plain, ConnLost: true}, s: failedOver, want: stalled},
+		{name: "Failover/ConnLostAgain", h: overdue, r: result.Result{Kind: result.HandlerFailed, Err: plain, ConnLost: true}, s: failedOver, want: verdict{kind: RetryHere, note: AttemptFailed, failed: true, stalled: true}},
+		{name: "Failover/OtherError", r: ofHandler(plain), s: failedOver, want: failed},
 		{name: "Breaker/Open", r: ofHandler(called), s: open, want: waits},
 		{name: "Breaker/Closed", r: ofHandler(called), want: failed},
 		{name: "Breaker/Refused", r: ofHandler(&breaker.OpenError{Breaker: b}), want: retried},
@@ -239,6 +245,25 @@ func TestDecide(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Handlers that exhaust the pool fail the probe themselves. Their messages must still die.
+func TestDecide_TimeoutsDuringOutagesAreBounded(t *testing.T) {
+	t.Parallel()
+
+	expired := result.Result{Kind: result.HandlerFailed, Expired: true, Err: context.DeadlineExceeded}
+	var h History
+	for range maxFreeTimeouts {
+		_, h = decideFully(t, h, expired, Situation{Available: No})
+	}
+	require.Zero(t, h.Failures.Attempts)
+
+	for range testConfig().Retry.Attempts {
+		h.Plan = result.Plan{} // a stored message is handled again
+		_, h = decideFully(t, h, expired, Situation{Available: No})
+	}
+
+	require.Equal(t, dlq.Exhausted, h.Plan.Reason)
 }
 
 func TestDecide_KeepsItsArguments(t *testing.T) {

@@ -167,6 +167,9 @@ type Situation struct {
 	Available Answer
 	ProbeErr  error
 
+	// OtherServer reports that the probe met another server than the attempt, or a restarted one.
+	OtherServer bool
+
 	// Held answers the action FindHolder.
 	Held Answer
 
