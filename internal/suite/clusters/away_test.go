@@ -1,12 +1,15 @@
 package clusters_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/pgserver"
 )
 
 // In the situations of this file, the synchronous standby is unavailable for a while and is then
@@ -129,8 +132,15 @@ func resendWebhooks(t *testing.T, s setup) {
 	r := startAway(t, s, consumersDatabase)
 	time.Sleep(window) // the commits time out
 
-	before := hook.resent.Load()
-	r.await("answers to resent webhooks", func() bool { return hook.resent.Load() >= before+3 })
+	// The relay's breaker lets few webhooks through, and those may have no record. So the situation resends one too.
+	var recorded request
+	r.await("a refused webhook whose record is visible", func() (found bool) {
+		records := pgserver.Query[[]dedup.ID](t, r.pair.Primary, `SELECT array_agg(message_id) FROM semel.processed_messages`)
+		recorded, found = hook.refusedAmong(records)
+		return found
+	})
+	answer := hook.receive(t.Context(), recorded)
+	require.Equal(t, http.StatusServiceUnavailable, answer.Code, "PROMISE BROKEN: no standby has the record")
 
 	r.promoteAbsentStandby()
 }

@@ -76,10 +76,20 @@ func (t Tables) Lost() []Change {
 // Resume returns how long after a moment each of the accounts had the effect of a later
 // change. It returns false if an account has none yet.
 func (t Tables) Resume(moment time.Time, accounts int) (time.Duration, bool) {
+	return t.untilAll(moment, accounts, func(c Change, _ Effect) time.Time { return c.Written })
+}
+
+// Continued is [Tables.Resume] for any new effect, so it excludes the time to work off a backlog.
+func (t Tables) Continued(moment time.Time, accounts int) (time.Duration, bool) {
+	return t.untilAll(moment, accounts, func(_ Change, e Effect) time.Time { return e.Applied })
+}
+
+// untilAll returns how long after a moment each account had an effect whose timeOf is later.
+func (t Tables) untilAll(moment time.Time, accounts int, timeOf func(Change, Effect) time.Time) (time.Duration, bool) {
 	changes := t.changesByID()
 	resumed := map[int]bool{}
 	for _, effect := range t.Effects {
-		if change := changes[effect.Change]; change.Written.After(moment) {
+		if change, exists := changes[effect.Change]; exists && timeOf(change, effect).After(moment) {
 			resumed[change.Account] = true
 		}
 		if len(resumed) == accounts {

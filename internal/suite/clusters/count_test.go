@@ -60,3 +60,12 @@ func TestTables_Resume(t *testing.T) {
 	require.True(t, resumed)
 	require.Equal(t, 11*time.Second, took)
 }
+
+func TestTables_Continued(t *testing.T) {
+	t.Parallel()
+
+	took, continued := tablesWith(1, 2, 4, 3).Continued(second(2), 2)
+
+	require.True(t, continued)
+	require.Equal(t, 10*time.Second, took, "the effects of earlier changes count too")
+}

@@ -151,11 +151,13 @@ func (d *database) moveName() {
 
 // rowTimes selects the times of the visible rows that the load creates. They identify the rows.
 // The record of a stored message gets a new time when it is handled, and then counts as another row.
+// So does the result of a call, which may be the only commit that a busy ledger loses.
 const rowTimes = `
 	SELECT written AS at FROM public.changes
 	UNION ALL SELECT applied FROM public.effects
 	UNION ALL SELECT processed_at FROM semel.processed_messages
-	UNION ALL SELECT created_at FROM semel.calls`
+	UNION ALL SELECT created_at FROM semel.calls
+	UNION ALL SELECT updated_at FROM semel.calls WHERE semel.call_state_name(state) = 'done'`
 
 // visibleRows returns the rows that the primary shows now, for [database.missing].
 func (d *database) visibleRows(t *testing.T) []time.Time {

@@ -11,6 +11,7 @@
 //   - doubled: a further effect of a change, or a further invoice at the provider
 //   - reordered: an effect after that of a later change of its account
 //   - ghosts: an effect of a change that no longer exists
+//   - continued: the time until every account has a new effect after the failure
 //   - resume: the time until every account has the effect of a change made after the failure
 //
 // A situation also fails if work does not resume, or if a message becomes a dead letter.

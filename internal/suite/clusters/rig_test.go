@@ -78,7 +78,9 @@ type rig struct {
 	// resend holds the spans in which a source that cannot go back may lack messages.
 	resend []loss.Loss
 
-	resume  time.Duration // the longest so far
+	// resume and continued are the longest so far.
+	resume, continued time.Duration
+
 	notes   []string
 	printed bool
 }
@@ -191,6 +193,8 @@ func (r *rig) awaitEffects(moment time.Time) (took time.Duration) {
 func (r *rig) awaitResume(moment time.Time) {
 	r.t.Helper()
 	r.resume = max(r.resume, r.awaitEffects(moment))
+	continued, _ := r.tables().Continued(moment, accounts) // the effects that were just awaited are among them
+	r.continued = max(r.continued, continued)
 }
 
 func (r *rig) tables() clusters.Tables {
@@ -245,7 +249,7 @@ func (r *rig) count() clusters.Count {
 		r.note("invoices", invoiced+doubled)
 	}
 	dead := pgserver.Query[int](r.t, r.consumerDB.primary(), `SELECT count(*) FROM semel.dead_letters`)
-	r.print(fmt.Sprintf("%s resume=%.1fs attempts=%d dead=%d", count, r.resume.Seconds(), r.attemptsUsed(), dead))
+	r.print(fmt.Sprintf("%s continued=%.1fs resume=%.1fs attempts=%d dead=%d", count, r.continued.Seconds(), r.resume.Seconds(), r.attemptsUsed(), dead))
 	finished.Add(1)
 	require.Zero(r.t, dead, "dead letters")
 	if r.setup.maxBatch > 1 {
@@ -259,16 +263,20 @@ func (r *rig) attemptsUsed() int64 {
 }
 
 // settle waits until each change has an effect or is reported as lost, or until no further effects come.
+// It has no deadline while effects come, because a busy machine may need minutes for the backlog.
 func (r *rig) settle() {
 	r.t.Helper()
-	effects, since := 0, time.Now()
-	r.await("the last effects", func() bool {
-		tables := r.tables()
-		if len(tables.Effects) != effects {
-			effects, since = len(tables.Effects), time.Now()
-		}
-		return len(r.unreported(tables)) == 0 || time.Since(since) > standstill
-	})
+	for effects, settled := 0, false; !settled; {
+		since := time.Now()
+		r.await("the next effects", func() bool {
+			tables, before := r.tables(), effects
+			effects = len(tables.Effects)
+			progress := effects != before
+			settled = len(r.unreported(tables)) == 0 || !progress && time.Since(since) > standstill
+			return settled || progress
+		})
+		time.Sleep(tick)
+	}
 }
 
 func (r *rig) print(result string) {

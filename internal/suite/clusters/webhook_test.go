@@ -1,9 +1,12 @@
 package clusters_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/transports/webhook"
@@ -28,14 +32,21 @@ type endpoint struct {
 	url  string
 	hook atomic.Pointer[webhook.Handler]
 
-	// resent counts the answers to webhooks that have had an answer before.
-	resent   atomic.Int64
-	answered sync.Map
+	mu sync.Mutex // guards refused
+
+	// refused has the webhooks whose last answer was not 200, by the id of their record.
+	refused map[dedup.ID]request
+}
+
+// request is a signed webhook.
+type request struct {
+	header http.Header
+	body   []byte
 }
 
 func startEndpoint(t *testing.T) *endpoint {
 	t.Helper()
-	e := &endpoint{}
+	e := &endpoint{refused: map[dedup.ID]request{}}
 	server := httptest.NewServer(e)
 	t.Cleanup(server.Close)
 	e.url = server.URL
@@ -43,15 +54,41 @@ func startEndpoint(t *testing.T) *endpoint {
 }
 
 func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	hook := e.hook.Load()
-	if hook == nil {
+	body, err := io.ReadAll(r.Body)
+	if err != nil || e.hook.Load() == nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	hook.ServeHTTP(w, r)
-	if _, again := e.answered.LoadOrStore(r.Header.Get("Webhook-Id"), true); again {
-		e.resent.Add(1)
+	answer := e.receive(r.Context(), request{r.Header, body})
+	maps.Copy(w.Header(), answer.Header())
+	w.WriteHeader(answer.Code)
+}
+
+func (e *endpoint) receive(ctx context.Context, r request) *httptest.ResponseRecorder {
+	post, answer := httptest.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(r.body)), httptest.NewRecorder()
+	post.Header = r.header
+	e.hook.Load().ServeHTTP(answer, post)
+
+	id := dedup.MessageID("standard:" + r.header.Get("Webhook-Id"))
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.refused, id)
+	if answer.Code != http.StatusOK {
+		e.refused[id] = r
 	}
+	return answer
+}
+
+// refusedAmong returns a refused webhook that has one of the records.
+func (e *endpoint) refusedAmong(records []dedup.ID) (request, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, id := range records {
+		if r, refused := e.refused[id]; refused {
+			return r, true
+		}
+	}
+	return request{}, false
 }
 
 func (e *endpoint) publisher(t *testing.T, _ *slog.Logger) handler.Publisher {
