@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -75,4 +76,36 @@ func TestExamples_SkippedWithoutDatabase(t *testing.T) {
 	out, err := output("required")
 	require.Error(t, err, out)
 	require.Contains(t, out, "DATABASE_URL is not set")
+}
+
+var (
+	copyAdvice = regexp.MustCompile(`(?s)\nCopy .*?\.\s`)
+	goLink     = regexp.MustCompile(`\]\(([^)]+\.go)\)`)
+)
+
+// A file that imports an internal package does not compile in the reader's module.
+func TestExamples_FilesToCopyImportNothingInternal(t *testing.T) {
+	t.Parallel()
+
+	toCopy := goFiles(t, func(file string) bool {
+		whole := regexp.MustCompile(`^examples/(as2|edifact|first|loops|orm)/`).MatchString(file)
+		marked := strings.HasPrefix(file, "examples/") && strings.Contains(read(t, file), "// Copy this file")
+		return (whole || marked) && !strings.HasSuffix(file, "_test.go")
+	})
+	for _, readme := range files(t, regexp.MustCompile(`^examples/\w+/README\.md$`).MatchString) {
+		for _, link := range goLink.FindAllStringSubmatch(copyAdvice.FindString(read(t, readme)), -1) {
+			toCopy = append(toCopy, filepath.Join(filepath.Dir(readme), link[1]))
+		}
+	}
+	require.Subset(t, toCopy, []string{"examples/payments/service.go", "examples/edihub/journal.go"})
+
+	for _, file := range toCopy {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, read(t, file), parser.ImportsOnly)
+		require.NoError(t, err)
+		for _, imported := range parsed.Imports {
+			if strings.Contains(imported.Path.Value, "/internal") {
+				t.Errorf("%s is for copying, but imports %s", file, imported.Path.Value)
+			}
+		}
+	}
 }
