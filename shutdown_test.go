@@ -115,7 +115,7 @@ func TestShutdown_PublishesTheEventsOfWorkInProgress(t *testing.T) {
 	r := b.start(t, func(ctx context.Context) error { return write(context.WithoutCancel(ctx), "task") })
 	require.NoError(t, queue.Publish(t.Context(), []*handler.Message{{ID: "delivery"}})[0])
 	go func() {
-		_ = testkit.Poll(t.Context(), "three writers", func() bool { return inProgress.Load() == 3 })
+		_ = testkit.Poll(t.Context(), "three writers", func() bool { return inProgress.Load() >= 3 })
 		r.cancel()
 	}()
 

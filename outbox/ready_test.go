@@ -37,6 +37,6 @@ func TestRelay_NotReadyUntilTheOutboxIsRepaired(t *testing.T) {
 	b.exec(t, `ALTER SEQUENCE semel.outbox_seq_seq RESTART`)
 	testkit.Await(t, "an unready relay", func() bool { return relay.Ready(t.Context()) != nil })
 
-	b.exec(t, `SELECT setval('semel.outbox_seq_seq', (SELECT max(seq) FROM semel.outbox))`)
+	b.exec(t, `SELECT setval('outbox_seq_seq', (SELECT max(seq) FROM semel.outbox))`)
 	require.NoError(t, relay.Ready(t.Context()))
 }

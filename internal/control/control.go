@@ -33,7 +33,7 @@ type Handle[T Inbox | Relay] struct{ held *T }
 // NewHandle returns a handle for a part to embed.
 func NewHandle[T Inbox | Relay](controls T) Handle[T] { return Handle[T]{&controls} }
 
-func (h Handle[T]) controls() *T { return h.held }
+func (h Handle[T]) controls() *T { return h.held } //nolint:unused // Of calls it through an interface
 
 // Of returns the controls of a part.
 func Of[T Inbox | Relay](part interface{ controls() *T }) *T { return part.controls() }
