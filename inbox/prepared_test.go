@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -506,12 +507,19 @@ func TestPrepared_CarelessMiddleware(t *testing.T) {
 	}
 }
 
-// The first message of a prepared type rolls back its batch. Later ones must leave the batches of other types alone.
+// The first message of a prepared type rolls back its batch, and then has its two passes.
+// A later one must not undo the work of its neighbours again.
 func TestPrepared_LaterMessagesJoinNoBatch(t *testing.T) {
 	t.Parallel()
 
 	b, provider := setup(t), &invoicer{}
-	in := b.Inbox(t, handler.Mux(map[string]handler.Func{"order.paid": provider.route()}, effect), inbox.Config{MaxBatch: 3, Workers: 1})
+	var passes atomic.Int64
+	counted := around(func(ctx context.Context, tx pgx.Tx, msg *handler.Message, next handler.Func) error {
+		passes.Add(1)
+		return next(ctx, tx, msg)
+	})
+	routes := handler.Mux(map[string]handler.Func{"order.paid": counted(provider.route())}, effect)
+	in := b.Inbox(t, routes, inbox.Config{MaxBatch: 10, Workers: 1})
 	process := func(round string) {
 		msgs := []*handler.Message{billed(round, 1)}
 		for i := range 2 {
@@ -519,12 +527,12 @@ func TestPrepared_LaterMessagesJoinNoBatch(t *testing.T) {
 		}
 		require.Equal(t, slices.Repeat([]handler.Outcome{handler.Processed}, 3), processAll(t, in, msgs...))
 	}
-
 	process("first")
+	passes.Store(0)
+
 	process("second")
 
-	stats := in.Stats()
+	require.EqualValues(t, 2, passes.Load())
 	require.Equal(t, []string{"first", "second"}, provider.requests())
-	require.EqualValues(t, 3+2, stats.Batched, "the second batch has no prepared message")
-	require.Zero(t, stats.FailedAttempts)
+	require.Zero(t, in.Stats().FailedAttempts)
 }
