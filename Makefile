@@ -131,7 +131,7 @@ test-setup: services-up
 test-all: ## run make test and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
 	@SEMEL_TEST_ALL=1 $(MAKE) -k test test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
-		test-migrators lint-migrators test-install \
+		test-migrators tidy-migrators test-install \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
@@ -186,13 +186,13 @@ test-telemetry: services-up tools ## test and lint the modules for Prometheus an
 
 # Not in make test-suites: it would download and compile both tools.
 .PHONY: test-migrators
-test-migrators: services-up ## run the printed migrations with goose and golang-migrate
+test-migrators: services-up tools ## run the printed migrations with goose and golang-migrate
 	@$(with_services) env -C $(MIGRATORS) ../../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4 -run '$(RUN)'
+	@cd $(MIGRATORS) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
 
 # Not in CI: tidying downloads the test dependencies of both tools.
-.PHONY: lint-migrators
-lint-migrators: tools
-	@cd $(MIGRATORS) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
+.PHONY: tidy-migrators
+tidy-migrators:
 	@go -C $(MIGRATORS) mod tidy -diff
 
 .PHONY: test-install
