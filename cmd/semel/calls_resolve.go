@@ -189,7 +189,7 @@ func latest(r *calls.Record) (end time.Time) {
 func (c *invocation) printNextStep(r *calls.Record) {
 	switch {
 	case r.LetterID == 0:
-		fmt.Fprintf(c.stdout, "%s has no dead letter: it continues with its next attempt\n", printable(r.Message))
+		fmt.Fprintf(c.stdout, "%s has no dead letter: it continues with its next attempt, unless it was skipped or superseded\n", printable(r.Message))
 	case r.LetterState == string(dlq.Open):
 		fmt.Fprintf(c.stdout, "%s continues when its dead letter is replayed: semel dlq replay %d -yes\n", printable(r.Message), r.LetterID)
 	}
