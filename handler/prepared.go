@@ -43,7 +43,9 @@ var ErrNotPrepared = preparation.ErrPending
 //
 // # Limits
 //
-// A message may reach only one Prepared handler, once: make several calls in one prepare.
+// A message may reach only one Prepared handler, once: make several calls in one prepare,
+// and do not retry the handler in middleware.
+//
 // Messages of a type that has reached this handler join no batch. With the inbox's
 // Config.Shadow they become dead letters without a call. Outside an inbox the handler
 // fails, and runs neither function.

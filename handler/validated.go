@@ -21,8 +21,10 @@ type Validator interface {
 }
 
 // Validated is like [JSON], and runs h only for a valid value. Any other value fails
-// with [ErrInvalid], and the message becomes a dead letter. If T is a pointer, the
-// payload null is invalid. The handler is safe for concurrent use if h is.
+// with [ErrInvalid], and the message becomes a dead letter. The handler is safe for
+// concurrent use if h is.
+//
+// If Validate has a pointer receiver, h must take a pointer. The payload null is then invalid.
 //
 // It panics if h is nil.
 func Validated[T Validator](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) error) Func {

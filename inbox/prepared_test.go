@@ -475,6 +475,12 @@ func TestPrepared_CarelessMiddleware(t *testing.T) {
 			_, _ = route(ctx, tx, msg), route(ctx, tx, msg)
 			return nil
 		}},
+		{name: "Retries", wantLetter: "do not retry in middleware", chain: func(ctx context.Context, tx pgx.Tx, msg *handler.Message, _ *invoicer, route handler.Func) error {
+			if route(ctx, tx, msg) == nil {
+				return nil
+			}
+			return route(ctx, tx, msg)
+		}},
 		{name: "RunsRouteAgainAfterSuccess", wantRequests: 1, wantLetter: "Prepared twice", chain: func(ctx context.Context, tx pgx.Tx, msg *handler.Message, _ *invoicer, route handler.Func) error {
 			if err := route(ctx, tx, msg); err != nil {
 				return err

@@ -16,7 +16,7 @@ var ErrPending = errors.New("the inbox must prepare the message first")
 
 var (
 	errNoInbox = errors.New("a Prepared handler needs an inbox: pass it to inbox.New, and let middleware pass its context on")
-	errTwice   = errors.New("the message reached Prepared twice: build the handler once, and make all calls in one prepare function")
+	errTwice   = errors.New("the message reached Prepared twice: build the handler once, do not retry in middleware, and make all calls in one prepare function")
 )
 
 // Step is the work between the two passes. It keeps its own result.
