@@ -7,10 +7,19 @@ import (
 	"log/slog"
 	"net/http"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/primary"
 )
 
-// readyTimeout is below the default timeout of a Kubernetes probe, one second.
-const readyTimeout = 900 * time.Millisecond
+const (
+	// readyTimeout is below the default timeout of a Kubernetes probe, one second.
+	readyTimeout = 900 * time.Millisecond
+
+	// slowCheck is the time after which [Service.Ready] suspects a busy pool.
+	slowCheck = 200 * time.Millisecond
+)
 
 var (
 	errNotStarted   = errors.New("the service has not started")
@@ -22,7 +31,10 @@ var (
 // without brokers and gates. It returns an error if ctx ends before the database answers.
 //
 // A call costs one read for each part, and every 10 s one commit for each consumer.
-// Concurrent calls share that work, and use one connection.
+// Concurrent calls share that work, and use one connection of the pool.
+//
+// A busy pool is no outage. If that work takes over 0.2 s, Ready asks the database on a
+// temporary connection. If it answers as a primary, and the last check passed, Ready returns nil.
 func (s *Service) Ready(ctx context.Context) error {
 	r := s.run.Load()
 	switch {
@@ -31,6 +43,16 @@ func (s *Service) Ready(ctx context.Context) error {
 	case r == nil || !isClosed(r.started):
 		return errNotStarted
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	onlyBusy := make(chan struct{})
+	suspicion := time.AfterFunc(slowCheck, func() {
+		if r.askOutsidePool(ctx) == nil && !r.checkFailed.Load() {
+			close(onlyBusy)
+		}
+	})
+	defer suspicion.Stop()
+
 	answer := make(chan error, 1) // buffered, because the caller may stop waiting
 	for checks := r.checks; ; {
 		select {
@@ -38,12 +60,34 @@ func (s *Service) Ready(ctx context.Context) error {
 			checks = nil
 		case err := <-answer:
 			return err
+		case <-onlyBusy:
+			return nil
 		case <-r.intake.ctx.Done():
 			return errShuttingDown
 		case <-ctx.Done():
 			return fmt.Errorf("wait for the database: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// askOutsidePool returns nil if the database answers as a primary. Callers take turns, so
+// that many requests to a public port cannot use up the server's connections.
+func (r *run) askOutsidePool(ctx context.Context) error {
+	select {
+	case r.outsidePool <- struct{}{}:
+		defer func() { <-r.outsidePool }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
+	config := r.pool.Config()
+	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
+	temporary, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer temporary.Close()
+	return primary.Watch(temporary).RequireWritable(ctx)
 }
 
 // answerChecks makes the checks of [Service.Ready] until ctx ends. A check outlasts an impatient
@@ -61,6 +105,7 @@ func (r *run) answerChecks(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		r.checkFailed.Store(err != nil)
 		for _, answer := range waiting {
 			answer <- err
 		}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -122,4 +123,60 @@ func TestReady_IgnoresAFullInboxAndTheBroker(t *testing.T) {
 	testkit.Await(t, "a refused event", func() bool { return refusals.Load() > 0 })
 
 	require.NoError(t, r.Ready(t.Context()))
+}
+
+// The program's own queries hold the whole pool. All processes of a service are busy at the
+// same time, so unready ones would take it offline.
+func TestReady_WithABusyPool(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.cfg.Consumers[0].Config.StatementTimeout, b.cfg.Relays[0].Config.StatementTimeout = time.Hour, time.Hour
+	proxy := b.throughProxy(t)
+	r := b.start(t)
+	defer b.holdPool(t)()
+
+	r.awaitReady(t)
+
+	proxy.Refuse(true)
+	defer proxy.Refuse(false)
+	testkit.Await(t, "an unready service", func() bool { return status(r.ServeReady) == http.StatusServiceUnavailable })
+}
+
+// The server answers reads, so only the last check knows that it refuses the consumer's writes.
+func TestReady_BusyPoolHidesNoFailure(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.cfg.Relays, b.cfg.Consumers[0].Config.StatementTimeout = nil, time.Hour
+	r := b.start(t)
+	_, err := b.db.Pool.Exec(t.Context(), `ALTER TABLE inbox_messages RENAME TO elsewhere`)
+	require.NoError(t, err)
+	_, err = r.Inbox(payments).Store(t.Context(), &handler.Message{ID: "refused"})
+	require.ErrorIs(t, err, inbox.ErrOutage)
+	testkit.Await(t, "a failed check", func() bool { return r.Ready(t.Context()) != nil })
+	release := b.holdPool(t)
+
+	got := status(r.ServeReady)
+
+	release()
+	_, err = b.db.Pool.Exec(t.Context(), `ALTER TABLE elsewhere RENAME TO inbox_messages`)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusServiceUnavailable, got)
+}
+
+// holdPool acquires all connections of the service's pool.
+func (b *testBundle) holdPool(t *testing.T) (release func()) {
+	t.Helper()
+	var held []*pgxpool.Conn
+	for range defaultConns {
+		conn, err := b.pool.Acquire(t.Context())
+		require.NoError(t, err)
+		held = append(held, conn)
+	}
+	return func() {
+		for _, conn := range held {
+			conn.Release()
+		}
+	}
 }

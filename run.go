@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -65,12 +66,21 @@ type run struct {
 	// checks takes the requests of [Service.Ready].
 	checks chan chan<- error
 
+	// checkFailed reports that the last of these checks has failed.
+	checkFailed atomic.Bool
+
+	// outsidePool has capacity 1. The caller of Ready that has a temporary connection holds it.
+	outsidePool chan struct{}
+
 	mu   sync.Mutex // guards errs
 	errs []error
 }
 
 func (s *Service) newRun(ctx context.Context) *run {
-	r := &run{Service: s, log: s.cfg.Logger, started: make(chan struct{}), checks: make(chan chan<- error)}
+	r := &run{
+		Service: s, log: s.cfg.Logger,
+		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
+	}
 	lasting := context.WithoutCancel(ctx)
 	r.intake = newStage(ctx, r.fail)
 	r.working = newStage(lasting, r.fail)

@@ -15,8 +15,9 @@ const readyProbeEvery = 10 * time.Second
 // Sources, gates and a full inbox do not count: they affect all processes alike, and some
 // only a part of the messages. The error is that of a start check, or wraps [ErrOutage].
 //
-// A call costs one read. Every 10 s, and during an outage, it also commits a probe. So it
-// may take that long to notice a database that refuses only writes, as with a full disk.
+// A call costs one read, and waits for a connection of the pool. Every 10 s, and during an
+// outage, it also commits a probe. So it may take that long to notice a database that
+// refuses only writes, as with a full disk.
 func (in *Inbox) Ready(ctx context.Context) error {
 	if err := in.start(ctx); err != nil {
 		return err
