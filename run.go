@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/semel-go/semel/internal/control"
 )
 
 // Run runs the parts and the caller's tasks until ctx ends or one of them fails. It
@@ -104,7 +106,8 @@ func (r *run) launch(tasks []func(context.Context) error) {
 		// Work outlasts the source, because stored messages are handled during the shutdown.
 		r.working.spawn(name, r.afterStart(in.Work))
 		if source := r.cfg.Consumers[i].Source; source != nil {
-			r.intake.spawn("source of "+name, r.afterStart(func(ctx context.Context) error { return in.Run(ctx, source) }))
+			consume := control.Of[control.Inbox](in).Consume
+			r.intake.spawn("source of "+name, r.afterStart(func(ctx context.Context) error { return consume(ctx, source) }))
 		}
 	}
 	for i, relay := range r.relays {

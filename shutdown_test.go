@@ -63,6 +63,54 @@ func TestShutdown_PublishesTheEventsOfStoredMessages(t *testing.T) {
 	}
 }
 
+// The end of a source must not stop the worker of stored messages. One slow handler would
+// then hold up all others. There are several consumers, because a race would pick the worker.
+func TestShutdown_SlowHandlerBesideASourceHoldsUpNoStoredMessage(t *testing.T) {
+	t.Parallel()
+
+	b, names := setup(t), numbered("consumer", 4)
+	b.pool, b.cfg.Consumers = b.db.NewPool(t, int32(2*len(names)+2)), nil
+	var slow, last, stopped atomic.Int32
+	h := func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error {
+		if msg.ID == "last" {
+			last.Add(1)
+			return nil
+		}
+		slow.Add(1)
+		return testkit.Poll(ctx, "the last messages", func() bool { return int(last.Load()) >= len(names) })
+	}
+	for _, name := range names {
+		c := b.consumer(name, h)
+		c.Source, c.Config.HandlerTimeout, c.Config.DrainTimeout = idleSource{&stopped}, time.Hour, time.Hour
+		b.cfg.Consumers = append(b.cfg.Consumers, c)
+	}
+	r := b.start(t)
+	storeForAll := func(id string) {
+		for _, name := range names {
+			_, err := r.Inbox(name).Store(t.Context(), &handler.Message{ID: id})
+			require.NoError(t, err)
+		}
+	}
+	storeForAll("slow")
+	testkit.Await(t, "the slow handlers", func() bool { return int(slow.Load()) >= len(names) })
+	r.cancel()
+	testkit.Await(t, "the end of the sources", func() bool { return int(stopped.Load()) == len(names) })
+
+	storeForAll("last")
+
+	require.NoError(t, r.wait(t))
+	require.Zero(t, b.count(t, "inbox_messages"))
+}
+
+// idleSource delivers nothing, and counts its end.
+type idleSource struct{ stopped *atomic.Int32 }
+
+func (s idleSource) Run(ctx context.Context, _ handler.Sink) error {
+	<-ctx.Done()
+	s.stopped.Add(1)
+	return nil
+}
+
 func TestShutdown_WithTheRelayOnTheLog(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

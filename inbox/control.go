@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
 )
 
@@ -19,9 +20,15 @@ type controlled = control.Handle[control.Inbox]
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
 		ShareTurns: in.runner.ShareTurns,
+		Consume:    in.consumeOnly,
 		Flush:      in.flush,
 		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
 	})
+}
+
+// consumeOnly is [control.Inbox.Consume].
+func (in *Inbox) consumeOnly(ctx context.Context, src handler.Source) error {
+	return in.consume(ctx, src, func(context.Context) {})
 }
 
 // flush is [control.Inbox.Flush]. It retries a failed read, because one broken connection is no outage.

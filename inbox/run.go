@@ -59,6 +59,11 @@ type run struct {
 //
 // Run returns the error of a start check or of the source.
 func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
+	return in.consume(ctx, src, func(ctx context.Context) { in.work(ctx, func(context.Context, Event) {}) })
+}
+
+// consume handles the messages of src. It runs beside for as long as the source runs.
+func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(context.Context)) error {
 	if src == nil {
 		return fmt.Errorf("run consumer %q: source is nil", in.consumer)
 	}
@@ -70,9 +75,9 @@ func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
 	}
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
-	beside, stop := context.WithCancel(ctx)
+	consuming, stop := context.WithCancel(ctx)
 	defer stop()
-	helpers.Go(func() { in.work(beside, func(context.Context, Event) {}) })
+	helpers.Go(func() { beside(consuming) })
 	pauser, _ := src.(handler.Pauser)
 	var err error
 	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(ctx, r) })

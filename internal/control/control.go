@@ -5,6 +5,8 @@ import (
 	"context"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/handler"
 )
 
 // Inbox holds the controls of an inbox.
@@ -12,6 +14,10 @@ type Inbox struct {
 	// ShareTurns makes each transaction of a handler take one unit of turns. Call it
 	// before the inbox is used.
 	ShareTurns func(turns *semaphore.Weighted)
+
+	// Consume is Run without the job of Work. The worker of Run would stop with the source,
+	// and no other worker could start until its slowest handler has ended.
+	Consume func(ctx context.Context, src handler.Source) error
 
 	// Flush waits until the messages that were stored before the call have left the inbox.
 	// It does not wait for a delayed or parked message, or for the messages behind it.
