@@ -16,13 +16,17 @@ func ExampleBreaker_Do() {
 
 	for range 4 {
 		err := bank.Do(context.Background(), charge)
-		fmt.Println(err, errors.Is(err, breaker.ErrOpen))
+		if errors.Is(err, breaker.ErrOpen) {
+			fmt.Println("not sent")
+			continue
+		}
+		fmt.Println(err)
 	}
 	fmt.Println(bank.Name(), "is", bank.State())
 	// Output:
-	// connection reset false
-	// connection reset false
-	// connection reset false
-	// call bank: the circuit breaker is open: not sent, retry in 1m0s true
+	// connection reset
+	// connection reset
+	// connection reset
+	// not sent
 	// bank is open
 }
