@@ -104,6 +104,19 @@ func TestCall_Decisions(t *testing.T) {
 	}
 }
 
+// A newer version superseded a message whose call had no answer. The page said that no call needs a person.
+func TestCall_OfASupersededMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.Exec(t, `DELETE FROM dead_letters; UPDATE calls SET state = 1; UPDATE processed_messages SET outcome = 2`)
+
+	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").says(http.StatusOK, "does not run again")
+
+	page.press("Decide", "found", "done").says(http.StatusOK, "ann decided on the call", "No call has an unknown outcome")
+}
+
 // An answer about the first request says nothing about a second one.
 func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	t.Parallel()

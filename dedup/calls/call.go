@@ -68,7 +68,7 @@ const (
 	// retry of the message makes the call under a new key.
 	Failed State = 3
 	// Unknown: the ledger cannot determine the outcome. An operator must resolve
-	// it.
+	// it. A [Store] also reports this for a started call whose message will not run again.
 	Unknown State = 4
 	// Ready: the call may be made under its current key, because nothing was sent
 	// or an operator requested a retry.

@@ -1,23 +1,32 @@
 -- Lists calls, newest first, without results. An empty filter matches all. $3
 -- selects started and unknown calls without an active lease. A lease of over
 -- 300 years can only be a manual edit, so $3 selects that call too.
+-- A started call without a lease is shown as unknown if its message was processed,
+-- superseded or skipped, because no attempt will finish it.
 -- Locks: nothing. Index: calls_open_idx for started and unknown calls,
 -- calls_pkey for one message, otherwise a table scan.
 SELECT
     c.consumer_id, c.message_id, c.step, coalesce(n.name, ''), coalesce(c.message_text, c.message_id::text),
-    c.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),
+    shown.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),
     timestamptz_send(c.sent_first_at), timestamptz_send(c.deadline), timestamptz_send(c.lease_until),
     coalesce(greatest(c.lease_until, c.deadline) > clock_timestamp(), false) AND c.state <> 2, -- done
     c.error, c.resolved_by, d.id, d.state,
     NULL::bytea, c.result_codec
 FROM semel.calls AS c
+CROSS JOIN LATERAL (
+    SELECT CASE
+        WHEN c.state <> 1 OR c.lease_until > clock_timestamp() THEN c.state
+        WHEN (SELECT p.outcome FROM semel.processed_messages AS p WHERE p.consumer_id = c.consumer_id AND p.message_id = c.message_id) IN (1, 2, 3) THEN 4
+        ELSE 1
+    END::smallint AS state
+) AS shown
 LEFT JOIN semel.consumers AS n ON n.id = c.consumer_id
 LEFT JOIN semel.dead_letters AS d
     ON d.consumer_id = c.consumer_id
     AND d.message_id = c.message_id
     AND d.reason <> 'mismatch'
 WHERE ($1::int IS NULL OR c.consumer_id = $1)
-  AND ($2::smallint IS NULL OR c.state = $2)
+  AND ($2::smallint IS NULL OR c.state IN (1, $2) AND shown.state = $2)
   AND (NOT $3::bool OR c.state IN (1, 4) AND (c.lease_until IS NULL OR c.lease_until NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '300 years'))
   AND ($4::text = '' OR c.step = $4)
   AND ($5::uuid[] IS NULL OR c.message_id = ANY ($5))

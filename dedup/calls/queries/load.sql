@@ -2,12 +2,19 @@
 -- Locks: nothing. Index: calls_pkey.
 SELECT
     c.consumer_id, c.message_id, c.step, coalesce(n.name, ''), coalesce(c.message_text, c.message_id::text),
-    c.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),
+    shown.state, c.generation, c.attempts, c.idempotency_key, timestamptz_send(c.created_at), timestamptz_send(c.updated_at),
     timestamptz_send(c.sent_first_at), timestamptz_send(c.deadline), timestamptz_send(c.lease_until),
     coalesce(greatest(c.lease_until, c.deadline) > clock_timestamp(), false) AND c.state <> 2, -- done
     c.error, c.resolved_by, d.id, d.state,
     c.result, c.result_codec
 FROM semel.calls AS c
+CROSS JOIN LATERAL (
+    SELECT CASE
+        WHEN c.state <> 1 OR c.lease_until > clock_timestamp() THEN c.state
+        WHEN (SELECT p.outcome FROM semel.processed_messages AS p WHERE p.consumer_id = c.consumer_id AND p.message_id = c.message_id) IN (1, 2, 3) THEN 4
+        ELSE 1
+    END::smallint AS state
+) AS shown
 LEFT JOIN semel.consumers AS n ON n.id = c.consumer_id
 LEFT JOIN semel.dead_letters AS d
     ON d.consumer_id = c.consumer_id

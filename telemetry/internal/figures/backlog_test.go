@@ -18,6 +18,19 @@ import (
 	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
+// A started call needs an operator if its message will not run again.
+func TestBacklog_CallOfASupersededMessage(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	fill(t, db, 1)
+	exec(t, db, `INSERT INTO processed_messages (consumer_id, message_id, outcome) SELECT consumer_id, message_id, 2 FROM calls`)
+
+	got := readBacklog(t.Context(), newBacklog(t, db))
+
+	require.InDelta(t, 4, got["backlog.unknown_calls shipping"], 0)
+}
+
 // fill gives the consumer shipping a multiple of n rows in each state. The consumer idle has none.
 func fill(t *testing.T, db *pgtest.DB, n int) {
 	t.Helper()

@@ -1,9 +1,16 @@
 -- Counts the calls with an unknown outcome of each consumer, among $1 open calls.
--- Locks: nothing. Index: calls_open_idx.
+-- They include the started calls that no attempt will finish, as in package calls.
+-- Locks: nothing. Indexes: calls_open_idx, processed_messages_pkey.
 WITH counted AS (
-    SELECT first.consumer_id AS id, count(*) AS open, count(*) FILTER (WHERE first.state = 4) AS unknown
+    SELECT first.consumer_id AS id, count(*) AS open, count(*) FILTER (
+        WHERE first.state = 4 OR (first.lease_until > clock_timestamp()) IS NOT TRUE AND (
+            SELECT p.outcome IN (1, 2, 3) -- processed, superseded, skipped
+            FROM semel.processed_messages AS p
+            WHERE p.consumer_id = first.consumer_id AND p.message_id = first.message_id
+        )
+    ) AS unknown
     FROM (
-        SELECT o.consumer_id, o.state
+        SELECT o.consumer_id, o.message_id, o.state, o.lease_until
         FROM semel.calls AS o
         WHERE o.state IN (1, 4) -- started, unknown
         ORDER BY o.consumer_id, o.message_id
