@@ -32,7 +32,9 @@ type Config struct {
 
 	// Timeout is the maximum time from the arrival of a request to its response,
 	// whether or not the message was stored. Keep it well below the provider's
-	// timeout. Defaults to 5 seconds.
+	// timeout. Defaults to 5 seconds. The preset of a provider that waits no longer
+	// than that, such as [Paddle], has a shorter default. It applies unless
+	// ReadTimeout is set to that time or more.
 	Timeout time.Duration
 
 	// ReadTimeout is how long a body may take to arrive. It replaces the server's
@@ -87,6 +89,9 @@ var neverKept = [...]string{"authorization", "proxy-authorization", "cookie", "s
 func (c Config) withDefaults(of traits) Config {
 	c.Endpoint = cmp.Or(c.Endpoint, of.name)
 	c.MaxBody = cmp.Or(c.MaxBody, of.maxBody)
+	if c.ReadTimeout < of.timeout { // a preset's default must not make a ReadTimeout invalid
+		c.Timeout = cmp.Or(c.Timeout, of.timeout)
+	}
 	c.Timeout = cmp.Or(c.Timeout, 5*time.Second)
 	c.ReadTimeout = cmp.Or(c.ReadTimeout, c.Timeout/2)
 	c.RetryAfter = cmp.Or(c.RetryAfter, 30*time.Second)

@@ -13,6 +13,8 @@ import (
 // The message: id, type, key and time are event_id, event_type, data.id and occurred_at.
 //
 // Stable: everything but notification_id, because one event can have several notifications.
+//
+// Paddle waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
 func Paddle(secrets ...string) Preset {
 	p := HMAC(HMACConfig{
 		Name: "paddle", Secrets: secrets, Header: "Paddle-Signature", Separator: ";", Prefix: "h1=",
@@ -21,6 +23,8 @@ func Paddle(secrets ...string) Preset {
 		ContentTypes: []string{"application/json"},
 	})
 	p.scheme = paddle{p.scheme}
+	p.traits.timeout = 3 * time.Second
+	p.traits.retention = 92 * 24 * time.Hour
 	return p
 }
 

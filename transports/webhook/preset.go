@@ -42,6 +42,14 @@ type traits struct {
 	// signs no time.
 	tolerance time.Duration
 
+	// timeout is the default of [Config.Timeout], well below the provider's limit.
+	// It is 0 if the general default is short enough.
+	timeout time.Duration
+
+	// retention is the longest time in which the provider sends a copy, plus two
+	// days. It is 0 if that time is unknown or within the inbox's default.
+	retention time.Duration
+
 	// live is set if the provider's events distinguish live mode from test mode.
 	live bool
 }
