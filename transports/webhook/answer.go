@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// disposition is how a request ended.
+// disposition is how a request, or one of its events, ended.
 type disposition int
 
 const (
@@ -35,8 +35,8 @@ const (
 	failed
 	late
 
-	// settled is the base for stored messages: settled + outcome encodes each
-	// handler.Outcome.
+	// settled ends a request whose events are all settled or dropped. It is also
+	// the base for counting messages: settled + outcome encodes each handler.Outcome.
 	settled
 
 	lastDisposition = settled + disposition(handler.Mismatch)
@@ -49,10 +49,10 @@ func refusal(err error) disposition {
 		return unsigned
 	case errors.Is(err, errRepeated):
 		return repeated
-	case errors.Is(err, errWrong):
-		return wrong
-	default:
+	case errors.Is(err, errMalformed):
 		return malformed
+	default:
+		return wrong
 	}
 }
 
@@ -61,8 +61,7 @@ func refusal(err error) disposition {
 // endpoint.
 var answers = [settled]struct {
 	status int
-	// text appears in the provider's dashboard. If it is empty, the response has
-	// no body.
+	// text appears in the provider's dashboard.
 	text string
 }{
 	wrongMethod: {http.StatusMethodNotAllowed, "use POST"},
@@ -79,16 +78,13 @@ var answers = [settled]struct {
 	tooOld:    {http.StatusUnauthorized, "signed too long ago"},
 	tooNew:    {http.StatusUnauthorized, "signed in the future"},
 
-	ignored: {http.StatusOK, ""},
-	notLive: {http.StatusOK, ""},
-
 	failed: {http.StatusServiceUnavailable, "not stored, try again later"},
 	late:   {http.StatusServiceUnavailable, "not stored in time, try again later"},
 }
 
 func (h *Handler) answer(w http.ResponseWriter, end disposition) {
-	if end > settled {
-		w.WriteHeader(http.StatusOK)
+	if end == settled {
+		respond(w, http.StatusOK, h.traits.answer)
 		return
 	}
 	a := answers[end]
@@ -99,11 +95,15 @@ func (h *Handler) answer(w http.ResponseWriter, end disposition) {
 	case http.StatusServiceUnavailable:
 		header.Set("Retry-After", strconv.Itoa(int((h.cfg.RetryAfter+time.Second-1)/time.Second)))
 	}
-	if a.text == "" {
-		w.WriteHeader(a.status)
+	respond(w, a.status, a.text+"\n")
+}
+
+func respond(w http.ResponseWriter, status int, text string) {
+	if text == "" {
+		w.WriteHeader(status)
 		return
 	}
-	header.Set("Content-Type", "text/plain; charset=utf-8")
-	w.WriteHeader(a.status)
-	_, _ = w.Write([]byte(a.text + "\n")) // fails only if the client is gone
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = w.Write([]byte(text)) // fails only if the client is gone
 }

@@ -44,19 +44,28 @@ type callback struct {
 	// attributes holds the attributes of a structured CloudEvent. They come from
 	// the signed body.
 	attributes handler.Headers
+
+	// stable and contentType, if set, replace the defaults. See [Event].
+	stable      []byte
+	contentType string
+
+	// envelope is the callback as it arrived, if it was unwrapped.
+	envelope *callback
 }
 
 // unwrap converts a structured CloudEvent to binary mode, if the preset found no id
 // in it. The preset then reads both modes alike. Other callbacks return unchanged.
-func (h *Handler) unwrap(c callback) (_ callback, unwrapped bool) {
+func (h *Handler) unwrap(c callback) callback {
 	if c.event.id != "" {
-		return c, false
+		return c
 	}
 	m := handler.Message{ContentType: c.header.Get("Content-Type"), Payload: c.body}
 	m.ReadHeaders()
 	if m.Envelope == nil {
-		return c, false
+		return c
 	}
+	arrived := c
+	c.envelope = &arrived
 	c.header, c.body = c.header.Clone(), whole(m.Payload)
 	c.header.Set("Content-Type", m.ContentType)
 	for _, attribute := range m.Headers {
@@ -71,5 +80,5 @@ func (h *Handler) unwrap(c callback) (_ callback, unwrapped bool) {
 	if c.event.id == "" {
 		c.event.readCloudEvent(c.header)
 	}
-	return c, true
+	return c
 }

@@ -15,8 +15,16 @@ import (
 //
 // A nil error must mean that the message is settled, because the provider will
 // not resend it. Store must return when ctx ends.
+//
+// If a Storer also has the method StoreAll of an inbox, the events of a request with
+// several go there together. A type that embeds an inbox must override both methods.
 type Storer interface {
 	Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error)
+}
+
+// bulkStorer is a [Storer] that can store several messages in one transaction.
+type bulkStorer interface {
+	StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error)
 }
 
 // errLate is the cause with which storing is cancelled at the end of
@@ -26,10 +34,12 @@ var errLate = errors.New("webhook response deadline exceeded")
 // Handler receives the callbacks of one endpoint. It is safe for concurrent use.
 type Handler struct {
 	scheme scheme
+	hooks  hooks
 	traits traits
 	cfg    Config
 	kept   []headerName
 	accept AcceptFunc
+	bulk   bulkStorer // nil if messages go to accept one by one
 	counts counters
 
 	// refused limits the log of rejected signatures, and failed that of storage
@@ -50,12 +60,13 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	if s, ok := preset.scheme.(*standard); ok && s.private != nil {
 		errs = append(errs, errors.New("a secret is the sender's private key (whsk_): use the public key (whpk_)"))
 	}
-	h := &Handler{scheme: preset.scheme, traits: preset.traits, cfg: cfg, kept: cfg.kept(preset.traits)}
+	h := &Handler{scheme: preset.scheme, hooks: preset.hooks, traits: preset.traits, cfg: cfg, kept: cfg.kept(preset.traits)}
 	switch {
 	case cfg.Accept != nil:
 		h.accept = cancellable(cfg.Accept)
 	case in != nil:
 		h.accept = in.Store
+		h.bulk, _ = in.(bulkStorer)
 	default:
 		errs = append(errs, errors.New("no destination for messages: pass an inbox or set Accept"))
 	}
@@ -68,52 +79,86 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 // ServeHTTP implements [http.Handler]. The package documentation lists the
 // checks and the responses.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	deadline := time.Now().Add(h.cfg.Timeout)
+	// Messages are stored even if the provider disconnects. Its retry is then a duplicate.
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(r.Context()), h.cfg.Timeout, errLate)
+	defer cancel()
 	body, end := h.read(w, r)
-	var msg *handler.Message
 	if end == pending {
-		msg, end = h.verified(r, body)
+		end = h.receive(ctx, r, body)
 	}
-	if end == pending {
-		end = h.settle(r.Context(), deadline, msg)
+	if end != settled { // the events of a settled request are already counted
+		h.counts[end].Add(1)
 	}
-	h.counts[end].Add(1)
 	h.answer(w, end)
 }
 
-// verified returns the message of a correctly signed request. It parses the
-// body only after verifying it.
-func (h *Handler) verified(r *http.Request, body []byte) (*handler.Message, disposition) {
-	signed, err := h.scheme.verify(r.Header, body)
-	if err != nil {
-		end := refusal(err)
-		h.logRefused(r.Context(), end)
-		return nil, end
+// receive verifies a request and settles its events.
+func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte) disposition {
+	signed, end := h.verify(ctx, r, body)
+	if end != pending {
+		return end
 	}
-	if h.cfg.Tolerance > 0 {
-		switch age := h.cfg.Clock().Sub(signed); {
-		case age > h.cfg.Tolerance:
-			h.logRefused(r.Context(), tooOld)
-			return nil, tooOld
-		case age < -h.cfg.Tolerance:
-			h.logRefused(r.Context(), tooNew)
-			return nil, tooNew
+	var msgs []*handler.Message
+	for _, c := range h.callbacks(r, body) {
+		switch {
+		case h.cfg.RequireLive && c.event.test:
+			h.counts[notLive].Add(1)
+		case h.ignores(c.event):
+			h.counts[ignored].Add(1)
+		default:
+			msgs = append(msgs, h.message(c, signed))
 		}
 	}
-	arrived := callback{header: r.Header, body: body, event: h.scheme.read(r.Header, body)}
-	c, unwrapped := h.unwrap(arrived)
-	e := c.event
+	if h.bulk != nil && len(msgs) > 1 {
+		return h.settleTogether(ctx, msgs)
+	}
+	return h.settleEach(ctx, msgs)
+}
+
+// verify checks the signature and the signed time, and returns that time.
+func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (signed time.Time, end disposition) {
+	var err error
+	if h.hooks.verify != nil {
+		signed, err = h.hooks.verify(ctx, newRequest(r, body))
+	} else {
+		signed, err = h.scheme.verify(r.Header, body)
+	}
 	switch {
-	case h.cfg.RequireLive && e.test:
-		return nil, notLive
-	case h.ignores(e):
-		return nil, ignored
+	case handler.IsUnavailable(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, errLate):
+		return signed, h.notStored(ctx, "", "", fmt.Errorf("verify request: %w", err))
+	case err != nil:
+		end = refusal(err)
+	case h.cfg.Tolerance > 0:
+		end = h.checkAge(signed)
 	}
-	msg := h.message(c, signed)
-	if unwrapped {
-		msg.Envelope = h.message(arrived, signed)
+	if end != pending {
+		h.logRefused(ctx, end)
 	}
-	return msg, pending
+	return signed, end
+}
+
+func (h *Handler) checkAge(signed time.Time) disposition {
+	switch age := h.cfg.Clock().Sub(signed); {
+	case age > h.cfg.Tolerance:
+		return tooOld
+	case age < -h.cfg.Tolerance:
+		return tooNew
+	default:
+		return pending
+	}
+}
+
+// callbacks returns the events of a verified request, in order.
+func (h *Handler) callbacks(r *http.Request, body []byte) []callback {
+	if h.hooks.events == nil {
+		arrived := callback{header: r.Header, body: body, event: h.scheme.read(r.Header, body)}
+		return []callback{h.unwrap(arrived)}
+	}
+	var all []callback
+	for _, e := range h.hooks.events(newRequest(r, body)) {
+		all = append(all, e.callback(r.Header, body))
+	}
+	return all
 }
 
 // ignores reports whether [Config.Types] excludes e. A ping is wanted only if
@@ -126,27 +171,59 @@ func (h *Handler) ignores(e event) bool {
 	return e.ping || len(h.cfg.Types) > 0 && e.kind != ""
 }
 
-// settle stores a message, even if the provider disconnects. The provider's
-// retry is then a duplicate.
-func (h *Handler) settle(ctx context.Context, deadline time.Time, msg *handler.Message) disposition {
-	ctx, cancel := context.WithDeadlineCause(context.WithoutCancel(ctx), deadline, errLate)
-	defer cancel()
+// settleEach settles messages one by one. It stops at the first failure, so that no
+// message overtakes an earlier one. The provider then resends all of them.
+func (h *Handler) settleEach(ctx context.Context, msgs []*handler.Message) disposition {
+	for _, msg := range msgs {
+		began := time.Now()
+		id, kind := msg.ID, msg.Type // after a timeout, Accept may still be using msg
+		outcome, err := h.accept(ctx, msg)
+		if err == nil {
+			err = h.count(ctx, id, kind, outcome, began)
+		}
+		if err != nil {
+			return h.notStored(ctx, id, kind, err)
+		}
+	}
+	return settled
+}
+
+// settleTogether stores messages with one call, which an inbox makes one transaction.
+func (h *Handler) settleTogether(ctx context.Context, msgs []*handler.Message) disposition {
 	began := time.Now()
-	id, kind := msg.ID, msg.Type // after a timeout, Accept may still be using msg
-	outcome, err := h.accept(ctx, msg)
-	if err == nil && !isOutcome(outcome) { // the message may not have been stored
-		err = fmt.Errorf("store message: invalid outcome %s", outcome)
+	outcomes, err := h.bulk.StoreAll(ctx, msgs)
+	if err == nil && len(outcomes) != len(msgs) {
+		err = fmt.Errorf("store %d messages: got %d outcomes", len(msgs), len(outcomes))
 	}
 	if err != nil {
-		end := failed
-		if ctx.Err() != nil {
-			end = late
+		return h.notStored(ctx, msgs[0].ID, msgs[0].Type, err)
+	}
+	for i, msg := range msgs {
+		if err := h.count(ctx, msg.ID, msg.Type, outcomes[i], began); err != nil {
+			return h.notStored(ctx, msg.ID, msg.Type, err)
 		}
-		h.logNotStored(ctx, id, kind, err)
-		return end
+	}
+	return settled
+}
+
+// count records the outcome of a message. An invalid outcome is an error, because the
+// message may not have been stored.
+func (h *Handler) count(ctx context.Context, id, kind string, outcome handler.Outcome, began time.Time) error {
+	if !isOutcome(outcome) {
+		return fmt.Errorf("store message: invalid outcome %s", outcome)
 	}
 	h.logSettled(ctx, id, kind, outcome, time.Since(began))
-	return settled + disposition(outcome)
+	h.counts[settled+disposition(outcome)].Add(1)
+	return nil
+}
+
+// notStored logs why the provider must resend a request.
+func (h *Handler) notStored(ctx context.Context, id, kind string, err error) disposition {
+	h.logNotStored(ctx, id, kind, err)
+	if ctx.Err() != nil {
+		return late
+	}
+	return failed
 }
 
 func isOutcome(o handler.Outcome) bool { return o >= handler.Processed && o <= handler.Mismatch }

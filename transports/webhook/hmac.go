@@ -78,6 +78,11 @@ type HMACConfig struct {
 	// mode these attributes are headers, and the signature does not cover them.
 	CloudEvents bool
 
+	// Events, if set, reads a verified request, as [Provider.Events] does. Use it
+	// if a request holds several events, or if an id has several parts. It replaces
+	// the JSON pointers, TypeHeader and CloudEvents. IDHeader then only fills {id}.
+	Events func(r *Request) []Event
+
 	// ContentTypes lists the accepted content types. Defaults to application/json
 	// and application/cloudevents+json.
 	ContentTypes []string
@@ -104,7 +109,7 @@ func HMAC(cfg HMACConfig) Preset {
 		traits.tolerance = 5 * time.Minute
 	}
 	err := errors.Join(cfg.validate(), checkSecrets(cfg.Secrets, s.add), s.compile())
-	return Preset{scheme: s, traits: traits, err: err}
+	return Preset{scheme: s, traits: traits, hooks: hooks{events: cfg.Events}, err: err}
 }
 
 // generic is the scheme that an [HMACConfig] describes.
@@ -158,8 +163,12 @@ func (c HMACConfig) validate() error {
 	if c.TimestampPrefix != "" && !timestampCanBeAPart {
 		refuse("TimestampPrefix is %q; it needs Separator and Prefix, and no TimestampHeader", c.TimestampPrefix)
 	}
-	if c.IDHeader == "" && c.ID == "" && !c.CloudEvents {
+	if c.IDHeader == "" && c.ID == "" && !c.CloudEvents && c.Events == nil {
 		refuse("IDHeader and ID are empty; set one of them, or CloudEvents")
+	}
+	locatesFields := cmp.Or(c.ID, c.Type, c.Key, c.Version, c.OccurredAt, c.TypeHeader) != "" || c.CloudEvents
+	if c.Events != nil && locatesFields {
+		refuse("Events is set; the JSON pointers, TypeHeader and CloudEvents must be empty")
 	}
 	if c.TypeHeader != "" && c.Type != "" {
 		refuse("TypeHeader is %q and Type %q; set only one source for the type", c.TypeHeader, c.Type)

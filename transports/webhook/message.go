@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -29,13 +30,15 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		Payload:    body,
 		Origin:     handler.Origin{Transport: "webhook", Topic: h.cfg.Endpoint, Time: signed.UTC()},
 	}
-	if part := h.scheme.stable(body); len(part) != len(body) {
+	if c.stable != nil {
+		msg.Stable = c.stable
+	} else if part := h.scheme.stable(body); len(part) != len(body) {
 		msg.Stable = part
 	}
 	if e.key != "" {
 		msg.Key = []byte(e.key)
 	}
-	msg.ContentType = header.Get("Content-Type")
+	msg.ContentType = cmp.Or(c.contentType, header.Get("Content-Type"))
 	if len(msg.ContentType) > maxContentType {
 		msg.ContentType, _, _ = strings.Cut(msg.ContentType[:maxContentType], ";")
 	}
@@ -49,6 +52,9 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	}
 	if h.cfg.Key != nil {
 		msg.Key = h.cfg.Key(msg)
+	}
+	if c.envelope != nil {
+		msg.Envelope = h.message(*c.envelope, signed)
 	}
 	return msg
 }

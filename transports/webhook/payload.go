@@ -80,6 +80,9 @@ func eventTime(text string) time.Time {
 	return brokertime.Parse(text)
 }
 
+// timeOf is [eventTime] for any kind of text.
+func timeOf[T ~string](at T) time.Time { return eventTime(string(at)) }
+
 // pointer is an unescaped JSON pointer. Nil matches nothing.
 type pointer []string
 

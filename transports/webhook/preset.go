@@ -12,13 +12,14 @@ import (
 )
 
 // Preset describes a provider's signature scheme, secrets and message format.
-// Create one with [Stripe], [Paddle], [GitHub], [StandardWebhooks] or [HMAC].
+// Create one with the function of a provider, such as [Stripe], or with [HMAC] or [Custom].
 // It is immutable and safe for concurrent use.
 //
 // These constructors return no error. [NewHandler] and [Preset.Sign] report
 // malformed secrets.
 type Preset struct {
 	scheme scheme
+	hooks  hooks
 	traits traits
 	err    error
 }
@@ -52,6 +53,9 @@ type traits struct {
 
 	// live is set if the provider's events distinguish live mode from test mode.
 	live bool
+
+	// answer is the body of a response with status 200.
+	answer string
 }
 
 // scheme is the provider-specific behaviour.
@@ -93,12 +97,15 @@ type event struct {
 func (p Preset) Name() string { return p.traits.name }
 
 // Fingerprint returns the part of the payload that is identical in every copy
-// of a message. That is the whole payload, except for [Stripe] and [Paddle]. A
+// of a message. That is the whole payload, unless the preset says otherwise. A
 // [Handler] passes it to the inbox as [handler.Message.Stable]. Set
 // inbox.Config.Fingerprint only to compare something else.
 func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	if p.scheme == nil {
 		return whole(msg.Payload)
+	}
+	if p.hooks.events != nil && msg.Stable != nil {
+		return msg.Stable
 	}
 	return p.scheme.stable(msg.Payload)
 }
@@ -114,7 +121,7 @@ func whole(payload []byte) []byte {
 // Sign signs r as the provider would at the given time, for use in tests. It
 // sets the signature and timestamp headers, using the first secret. Set all
 // other signed headers before calling it. Sign reads the body of r and restores
-// it.
+// it. If the provider signs in the body or the query, Sign changes that part.
 func (p Preset) Sign(r *http.Request, at time.Time) error {
 	if err := p.check(); err != nil {
 		return fmt.Errorf("sign a request as %s: %w", p.traits.name, err)
@@ -126,14 +133,37 @@ func (p Preset) Sign(r *http.Request, at time.Time) error {
 		if err != nil {
 			return fmt.Errorf("sign a request as %s: read its body: %w", p.traits.name, err)
 		}
-		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
-		r.Body, _ = r.GetBody()
-		r.ContentLength = int64(len(body))
+		setBody(r, body)
 	}
-	if err := p.scheme.sign(r.Header, body, at); err != nil {
+	if err := p.sign(r, body, at); err != nil {
 		return fmt.Errorf("sign a request as %s: %w", p.traits.name, err)
 	}
 	return nil
+}
+
+func (p Preset) sign(r *http.Request, body []byte, at time.Time) error {
+	if p.hooks.sign == nil {
+		return p.scheme.sign(r.Header, body, at)
+	}
+	signed := newRequest(r, body)
+	if err := p.hooks.sign(signed, at); err != nil {
+		return err
+	}
+	r.Header, r.URL.RawQuery = signed.Header, signed.Query.Encode()
+	setBody(r, signed.Body)
+	return nil
+}
+
+func setBody(r *http.Request, body []byte) {
+	r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
+	r.Body, _ = r.GetBody()
+	r.ContentLength = int64(len(body))
+}
+
+// failing returns p with a further error of its arguments, which may be nil.
+func (p Preset) failing(err error) Preset {
+	p.err = errors.Join(p.err, err)
+	return p
 }
 
 func (p Preset) check() error {

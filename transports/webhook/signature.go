@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -80,6 +81,19 @@ func (k key) sum(parts ...[]byte) []byte {
 		mac.Write(part)
 	}
 	return mac.Sum(nil)
+}
+
+// keysOf decodes the secrets of a provider that signs with HMAC-SHA256.
+func keysOf(form Encoding, secrets []string) (keys []key, err error) {
+	err = checkSecrets(secrets, func(secret string) error {
+		raw := form.bytes(secret)
+		if len(raw) == 0 {
+			return fmt.Errorf("is not valid %s", form)
+		}
+		keys = append(keys, key{raw, sha256.New})
+		return nil
+	})
+	return keys, err
 }
 
 // anyOf compares every signature with that of every key, in constant time for

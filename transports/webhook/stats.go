@@ -6,7 +6,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Stats counts requests by result since the handler was created.
+// Stats counts requests by result since the handler was created. If a request
+// holds several events, the counts with status 200 count each event.
 type Stats struct {
 	// Settled messages by outcome (status 200).
 	Stored, Processed, Duplicate, Superseded, Skipped, Dead, Mismatch int64
@@ -15,7 +16,8 @@ type Stats struct {
 	// by Config.RequireLive (status 200).
 	Ignored, NotLive int64
 
-	// Failed counts storage errors, and Late storage timeouts (status 503).
+	// Failed counts storage errors, and Late storage timeouts (status 503). They
+	// include requests whose verification was unavailable or timed out.
 	Failed, Late int64
 
 	// WrongSignature counts signatures that matched no secret, and Unsigned
