@@ -26,6 +26,7 @@ const (
 	repeated
 	malformed
 	wrong
+	untrusted
 	tooOld
 	tooNew
 
@@ -51,6 +52,8 @@ func refusal(err error) disposition {
 		return repeated
 	case errors.Is(err, errMalformed):
 		return malformed
+	case errors.Is(err, errUntrusted):
+		return untrusted
 	default:
 		return wrong
 	}
@@ -75,6 +78,7 @@ var answers = [settled]struct {
 	repeated:  {http.StatusUnauthorized, "a signed header came more than once"},
 	malformed: {http.StatusUnauthorized, "signature is malformed"},
 	wrong:     {http.StatusUnauthorized, "signature is wrong"},
+	untrusted: {http.StatusUnauthorized, "certificate is not trusted"},
 	tooOld:    {http.StatusUnauthorized, "signed too long ago"},
 	tooNew:    {http.StatusUnauthorized, "signed in the future"},
 

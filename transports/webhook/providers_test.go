@@ -131,6 +131,16 @@ func TestProviders_Vectors(t *testing.T) {
 		preset vectorPreset
 	}{
 		{"paddle", withSecrets(webhook.Paddle)},
+		{"paypal", payPalOfVectors},
+		{"razorpay", withSecrets(webhook.Razorpay)},
+		{"shopify", withSecrets(webhook.Shopify)},
+		{"square", func(_ *testing.T, file *vectorFile) webhook.Preset {
+			return webhook.Square(file.Config.URL, file.Config.Secrets...)
+		}},
+		{"checkout", withSecrets(webhook.CheckoutCom)},
+		{"braintree", func(_ *testing.T, file *vectorFile) webhook.Preset {
+			return braintree(file.Config.PublicKey, file.Config.Secrets[0])
+		}},
 		{"stripe", withSecrets(webhook.Stripe)},
 	}
 	for _, tt := range tests {

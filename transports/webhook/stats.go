@@ -50,7 +50,7 @@ func (h *Handler) Stats() Stats {
 		Skipped: of(handler.Skipped), Dead: of(handler.Dead), Mismatch: of(handler.Mismatch),
 		Ignored: n(ignored), NotLive: n(notLive),
 		Failed: n(failed), Late: n(late),
-		WrongSignature: n(wrong), Unsigned: n(unsigned, repeated, malformed),
+		WrongSignature: n(wrong, untrusted), Unsigned: n(unsigned, repeated, malformed),
 		TooOld: n(tooOld), TooNew: n(tooNew),
 		WrongMethod: n(wrongMethod), TooLarge: n(tooLarge), WrongType: n(wrongType, encoded), Slow: n(slow), Torn: n(unreadable),
 	}

@@ -1,0 +1,161 @@
+package webhook
+
+import (
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// The headers of PayPal's signature, and the only algorithm that the preset accepts.
+const (
+	payPalID          = "Paypal-Transmission-Id"
+	payPalTime        = "Paypal-Transmission-Time"
+	payPalSignature   = "Paypal-Transmission-Sig"
+	payPalCertificate = "Paypal-Cert-Url"
+	payPalAlgorithm   = "Paypal-Auth-Algo"
+
+	sha256WithRSA = "SHA256withRSA"
+)
+
+// PayPalConfig holds the optional settings of [PayPal]. The zero value suits a live account.
+type PayPalConfig struct {
+	// Sandbox accepts the certificates of PayPal's sandbox as well as the live ones.
+	Sandbox bool
+
+	// Client fetches the certificates, for example through a proxy. The preset follows
+	// no redirect, whatever Client allows. Defaults to [http.DefaultClient].
+	Client *http.Client
+
+	// Roots are the authorities to which a certificate must lead. If PayPal's file lacks
+	// an intermediate certificate, add it here. Defaults to the system's roots.
+	Roots *x509.CertPool
+
+	// TestKey, if set, replaces PayPal in tests. [Preset.Sign] needs it. The preset then
+	// accepts only the signatures of this key, and fetches nothing.
+	TestKey *rsa.PrivateKey
+}
+
+// PayPal is the preset of PayPal's REST webhooks. A webhook id is the id that PayPal
+// gives your webhook. Pass several while you replace a webhook.
+//
+// Signed: the transmission's id and time, the webhook id, and a CRC-32 of the body.
+// A CRC-32 is no cryptographic hash: an attacker who captures a request can change its
+// body. So fetch the resource from PayPal before a decision about money. The age of a
+// request is not checked, because a retry may keep the time of the first attempt.
+//
+// The message: id, type, key and time are id, event_type, resource.id and create_time.
+// resource.id is no id of a notification: all events of one capture share it.
+// A refund has its own key, so it is not ordered with its capture.
+//
+// Stable: all of the body.
+//
+// Each request names its certificate's URL. The preset fetches only from
+// https://api.paypal.com/v1/notifications/certs/ and the same directory of api-m.paypal.com.
+// It checks the chain, the validity and the name, but not whether the certificate is revoked.
+// It then keeps the certificate in memory, so create the preset once. If a fetch fails,
+// the request gets status 503.
+//
+// The preset starts at most four fetches a second, and a request with a known certificate
+// never waits for one. A flood of forged requests can still delay the first fetch of a new
+// certificate. To prevent that, mount the handler at a path that cannot be guessed.
+//
+// PayPal retries for 3 days, which the default retention covers. Its limits for an
+// answer and for manual resends are unknown.
+//
+// Sources: paypal/PayPal-Python-SDK, and developer.paypal.com/api/rest/webhooks/rest.
+func PayPal(cfg PayPalConfig, webhookIDs ...string) Preset {
+	s := &payPal{webhookIDs: slices.Clone(webhookIDs), testKey: cfg.TestKey, certificates: newCertificates(cfg)}
+	p := Custom(Provider{
+		Name: "paypal", Signature: payPalSignature, Headers: []string{payPalID, payPalTime},
+		Verify: s.verify, Events: payPalEvents, Sign: s.sign,
+	})
+	if err := checkSecrets(webhookIDs, func(string) error { return nil }); err != nil {
+		p.err = fmt.Errorf("webhook ids: %w", err)
+	}
+	return p
+}
+
+// payPal verifies and makes the signatures of one [PayPal] preset.
+type payPal struct {
+	webhookIDs   []string
+	testKey      *rsa.PrivateKey
+	certificates *certificates
+}
+
+func (s *payPal) verify(ctx context.Context, r *Request) (time.Time, error) {
+	lines, err := oneLineEach(r.Header, payPalID, payPalTime, payPalSignature, payPalCertificate, payPalAlgorithm)
+	if err != nil {
+		return time.Time{}, err
+	}
+	id, sent, signature, url, algorithm := lines[0], lines[1], Base64.bytes(lines[2]), lines[3], lines[4]
+	signed, err := time.Parse(time.RFC3339, sent)
+	if err != nil || len(signature) == 0 || algorithm != sha256WithRSA {
+		return time.Time{}, errMalformed
+	}
+	checksum := crc32.ChecksumIEEE(r.Body)
+	signedBy := func(public *rsa.PublicKey) bool {
+		return slices.ContainsFunc(s.webhookIDs, func(webhookID string) bool {
+			return rsa.VerifyPKCS1v15(public, crypto.SHA256, payPalDigest(id, sent, webhookID, checksum), signature) == nil
+		})
+	}
+	if s.testKey == nil {
+		return signed, s.certificates.verify(ctx, url, signedBy)
+	}
+	if !signedBy(&s.testKey.PublicKey) {
+		return time.Time{}, errWrong
+	}
+	return signed, nil
+}
+
+func (s *payPal) sign(r *Request, at time.Time) error {
+	if s.testKey == nil {
+		return errors.New("only PayPal has the private key: set PayPalConfig.TestKey")
+	}
+	id, sent := rand.Text(), at.UTC().Format(time.RFC3339)
+	sum := payPalDigest(id, sent, s.webhookIDs[0], crc32.ChecksumIEEE(r.Body))
+	signature, err := rsa.SignPKCS1v15(nil, s.testKey, crypto.SHA256, sum)
+	if err != nil {
+		return err
+	}
+	r.Header.Set(payPalID, id)
+	r.Header.Set(payPalTime, sent)
+	r.Header.Set(payPalSignature, Base64.text(signature))
+	r.Header.Set(payPalAlgorithm, sha256WithRSA)
+	// A preset without the test key refuses this URL, so a test never makes it call PayPal.
+	r.Header.Set(payPalCertificate, "urn:semel:test-key")
+	return nil
+}
+
+func payPalDigest(id, sent, webhookID string, checksum uint32) []byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s|%s|%s|%d", id, sent, webhookID, checksum))
+	return sum[:]
+}
+
+func payPalEvents(r *Request) []Event {
+	var body struct {
+		ID         text `json:"id"`
+		EventType  text `json:"event_type"`
+		CreateTime text `json:"create_time"`
+		Resource   struct {
+			ID text `json:"id"`
+		} `json:"resource"`
+	}
+	if !decode(r.Body, &body) {
+		return []Event{{}}
+	}
+	return []Event{{
+		ID:         string(body.ID),
+		Type:       string(body.EventType),
+		Key:        string(body.Resource.ID),
+		OccurredAt: eventTime(string(body.CreateTime)),
+	}}
+}

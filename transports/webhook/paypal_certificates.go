@@ -1,0 +1,256 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// These limits bound the work that forged requests can cause.
+const (
+	// fetchInterval is the least time between the starts of two fetches.
+	fetchInterval = 250 * time.Millisecond
+	fetchTimeout  = 10 * time.Second
+
+	maxCertificateBytes = 64 << 10
+	maxChainLength      = 8
+	maxTrusted          = 8
+)
+
+// The patterns match a whole URL, so it has no user, port, query, escape or dot segment.
+var (
+	liveURL    = regexp.MustCompile(`^https://api(-m)?\.paypal\.com/v1/notifications/certs/[\w-]{1,128}$`)
+	sandboxURL = regexp.MustCompile(`^https://api(-m)?\.sandbox\.paypal\.com/v1/notifications/certs/[\w-]{1,128}$`)
+)
+
+// The common names of PayPal's signing certificates.
+const (
+	liveName    = "messageverificationcerts.paypal.com"
+	sandboxName = "messageverificationcerts.sandbox.paypal.com"
+)
+
+// errUntrusted is returned by verify if a certificate or its URL is not PayPal's.
+var errUntrusted = errors.New("certificate is not trusted")
+
+// certificates fetches, checks and keeps PayPal's signing certificates. It is safe for
+// concurrent use.
+//
+// A certificate's URL is not signed, so an attacker can choose it. The URL is therefore only
+// a hint where to find a missing certificate, and a signature of any trusted certificate counts.
+// Each certificate is kept once, so other URLs for it cannot displace the rest.
+type certificates struct {
+	sandbox bool
+	client  http.Client
+	roots   *x509.CertPool
+
+	// turn is full for fetchInterval after the start of a fetch.
+	turn chan struct{}
+
+	// mu guards the fields below.
+	mu       sync.Mutex
+	trusted  []trustedCertificate // oldest first
+	fetching map[string]*fetch    // by URL
+}
+
+// trustedCertificate is a checked certificate, with the URL at which it was first found.
+type trustedCertificate struct {
+	url     string
+	key     *rsa.PublicKey
+	expires time.Time
+}
+
+// fetch is a download that several requests can wait for. err is valid once done is closed.
+type fetch struct {
+	done chan struct{}
+	err  error
+}
+
+func newCertificates(cfg PayPalConfig) *certificates {
+	client := *cmp.Or(cfg.Client, http.DefaultClient)
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &certificates{
+		sandbox: cfg.Sandbox, client: client, roots: cfg.Roots,
+		turn: make(chan struct{}, 1), fetching: map[string]*fetch{},
+	}
+}
+
+// verify returns nil if signedBy accepts the key of a trusted certificate. If it accepts
+// none and url is new, verify fetches url and tries again.
+func (c *certificates) verify(ctx context.Context, url string, signedBy func(*rsa.PublicKey) bool) error {
+	allowed := liveURL.MatchString(url) || c.sandbox && sandboxURL.MatchString(url)
+	if !allowed {
+		return errUntrusted
+	}
+	keys, known := c.keys(url)
+	if slices.ContainsFunc(keys, signedBy) {
+		return nil
+	}
+	if known {
+		return errWrong
+	}
+	if err := c.load(ctx, url); err != nil {
+		return err
+	}
+	keys, _ = c.keys(url)
+	if !slices.ContainsFunc(keys, signedBy) {
+		return errWrong
+	}
+	return nil
+}
+
+// keys returns the keys of the trusted certificates that have not expired, and whether
+// one of them was found at url.
+func (c *certificates) keys(url string) (keys []*rsa.PublicKey, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	c.trusted = slices.DeleteFunc(c.trusted, func(t trustedCertificate) bool { return now.After(t.expires) })
+	for _, t := range c.trusted {
+		keys = append(keys, t.key)
+		known = known || t.url == url
+	}
+	return keys, known
+}
+
+// load waits for its turn, and then for the certificate at url.
+func (c *certificates) load(ctx context.Context, url string) error {
+	select {
+	case c.turn <- struct{}{}:
+	case <-ctx.Done():
+		return handler.Unavailable(fmt.Errorf("wait for a turn to fetch PayPal's certificate: %w", context.Cause(ctx)))
+	}
+	f, started := c.join(ctx, url)
+	if started {
+		time.AfterFunc(fetchInterval, func() { <-c.turn })
+	} else {
+		<-c.turn
+	}
+	if f == nil {
+		return nil
+	}
+	select {
+	case <-f.done:
+		return f.err
+	case <-ctx.Done():
+		return handler.Unavailable(fmt.Errorf("fetch PayPal's certificate: %w", context.Cause(ctx)))
+	}
+}
+
+// join returns the fetch of url that is in progress, or starts one. It returns nil if the
+// certificate has arrived in the meantime.
+func (c *certificates) join(ctx context.Context, url string) (f *fetch, started bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.ContainsFunc(c.trusted, func(t trustedCertificate) bool { return t.url == url }) {
+		return nil, false
+	}
+	if running, ok := c.fetching[url]; ok {
+		return running, false
+	}
+	f = &fetch{done: make(chan struct{})}
+	c.fetching[url] = f
+	// The fetch outlives a request that runs out of time, so that PayPal's retry finds the certificate.
+	go c.run(context.WithoutCancel(ctx), url, f)
+	return f, true
+}
+
+// run completes f, and keeps the certificate if it passes the checks.
+func (c *certificates) run(ctx context.Context, url string, f *fetch) {
+	defer close(f.done)
+	var found trustedCertificate
+	found, f.err = c.get(ctx, url)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.fetching, url)
+	if f.err != nil {
+		return
+	}
+	same := func(t trustedCertificate) bool { return t.key.Equal(found.key) && t.expires.Equal(found.expires) }
+	if !slices.ContainsFunc(c.trusted, same) {
+		c.trusted = append(c.trusted, found)
+		c.trusted = c.trusted[max(0, len(c.trusted)-maxTrusted):]
+	}
+}
+
+// get downloads the certificate at url and checks its name, its validity and its chain.
+func (c *certificates) get(ctx context.Context, url string) (trustedCertificate, error) {
+	chain, err := c.download(ctx, url)
+	if err != nil {
+		return trustedCertificate{}, handler.Unavailable(fmt.Errorf("fetch PayPal's certificate: %w", err))
+	}
+	leaf := chain[0]
+	name := leaf.Subject.CommonName
+	named := name == liveName || c.sandbox && name == sandboxName
+	public, isRSA := leaf.PublicKey.(*rsa.PublicKey)
+	if !named || !isRSA {
+		return trustedCertificate{}, errUntrusted
+	}
+	intermediates := x509.NewCertPool()
+	for _, intermediate := range chain[1:] {
+		intermediates.AddCert(intermediate)
+	}
+	_, err = leaf.Verify(x509.VerifyOptions{
+		Roots: c.roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	})
+	if err != nil {
+		return trustedCertificate{}, errUntrusted
+	}
+	return trustedCertificate{url: url, key: public, expires: leaf.NotAfter}, nil
+}
+
+// download returns the certificates in the file at url. There is at least one.
+func (c *certificates) download(ctx context.Context, url string) ([]*x509.Certificate, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := c.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("status %d", response.StatusCode)
+	}
+	file, err := io.ReadAll(io.LimitReader(response.Body, maxCertificateBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(file) > maxCertificateBytes {
+		return nil, fmt.Errorf("the file is larger than %d bytes", maxCertificateBytes)
+	}
+	return parseChain(file)
+}
+
+func parseChain(file []byte) ([]*x509.Certificate, error) {
+	var chain []*x509.Certificate
+	for block, rest := pem.Decode(file); block != nil; block, rest = pem.Decode(rest) {
+		if len(chain) == maxChainLength {
+			return nil, fmt.Errorf("the file holds more than %d certificates", maxChainLength)
+		}
+		certificate, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, err
+		}
+		chain = append(chain, certificate)
+	}
+	if len(chain) == 0 {
+		return nil, errors.New("the file holds no certificate")
+	}
+	return chain, nil
+}
