@@ -31,8 +31,8 @@ func Razorpay(secrets ...string) Preset {
 
 func razorpayEvents(r *Request) []Event {
 	var body struct {
-		Event     text   `json:"event"`
-		CreatedAt text   `json:"created_at"`
+		Event     text     `json:"event"`
+		CreatedAt text     `json:"created_at"`
 		Contains  []string `json:"contains"`
 		Payload   map[string]struct {
 			Entity struct {
