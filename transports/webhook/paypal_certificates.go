@@ -223,7 +223,7 @@ func (c *certificates) download(ctx context.Context, url string) ([]*x509.Certif
 	if err != nil {
 		return nil, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("status %d", response.StatusCode)
 	}
