@@ -126,6 +126,7 @@ linters:
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/handler
             - github.com/semel-go/semel/internal/brokertime
+            - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/destination
             - github.com/semel-go/semel/internal/evidence
           deny:

@@ -34,6 +34,7 @@ func (h *Handler) readCheckup(ctx context.Context) (*checkup, error) {
 	}
 	add(doctor.Retries(consumers)...)
 	add(doctor.DeadLetters(consumers)...)
+	add(doctor.ProviderRetentions(ctx, h.pool, h.cfg.Schema, consumers)...)
 	add(doctor.Purges(ctx, h.pool, h.cfg.Schema, consumers)...)
 	add(doctor.Archive(ctx, h.pool, h.cfg.Schema)...)
 	doctor.Sort(findings)

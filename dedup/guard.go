@@ -3,6 +3,7 @@ package dedup
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -48,7 +49,8 @@ type GuardConfig struct {
 	Version func(*handler.Message) (version int64, ok bool)
 
 	// Required makes a message without an entity or a version fail permanently
-	// with [ErrUnversioned]. By default such a message bypasses the guard.
+	// with [ErrUnversioned]. By default such a message bypasses the guard. A thin
+	// event of Stripe is never refused; see [ByTime].
 	Required bool
 
 	// CountGaps counts skipped versions that have not arrived since; see
@@ -85,7 +87,13 @@ type GuardConfig struct {
 // Otherwise ignore the state in the message and fetch the object from the provider.
 // Fetch it in the guarded handler: the guard locks the entity, so an earlier fetch
 // cannot overwrite a later one.
+//
+// A thin event of Stripe carries no state, so a newer event cannot replace it. It has no
+// version: it always runs, and the guard does not lock its entity.
 func ByTime(msg *handler.Message) (version int64, ok bool) {
+	if isThinEvent(msg) {
+		return 0, false
+	}
 	at := msg.OccurredAt
 	// The headers come after every other source of the time, so that all releases agree on a version.
 	for _, name := range [...]string{handler.HeaderOccurredAt, "ce_time", "cloudEvents_time", "cloudEvents:time"} {
@@ -95,6 +103,18 @@ func ByTime(msg *handler.Message) (version int64, ok bool) {
 		}
 	}
 	return at.UnixMicro(), !at.IsZero()
+}
+
+// isThinEvent judges by the payload, because older releases and brokers deliver such events too.
+func isThinEvent(msg *handler.Message) bool {
+	const thin = "v2.core.event"
+	if !bytes.Contains(msg.Payload, []byte(thin)) { // other payloads need no decoding
+		return false
+	}
+	var event struct {
+		Object string `json:"object"`
+	}
+	return json.Unmarshal(msg.Payload, &event) == nil && event.Object == thin
 }
 
 // ownVersion is the default of [GuardConfig.Version]. Only the header can tell version 0
@@ -169,7 +189,7 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 	entity := g.Entity(msg)
 	version, versioned := g.Version(msg)
 	if len(entity) == 0 || !versioned {
-		if g.Required {
+		if g.Required && !isThinEvent(msg) {
 			return false, handler.Permanent(ErrUnversioned)
 		}
 		return true, nil

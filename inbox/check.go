@@ -71,18 +71,22 @@ func (in *Inbox) start(ctx context.Context) error {
 		return nil
 	}
 	if err := in.check(ctx); err != nil {
-		// A broken connection is no failed check, so the caller should retry.
-		unavailable := sqlstate.IsUnanswered(err) || sqlstate.IsOutage(err)
-		if unavailable && ctx.Err() == nil && !errors.Is(err, ErrOutage) {
-			err = fmt.Errorf("%w: %w", ErrOutage, err)
-		}
-		return fmt.Errorf("start consumer %q: %w", in.consumer, err)
+		return fmt.Errorf("start consumer %q: %w", in.consumer, markOutage(ctx, err))
 	}
 	if in.cfg.Shadow {
 		in.log().WarnContext(ctx, "shadow mode is on: duplicates are handled again")
 	}
 	in.startup.passed.Store(true)
 	return nil
+}
+
+// markOutage wraps [ErrOutage] around the error of a broken connection, so that the caller retries.
+func markOutage(ctx context.Context, err error) error {
+	unavailable := sqlstate.IsUnanswered(err) || sqlstate.IsOutage(err)
+	if unavailable && ctx.Err() == nil && !errors.Is(err, ErrOutage) {
+		return fmt.Errorf("%w: %w", ErrOutage, err)
+	}
+	return err
 }
 
 // check runs the start checks. Those of the database share one connection.
@@ -124,7 +128,7 @@ func (in *Inbox) check(ctx context.Context) error {
 	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.explainPooler(err)
 	}
-	return in.explainPooler(in.store.t.claims.NoteSettings(ctx, conn, in.consumer, in.cfg.settings(in.pool.Config().MaxConns)))
+	return in.explainPooler(in.noteSettings(ctx, conn))
 }
 
 // connectForChecks opens a temporary connection if the pool has none to spare. Callers of

@@ -161,7 +161,11 @@ type Config struct {
 	// Retention is how long the record of a handled message is kept. A later copy is handled
 	// again, so Retention must exceed the longest redelivery delay. One process of the
 	// consumer purges older records in small steps, during Run or Work. The minimum is
-	// [dedup.MinRetention]; negative, as [KeepForever], purges nothing. Defaults to 14 days.
+	// [dedup.MinRetention]; negative, as [KeepForever], purges nothing.
+	//
+	// Defaults to 14 days, or to the longer time that a webhook preset of this consumer
+	// needs, such as 32 days for Stripe. That time is stored, so it applies in all processes.
+	// A shorter Retention is obeyed, with a warning.
 	Retention time.Duration
 
 	// TooOld is the policy for a message whose record may be purged, judged by its broker

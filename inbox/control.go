@@ -23,6 +23,8 @@ func (in *Inbox) newHandle() controlled {
 		Consume:    in.consumeOnly,
 		Flush:      in.flush,
 		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
+
+		AskRetention: in.retention.ask,
 	})
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/inbox/internal/witness"
 	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/primary"
 	"github.com/semel-go/semel/internal/purging"
 	"github.com/semel-go/semel/outbox"
@@ -47,12 +48,13 @@ type Inbox struct {
 	store    Store
 	activity *activity.Recorder
 
-	startup  startup
-	counters counters
-	blocked  blockedKeys
-	losses   knownLosses
-	resends  resends
-	purges   purging.Rhythm
+	startup   startup
+	counters  counters
+	blocked   blockedKeys
+	losses    knownLosses
+	resends   resends
+	retention retention
+	purges    purging.Rhythm
 
 	// handling and storing let one copy of a message run at a time. Store has its own
 	// turns, so that it waits for no handler.
@@ -110,6 +112,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		errs = append(errs, errors.New("handler is nil"))
 	}
 	maxConns, defaultAttempts := pool.Config().MaxConns, cfg.Retry.Attempts == 0
+	defaultRetention := cfg.Retention == 0
 	cfg = cfg.withDefaults(maxConns)
 	errs = append(errs, dedup.CheckConsumer(consumer), schema.CheckName(cfg.Schema), cfg.validate(maxConns))
 	if err := errors.Join(errs...); err != nil {
@@ -131,6 +134,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		purges:   purging.Usual(),
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
+	in.retention.isDefault = defaultRetention
 	in.resends.witnesses = witness.NewBook(cfg.Schema, consumer)
 	in.activity = in.newRecorder()
 	in.schedule.SetGroupSize(cfg.MaxBatch)
@@ -153,12 +157,16 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 // Consumer returns the name of the consumer.
 func (in *Inbox) Consumer() string { return in.consumer }
 
-// accept refuses nil messages and runs the start checks.
+// accept refuses nil messages, runs the start checks, and stores the retention that a webhook asks for.
 func (in *Inbox) accept(ctx context.Context, operation string, msgs ...*handler.Message) error {
 	if slices.Contains(msgs, nil) {
 		return fmt.Errorf("%s message for consumer %q: message is nil", operation, in.consumer)
 	}
-	return in.start(ctx)
+	in.retention.ask(control.Retention(ctx))
+	if err := in.start(ctx); err != nil {
+		return err
+	}
+	return in.storeAskedRetention(ctx)
 }
 
 // wrap names the operation and the message in err, unless it is nil.

@@ -61,16 +61,20 @@ func (in *Inbox) purgeRecords(ctx context.Context, progress func(int64, float64)
 	if waits, err := in.hasOpenGap(ctx); waits || err != nil {
 		return 0, err
 	}
+	retention, err := in.agreeOnRetention(ctx, in.pool, in.retention.asked())
+	if err != nil {
+		return 0, err
+	}
 	claims, cfg := in.store.t.claims, dedup.PurgeConfig{Consumer: in.consumer, Progress: progress}
-	records, err := claims.Purge(ctx, in.pool, in.cfg.Retention, cfg)
+	records, err := claims.Purge(ctx, in.pool, retention, cfg)
 	if err != nil {
 		return records, err
 	}
-	calls, err := claims.PurgeCalls(ctx, in.pool, in.cfg.Retention, cfg)
+	calls, err := claims.PurgeCalls(ctx, in.pool, retention, cfg)
 	if err != nil {
 		return records + calls, err
 	}
-	return records + calls, in.journal.Purge(ctx, in.cfg.Retention)
+	return records + calls, in.journal.Purge(ctx, retention)
 }
 
 func (c *Config) purgesRecords() bool { return c.Retention >= 0 }

@@ -66,3 +66,21 @@ func TestUp_CopiesGrantsForLosses(t *testing.T) {
 	b.refused(t, reader, `UPDATE semel.losses SET decision = 'accept'`)
 	b.refused(t, writer, `SELECT FROM semel.losses`)
 }
+
+// Roles that got their grants before migration 15 store a provider's retention without new ones.
+func TestUp_CopiesGrantsForProviderRetention(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 14)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE (settings, settings_at) ON semel.consumers`)
+	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.consumers`)
+	b.up(t)
+
+	const raise = `UPDATE semel.consumers SET provider_retention = '32 days'`
+	_, err = app.Exec(t.Context(), schema.Qualify(raise, b.name))
+	require.NoError(t, err)
+	b.refused(t, reader, raise)
+}

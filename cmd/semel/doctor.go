@@ -201,6 +201,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
 			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
 			add(doctor.InboxBacklogs(ctx, conn, d.schema, consumers)...)
+			add(doctor.ProviderRetentions(ctx, conn, d.schema, consumers)...)
 			add(doctor.Purges(ctx, conn, d.schema, consumers)...)
 			add(doctor.Sequences(ctx, conn, d.schema)...)
 			add(doctor.Relays(ctx, conn, d.schema)...)

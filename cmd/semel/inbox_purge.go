@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/doctor"
 )
 
 func inboxPurge(ctx context.Context, c *invocation) error {
@@ -32,6 +34,9 @@ func inboxPurge(ctx context.Context, c *invocation) error {
 			}
 			what = fmt.Sprintf("messages that consumer %q handled", *consumer)
 		}
+		if err := c.warnOfProviders(ctx, conn, *consumer, p.older); err != nil {
+			return err
+		}
 		will := fmt.Sprintf("delete the records of %s more than %s ago\n", what, ageText(p.older))
 		return c.purge(p, will, func(progress func(int64, float64)) ([]tally, error) {
 			store, cfg := dedup.NewStore(c.schema), dedup.PurgeConfig{Consumer: *consumer, Batch: p.batch, Progress: progress}
@@ -48,4 +53,17 @@ func inboxPurge(ctx context.Context, c *invocation) error {
 			return tallies, err
 		})
 	})
+}
+
+// warnOfProviders names the consumers whose webhooks may be resent after their records are purged.
+// An empty consumer means all.
+func (c *invocation) warnOfProviders(ctx context.Context, conn *pgx.Conn, consumer string, older time.Duration) error {
+	all, err := doctor.ReadProviderRetentions(ctx, conn, c.schema)
+	for _, p := range all {
+		if older < p.Needed && (consumer == "" || consumer == p.Consumer) {
+			fmt.Fprintf(c.stderr, "warning: the webhook provider of consumer %q needs its records for %s: with -older %s, a late copy takes effect again\n",
+				p.Consumer, ageText(p.Needed), ageText(older))
+		}
+	}
+	return err
 }

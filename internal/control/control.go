@@ -1,8 +1,10 @@
-// Package control gives semel.Service the controls of its parts that users do not need.
+// Package control gives semel.Service and webhook handlers the controls of inboxes and
+// relays that users do not need.
 package control
 
 import (
 	"context"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -25,6 +27,9 @@ type Inbox struct {
 
 	// EndDrain ends the drain timeout of all runs, now and in the future.
 	EndDrain func()
+
+	// AskRetention tells the inbox how long a provider may send copies. It does no I/O.
+	AskRetention func(time.Duration)
 }
 
 // Relay holds the controls of a relay.

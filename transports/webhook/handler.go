@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 )
 
 // Storer stores a message for later handling. An inbox implements it.
@@ -46,6 +48,8 @@ type Handler struct {
 	// failures.
 	refused logLimiter
 	failed  logLimiter
+
+	warnedOfAccount sync.Once
 }
 
 // NewHandler returns an [http.Handler] that verifies a provider's callbacks and
@@ -73,6 +77,9 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("create webhook handler for %s: %w", preset.named(cfg), err)
 	}
+	if cfg.Accept == nil { // the inbox may purge before the first request arrives
+		control.AskRetention(in, preset.traits.retention)
+	}
 	return h, nil
 }
 
@@ -84,7 +91,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	body, end := h.read(w, r)
 	if end == pending {
-		end = h.receive(ctx, r, body)
+		end = h.receive(control.WithRetention(ctx, h.traits.retention), r, body)
 	}
 	if end != settled { // the events of a settled request are already counted
 		h.counts[end].Add(1)

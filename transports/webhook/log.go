@@ -59,5 +59,9 @@ func (h *Handler) logSettled(ctx context.Context, id, kind string, outcome handl
 	}
 }
 
+func (h *Handler) logKeyLacksAccount() {
+	h.cfg.Logger.Warn("event of a connected account has no account in its key: use webhook.StripeConnect", slog.String("endpoint", h.cfg.Endpoint))
+}
+
 // truncate shortens untrusted text for a log line.
 func truncate(text string) string { return text[:min(len(text), 255)] }

@@ -52,6 +52,8 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	}
 	if h.cfg.Key != nil {
 		msg.Key = h.cfg.Key(msg)
+	} else if e.keyLacksAccount {
+		h.warnedOfAccount.Do(h.logKeyLacksAccount)
 	}
 	if c.envelope != nil {
 		msg.Envelope = h.message(*c.envelope, signed)

@@ -15,6 +15,8 @@ import (
 // Stable: everything but notification_id, because one event can have several notifications.
 //
 // Paddle waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
+// It allows replays for 90 days, so a consumer with the default retention keeps its
+// records for 92 days.
 func Paddle(secrets ...string) Preset {
 	p := HMAC(HMACConfig{
 		Name: "paddle", Secrets: secrets, Header: "Paddle-Signature", Separator: ";", Prefix: "h1=",

@@ -85,6 +85,9 @@ type event struct {
 	// versionZero is set if the body states version 0.
 	versionZero bool
 
+	// keyLacksAccount is set if [Stripe] has read an event that needs [StripeConnect].
+	keyLacksAccount bool
+
 	// test is set for an event of the provider's test mode.
 	test bool
 

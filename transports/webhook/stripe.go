@@ -29,16 +29,32 @@ const stripeHeader = "Stripe-Signature"
 // each event in two shapes. The first to arrive is handled, and the copy with another
 // api_version is a duplicate ([handler.Message.Variant]).
 //
-// Stripe retries an event for 3 days and allows manual resends for 30 days. Set
-// inbox.Config.Retention to more than that.
+// Stripe retries an event for 3 days and allows manual resends for 30 days. A
+// consumer with the default retention therefore keeps its records for 32 days.
+//
+// For the events of connected accounts, use [StripeConnect]. Unless [Config.Key] is
+// set, a handler with this preset logs one warning when it receives such an event.
 //
 // Stripe may create two events with different ids for one change. To
 // deduplicate them, derive the id from key and type (inbox.Config.ID). Do this
 // only for types that occur once in the life of an object.
 //
 // Events delivered through EventBridge or Event Grid have no signature.
-func Stripe(secrets ...string) Preset {
-	s := stripe{}
+func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
+
+// StripeConnect is [Stripe] for an endpoint that receives the events of connected
+// accounts. The key is the event's account, a colon, and the id of its object. An
+// event without an account has the same key as with [Stripe].
+//
+// Some ids are unique only within an account: every account has the capability
+// card_payments. Under one key, a version guard would let the event of one account
+// supersede that of another. Source: docs.stripe.com/connect/webhooks.
+//
+// Its name is also "stripe", so a change from [Stripe] keeps the message ids, and
+// copies are still recognised. A version guard starts anew for the changed keys.
+func StripeConnect(secrets ...string) Preset { return stripePreset(stripe{connect: true}, secrets) }
+
+func stripePreset(s stripe, secrets []string) Preset {
 	for _, secret := range secrets {
 		s.keys = append(s.keys, key{[]byte(secret), sha256.New})
 	}
@@ -60,7 +76,12 @@ func Stripe(secrets ...string) Preset {
 	}
 }
 
-type stripe struct{ keys []key }
+type stripe struct {
+	keys []key
+
+	// connect puts the account into the key.
+	connect bool
+}
 
 // verify reads t=<seconds>,v1=<hex>, with v1 repeated during a secret rotation.
 // It skips other parts, such as Stripe's test scheme v0.
@@ -99,12 +120,13 @@ func (s stripe) sign(h http.Header, body []byte, at time.Time) error {
 	return nil
 }
 
-func (stripe) read(_ http.Header, body []byte) event {
+func (s stripe) read(_ http.Header, body []byte) event {
 	var e struct {
 		ID         text  `json:"id"`
 		Type       text  `json:"type"`
 		Created    text  `json:"created"`
 		APIVersion text  `json:"api_version"`
+		Account    text  `json:"account"`
 		Livemode   *bool `json:"livemode"`
 		Data       struct {
 			Object struct {
@@ -123,6 +145,10 @@ func (stripe) read(_ http.Header, body []byte) event {
 	if found.key == "" {
 		found.key = string(e.RelatedObject.ID)
 	}
+	if s.connect && e.Account != "" && found.key != "" {
+		found.key = string(e.Account) + ":" + found.key
+	}
+	found.keyLacksAccount = !s.connect && e.Account != ""
 	found.occurred = eventTime(string(e.Created)) // seconds, or RFC 3339 in thin events
 	return found
 }

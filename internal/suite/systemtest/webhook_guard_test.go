@@ -54,3 +54,44 @@ func TestWebhook_OlderState(t *testing.T) {
 		})
 	}
 }
+
+// A newer event of Stripe superseded the event of another account. It also superseded a thin
+// event, which carries no state.
+func TestWebhook_StripeOlderEventRuns(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name string
+		body string
+		want []string
+	}{
+		{
+			name: "OtherAccount", want: []string{"stripe:evt_1", "stripe:evt_0"},
+			body: `{"id":"evt_%[1]d","account":"acct_%[1]d","created":170000000%[1]d,"data":{"object":{"id":"card_payments"}}}`,
+		},
+		{
+			name: "Thin", want: []string{"stripe:evt_1", "stripe:evt_0"},
+			body: `{"id":"evt_%[1]d","object":"v2.core.event","created":"2023-11-14T22:13:2%[1]dZ","related_object":{"id":"acct_1"}}`,
+		},
+		{
+			name: "SameAccountIsGuarded", want: []string{"stripe:evt_1"},
+			body: `{"id":"evt_%[1]d","account":"acct_1","created":170000000%[1]d,"data":{"object":{"id":"ch_1","description":"v2.core.event"}}}`,
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setupDatabase(t)
+			guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Version: dedup.ByTime, Required: true})
+			in := b.inbox(t, b.Pool, guard(effect), inbox.Config{})
+			e := b.endpoint(t, nil, webhook.StripeConnect(stripeSecret), webhook.Config{Accept: in.Process, Timeout: time.Minute})
+
+			for _, n := range []int{1, 0} {
+				require.Equal(t, http.StatusOK, e.status(t, fmt.Appendf(nil, tt.body, n), nil))
+			}
+
+			b.requireOneEffectEach(t, tt.want)
+		})
+	}
+}

@@ -1,0 +1,194 @@
+package inbox_test
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/transports/webhook"
+)
+
+const providerSecret = "whsec_example_not_a_real_secret"
+
+// receive sends one signed event through a new handler, and requires status 200.
+func receive(t *testing.T, in webhook.Storer, preset webhook.Preset, cfg webhook.Config) {
+	t.Helper()
+	cfg.Timeout = time.Minute
+	hook, err := webhook.NewHandler(in, preset, cfg)
+	require.NoError(t, err)
+	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"id":"evt_1","event_id":"evt_1"}`))
+	r.Header.Set("Content-Type", "application/json")
+	require.NoError(t, preset.Sign(r, time.Now()))
+	w := httptest.NewRecorder()
+	hook.ServeHTTP(w, r)
+	require.Equal(t, http.StatusOK, w.Code)
+}
+
+// keptAges purges records that are 10, 20, 40 and 100 days old, and returns the ages that remain.
+func (b *testBundle) keptAges(t *testing.T, in *inbox.Inbox) (kept []string) {
+	t.Helper()
+	b.Exec(t, `DELETE FROM processed_messages WHERE message_text LIKE 'aged-%'`)
+	ages := []string{"10", "20", "40", "100"}
+	for _, age := range ages {
+		b.insertRecords(t, "shipping", "aged-"+age+"-", 1, age+" days")
+	}
+	_, err := inbox.PurgeOnce(t.Context(), in)
+	require.NoError(t, err)
+	for _, age := range ages {
+		if b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_text = $1`, "aged-"+age+"-1") == 1 {
+			kept = append(kept, age)
+		}
+	}
+	return kept
+}
+
+// wrappedInbox is a user's Storer that hides the inbox.
+type wrappedInbox struct{ next webhook.Storer }
+
+func (w wrappedInbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
+	return w.next.Store(ctx, msg)
+}
+
+// Paddle replays an event for 90 days. A process without the webhook handler purged its record after 14.
+func TestProviderRetention_OtherProcessPurges(t *testing.T) {
+	t.Parallel()
+
+	stripe, paddle := webhook.Stripe(providerSecret), webhook.Paddle(providerSecret)
+	tests := []struct {
+		name    string
+		receive func(t *testing.T, in *inbox.Inbox)
+		want    []string
+	}{
+		{name: "Stripe", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
+			receive(t, in, stripe, webhook.Config{})
+		}},
+		{name: "OnlyRises", want: []string{"10", "20", "40"}, receive: func(t *testing.T, in *inbox.Inbox) {
+			receive(t, in, stripe, webhook.Config{})
+			receive(t, in, paddle, webhook.Config{})
+			receive(t, in, stripe, webhook.Config{})
+		}},
+		{name: "Wrapped", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
+			receive(t, wrappedInbox{in}, stripe, webhook.Config{})
+		}},
+		{name: "Accept", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
+			receive(t, nil, stripe, webhook.Config{Accept: in.Process})
+		}},
+		{name: "BeforeAnyRequest", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
+			_, err := webhook.NewHandler(in, stripe, webhook.Config{})
+			require.NoError(t, err)
+			_, err = in.Process(t.Context(), message("started"))
+			require.NoError(t, err)
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			worker := b.Inbox(t, effect, inbox.Config{})
+			_, err := worker.Process(t.Context(), message("first"))
+			require.NoError(t, err)
+			require.Equal(t, []string{"10"}, b.keptAges(t, worker))
+
+			tt.receive(t, b.Inbox(t, effect, inbox.Config{}))
+
+			require.Equal(t, tt.want, b.keptAges(t, worker))
+		})
+	}
+}
+
+// A later process with a shorter need changes neither the purge, nor the check too_old, nor what the doctor reads.
+func TestProviderRetention_AllAgree(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	receive(t, b.Inbox(t, effect, inbox.Config{}), webhook.Paddle(providerSecret), webhook.Config{})
+	in := b.Inbox(t, effect, inbox.Config{})
+	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+
+	require.Equal(t, []string{"10", "20", "40"}, b.keptAges(t, in))
+	for age, want := range map[time.Duration]handler.Outcome{50 * day: handler.Processed, 110 * day: handler.Dead} {
+		outcome, err := in.Process(t.Context(), &handler.Message{ID: age.String(), Origin: handler.Origin{Time: time.Now().Add(-age)}})
+		require.NoError(t, err)
+		require.Equal(t, want, outcome)
+	}
+	recorded, err := dedup.NewStore(b.Schema).LoadSettings(t.Context(), b.Pool)
+	require.NoError(t, err)
+	require.Equal(t, 92*day, recorded[0].Settings.Retention)
+}
+
+func TestProviderRetention_Explicit(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name      string
+		retention time.Duration
+		want      []string
+		warnings  int
+	}{
+		{name: "Shorter", retention: 14 * day, want: []string{"10"}, warnings: 1},
+		{name: "Longer", retention: 50 * day, want: []string{"10", "20", "40"}},
+		{name: "Forever", retention: inbox.KeepForever, want: []string{"10", "20", "40", "100"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, log := setup(t), &testkit.Log{}
+			in := b.Inbox(t, effect, inbox.Config{Retention: tt.retention, Logger: log.Logger(slog.LevelWarn)})
+
+			receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+
+			require.Equal(t, tt.want, b.keptAges(t, in))
+			require.Len(t, log.Lines("retention is shorter than a webhook provider needs"), tt.warnings)
+		})
+	}
+}
+
+// A role without the new privilege receives webhooks, and its own purge keeps their records.
+func TestProviderRetention_MayNotStore(t *testing.T) {
+	t.Parallel()
+
+	b, log := setup(t), &testkit.Log{}
+	pool := b.asApplication(t)
+	b.Exec(t, `REVOKE UPDATE (provider_retention) ON consumers FROM `+pool.Config().ConnConfig.User)
+	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
+
+	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+
+	require.Equal(t, []string{"10", "20"}, b.keptAges(t, in))
+	require.Len(t, log.Lines("retention of a webhook provider not stored"), 1)
+}
+
+// If the time cannot be stored, neither is the message. Once it is stored, a request does not touch it.
+func TestProviderRetention_StoredOnceAndFirst(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.Inbox(t, effect, inbox.Config{})
+	_, err := in.Process(t.Context(), message("started"))
+	require.NoError(t, err)
+	_, err = webhook.NewHandler(in, webhook.Stripe(providerSecret), webhook.Config{})
+	require.NoError(t, err)
+
+	b.Exec(t, `ALTER TABLE consumers ADD CONSTRAINT unwritable CHECK (provider_retention IS NULL)`)
+	_, err = in.Store(t.Context(), message("refused"))
+	require.ErrorContains(t, err, "store the retention of webhook providers")
+
+	b.Exec(t, `ALTER TABLE consumers DROP CONSTRAINT unwritable`)
+	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM consumers WHERE provider_retention = '32 days'`))
+
+	b.Exec(t, `ALTER TABLE consumers DROP COLUMN provider_retention`)
+	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+}
