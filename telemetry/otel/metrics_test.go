@@ -127,7 +127,7 @@ func TestMetrics_FailedRead(t *testing.T) {
 	all := b.collect(t)
 
 	require.NotContains(t, all, "semel.backlog.events")
-	require.Equal(t, 3.0, all["semel.backlog.up"].total)
+	require.Equal(t, 4.0, all["semel.backlog.up"].total, "the four other tables")
 	require.NoError(t, b.tel.Close())
 	require.Empty(t, b.collect(t))
 }
