@@ -52,6 +52,8 @@ func refusal(err error) disposition {
 		return repeated
 	case errors.Is(err, errMalformed):
 		return malformed
+	case errors.Is(err, errTooMany):
+		return tooLarge
 	case errors.Is(err, errUntrusted):
 		return untrusted
 	default:
@@ -92,6 +94,9 @@ func (h *Handler) answer(w http.ResponseWriter, end disposition) {
 		return
 	}
 	a := answers[end]
+	if end == wrongType {
+		a.text += h.traits.typeAdvice
+	}
 	header := w.Header()
 	switch a.status {
 	case http.StatusMethodNotAllowed:

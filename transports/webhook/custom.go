@@ -57,7 +57,8 @@ type Provider struct {
 type Request struct {
 	Header http.Header
 
-	// Query is the query of the URL. It is never stored or logged.
+	// Query is the query of the URL. It is never stored or logged. A request
+	// whose query exceeds 8 KB gets status 401 before it reaches [Provider.Verify].
 	Query url.Values
 
 	// Body holds the raw bytes, at most [Config.MaxBody].

@@ -125,10 +125,13 @@ func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte) dis
 // verify checks the signature and the signed time, and returns that time.
 func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (signed time.Time, end disposition) {
 	var err error
-	if h.hooks.verify != nil {
-		signed, err = h.hooks.verify(ctx, newRequest(r, body))
-	} else {
+	switch {
+	case h.hooks.verify == nil:
 		signed, err = h.scheme.verify(r.Header, body)
+	case len(r.URL.RawQuery) > maxQueryBytes:
+		err = errMalformed
+	default:
+		signed, err = h.hooks.verify(ctx, newRequest(r, body))
 	}
 	switch {
 	case handler.IsUnavailable(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, errLate):

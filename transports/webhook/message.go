@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,7 +44,7 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		msg.ContentType, _, _ = strings.Cut(msg.ContentType[:maxContentType], ";")
 	}
 	for _, name := range h.kept {
-		if lines := header[name.canonical]; len(lines) > 0 && len(lines[0]) <= maxHeaderValue {
+		if lines := header[name.canonical]; len(lines) > 0 && h.mayKeep(lines[0]) {
 			msg.Headers = append(msg.Headers, handler.Header{Name: name.lower, Value: []byte(lines[0])})
 		}
 	}
@@ -59,6 +60,12 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		msg.Envelope = h.message(*c.envelope, signed)
 	}
 	return msg
+}
+
+// mayKeep reports whether a message may hold this value of a header.
+func (h *Handler) mayKeep(value string) bool {
+	holds := func(token string) bool { return strings.Contains(value, token) }
+	return len(value) <= maxHeaderValue && !slices.ContainsFunc(h.traits.tokens, holds)
 }
 
 // id prefixes the provider's id with the endpoint's name. A blank id gets no

@@ -56,6 +56,12 @@ type traits struct {
 
 	// answer is the body of a response with status 200.
 	answer string
+
+	// typeAdvice ends the text of the response to a wrong content type.
+	typeAdvice string
+
+	// tokens are secrets in the URL. A proxy may copy that into a header, which is then not stored.
+	tokens []string
 }
 
 // scheme is the provider-specific behaviour.

@@ -93,7 +93,7 @@ func (r *recorder) StoreAll(ctx context.Context, msgs []*handler.Message) ([]han
 }
 
 // newInbox returns an inbox whose handler does nothing.
-func newInbox(t *testing.T, db *pgtest.DB) *inbox.Inbox {
+func newInbox(t testing.TB, db *pgtest.DB) *inbox.Inbox {
 	t.Helper()
 	in, err := inbox.New(db.Pool, "payments", func(context.Context, pgx.Tx, *handler.Message) error { return nil },
 		inbox.Config{Schema: db.Schema, Logger: slog.New(slog.DiscardHandler)})
@@ -102,7 +102,7 @@ func newInbox(t *testing.T, db *pgtest.DB) *inbox.Inbox {
 }
 
 // newHook returns a handler whose time limit no slow machine reaches.
-func newHook(t *testing.T, in webhook.Storer, preset webhook.Preset, now time.Time) *webhook.Handler {
+func newHook(t testing.TB, in webhook.Storer, preset webhook.Preset, now time.Time) *webhook.Handler {
 	t.Helper()
 	hook, err := webhook.NewHandler(in, preset, webhook.Config{Clock: at(now), Timeout: 2 * time.Minute, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
@@ -130,6 +130,11 @@ func TestProviders_Vectors(t *testing.T) {
 		file   string
 		preset vectorPreset
 	}{
+		{"adyen", withSecrets(webhook.Adyen)},
+		{"adyen-platform", withSecrets(webhook.AdyenPlatform)},
+		{"gocardless", withSecrets(webhook.GoCardless)},
+		{"mollie", withSecrets(webhook.Mollie)},
+		{"mollie-classic", withSecrets(webhook.MollieClassic)},
 		{"paddle", withSecrets(webhook.Paddle)},
 		{"paypal", payPalOfVectors},
 		{"razorpay", withSecrets(webhook.Razorpay)},

@@ -18,6 +18,7 @@ import (
 // These limits bound the work that an unauthenticated request can cause.
 const (
 	maxHeaderBytes = 4 << 10
+	maxQueryBytes  = 8 << 10
 	maxSignatures  = 32
 	maxSecrets     = 8
 )
@@ -28,6 +29,7 @@ var (
 	errRepeated  = errors.New("a signed header came more than once")
 	errMalformed = errors.New("signature is malformed")
 	errWrong     = errors.New("signature is wrong")
+	errTooMany   = errors.New("body has too many parts")
 )
 
 // oneLine returns the value of a header that must occur exactly once. With two

@@ -1,0 +1,173 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+const (
+	// adyenAccepted is the answer that older setups require. Newer ones take any body.
+	adyenAccepted = "[accepted]"
+
+	// adyenRetention covers the 30 days in which Adyen retries.
+	adyenRetention = 32 * 24 * time.Hour
+)
+
+// Adyen is the preset of Adyen's standard webhooks. A secret is an HMAC key in hex. Set the
+// webhook's method to JSON: a form or SOAP gets status 415, with a text that says so.
+//
+// The trap: Adyen's own rule for duplicates, pspReference and eventCode, loses payments.
+// An authorisation can fail and then succeed under one reference.
+//
+// Signed: pspReference, originalReference, merchantAccountCode, merchantReference, amount,
+// eventCode and success of each item. Nothing else is signed: not eventDate, reason,
+// additionalData or live. The signatures are in the body, so it is parsed before it is
+// verified. A request is refused if one item is wrong, or if it has more than 1,000.
+//
+// The message: each item is one, and its NotificationRequestItem is the payload. The id is
+// merchantAccountCode, pspReference, eventCode and success, joined by colons. The type is
+// eventCode, and the time eventDate. The key is originalReference, or else pspReference,
+// so a refund is ordered with its payment. Use no version guard: each event is a change.
+//
+// Stable: the signed fields, because eventDate and others differ between copies.
+//
+// [Preset.Sign] adds the signature to each item, and reformats the body.
+//
+// Sources: docs.adyen.com/development-resources/webhooks, and Adyen's Go library and Magento plugin.
+func Adyen(secrets ...string) Preset {
+	keys, err := keysOf(Hex, secrets)
+	s := adyen{keys}
+	p := Custom(Provider{Name: "adyen", Live: true, Answer: adyenAccepted, Verify: s.verify, Events: adyenEvents, Sign: s.sign})
+	p.traits.retention = adyenRetention
+	p.traits.typeAdvice = ": set the webhook's method to JSON"
+	return p.failing(err)
+}
+
+// adyen verifies and signs the items of standard webhooks.
+type adyen struct{ keys []key }
+
+func (s adyen) verify(_ context.Context, r *Request) (time.Time, error) {
+	items, _, err := readAdyenItems(r.Body)
+	if err != nil {
+		return time.Time{}, err
+	}
+	for _, item := range items {
+		if item.signature == "" {
+			return time.Time{}, errUnsigned
+		}
+		if err := anyOf(s.keys, [][]byte{Base64.bytes(item.signature)}, item.signed()); err != nil {
+			return time.Time{}, err
+		}
+	}
+	return time.Time{}, nil
+}
+
+func (s adyen) sign(r *Request, _ time.Time) error {
+	items, _, err := readAdyenItems(r.Body)
+	if err != nil {
+		return fmt.Errorf("body is no valid list of notificationItems: %w", err)
+	}
+	var list []map[string]json.RawMessage
+	for _, item := range items {
+		data, err := withMember(item.additionalData, "hmacSignature", Base64.text(s.keys[0].sum(item.signed())))
+		if err != nil {
+			return err
+		}
+		signed, err := withMember(item.raw, "additionalData", data)
+		if err != nil {
+			return err
+		}
+		list = append(list, map[string]json.RawMessage{"NotificationRequestItem": signed})
+	}
+	r.Body, err = withMember(withoutBOM(r.Body), "notificationItems", list)
+	return err
+}
+
+// withMember returns a JSON object with one member set. object may be empty.
+func withMember[T any](object []byte, name string, value T) (_ json.RawMessage, err error) {
+	members := map[string]json.RawMessage{}
+	if !isAbsent(object) {
+		if err := json.Unmarshal(object, &members); err != nil {
+			return nil, err
+		}
+	}
+	members[name], err = json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(members)
+}
+
+func adyenEvents(r *Request) (events []Event) {
+	items, live, err := readAdyenItems(r.Body)
+	if err != nil {
+		return []Event{{}}
+	}
+	for _, item := range items {
+		events = append(events, Event{
+			ID: item.id(), Type: item.eventCode, Key: cmp.Or(item.originalReference, item.pspReference),
+			OccurredAt: timeOf(item.eventDate), Test: !live, Payload: item.raw, Stable: item.signed(),
+		})
+	}
+	return events
+}
+
+// AdyenPlatform is the preset of Adyen's webhooks with the header HmacSignature: those of
+// platforms, management and tokens. A secret is an HMAC key in hex.
+//
+// The trap: data.id names a transfer, not a notification. Every status of the transfer has it.
+//
+// Signed: every byte of the body, but no time.
+//
+// The message: type, key and time are type, data.id and timestamp or createdAt. For a
+// transfer, the id is type, data.id and data.sequenceNumber, which is also the version.
+// For a token, it is type and eventId. Other webhooks have no id, so it is a hash of the body.
+//
+// Stable: the member data, or all of the body if the id is its hash.
+//
+// Source: the specifications of the webhooks in github.com/Adyen/adyen-openapi.
+func AdyenPlatform(secrets ...string) Preset {
+	p := HMAC(HMACConfig{
+		Name: "adyen-platform", Secrets: secrets, KeyForm: Hex, Header: "HmacSignature", Encoding: Base64,
+		ContentTypes: []string{"application/json"}, Events: adyenPlatformEvents,
+	})
+	p.traits.live, p.traits.answer, p.traits.retention = true, adyenAccepted, adyenRetention
+	return p
+}
+
+func adyenPlatformEvents(r *Request) []Event {
+	var body struct {
+		Type, EventID, Environment, Timestamp, CreatedAt text
+
+		Data json.RawMessage
+	}
+	if !decode(r.Body, &body) || body.Type == "" {
+		return []Event{{}}
+	}
+	var data struct {
+		ID             text
+		SequenceNumber int64
+	}
+	decode(body.Data, &data) // both members are optional
+	e := Event{
+		Type: string(body.Type), Key: string(data.ID),
+		OccurredAt: timeOf(cmp.Or(body.Timestamp, body.CreatedAt)), Test: body.Environment == "test",
+	}
+	switch {
+	case data.ID != "" && data.SequenceNumber > 0:
+		e.ID = fmt.Sprintf("%s:%s:%d", body.Type, data.ID, data.SequenceNumber)
+		e.Version, e.Stable = data.SequenceNumber, body.Data
+	case body.EventID != "":
+		e.ID, e.Stable = fmt.Sprintf("%s:%s", body.Type, body.EventID), body.Data
+	default:
+		// The hash includes the timestamp. Without it, a return to an earlier state would be a duplicate.
+		sum := sha256.Sum256(r.Body)
+		e.ID = hex.EncodeToString(sum[:16])
+	}
+	return []Event{e}
+}

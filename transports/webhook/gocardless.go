@@ -1,0 +1,54 @@
+package webhook
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// GoCardless is the preset of GoCardless. A secret is that of a webhook endpoint.
+//
+// The trap: one request holds up to 250 events of different resources, and an event can
+// return in another group. meta.webhook_id names only the request.
+//
+// Signed: every byte of the body, but no time.
+//
+// The message: each element of events is one, and is its payload. Id and time are id and
+// created_at. The type is resource_type and action, such as "payments.failed". The key is
+// the link to that resource. Use no version guard: each event is a change.
+//
+// Stable: all of the event.
+//
+// Source: github.com/gocardless/gocardless-pro-go.
+func GoCardless(secrets ...string) Preset {
+	return HMAC(HMACConfig{
+		Name: "gocardless", Secrets: secrets, Header: "Webhook-Signature",
+		ContentTypes: []string{"application/json"}, Events: goCardlessEvents,
+	})
+}
+
+func goCardlessEvents(r *Request) []Event {
+	var body struct{ Events []json.RawMessage }
+	if !decode(r.Body, &body) || body.Events == nil {
+		return []Event{{}}
+	}
+	events := make([]Event, len(body.Events))
+	for i, raw := range body.Events {
+		events[i] = goCardlessEvent(raw)
+	}
+	return events
+}
+
+func goCardlessEvent(raw json.RawMessage) Event {
+	var e struct {
+		ID, Action   string
+		ResourceType string `json:"resource_type"`
+		CreatedAt    string `json:"created_at"`
+		Links        map[string]text
+	}
+	decode(raw, &e) // an event without an id becomes a dead letter
+	found := Event{ID: e.ID, Key: string(e.Links[strings.TrimSuffix(e.ResourceType, "s")]), OccurredAt: timeOf(e.CreatedAt), Payload: raw}
+	if e.ResourceType != "" && e.Action != "" {
+		found.Type = e.ResourceType + "." + e.Action
+	}
+	return found
+}
