@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
@@ -191,4 +193,20 @@ func TestProviderRetention_StoredOnceAndFirst(t *testing.T) {
 
 	b.Exec(t, `ALTER TABLE consumers DROP COLUMN provider_retention`)
 	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+}
+
+// A pool for a pooler in transaction mode prepares no statement, so the server names no parameter's type.
+func TestProviderRetention_Unprepared(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	cfg := b.Pool.Config()
+	cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec
+	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+
+	receive(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{}), webhook.Stripe(providerSecret), webhook.Config{})
+
+	require.Equal(t, []string{"10", "20"}, b.keptAges(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{})))
 }
