@@ -210,3 +210,12 @@ func TestProviderRetention_Unprepared(t *testing.T) {
 
 	require.Equal(t, []string{"10", "20"}, b.keptAges(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{})))
 }
+
+// A program may set the inbox of its wrapper after it has made the handler.
+func TestProviderRetention_InboxSetLater(t *testing.T) {
+	t.Parallel()
+
+	_, err := webhook.NewHandler(&struct{ *inbox.Inbox }{}, webhook.Stripe(providerSecret), webhook.Config{})
+
+	require.NoError(t, err)
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -86,13 +85,4 @@ func TestPreset_Timeout(t *testing.T) {
 			require.WithinRange(t, deadline.Add(-tt.want), began, time.Now())
 		})
 	}
-}
-
-// A program may set the inbox of its wrapper after it has made the handler.
-func TestNewHandler_InboxSetLater(t *testing.T) {
-	t.Parallel()
-
-	_, err := webhook.NewHandler(&struct{ *inbox.Inbox }{}, webhook.Stripe("whsec_example_not_a_real_secret"), webhook.Config{})
-
-	require.NoError(t, err)
 }
