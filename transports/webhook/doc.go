@@ -23,14 +23,26 @@
 //  2. Method, content encoding, content type, declared length. A compressed body is
 //     rejected, because providers do not specify which form they sign.
 //  3. The body, up to [Config.MaxBody].
-//  4. The signature of the raw bytes, compared in constant time. An
-//     unauthenticated body is never parsed.
+//  4. The signature, compared in constant time. An unauthenticated body is not
+//     parsed, with the exceptions below.
 //  5. The signed time, in both directions. This follows the signature check, so
 //     that only authenticated senders learn about clock skew.
 //  6. Id, type and key, as the preset defines them. A verified body that cannot
 //     be parsed continues without an id.
-//  7. [Config.RequireLive] and [Config.Types].
+//  7. [Config.RequireLive] and [Config.Types], for each event.
 //  8. Storing, until [Config.Timeout], even if the provider disconnects.
+//
+// [Adyen] signs single fields, so its body is parsed before it is verified, up to
+// 1,000 items. [MollieClassic] has no signature, and parses the query for its token.
+// With [Custom], the function Verify decides what is parsed.
+//
+// # Several events in one request
+//
+// A request of [GoCardless], [Adyen] or [Custom] can hold several events. Each
+// becomes a message of its own. An inbox stores them in one transaction, with the
+// exceptions that inbox.Inbox.StoreAll lists. [Config.Accept] receives them one by
+// one, in order. The response has status 200 only if all are settled. After a
+// 503, the events that were already stored are duplicates.
 //
 // # Responses
 //
@@ -40,9 +52,10 @@
 //	401  signature missing, malformed, wrong or outside the tolerance; not stored
 //	405  the method is not POST
 //	408  the body arrived too slowly
-//	413  the body is too large
+//	413  the body is too large, or has too many items for [Adyen]
 //	415  unsupported content type or encoding
-//	503  storing failed or timed out; the provider must resend (Retry-After)
+//	503  storing failed or timed out, or verification was unavailable; the
+//	     provider must resend (Retry-After)
 //
 // The handler never responds with a redirect or 410. Register exactly the path
 // that the provider uses. A mux that adds a slash responds with a redirect,
@@ -56,9 +69,10 @@
 //
 // The id is the endpoint's name, a colon and the provider's id, so ids of two
 // accounts cannot collide. The preset supplies type, key, version and time.
-// Payload holds the body byte for byte. Headers holds the provider's own
+// Payload holds the body, or one event's part of it, byte for byte. Headers holds the provider's own
 // headers, traceparent, tracestate, user-agent, x-request-id and
-// [Config.Headers]. It never holds a signature, cookie or authorization header.
+// [Config.Headers]. It never holds a signature, cookie or authorization header,
+// or the token of [MollieClassic].
 // Origin.Time is the signed time.
 //
 // A time in the body may be RFC 3339, a common variant of it, or a Unix time. The
