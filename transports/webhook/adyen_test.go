@@ -129,6 +129,8 @@ func FuzzAdyenBody(f *testing.F) {
 	signed := signedAdyenBody(f, adyenPayment)
 	f.Add(signed)
 	f.Add(strings.Replace(signed, `"value":1999`, `"value":1999,"VALUE":9999`, 1))
+	f.Add(strings.Replace(signed, `1999`, `9999`, 1))
+	f.Add(strings.Replace(signed, `"success"`, `"OriginalReference":"P2","success"`, 1))
 	f.Add(signedAdyenBody(f, adyenPayment, `{"pspReference":"P2","amount":null}`))
 	f.Add(`{"notificationItems":[null,{"NotificationRequestItem":[]}]}`)
 	f.Fuzz(func(t *testing.T, body string) {

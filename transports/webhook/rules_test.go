@@ -129,6 +129,12 @@ func ruleCases() []ruleCase {
 			copy:    notice{body: `{"id":"evt_1","type":"charge.succeeded","pending_webhooks":1,"data":{"object":{"id":"ch_1"}}}`},
 			refund:  notice{body: `{"id":"evt_2","type":"charge.refunded","pending_webhooks":1,"data":{"object":{"id":"ch_1"}}}`},
 		},
+		{
+			name: "StripeConnect", preset: webhook.StripeConnect, secrets: [3]string{"whsec_example_old", "whsec_example_new", "whsec_example_other"},
+			payment: notice{body: `{"id":"evt_1","account":"acct_1","pending_webhooks":2,"data":{"object":{"id":"ch_1"}}}`},
+			copy:    notice{body: `{"id":"evt_1","account":"acct_1","pending_webhooks":1,"data":{"object":{"id":"ch_1"}}}`},
+			refund:  notice{body: `{"id":"evt_2","account":"acct_1","pending_webhooks":1,"data":{"object":{"id":"ch_1"}}}`},
+		},
 	}
 }
 
