@@ -53,7 +53,7 @@ type Provider struct {
 	Sign func(r *Request, at time.Time) error
 }
 
-// Request is what a provider sent. Only [Provider.Sign] may modify it.
+// Request holds the parts of a provider's request. Only [Provider.Sign] may modify it.
 type Request struct {
 	Header http.Header
 

@@ -234,13 +234,13 @@ func (c ruleCase) checkNoSecret(t *testing.T) {
 	}
 }
 
-// checkDatabase sends a payment while the database is away. Then follow the retry, a copy,
+// checkDatabase sends a payment while the database is unavailable. Then follow the retry, a copy,
 // an unreadable body and the refund.
 func (c ruleCase) checkDatabase(t *testing.T) {
 	db := pgtest.New(t)
-	var away atomic.Bool
+	var down atomic.Bool
 	var effects atomic.Int64
-	in, err := inbox.New(poolUnless(t, db, &away), "payments", func(context.Context, pgx.Tx, *handler.Message) error {
+	in, err := inbox.New(poolUnless(t, db, &down), "payments", func(context.Context, pgx.Tx, *handler.Message) error {
 		effects.Add(1)
 		return nil
 	}, inbox.Config{Schema: db.Schema, Logger: slog.New(slog.DiscardHandler)})
@@ -248,13 +248,13 @@ func (c ruleCase) checkDatabase(t *testing.T) {
 	preset := c.preset(c.secrets[0])
 	hook := newHook(t, in, preset, signedAt)
 
-	away.Store(true)
+	down.Store(true)
 	w := respond(hook, c.payment.signedBy(t, preset))
 	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 	require.Equal(t, "not stored, try again later\n", w.Body.String())
 	require.NotEmpty(t, w.Header().Get("Retry-After"))
 
-	away.Store(false)
+	down.Store(false)
 	for _, n := range []notice{c.payment, c.copy, c.unreadable, c.refund} {
 		c.requireAccepted(t, respond(hook, n.signedBy(t, preset)))
 	}
@@ -270,15 +270,15 @@ func (c ruleCase) checkDatabase(t *testing.T) {
 	require.Equal(t, want.Stored, effects.Load())
 }
 
-// poolUnless returns a pool that cannot connect while away is set.
-func poolUnless(t *testing.T, db *pgtest.DB, away *atomic.Bool) *pgxpool.Pool {
+// poolUnless returns a pool that cannot connect while down is set.
+func poolUnless(t *testing.T, db *pgtest.DB, down *atomic.Bool) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(db.URL)
 	require.NoError(t, err)
 	config.MaxConns = 8
 	dial := config.ConnConfig.DialFunc
 	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if away.Load() {
+		if down.Load() {
 			return nil, &net.OpError{Op: "dial", Net: network, Err: errors.New("connection refused")}
 		}
 		return dial(ctx, network, address)
