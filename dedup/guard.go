@@ -114,7 +114,8 @@ func isThinEvent(msg *handler.Message) bool {
 	var event struct {
 		Object string `json:"object"`
 	}
-	return json.Unmarshal(msg.Payload, &event) == nil && event.Object == thin
+	withoutBOM := bytes.TrimPrefix(msg.Payload, []byte("\ufeff"))
+	return json.Unmarshal(withoutBOM, &event) == nil && event.Object == thin
 }
 
 // ownVersion is the default of [GuardConfig.Version]. Only the header can tell version 0

@@ -260,6 +260,21 @@ func TestByTime_Forms(t *testing.T) {
 	}
 }
 
+// A webhook handler reads a body that begins with a byte order mark, and the payload keeps that mark.
+func TestByTime_ThinEvent(t *testing.T) {
+	t.Parallel()
+
+	for payload, thin := range map[string]bool{
+		`{"object":"v2.core.event"}`:                       true,
+		"\ufeff{\r\n  \"object\" : \"v2.core.event\"\r\n}": true,
+		`{"data":{"object":"v2.core.event"}}`:              false,
+	} {
+		_, versioned := dedup.ByTime(&handler.Message{OccurredAt: time.Unix(1_700_000_000, 0), Payload: []byte(payload)})
+
+		require.Equal(t, !thin, versioned, payload)
+	}
+}
+
 // Case C21: A producer writes the time of a CloudEvent without a zone, or as a Unix time.
 // The event still has a version, in each mode and with each prefix of its headers.
 func TestByTime_CloudEvents(t *testing.T) {
