@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"time"
 )
 
@@ -149,19 +150,17 @@ func adyenPlatformEvents(r *Request) []Event {
 	if !decode(r.Body, &body) || body.Type == "" {
 		return []Event{{}}
 	}
-	var data struct {
-		ID             text
-		SequenceNumber int64
-	}
+	var data struct{ ID, SequenceNumber text }
 	decode(body.Data, &data) // both members are optional
+	sequence, err := strconv.ParseInt(string(data.SequenceNumber), 10, 64)
 	e := Event{
 		Type: string(body.Type), Key: string(data.ID),
 		OccurredAt: timeOf(cmp.Or(body.Timestamp, body.CreatedAt)), Test: body.Environment == "test",
 	}
 	switch {
-	case data.ID != "" && data.SequenceNumber > 0:
-		e.ID = fmt.Sprintf("%s:%s:%d", body.Type, data.ID, data.SequenceNumber)
-		e.Version, e.Stable = data.SequenceNumber, body.Data
+	case data.ID != "" && err == nil && sequence > 0:
+		e.ID = fmt.Sprintf("%s:%s:%d", body.Type, data.ID, sequence)
+		e.Version, e.Stable = sequence, body.Data
 	case body.EventID != "":
 		e.ID, e.Stable = fmt.Sprintf("%s:%s", body.Type, body.EventID), body.Data
 	default:

@@ -111,6 +111,7 @@ func TestAdyenPlatform_Identity(t *testing.T) {
 
 	for _, body := range []string{
 		`{"type":"transfer.updated","data":{"id":"T1","sequenceNumber":3}}`,
+		`{"type":"transfer.updated","data":{"id":"T1","sequenceNumber":"4"}}`,
 		`{"type":"token.created","eventId":"E1","createdAt":"2023-11-14T22:13:20Z","data":{}}`,
 		`{"type":"token.created","eventId":"E1","createdAt":"2023-11-14T22:15:20Z","data":{}}`,
 		`{"type":"token.disabled","eventId":"E1","data":{}}`,
@@ -119,7 +120,10 @@ func TestAdyenPlatform_Identity(t *testing.T) {
 		b.serve(notice{body: body}.signedBy(t, preset))
 	}
 
-	want := []string{"adyen-platform:transfer.updated:T1:3", "adyen-platform:token.created:E1", "adyen-platform:token.disabled:E1", ""}
+	want := []string{
+		"adyen-platform:transfer.updated:T1:3", "adyen-platform:transfer.updated:T1:4",
+		"adyen-platform:token.created:E1", "adyen-platform:token.disabled:E1", "",
+	}
 	require.Equal(t, want, idsOf(b.store.stored()))
 	require.EqualValues(t, 3, b.store.stored()[0].Version)
 }
