@@ -83,6 +83,11 @@ func ruleCases() []ruleCase {
 			refund:  notice{body: `{"type":"transfer.updated","data":{"id":"T1","sequenceNumber":4,"status":"refunded"}}`},
 		},
 		{
+			name: "CheckoutCom", preset: webhook.CheckoutCom,
+			payment: notice{body: `{"id":"evt_1","type":"payment_captured","data":{"id":"pay_1"}}`},
+			refund:  notice{body: `{"id":"evt_2","type":"payment_refunded","data":{"id":"pay_1"}}`},
+		},
+		{
 			name: "GitHub", preset: webhook.GitHub,
 			payment: notice{`{"action":"purchased"}`, map[string]string{"X-GitHub-Event": "marketplace_purchase", "X-GitHub-Delivery": "1"}},
 			refund:  notice{`{"action":"cancelled"}`, map[string]string{"X-GitHub-Event": "marketplace_purchase", "X-GitHub-Delivery": "2"}},
@@ -115,6 +120,34 @@ func ruleCases() []ruleCase {
 			payment: notice{body: `{"event_id":"evt_1","notification_id":"ntf_1","data":{"id":"txn_1"}}`},
 			copy:    notice{body: `{"event_id":"evt_1","notification_id":"ntf_2","data":{"id":"txn_1"}}`},
 			refund:  notice{body: `{"event_id":"evt_2","notification_id":"ntf_3","data":{"id":"adj_1"}}`},
+		},
+		{
+			name: "PayPal",
+			preset: func(webhookIDs ...string) webhook.Preset {
+				return webhook.PayPal(webhook.PayPalConfig{TestKey: rsaKeys().payPal}, webhookIDs...)
+			},
+			payment: notice{body: payPalEvent},
+			refund:  notice{body: `{"id":"WH-2","event_type":"PAYMENT.CAPTURE.REFUNDED","resource":{"id":"REFUND1"}}`},
+		},
+		{
+			name: "Razorpay", preset: webhook.Razorpay,
+			payment:    notice{`{"event":"payment.captured"}`, map[string]string{"X-Razorpay-Event-Id": "1"}},
+			refund:     notice{`{"event":"refund.processed"}`, map[string]string{"X-Razorpay-Event-Id": "2"}},
+			unreadable: notice{headers: map[string]string{"X-Razorpay-Event-Id": "3"}},
+		},
+		{
+			name: "Shopify", preset: webhook.Shopify,
+			payment:    notice{`{"id":1}`, map[string]string{"X-Shopify-Topic": "orders/paid", "X-Shopify-Webhook-Id": "1"}},
+			refund:     notice{`{"id":7,"order_id":1}`, map[string]string{"X-Shopify-Topic": "refunds/create", "X-Shopify-Webhook-Id": "2"}},
+			unreadable: notice{headers: map[string]string{"X-Shopify-Topic": "orders/paid", "X-Shopify-Webhook-Id": "3"}},
+		},
+		{
+			name: "Square",
+			preset: func(secrets ...string) webhook.Preset {
+				return webhook.Square("https://shop.example/hooks/square", secrets...)
+			},
+			payment: notice{body: `{"event_id":"1","type":"payment.updated","data":{"id":"PAY1"}}`},
+			refund:  notice{body: `{"event_id":"2","type":"refund.updated","data":{"id":"PAY1_REF1"}}`},
 		},
 		{
 			name: "StandardWebhooks", preset: webhook.StandardWebhooks,
