@@ -1,7 +1,6 @@
 package webhook_test
 
 import (
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -10,11 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -103,24 +100,6 @@ func TestAdyen_RequireLive(t *testing.T) {
 		}
 
 		require.Equal(t, webhook.Stats{Stored: 1, NotLive: 1}, b.Stats(), tt.preset.Name())
-	}
-}
-
-// Adyen retries for 30 days, so the inbox must remember longer than its default.
-func TestAdyen_AsksForItsRetention(t *testing.T) {
-	t.Parallel()
-
-	for _, preset := range []webhook.Preset{webhook.Adyen(adyenKey), webhook.AdyenPlatform(adyenKey)} {
-		b := setup(t, preset, webhook.Config{})
-		var asked time.Duration
-		b.store.fail = func(ctx context.Context) error {
-			asked = control.Retention(ctx)
-			return nil
-		}
-
-		b.serve(adyenNotice(adyenPayment).signedBy(t, preset))
-
-		require.Equal(t, 32*24*time.Hour, asked, preset.Name())
 	}
 }
 

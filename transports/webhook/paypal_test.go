@@ -25,6 +25,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/vectors"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -141,7 +142,7 @@ func payPalRequest(t testing.TB, key *rsa.PrivateKey, url string) *http.Request 
 }
 
 // payPalOfVectors certifies the key of the vectors under PayPal's name, which their own certificate lacks.
-func payPalOfVectors(t *testing.T, file *vectorFile) webhook.Preset {
+func payPalOfVectors(t *testing.T, file *vectors.File) webhook.Preset {
 	t.Helper()
 	block, _ := pem.Decode([]byte(file.Config.Certificate))
 	certificate, err := x509.ParseCertificate(block.Bytes)

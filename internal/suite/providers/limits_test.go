@@ -1,4 +1,4 @@
-package webhook_test
+package providers_test
 
 import (
 	"cmp"
@@ -31,10 +31,9 @@ func TestPresets_BringTheirLimits(t *testing.T) {
 				b := setup(t, preset, webhook.Config{})
 				var deadline time.Time
 				var retention time.Duration
-				b.store.fail = func(ctx context.Context) error {
+				b.store.observe = func(ctx context.Context) {
 					deadline, _ = ctx.Deadline()
 					retention = control.Retention(ctx)
-					return nil
 				}
 
 				c.requireAccepted(t, b.serve(c.payment.signedBy(t, preset)))

@@ -1,7 +1,9 @@
-package webhook_test
+package providers_test
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/rsa"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -22,28 +25,6 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/transports/webhook"
 )
-
-// notice is an unsigned request. Its content type defaults to JSON.
-type notice struct {
-	body    string
-	headers map[string]string
-}
-
-func (n notice) unsigned() *http.Request {
-	r := httptest.NewRequest(http.MethodPost, "/hook", strings.NewReader(n.body))
-	r.Header.Set("Content-Type", "application/json")
-	for name, value := range n.headers {
-		r.Header.Set(name, value)
-	}
-	return r
-}
-
-func (n notice) signedBy(t testing.TB, preset webhook.Preset) *http.Request {
-	t.Helper()
-	r := n.unsigned()
-	require.NoError(t, preset.Sign(r, signedAt))
-	return r
-}
 
 // ruleCase is a preset with the requests that the common rules need.
 type ruleCase struct {
@@ -124,9 +105,9 @@ func ruleCases() []ruleCase {
 		{
 			name: "PayPal",
 			preset: func(webhookIDs ...string) webhook.Preset {
-				return webhook.PayPal(webhook.PayPalConfig{TestKey: rsaKeys().payPal}, webhookIDs...)
+				return webhook.PayPal(webhook.PayPalConfig{TestKey: payPalKey()}, webhookIDs...)
 			},
-			payment: notice{body: payPalEvent},
+			payment: notice{body: `{"id":"WH-1","event_type":"PAYMENT.CAPTURE.COMPLETED","resource":{"id":"CAPTURE1"}}`},
 			refund:  notice{body: `{"id":"WH-2","event_type":"PAYMENT.CAPTURE.REFUNDED","resource":{"id":"REFUND1"}}`},
 		},
 		{
@@ -338,3 +319,17 @@ func startWork(t *testing.T, in *inbox.Inbox) (stop func()) {
 	t.Cleanup(stop)
 	return stop
 }
+
+func adyenNotice(items ...string) notice {
+	return notice{body: `{"live":"true","notificationItems":[{"NotificationRequestItem":` +
+		strings.Join(items, `},{"NotificationRequestItem":`) + `}]}`}
+}
+
+// payPalKey is short, because a long key takes seconds to generate under the race detector.
+var payPalKey = sync.OnceValue(func() *rsa.PrivateKey {
+	key, err := rsa.GenerateKey(rand.Reader, 1024) //nolint:gosec // only for tests
+	if err != nil {
+		panic(err)
+	}
+	return key
+})

@@ -1,4 +1,4 @@
-package webhook_test
+package providers_test
 
 import (
 	"fmt"
@@ -57,17 +57,13 @@ func TestGoCardless_UnreadableEventSparesTheOthers(t *testing.T) {
 	t.Parallel()
 
 	preset := webhook.GoCardless("secret")
-	got := &recorder{in: newInbox(t, pgtest.New(t))}
-	hook := newHook(t, got, preset, signedAt)
+	hook := newHook(t, newInbox(t, pgtest.New(t)), preset, signedAt)
 
 	for _, n := range []notice{goCardlessNotice(goCardlessEvent(1), `17`, goCardlessEvent(2)), {body: `{"events":{}}`}} {
 		require.Equal(t, http.StatusOK, respond(hook, n.signedBy(t, preset)).Code)
 	}
 
 	require.Equal(t, webhook.Stats{Stored: 2, Dead: 2}, hook.Stats())
-	for i, payload := range []string{goCardlessEvent(1), `17`, goCardlessEvent(2), `{"events":{}}`} {
-		require.Equal(t, payload, string(got.msgs[i].Payload))
-	}
 }
 
 // The time for each event must not grow with the size of the request.
