@@ -271,3 +271,18 @@ func FuzzFingerprint(f *testing.F) {
 		require.Equal(t, members, left)
 	})
 }
+
+// The example of Custom parses a form before it verifies.
+func FuzzBraintreeForm(f *testing.F) {
+	f.Add("bt_payload=AAAA&bt_signature=public%7C00")
+	f.Add("bt_payload=&bt_signature=%26%26")
+	f.Add("%zz;")
+	f.Fuzz(func(t *testing.T, form string) {
+		r := notice{body: form}.unsigned()
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		b := setup(t, braintree("public", "private"), webhook.Config{})
+
+		require.NotEqual(t, http.StatusOK, b.serve(r).Code)
+		require.Empty(t, b.store.stored())
+	})
+}
