@@ -22,12 +22,13 @@ type ProviderRetention struct {
 
 // ReadProviderRetentions returns the times that webhook presets have stored, ordered by consumer.
 func ReadProviderRetentions(ctx context.Context, db DB, schemaName string) ([]ProviderRetention, error) {
+	sql := sqlfiles.Load(queryFiles, schemaName)
 	all, err := pgscan.All(ctx, db, func(row pgx.CollectableRow) (ProviderRetention, error) {
 		var consumer string
 		var microseconds int64
 		err := row.Scan(&consumer, &microseconds)
 		return ProviderRetention{Consumer: consumer, Needed: time.Duration(microseconds) * time.Microsecond}, err
-	}, sqlfiles.Load(queryFiles, schemaName)("provider_retentions"))
+	}, sql("provider_retentions"))
 	if err != nil {
 		return nil, fmt.Errorf("read the retention of webhook providers: %w", err)
 	}
