@@ -18,12 +18,12 @@ func dlqCommands() []command {
 		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", do: dlqList},
 		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", do: dlqShow},
 		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, do: dlqAssign},
-		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, do: dlqReplay},
+		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), do: dlqReplay},
 		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: asApplication, do: dlqDiscard},
 		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: asApplication, do: dlqEdit},
 		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", do: dlqJobs},
 		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, do: dlqStop},
-		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, do: dlqResume},
+		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, exits: replayCodes(), do: dlqResume},
 		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: asApplication, do: dlqPurge},
 	}
 }

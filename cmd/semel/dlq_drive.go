@@ -22,6 +22,14 @@ const (
 	stopTimeout = 10 * time.Second
 )
 
+// replayCodes returns the exit codes of the commands that may drive a replay.
+func replayCodes() exitCodes {
+	return exitCodes{
+		zero: "all chosen dead letters were changed; a replayed message can still fail again",
+		one:  "-yes is missing, a dead letter was not changed, the job has stopped or met too many failures, or the command failed",
+	}
+}
+
 // driveJob drives a job to its end and reports it. An interruption stops the job, so
 // that no other process continues it.
 func (c *invocation) driveJob(ctx context.Context, conn *pgx.Conn, job repair.Job, by string, asJSON bool) error {

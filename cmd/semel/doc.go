@@ -12,7 +12,7 @@
 // The remaining files hold shared code:
 //
 //   - run.go: the tree of commands, and exit codes
-//   - invocation.go, age.go: the command line
+//   - invocation.go, age.go, help.go: the command line
 //   - address.go, database.go, kafka.go, consumer.go: connections, and consumers' names
 //   - decide.go, purge.go, operator.go: previews, -yes, and the audit record
 //   - text.go, fit.go, json.go, message.go, content.go, progress.go: output
@@ -25,6 +25,5 @@
 //
 // The tests run the built program, through the functions in main_test.go. They
 // compare its output with the files in testdata, and "go test -update" rewrites
-// those files. TestHelp and TestCommandLine_Refused in run_test.go cover the help
-// texts and the usage errors.
+// those files. help_test.go and run_test.go cover the help texts and the usage errors.
 package main

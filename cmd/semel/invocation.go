@@ -95,15 +95,6 @@ func masked(argument string) string {
 // beforeSecret matches a text up to the first place where a password may follow.
 var beforeSecret = regexp.MustCompile(`(?is)^.*?(?:://|password|pwd=)`)
 
-func (c *invocation) help() {
-	fmt.Fprintf(c.stdout, "%s\n\nUsage: %s%s\n\n", c.cmd.summary, c.path, c.cmd.synopsis)
-	c.flags.SetOutput(c.stdout)
-	c.flags.PrintDefaults()
-	if c.cmd.note != "" {
-		fmt.Fprintf(c.stdout, "\n%s\n", c.cmd.note)
-	}
-}
-
 func (c *invocation) usage(format string, args ...any) error {
 	return &usageError{c.path, fmt.Sprintf(format, args...)}
 }

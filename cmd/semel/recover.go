@@ -15,8 +15,12 @@ import (
 )
 
 const recoverNote = `Consumers notice a loss when they run on the new or restored database. Start them first.
-Without -yes or -accept, the command only shows the losses. It exits with 1 if one needs a decision.
+Without -yes or -accept, the command only shows the losses.
 With them, the database role needs the application privileges ("semel migrate grants").`
+
+func recoverCodes() exitCodes {
+	return exitCodes{zero: "no loss needs a decision, or the decision was recorded", one: "a loss needs a decision, or the command failed"}
+}
 
 // recoverCommand is semel recover with its command line.
 type recoverCommand struct {

@@ -49,6 +49,9 @@ type command struct {
 	// note is the help text after the flags.
 	note string
 
+	// exits describes the exit codes that have no usual meaning in this command.
+	exits exitCodes
+
 	// A command has either group, its subcommands, or do, its action.
 	group []command
 	do    func(ctx context.Context, c *invocation) error
@@ -57,6 +60,13 @@ type command struct {
 // asApplication is the help note of commands that change rows.
 const asApplication = "This command changes rows: the database role needs the application privileges, not the read-only operator privileges (\"semel migrate grants\")."
 
+func root() command {
+	return command{
+		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", group: commands(),
+		exits: exitCodes{two: "the command line is invalid; with check and doctor, 2 means only that they found a problem"},
+	}
+}
+
 func commands() []command {
 	return []command{
 		{name: "migrate", summary: "Create and change the tables.", group: migrateCommands()},
@@ -64,14 +74,14 @@ func commands() []command {
 		{name: "outbox", summary: "Manage the events in the outbox.", group: outboxCommands()},
 		{name: "inbox", summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
 		{name: "calls", summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
-		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, do: showStory},
+		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), do: showStory},
 		{name: "audit", summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},
 		{name: "import", synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, do: importIDs},
-		{name: "check", synopsis: " [flags]", summary: "Compare the backlog with limits, for a monitoring system.", do: check},
-		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", do: examine},
-		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, do: recoverLosses},
-		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page on loopback until interrupted.", note: consoleNote, do: serveConsole},
-		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", do: relay},
+		{name: "check", synopsis: " [flags]", summary: "Compare the backlog with limits, for a monitoring system.", exits: monitorCodes("no problem was found", "a problem was found, or a limit is exceeded"), do: check},
+		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), do: examine},
+		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), do: recoverLosses},
+		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page on loopback until interrupted.", note: consoleNote, exits: serverCodes(), do: serveConsole},
+		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), do: relay},
 		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", do: printVersion},
 	}
 }
@@ -79,11 +89,10 @@ func commands() []command {
 // run executes the command in args and writes its results to stdout. It prints
 // an error to stderr before returning it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	root := command{name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", group: commands()}
 	if len(args) > 0 && (args[0] == "-version" || args[0] == "--version") {
 		args = append([]string{"version"}, args[1:]...)
 	}
-	err := root.run(ctx, "semel", args, stdout, stderr)
+	err := root().run(ctx, "semel", args, stdout, stderr)
 	if err != nil && !errors.Is(err, flag.ErrHelp) && !isFinding(err) {
 		fmt.Fprintf(stderr, "semel: %s\n", printable(err.Error()))
 	}
@@ -99,15 +108,23 @@ func (c command) run(ctx context.Context, path string, args []string, stdout, st
 	}
 	switch args[0] {
 	case "-h", "-help", "--help", "help":
-		c.help(path, stdout)
-		return flag.ErrHelp
+		return c.helpFor(ctx, path, args[1:], stdout, stderr)
 	}
+	sub, err := c.find(path, args[0])
+	if err != nil {
+		return err
+	}
+	return sub.run(ctx, path+" "+sub.name, args[1:], stdout, stderr)
+}
+
+// find returns the subcommand of this name, or a usage error.
+func (c command) find(path, name string) (command, error) {
 	for _, sub := range c.group {
-		if sub.name == args[0] {
-			return sub.run(ctx, path+" "+sub.name, args[1:], stdout, stderr)
+		if sub.name == name {
+			return sub, nil
 		}
 	}
-	return &usageError{path, fmt.Sprintf("%s has no command %q; its commands are: %s", path, masked(args[0]), c.names())}
+	return command{}, &usageError{path, fmt.Sprintf("%s has no command %q; its commands are: %s", path, masked(name), c.names())}
 }
 
 func (c command) names() string {
@@ -116,12 +133,4 @@ func (c command) names() string {
 		names = append(names, sub.name)
 	}
 	return strings.Join(names, ", ")
-}
-
-func (c command) help(path string, w io.Writer) {
-	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND\n\n", c.summary, path)
-	for _, sub := range c.group {
-		fmt.Fprintf(w, "  %-8s %s\n", sub.name, sub.summary)
-	}
-	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)
 }

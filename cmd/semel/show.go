@@ -12,7 +12,11 @@ import (
 )
 
 const storyNote = `ID is a message id, an event id, a key, an aggregate id or a correlation id. Put -- before an ID that begins with a dash.
-Payloads are never printed. If nothing is found, the exit code is 1.`
+Payloads are never printed.`
+
+func storyCodes() exitCodes {
+	return exitCodes{zero: "the ID was found", one: "nothing was found, or the command failed"}
+}
 
 func showStory(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
