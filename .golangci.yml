@@ -166,6 +166,7 @@ linters:
           allow:
             - github.com/semel-go/semel/inbox/internal
             - github.com/semel-go/semel/internal/loss
+            - github.com/semel-go/semel/internal/pausing
             - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/pooler
             - github.com/semel-go/semel/internal/sequences

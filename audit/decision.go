@@ -30,6 +30,12 @@ const (
 	AcceptLoss Action = "accept_loss"
 )
 
+// The actions on a whole consumer. Their decisions name no message. The detail of a pause is its reason.
+const (
+	Pause  Action = "pause"
+	Resume Action = "resume"
+)
+
 // maxByBytes is the length of the longest name of an operator.
 const maxByBytes = 255
 
@@ -64,7 +70,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, GoBack, AcceptLoss}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, GoBack, AcceptLoss, Pause, Resume}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

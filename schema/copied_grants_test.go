@@ -84,3 +84,23 @@ func TestUp_CopiesGrantsForProviderRetention(t *testing.T) {
 	require.NoError(t, err)
 	b.refused(t, reader, raise)
 }
+
+// Roles that got their grants before migration 16 read and set a pause without new ones.
+func TestUp_CopiesGrantsForPauses(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 13)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE (settings, settings_at) ON semel.consumers`)
+	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.consumers`)
+	b.up(t)
+
+	const pause = `UPDATE semel.consumers SET paused_at = now(), resumed_at = NULL, paused_by = 'ann', pause_reason = 'bad deploy'`
+	_, err = app.Exec(t.Context(), schema.Qualify(pause, b.name))
+	require.NoError(t, err)
+	b.refused(t, reader, pause)
+	_, err = reader.Exec(t.Context(), schema.Qualify(`SELECT paused_at FROM semel.consumers`, b.name))
+	require.NoError(t, err)
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // Version is the newest migration this binary knows, and the one it needs.
-const Version = 15
+const Version = 16
 
 //go:embed migrations/*.sql
 var files embed.FS
