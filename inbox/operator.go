@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pausing"
 	"github.com/semel-go/semel/internal/pgscan"
 	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
@@ -46,6 +47,7 @@ type tables struct {
 	claims    dedup.Store
 	letters   dlq.Store
 	decisions decision.Store
+	pauses    pausing.Store
 }
 
 var defaultTables = NewStore(schema.Default).t
@@ -68,6 +70,7 @@ func newTables(schemaName string, timeout time.Duration) *tables {
 		claims:    dedup.NewStore(schemaName),
 		letters:   dlq.NewStore(schemaName),
 		decisions: decision.NewStore(schemaName),
+		pauses:    pausing.NewStore(schemaName),
 	}
 }
 

@@ -67,6 +67,8 @@ func subjectOf(d *audit.Decision) string {
 		return "event " + d.EventID
 	case concernsLoss(d):
 		return "lost commits"
+	case d.Action == audit.Pause || d.Action == audit.Resume:
+		return "the consumer"
 	}
 	return "message " + uuidText(d.MessageID)
 }
@@ -82,9 +84,9 @@ func decisionObject(d *audit.Decision) object {
 	o.putText("event_id", d.EventID)
 	o.putText("detail", d.Detail)
 	if d.MessageID != [16]byte{} {
-		o["consumer"], o["claimed_as"] = nameOr(d.Consumer, d.ConsumerID), uuidText(d.MessageID)
+		o["claimed_as"] = uuidText(d.MessageID)
 	}
-	if concernsLoss(d) {
+	if d.MessageID != [16]byte{} || d.ConsumerID != 0 {
 		o["consumer"] = nameOr(d.Consumer, d.ConsumerID)
 	}
 	if d.LetterID != 0 {

@@ -10,7 +10,58 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/pausing"
 )
+
+func consumerCommands() []command {
+	return []command{
+		{name: "list", synopsis: " [flags]", summary: "List the consumers, and who has paused them.", do: consumerList},
+		{
+			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
+			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, do: consumerPause,
+		},
+		{
+			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: asApplication,
+			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, do: consumerResume,
+		},
+	}
+}
+
+func consumerList(ctx context.Context, c *invocation) error {
+	c.needsDatabase()
+	asJSON := c.flags.Bool("json", false, "print JSON")
+	if err := c.parseNoArguments(); err != nil {
+		return err
+	}
+	return c.withSchema(ctx, func(conn *pgx.Conn) error {
+		states, err := pausing.NewStore(c.schema).List(ctx, conn)
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			return writeJSON(c.stdout, objects(states, consumerObject))
+		case len(states) == 0:
+			fmt.Fprintln(c.stdout, "no consumers")
+			return nil
+		}
+		rows := make([][]string, len(states))
+		for i, s := range states {
+			rows[i] = []string{s.Consumer, "not paused", "", s.By, s.Reason}
+			if s.Paused() {
+				rows[i][1], rows[i][2] = "paused", formatTime(s.Since)
+			}
+		}
+		return printFitted(c.stdout, []column{{"CONSUMER", 2}, {"STATE", 0}, {"SINCE", 0}, {"BY", 1}, {"WHY", 2}}, rows)
+	})
+}
+
+func consumerObject(s pausing.State) object {
+	o := object{"consumer": s.Consumer, "paused": s.Paused()}
+	o.putTime("paused_at", s.Since)
+	o.putText("paused_by", s.By)
+	o.putText("why", s.Reason)
+	return o
+}
 
 // checkConsumer returns an error for an unregistered name, so that a typo does
 // not look like an empty result.

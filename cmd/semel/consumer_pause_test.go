@@ -1,0 +1,40 @@
+package main_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+)
+
+func TestConsumer_PauseAndResume(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	got := transcript(t, db, "consumer list")
+	_, err := db.Pool.Exec(t.Context(), `INSERT INTO consumers (id, name) SELECT consumer_id(name), name FROM unnest('{shipping,billing}'::text[]) AS name`)
+	require.NoError(t, err)
+
+	got += transcript(t, db,
+		"consumer pause shipping",
+		"consumer pause shiping -yes",
+		"consumer pause -yes",
+		"consumer pause shipping -yes -by ann -why bad\x1b[2Jdeploy",
+		"consumer pause shipping -yes -by ben",
+		"consumer list",
+		"consumer list -json",
+		"consumer resume shipping",
+		"consumer resume shipping -yes -by ben",
+		"consumer resume shipping -yes -json",
+		"consumer pause billing -json",
+		"audit list",
+		"audit list -json -limit 1",
+	)
+
+	got = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T][\d:.]+Z`).ReplaceAllString(got, "2026-03-01 10:00:00Z")
+	got = regexp.MustCompile(`"db_role": ".*"`).ReplaceAllString(got, `"db_role": "ROLE"`)
+	requireGolden(t, "consumer_pause.txt", strings.ReplaceAll(got, "bad\x1b[2Jdeploy\n", "REASON\n"))
+}
