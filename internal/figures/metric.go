@@ -1,13 +1,14 @@
-// Package figures defines and reads the metrics that the modules telemetry/prometheus and
-// telemetry/otel have in common. It imports neither vendor.
+// Package figures defines and reads the metrics that the command and the modules
+// telemetry/prometheus and telemetry/otel have in common. It imports neither vendor.
 //
-// A program may update the library without those modules, so exported names must stay compatible.
+// A program may update the library without those modules. So the names that
+// telemetry/internal/figures repeats must stay compatible, with their methods and fields.
 package figures
 
 // Metric is an index into [Catalogue].
 type Metric int
 
-// The metrics. [Catalogue] describes them.
+// The metrics. [Catalogue] describes them. Add a new one at the end.
 const (
 	Messages Metric = iota
 	FailedAttempts

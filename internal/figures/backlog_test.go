@@ -15,7 +15,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/telemetry/internal/figures"
+	"github.com/semel-go/semel/internal/figures"
 )
 
 // A started call needs an operator if its message will not run again.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/telemetry/internal/figures"
+	"github.com/semel-go/semel/internal/figures"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/telemetry/internal/figures"
+	"github.com/semel-go/semel/internal/figures"
 	"github.com/semel-go/semel/transports/memory"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/telemetry/internal/figures"
+	"github.com/semel-go/semel/internal/figures"
 )
 
 func TestLabels(t *testing.T) {
