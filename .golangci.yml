@@ -304,6 +304,16 @@ linters:
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
               desc: "only transports/rabbitmq imports the RabbitMQ client"
+        prometheus-client:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!$test"
+            - "!**/telemetry/prometheus/*.go"
+            - "!**/cmd/**/*.go"
+          deny:
+            - pkg: github.com/prometheus
+              desc: "only the command and telemetry/prometheus import the Prometheus client"
         test-libraries:
           list-mode: lax
           files:

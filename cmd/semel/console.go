@@ -27,6 +27,7 @@ func serveConsole(ctx context.Context, c *invocation) error {
 	readOnly := c.flags.Bool("read-only", false, "allow no decisions and show no payloads")
 	noPayloads := c.flags.Bool("no-payloads", false, "show no payloads")
 	by := c.byFlag()
+	monitor := c.monitorFlag()
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
@@ -44,6 +45,11 @@ func serveConsole(ctx context.Context, c *invocation) error {
 		return fmt.Errorf("%w: choose another port with -listen", err)
 	}
 	defer func() { _ = listener.Close() }() // Serve has usually closed it
+	stopMonitor, err := monitor.start(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer stopMonitor()
 	pool, err := c.openPool(ctx)
 	if err != nil {
 		return err
@@ -61,6 +67,7 @@ func serveConsole(ctx context.Context, c *invocation) error {
 		Schema:    c.schema, Title: *title, Logger: slog.New(slog.NewJSONHandler(c.stderr, nil)),
 	})
 	defer page.Close()
+	monitor.watchConsole(pool, c.schema)
 	fmt.Fprintf(c.stdout, "open http://%s/ in a browser; Ctrl-C stops the console\n", listener.Addr())
 	return loopback.Serve(ctx, listener, page)
 }

@@ -39,6 +39,7 @@ func relay(ctx context.Context, c *invocation) error {
 	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
 	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
+	monitor := c.monitorFlag()
 	if err := c.parseNoArguments(); err != nil {
 		return err
 	}
@@ -66,6 +67,11 @@ func relay(ctx context.Context, c *invocation) error {
 			cfg.Logger.WarnContext(ctx, "relay could not close its connection to the broker", slog.Any("error", err))
 		}
 	}()
+	stopMonitor, err := monitor.start(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer stopMonitor()
 	pool, err := c.openPool(ctx)
 	if err != nil {
 		return err
@@ -75,6 +81,7 @@ func relay(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return c.usage("%s", err)
 	}
+	monitor.watchRelay(r, c.schema)
 	cfg.Logger.InfoContext(ctx, "relay starting", slog.String("broker", t.name), slog.String("schema", c.schema))
 	if err := r.Run(ctx); err != nil {
 		return err

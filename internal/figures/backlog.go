@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -27,14 +28,18 @@ const maxCounted = 100_000
 // Backlog reads the backlogs of one schema. It is safe for concurrent use.
 type Backlog struct {
 	pool      *pgxpool.Pool
+	schema    string
 	timeout   time.Duration
 	logger    *slog.Logger
 	limit     int
 	consumers Labels
 
-	// reading lets only one read run at a time. That read owns tables.
+	// reading lets only one read run at a time. That read owns the fields below.
 	reading singleflight.Group
-	tables  []table
+	tables  []*table
+
+	// ofRelay is set if the role may lack the operator's privileges, and outboxOnly while it does.
+	ofRelay, outboxOnly bool
 }
 
 // A table has one statement. Each row names a figure, a consumer and a state. It then has
@@ -54,17 +59,30 @@ func NewBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, lo
 	if err != nil {
 		return nil, err
 	}
+	return OperatorBacklog(pool, schemaName, timeout, logger), nil
+}
+
+// OperatorBacklog is [NewBacklog] for valid arguments.
+func OperatorBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, logger *slog.Logger) *Backlog {
 	sql := sqlfiles.Load(queries, schemaName)
 	return &Backlog{
-		pool: pool, timeout: cmp.Or(timeout, 5*time.Second), logger: cmp.Or(logger, slog.Default()), limit: maxCounted,
-		tables: []table{
+		pool: pool, schema: schemaName, timeout: cmp.Or(timeout, 5*time.Second), logger: cmp.Or(logger, slog.Default()), limit: maxCounted,
+		tables: []*table{
 			{name: "calls", statement: sql("calls")},
 			{name: "outbox", statement: sql("outbox")},
 			{name: "dead_letters", statement: sql("dead_letters")},
 			{name: "inbox_messages", statement: sql("inbox_messages")},
 			{name: "losses", statement: sql("losses")},
 		},
-	}, nil
+	}
+}
+
+// RelayBacklog is like [OperatorBacklog] while the role has the operator's privileges.
+// Otherwise it reads only the outbox, and the other tables have no series at all.
+func RelayBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, logger *slog.Logger) *Backlog {
+	b := OperatorBacklog(pool, schemaName, timeout, logger)
+	b.ofRelay, b.outboxOnly = true, true
+	return b
 }
 
 // Read adds the backlogs to s, within the timeout. A table that cannot be read has only
@@ -82,20 +100,37 @@ func (b *Backlog) read(ctx context.Context) *Snapshot {
 	if outer, ok := ctx.Deadline(); ok && outer.Before(deadline) {
 		deadline = outer
 	}
-	all := NewSnapshot()
-	for i := range b.tables {
+	all, tables := NewSnapshot(), b.readable(ctx, time.Until(deadline)/time.Duration(len(b.tables)))
+	for i, t := range tables {
 		// A locked table must leave time for the later ones.
-		t, share := &b.tables[i], time.Until(deadline)/time.Duration(len(b.tables)-i)
+		share := time.Until(deadline) / time.Duration(len(tables)-i)
 		part, err := b.readTable(ctx, t, share)
 		if err == nil {
 			maps.Copy(all.Values, part.Values)
-		} else if !t.failing {
+		} else if !t.failing && !errors.Is(ctx.Err(), context.Canceled) {
 			b.logger.WarnContext(ctx, "backlog not read: its metrics are missing", slog.String("table", t.name), slog.Any("error", err))
 		}
 		t.failing = err != nil
 		all.add(BacklogUp, flag(err == nil), t.name)
 	}
 	return all
+}
+
+// readable asks for a relay's privileges first, because a refused read would fill the
+// server's log. Without an answer, the last one holds.
+func (b *Backlog) readable(ctx context.Context, timeout time.Duration) []*table {
+	if b.ofRelay {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		err := schema.CheckAccess(ctx, b.pool, b.schema, schema.Operator)
+		if err == nil || errors.Is(err, schema.ErrForbidden) {
+			b.outboxOnly = err != nil
+		}
+	}
+	if b.outboxOnly {
+		return slices.DeleteFunc(slices.Clone(b.tables), func(t *table) bool { return t.name != "outbox" })
+	}
+	return b.tables
 }
 
 func (b *Backlog) readTable(ctx context.Context, t *table, timeout time.Duration) (*Snapshot, error) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/figures"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
 const (

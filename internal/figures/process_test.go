@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/figures"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/internal/figures"
 	"github.com/semel-go/semel/transports/memory"
 )
 

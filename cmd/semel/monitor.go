@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/semel-go/semel/internal/figures"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
+)
+
+const (
+	// readyTimeout bounds the check behind /readyz, as in semel.Service.
+	readyTimeout = time.Second
+
+	// backlogTimeout bounds the reads behind /metrics. Prometheus waits 10 s by default.
+	backlogTimeout = 8 * time.Second
+
+	// monitorTimeout bounds reading a request, and writing its answer.
+	monitorTimeout = 15 * time.Second
+
+	// maxScrapes bounds the concurrent requests for /metrics. Further ones get 503.
+	maxScrapes = 10
+)
+
+// monitor serves the probes and metrics of a long-running command. Without an address it does nothing.
+type monitor struct {
+	address string
+	logger  *slog.Logger
+	process figures.Process
+
+	// pool has the one connection of all scrapes, so they take none from the command's work.
+	pool *pgxpool.Pool
+
+	// watched is nil until the command has reached its database.
+	watched atomic.Pointer[watched]
+
+	// checking lets concurrent probes share one check. That check owns unready.
+	checking singleflight.Group
+	unready  bool
+}
+
+// watched is the part of a command that a monitor reports on.
+type watched struct {
+	ready   func(context.Context) error
+	backlog *figures.Backlog
+}
+
+// monitorFlag adds the -metrics-listen flag.
+func (c *invocation) monitorFlag() *monitor {
+	m := &monitor{}
+	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` for /healthz, /readyz and /metrics, such as :9464; it has no login (default none)")
+	return m
+}
+
+// start serves until the caller calls stop. When ctx ends, only /readyz changes: a
+// supervisor must not kill a command that shuts down in order.
+func (m *monitor) start(ctx context.Context, c *invocation) (stop func(), err error) {
+	if m.address == "" {
+		return func() {}, nil
+	}
+	if _, port, err := net.SplitHostPort(m.address); err != nil || port == "" || strings.ContainsAny(m.address, "/@") {
+		return nil, c.usage("-metrics-listen %q: not an address with a port, such as :9464 or 127.0.0.1:9464", masked(m.address))
+	}
+	m.pool, err = scrapePool(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", m.address)
+	if err != nil {
+		m.pool.Close()
+		return nil, fmt.Errorf("%w: choose another address with -metrics-listen", err)
+	}
+	m.logger = slog.New(slog.NewJSONHandler(c.stderr, nil))
+	m.logger.InfoContext(ctx, "serving probes and metrics", slog.String("address", listener.Addr().String()))
+
+	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	server := &http.Server{
+		Handler: m.routes(ctx, serving), ErrorLog: slog.NewLogLogger(m.logger.Handler(), slog.LevelWarn),
+		ReadTimeout: monitorTimeout, WriteTimeout: monitorTimeout, IdleTimeout: 2 * time.Minute,
+	}
+	var served sync.WaitGroup
+	served.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			m.logger.ErrorContext(ctx, "probes and metrics are no longer served", slog.Any("error", err))
+		}
+	})
+	return func() {
+		_ = server.Close() // the command ends anyway
+		cancel()
+		served.Wait()
+		m.pool.Close()
+	}, nil
+}
+
+// scrapePool returns a pool of one connection, which the first scrape opens.
+func scrapePool(ctx context.Context, c *invocation) (*pgxpool.Pool, error) {
+	config, _, err := c.config()
+	if err != nil {
+		return nil, err
+	}
+	applyConnDefaults(config.ConnConfig)
+	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
+	return pgxpool.NewWithConfig(ctx, config)
+}
+
+// watchRelay reports on r, and on the tables that its role is meant to read.
+func (m *monitor) watchRelay(r *outbox.Relay, schemaName string) {
+	m.process.AddRelay(r)
+	m.watched.Store(&watched{ready: r.Ready, backlog: figures.RelayBacklog(m.pool, schemaName, backlogTimeout, m.logger)})
+}
+
+// watchConsole reports on all tables. The console is ready while it can use the schema.
+func (m *monitor) watchConsole(pool *pgxpool.Pool, schemaName string) {
+	m.watched.Store(&watched{
+		ready:   func(ctx context.Context) error { return schema.Check(ctx, pool, schemaName) },
+		backlog: figures.OperatorBacklog(m.pool, schemaName, backlogTimeout, m.logger),
+	})
+}
+
+// routes takes two contexts: running ends with the signal, and serving with the command.
+func (m *monitor) routes(running, serving context.Context) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		newFigureCollector(func(s *figures.Snapshot) { m.read(serving, s) }),
+	)
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !m.isReady(running) {
+			http.Error(w, "not ready", http.StatusServiceUnavailable) // the reason is only for the log
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+	return mux
+}
+
+func (m *monitor) read(ctx context.Context, s *figures.Snapshot) {
+	m.process.Read(s)
+	if w := m.watched.Load(); w != nil {
+		w.backlog.Read(ctx, s)
+	}
+}
+
+func (m *monitor) isReady(ctx context.Context) bool {
+	w := m.watched.Load()
+	if w == nil || ctx.Err() != nil {
+		return false
+	}
+	_, err, _ := m.checking.Do("", func() (any, error) { return nil, m.check(ctx, w) })
+	return err == nil
+}
+
+// check logs each change of readiness, except the one that a shutdown causes.
+func (m *monitor) check(ctx context.Context, w *watched) error {
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	err := w.ready(limited)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil && !m.unready:
+		m.logger.WarnContext(ctx, "command is not ready", slog.Any("error", err))
+	case err == nil && m.unready:
+		m.logger.InfoContext(ctx, "command is ready again")
+	}
+	m.unready = err != nil
+	return err
+}
