@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/durable"
 )
 
@@ -45,6 +46,9 @@ func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
 func (r *run) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
 	t := r.in.newTask(d.Message, policy.Source)
 	t.OnlyOn = server
+	if r.in.cfg.Tracer != nil {
+		t.span.group = control.Group(ctx)
+	}
 	if r.storeNearLimit(ctx, d, t) {
 		return nil
 	}

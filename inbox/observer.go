@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/internal/control"
 )
 
 // Observer receives the engine's events, for logs, metrics and traces. The message waits
@@ -176,7 +177,7 @@ func (t *task) traceMessage(ctx context.Context) (context.Context, func(handler.
 	} else if t.run != nil {
 		kind = StepDelivery
 	}
-	return t.startStep(ctx, kind, nil)
+	return t.startStep(control.WithGroup(ctx, t.span.group), kind, nil)
 }
 
 // traceCall starts the step of a run of user code.

@@ -77,6 +77,9 @@ type span struct {
 	began time.Time
 	end   func(handler.Outcome, error) // end is nil without a tracer.
 
+	// group is the Kafka group that delivered the message, for the tracer.
+	group string
+
 	// endHandle is set between the two passes of a [handler.Prepared], which share one step.
 	endHandle func(handler.Outcome, error)
 }

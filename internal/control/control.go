@@ -1,5 +1,5 @@
 // Package control gives semel.Service and webhook handlers the controls of inboxes and
-// relays that users do not need.
+// relays that users do not need. It also carries facts from a source to the engine in a context.
 package control
 
 import (

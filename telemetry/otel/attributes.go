@@ -20,12 +20,13 @@ import (
 
 // The conventions have no attributes for these facts.
 const (
-	keyType    = attribute.Key("semel.message.type")
-	keyStored  = attribute.Key("semel.message.stored")
-	keyOutcome = attribute.Key("semel.outcome")
-	keyAttempt = attribute.Key("semel.attempt")
-	keyReplay  = attribute.Key("semel.replay")
-	keyRetryIn = attribute.Key("semel.retry_in")
+	keyConsumer = attribute.Key("semel.consumer.name")
+	keyType     = attribute.Key("semel.message.type")
+	keyStored   = attribute.Key("semel.message.stored")
+	keyOutcome  = attribute.Key("semel.outcome")
+	keyAttempt  = attribute.Key("semel.attempt")
+	keyReplay   = attribute.Key("semel.replay")
+	keyRetryIn  = attribute.Key("semel.retry_in")
 )
 
 // operation returns the name of a span, and the attributes that are bounded enough for metrics.

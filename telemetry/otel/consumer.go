@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
 // processing is the state of a process span. Only the goroutine of its message changes it.
@@ -29,6 +30,10 @@ type (
 
 	// batchKey holds the cause whose trace contains the span of a batch.
 	batchKey struct{}
+
+	// groupKey holds the Kafka group of a delivery. It repeats the type in the library's
+	// internal/control, which older libraries lack.
+	groupKey = struct{ SemelConsumerGroup struct{} }
 )
 
 // StartStep implements [inbox.Tracer].
@@ -52,7 +57,10 @@ func (t *Telemetry) StartStep(ctx context.Context, s inbox.Step) (context.Contex
 func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Context, func(handler.Outcome, error)) {
 	began, msg, stored := time.Now(), s.Message, s.Kind == inbox.StepStored
 	name, attrs := t.operation(semconv.MessagingOperationTypeProcess, cmp.Or(msg.Origin.Transport, t.system), msg.Origin.Topic)
-	attrs = append(attrs, semconv.MessagingConsumerGroupName(s.Consumer))
+	attrs = append(attrs, keyConsumer.String(s.Consumer))
+	if group, _ := ctx.Value(groupKey{}).(string); group != "" {
+		attrs = append(attrs, semconv.MessagingConsumerGroupName(figures.Text(group)))
+	}
 
 	ctx, links := t.parentOf(ctx, s)
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindConsumer), links,

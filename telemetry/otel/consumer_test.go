@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/outbox"
 	semelotel "github.com/semel-go/semel/telemetry/otel"
 	"github.com/semel-go/semel/transports/memory"
@@ -212,7 +214,7 @@ func TestTrace_Attributes(t *testing.T) {
 		attribute.String("messaging.system.name", "kafka"),
 		attribute.String("messaging.operation.name", "process"),
 		attribute.String("messaging.operation.type", "process"),
-		attribute.String("messaging.consumer.group.name", "shipping"),
+		attribute.String("semel.consumer.name", "shipping"),
 		attribute.String("messaging.destination.name", "orders"),
 		attribute.String("messaging.destination.partition.id", "3"),
 		attribute.Int("kafka.offset", 17),
@@ -226,5 +228,28 @@ func TestTrace_Attributes(t *testing.T) {
 	}, b.named("process orders")[0].Attributes())
 	for _, s := range b.spans.Ended() {
 		require.NotContains(t, fmt.Sprint(s.Attributes(), s.Events(), s.Status()), "secret")
+	}
+}
+
+// Case G11: The group was the name of Semel's consumer, so it matched no group of the broker.
+// The source here names its group as a kafka.Source does.
+func TestTrace_KafkaGroup(t *testing.T) {
+	t.Parallel()
+
+	b, queue := setup(t, semelotel.Config{}), memory.NewQueue("orders")
+	in := b.inbox(t, "shipping", succeed, inbox.Config{Ordering: inbox.ViaInbox})
+	require.NoError(t, queue.Publish(t.Context(), []*handler.Message{{ID: "m"}})[0])
+
+	start(t, func(ctx context.Context) error {
+		return in.Run(control.WithGroup(ctx, "shop"), memory.NewSource(queue))
+	})
+
+	require.Eventually(t, func() bool { return len(b.named("process orders")) == 2 }, deadline, tick)
+	for _, span := range b.named("process orders") {
+		attrs := attribute.NewSet(span.Attributes()...)
+		stored, _ := attrs.Value("semel.message.stored")
+		require.Equal(t, !stored.AsBool(), attrs.HasValue("messaging.consumer.group.name"))
+		require.Equal(t, !stored.AsBool(), slices.Contains(span.Attributes(), attribute.String("messaging.consumer.group.name", "shop")))
+		require.Contains(t, span.Attributes(), attribute.String("semel.consumer.name", "shipping"))
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 )
 
 var (
@@ -89,7 +90,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 }
 
 func (s *Source) run(ctx context.Context, sink handler.Sink) error {
-	run, stop := context.WithCancelCause(ctx)
+	run, stop := context.WithCancelCause(control.WithGroup(ctx, s.config.Group))
 	defer stop(nil)
 	m, err := s.start(run, stop, sink)
 	if err != nil {
