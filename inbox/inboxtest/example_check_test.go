@@ -11,7 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-type order struct{ ID int }
+type order struct {
+	ID int64 `json:"id"`
+}
 
 func ship(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message) error {
 	_, err := tx.Exec(ctx, `INSERT INTO shipments VALUES ($1)`, o.ID)

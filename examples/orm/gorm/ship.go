@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-type order struct{ ID string }
+type paidOrder struct{ ID string }
 
 type shipment struct {
 	ID      int64
@@ -22,7 +22,7 @@ type shipment struct {
 // Ship returns a handler that stores a shipment and its event.
 // The service's db provides only its settings and plugins.
 func Ship(db *gorm.DB) handler.Func {
-	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
+	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o paidOrder, _ *handler.Message) error {
 		db := db.WithContext(ctx) // a copy: keep the :=
 		db.Statement.ConnPool = tx
 		if err := db.Create(&shipment{OrderID: o.ID}).Error; err != nil {

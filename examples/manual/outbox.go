@@ -1,0 +1,40 @@
+package manual
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/transports/kafka"
+)
+
+// Pay updates an order and writes its event. Both commit, or neither does.
+func Pay(ctx context.Context, pool *pgxpool.Pool, orderID string, payload []byte) error {
+	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, orderID); err != nil {
+			return err
+		}
+		return outbox.Write(ctx, tx, outbox.Event{
+			AggregateType: "order", AggregateID: orderID, Type: "OrderPaid", Payload: payload,
+		})
+	})
+}
+
+// Publish runs a relay until ctx ends. Events of the aggregate type "order" go to the topic "order".
+func Publish(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
+	client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), kgo.SeedBrokers(brokers...))...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	publisher := kafka.NewPublisher(client).Route(outbox.AggregateType)
+	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
+	if err != nil {
+		return err
+	}
+	return relay.Run(ctx)
+}
