@@ -38,7 +38,7 @@ func TestReadme_Program(t *testing.T) {
 		&kgo.Record{Key: key, Value: []byte(`{"order_id": 43}`)},
 	).FirstErr())
 
-	cmd := command(t, database, buildReadmeProgram(t))
+	cmd := command(t, database, buildProgram(t, readmeProgram(t)))
 	cmd.Env = append(cmd.Env, "KAFKA_BROKERS="+strings.Join(cluster.ListenAddrs(), ","))
 	cmd.Stderr = os.Stderr
 	require.NoError(t, cmd.Start())
@@ -55,11 +55,11 @@ func TestReadme_Program(t *testing.T) {
 	require.NoError(t, cmd.Wait())
 }
 
-func buildReadmeProgram(t *testing.T) string {
+func readmeProgram(t *testing.T) string {
 	t.Helper()
 	snippets := blocks(read(t, "README.md"), "go")
 	require.Len(t, snippets, 1)
-	return buildProgram(t, snippets[0])
+	return snippets[0]
 }
 
 func buildProgram(t *testing.T, source string) string {
