@@ -7,13 +7,15 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 var (
+	// configTable matches the heading of a struct, and the table below it.
+	configTable = regexp.MustCompile("(?m)^### `(.+)`\n(?:[^|#\\n].*\n|\n)*((?:\\|.*\n)+)")
+
 	configType = regexp.MustCompile(`(Config|Options|^Retry)$`)
 	notPublic  = regexp.MustCompile(`^(bench|cmd|examples)/|(^|/)internal/|_test\.go$`)
 )
@@ -22,20 +24,20 @@ func TestConfiguration_ListsEveryField(t *testing.T) {
 	t.Parallel()
 
 	listed := map[string][]string{}
-	var current string
-	for _, cells := range tableRows(read(t, "docs/configuration.md")) {
-		if strings.HasPrefix(cells[0], "**") {
-			current = strings.Trim(cells[0], "*`")
-			continue
+	for _, m := range configTable.FindAllStringSubmatch(read(t, "docs/configuration.md"), -1) {
+		name := m[1]
+		for _, cells := range tableRows(m[2]) {
+			fields := codeSpans(cells[0])
+			require.Len(t, fields, 1, "%s: each setting has a row of its own", name)
+			require.NotEmpty(t, cells[1], "%s: %s has no default", name, cells[0])
+			listed[name] = append(listed[name], fields[0])
 		}
-		require.NotEmpty(t, cells[1], "%s: %s has no default", current, cells[0])
-		listed[current] = append(listed[current], codeSpans(cells[0])...)
 	}
 
 	declared := configFields(t)
 	require.Equal(t, slices.Sorted(maps.Keys(declared)), slices.Sorted(maps.Keys(listed)))
 	for name, fields := range declared {
-		// The page describes these two once, above the table.
+		// The page describes these two once, above the tables.
 		fields = slices.DeleteFunc(fields, func(field string) bool { return field == "Logger" || field == "Schema" })
 		require.ElementsMatch(t, fields, listed[name], name)
 	}
