@@ -34,6 +34,7 @@ const (
 const (
 	Pause  Action = "pause"
 	Resume Action = "resume"
+	Retire Action = "retire"
 )
 
 // maxByBytes is the length of the longest name of an operator.
@@ -70,7 +71,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, GoBack, AcceptLoss, Pause, Resume}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, GoBack, AcceptLoss, Pause, Resume, Retire}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

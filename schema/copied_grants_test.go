@@ -85,7 +85,7 @@ func TestUp_CopiesGrantsForProviderRetention(t *testing.T) {
 	b.refused(t, reader, raise)
 }
 
-// Roles that got their grants before migration 16 read and set a pause without new ones.
+// Roles that got their grants before migration 16 read and set a pause or a retirement without new ones.
 func TestUp_CopiesGrantsForPauses(t *testing.T) {
 	t.Parallel()
 
@@ -97,7 +97,7 @@ func TestUp_CopiesGrantsForPauses(t *testing.T) {
 	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.consumers`)
 	b.up(t)
 
-	const pause = `UPDATE semel.consumers SET paused_at = now(), resumed_at = NULL, paused_by = 'ann', pause_reason = 'bad deploy'`
+	const pause = `UPDATE semel.consumers SET paused_at = now(), resumed_at = NULL, paused_by = 'ann', pause_reason = 'bad deploy', retired_at = now()`
 	_, err = app.Exec(t.Context(), schema.Qualify(pause, b.name))
 	require.NoError(t, err)
 	b.refused(t, reader, pause)

@@ -134,7 +134,7 @@ func (b *testBundle) requireAllChecked(t *testing.T, pool *pgxpool.Pool, kind sc
 			continue // not every application writes events, calls, guards versions, or purges
 		case strings.Contains(grant, ".activity_"):
 			continue // a program works without its records
-		case strings.Contains(grant, ".dead_letter_") || strings.Contains(grant, ".decisions ") || strings.Contains(grant, "(paused_at, "):
+		case strings.Contains(grant, ".dead_letter_") || strings.Contains(grant, ".decisions ") || strings.Contains(grant, "(paused_at, ") || strings.Contains(grant, "(retired_at)"):
 			continue // only an operator's commands use them
 		case strings.Contains(grant, ".partition_offsets ") || strings.Contains(grant, ".losses "):
 			continue // a consumer warns that losses go unnoticed
