@@ -166,6 +166,7 @@ linters:
           allow:
             - github.com/semel-go/semel/inbox/internal
             - github.com/semel-go/semel/internal/loss
+            - github.com/semel-go/semel/internal/blockedkeys
             - github.com/semel-go/semel/internal/pausing
             - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/pooler
@@ -256,6 +257,7 @@ linters:
             - "**/outbox/internal/**.go"
             - "**/outbox/replication/*.go"
             - "**/story/*.go"
+            - "**/internal/concern/*.go"
             - "**/inbox/*.go"
             - "**/inbox/internal/*/*.go"
             - "**/transports/kafka/*.go"

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
 )
 
 // While a consumer caught up, small messages of other partitions took every
@@ -211,8 +212,10 @@ func TestPlans_BlockedKeys(t *testing.T) {
 		require.NoError(t, err)
 	}
 
+	statement, err := os.ReadFile("../internal/blockedkeys/queries/list.sql")
+	require.NoError(t, err)
 	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
-		plan := db.Explain(t, mode, newTables(db.Schema, time.Minute).sql("blocked_keys"), `0, '5 min', 10000, 20`)
+		plan := db.Explain(t, mode, schema.Qualify(string(statement), db.Schema), `0, '5 min', 10000, 20`)
 
 		require.NotContains(t, plan, "Seq Scan on inbox_messages", mode)
 		require.NotContains(t, plan, "Sort Key: i.", mode)

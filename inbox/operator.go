@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/decision"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/blockedkeys"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pausing"
 	"github.com/semel-go/semel/internal/pgscan"
@@ -48,6 +49,7 @@ type tables struct {
 	letters   dlq.Store
 	decisions decision.Store
 	pauses    pausing.Store
+	blocked   blockedkeys.Finder
 }
 
 var defaultTables = NewStore(schema.Default).t
@@ -71,6 +73,7 @@ func newTables(schemaName string, timeout time.Duration) *tables {
 		letters:   dlq.NewStore(schemaName),
 		decisions: decision.NewStore(schemaName),
 		pauses:    pausing.NewStore(schemaName),
+		blocked:   blockedkeys.NewFinder(schemaName),
 	}
 }
 

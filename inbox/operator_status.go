@@ -13,7 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/blockedkeys"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/pgscan"
 )
@@ -107,14 +107,10 @@ func (s Store) count(ctx context.Context, q querier, c *ConsumerStatus) (full bo
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
 
 const (
-	// blockedAfter is the time after which a key counts as blocked. It is also the interval
-	// between two warnings about one key.
-	blockedAfter = 5 * time.Minute
+	// blockedAfter is also the interval between two warnings about one key.
+	blockedAfter = blockedkeys.After
 
 	checkBlockedEvery = 10 * time.Second
-
-	// maxBlockedNamed is the number of blocked keys that are listed. The others are only counted.
-	maxBlockedNamed = 20
 )
 
 // BlockedKey is a key whose first message has been failing, postponed or parked for
@@ -126,22 +122,19 @@ type BlockedKey struct {
 	DeadLetterID int64         // of that message if it is parked, otherwise 0
 }
 
-// BlockedKeys returns the 20 keys of a consumer that have been blocked longest, and
-// the number of all blocked keys. It examines at most 10,000 messages of each kind:
-// ready, delayed and parked. The result has no meaning for a consumer with [PerKey].
-// q is a pool, a connection or a transaction.
-func (s Store) BlockedKeys(ctx context.Context, q querier, consumer string) (oldest []BlockedKey, total int, err error) {
-	var k BlockedKey
-	var key []byte
-	var age float64
-	err = pgscan.Each(ctx, q, []any{pgscan.Bytes(&key), &k.Seq, &k.DeadLetterID, &age, &total}, func() {
-		k.Key, k.For = string(key), seconds(age).Truncate(time.Second)
-		oldest = append(oldest, k)
-	}, s.tables().sql("blocked_keys"), dedup.ConsumerID(consumer), stored.Interval(blockedAfter), int64(maxLooked), int64(maxBlockedNamed))
+// BlockedKeys returns the 20 blocked keys of a consumer that hold up the most messages, and
+// the number of all blocked keys. Among equals, the oldest comes first. It examines at most
+// 10,000 messages of each kind: ready, delayed and parked. The result has no meaning for a
+// consumer with [PerKey]. q is a pool, a connection or a transaction.
+func (s Store) BlockedKeys(ctx context.Context, q querier, consumer string) (worst []BlockedKey, total int, err error) {
+	found, err := s.tables().blocked.List(ctx, q, dedup.ConsumerID(consumer))
 	if err != nil {
 		return nil, 0, fmt.Errorf("list the blocked keys of consumer %.64q: %w", consumer, err)
 	}
-	return oldest, total, nil
+	for _, k := range found.Worst {
+		worst = append(worst, BlockedKey{Key: k.Key, For: k.For, Seq: k.Seq, DeadLetterID: k.DeadLetterID})
+	}
+	return worst, found.Total, nil
 }
 
 // blockedKeys is the result of the last check.
@@ -152,14 +145,14 @@ type blockedKeys struct {
 	warned  map[string]time.Time
 
 	mu     sync.Mutex // guards the fields below
-	oldest []BlockedKey
+	worst []BlockedKey
 	total  int
 }
 
 func (b *blockedKeys) snapshot() ([]BlockedKey, int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Clone(b.oldest), b.total
+	return slices.Clone(b.worst), b.total
 }
 
 // checkBlocked refreshes the blocked keys if that is due, and warns about them.
@@ -170,14 +163,14 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	}
 	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
-	oldest, total, err := in.store.BlockedKeys(timed, in.pool, in.consumer)
+	worst, total, err := in.store.BlockedKeys(timed, in.pool, in.consumer)
 	b.checked = time.Now()
 	if err != nil { // the worker reports an unavailable database
 		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))
 		return
 	}
-	warned := make(map[string]time.Time, len(oldest))
-	for _, k := range oldest {
+	warned := make(map[string]time.Time, len(worst))
+	for _, k := range worst {
 		warned[k.Key] = b.warned[k.Key]
 		if time.Since(warned[k.Key]) < blockedAfter {
 			continue
@@ -190,5 +183,5 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	b.warned = warned
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.oldest, b.total = oldest, total
+	b.worst, b.total = worst, total
 }

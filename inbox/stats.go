@@ -43,7 +43,7 @@ type Stats struct {
 
 	GatesClosed []string // unavailable dependencies of [Config.Gates]
 
-	// Blocked counts the consumer's blocked keys, and BlockedKeys names the 20 oldest.
+	// Blocked counts the consumer's blocked keys, and BlockedKeys names 20 of them.
 	// With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.
 	Blocked     int
 	BlockedKeys []BlockedKey
