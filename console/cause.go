@@ -55,6 +55,19 @@ func (c *cause) Rejected() bool {
 	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && rejection.MatchString(headline(c.SampleErrors))
 }
 
+// PanicsIn returns the function in which the handler panicked, or "".
+func (c *cause) PanicsIn() string { return panicsIn(c.Pattern) }
+
+// panicsIn returns the function at the start of a panic's pattern, without the path of its package.
+func panicsIn(pattern string) string {
+	rest, ok := strings.CutPrefix(pattern, "panic in ")
+	function, _, _ := strings.Cut(rest, ": ")
+	if !ok || strings.Contains(function, " ") {
+		return ""
+	}
+	return function[strings.LastIndexByte(function, '/')+1:]
+}
+
 // Subject names the type of the messages.
 func (c *cause) Subject() string { return cmp.Or(c.Type, "messages without a type") }
 

@@ -17,8 +17,12 @@ import (
 )
 
 const (
-	// recentMinutes is the number of whole minutes in queries/groups.sql.
-	recentMinutes = 5
+	// fewDeaths is the number of deaths below which a rate is measured over at least a minute.
+	// Otherwise one death a second ago would read as 60 a minute.
+	fewDeaths = 10
+
+	// shortestSpan is the least time over which any rate is measured.
+	shortestSpan = 5 * time.Second
 
 	// busyDelay is the pause of [Store.CatchUp] while another transaction writes the index.
 	busyDelay = 50 * time.Millisecond
@@ -41,7 +45,8 @@ type Group struct {
 	Type       string
 
 	// Pattern is the start of the outermost error, with * for ids, numbers, times
-	// and addresses. SQLSTATEs, HTTP statuses and names of columns stay.
+	// and addresses. SQLSTATEs, HTTP statuses and names of columns stay. For a panic
+	// it begins with the function, as in "panic in main.ship: ".
 	Pattern string
 
 	// Count is the exact number of letters that match the filter. The fields below
@@ -56,7 +61,8 @@ type Group struct {
 	// Owner is the owner of the oldest letter, or "".
 	Owner string
 
-	// PerMinute is the number of deaths a minute, over the last 5 to 6 minutes.
+	// PerMinute is the number of deaths a minute, since the first death of the last
+	// 5 to 6 minutes. Fewer than 10 deaths are spread over at least a minute.
 	PerMinute float64
 
 	// SampleID is the letter that died last, and SampleErrors are its errors.
@@ -108,15 +114,23 @@ func (s Store) Groups(ctx context.Context, q querier, f Filter) (Groups, error) 
 
 func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 	var (
-		g           Group
-		id, recent  int64
-		first, last pgtype.Timestamptz
+		g                  Group
+		id, recent         int64
+		since, first, last pgtype.Timestamptz
 	)
 	err := row.Scan(&all.Total, &all.Letters, &id, &g.Consumer, &g.ConsumerID, &g.Reason, &g.Type, &g.Pattern,
-		&g.Count, &recent, pgscan.Time(&first), pgscan.Time(&last), &g.Owner, &g.SampleID, &g.SampleErrors)
+		&g.Count, &recent, pgscan.Time(&since), pgscan.Time(&first), pgscan.Time(&last), &g.Owner, &g.SampleID, &g.SampleErrors)
 	g.ID, g.First, g.Last = formatGroup(id), msgrow.UTC(first), msgrow.UTC(last)
-	g.PerMinute = float64(recent) / (recentMinutes + all.At.Sub(all.At.Truncate(time.Minute)).Minutes())
+	g.PerMinute = perMinute(recent, all.At.Sub(since.Time))
 	return g, err
+}
+
+// perMinute returns the rate of deaths that began span ago.
+func perMinute(deaths int64, span time.Duration) float64 {
+	if deaths < fewDeaths {
+		span = max(span, time.Minute)
+	}
+	return float64(deaths) / max(span, shortestSpan).Minutes()
 }
 
 // includeTaken moves each [Group.First] back to the letters that jobs have taken from the group.

@@ -78,6 +78,7 @@ func ExampleGrants() {
 	// GRANT SELECT ON "semel".dead_letter_job_results TO "oncall";
 	// GRANT SELECT ON "semel".decisions TO "oncall";
 	// GRANT EXECUTE ON FUNCTION "semel".error_pattern(text) TO "oncall";
+	// GRANT EXECUTE ON FUNCTION "semel".error_cause(text[]) TO "oncall";
 	// GRANT EXECUTE ON FUNCTION "semel".dead_letter_deltas(bigint[]) TO "oncall";
 	// GRANT EXECUTE ON FUNCTION "semel".index_dead_letters(bigint, int) TO "oncall";
 	// GRANT EXECUTE ON FUNCTION "semel".record_look(text, int, uuid, bigint, uuid, text) TO "oncall";

@@ -203,6 +203,7 @@ var letterReader = []grant{
 	{privileges: "SELECT", object: "dead_letter_job_results", unchecked: true},
 	{privileges: "SELECT", object: "decisions", unchecked: true},
 	execute("error_pattern(text)"),
+	execute("error_cause(text[])"),
 	execute("dead_letter_deltas(bigint[])"),
 	execute("index_dead_letters(bigint, int)"),
 	recordLook,

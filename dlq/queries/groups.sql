@@ -39,6 +39,7 @@ WITH deltas AS MATERIALIZED (
     SELECT
         group_id, min(id) AS oldest_id,
         min(died_at) AS first_at, (array_agg(id ORDER BY died_at, id))[1] AS first_id,
+        min(died_at) FILTER (WHERE died_at >= date_trunc('minute', now(), 'UTC') - interval '5 minutes') AS recent_since,
         max(died_at) AS last_at, (array_agg(id ORDER BY died_at DESC, id DESC))[1] AS last_id
     FROM deltas
     WHERE count > 0
@@ -57,7 +58,12 @@ WITH deltas AS MATERIALIZED (
                 ORDER BY kind_id, id LIMIT 1
             ) AS e
             WHERE g.group_id = s.group_id
-        )) AS oldest_id
+        )) AS oldest_id,
+        least(c.recent_since, (
+            SELECT died_at FROM semel.dead_letter_entries
+            WHERE group_id = s.group_id AND died_at >= date_trunc('minute', now(), 'UTC') - interval '5 minutes' AND id NOT IN (SELECT id FROM deltas)
+            ORDER BY died_at LIMIT 1
+        )) AS recent_since
     FROM (SELECT * FROM sums ORDER BY recent > 0 DESC, letters DESC, group_id LIMIT $8::bigint) AS s
     LEFT JOIN changed AS c ON c.group_id = s.group_id
     LEFT JOIN LATERAL (
@@ -74,7 +80,7 @@ WITH deltas AS MATERIALIZED (
 SELECT
     (SELECT count(*) FROM sums), (SELECT sum(letters)::bigint FROM sums),
     p.group_id, coalesce(c.name, ''), d.consumer_id, d.reason, coalesce(d.message_type, ''),
-    semel.error_pattern(coalesce(d.errors[1], '')), p.letters, p.recent,
+    semel.error_cause(d.errors), p.letters, p.recent, timestamptz_send(p.recent_since),
     timestamptz_send(least(o.first_failed_at, (SELECT least(f.first_failed_at, f.last_failed_at) FROM semel.dead_letters AS f WHERE f.id = p.first_id))),
     timestamptz_send(d.last_failed_at), coalesce(o.owner, ''), d.id, d.errors
 FROM page AS p

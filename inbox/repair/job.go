@@ -75,7 +75,8 @@ type Job struct {
 
 	// These divide the started letters of a [Replay]. Superseded and Skipped had no
 	// effect. A letter that was discarded during its replay counts as skipped.
-	// A letter that still waited when the job ended counts with its current state.
+	// A replay that outlasts the job counts when it ends. Later replays, discards and
+	// purges of its letter change no result.
 	Handled, Superseded, Skipped, DiedAgain, Waiting int64
 
 	// Failing is the part of Waiting that has failed again and waits for a retry.

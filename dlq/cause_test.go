@@ -1,0 +1,156 @@
+package dlq_test
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/schema"
+)
+
+// The rate was an average over five minutes, also for a cause that had lasted one.
+func TestGroups_RateOfAYoungCause(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name            string
+		deaths, seconds int
+		older           bool
+	}{
+		{name: "OneMinute", deaths: 120, seconds: 60},
+		{name: "TwentySeconds", deaths: 40, seconds: 20},
+		{name: "ThreeMinutesAndIndexed", deaths: 300, seconds: 180},
+		{name: "ReturnsAfterADay", deaths: 60, seconds: 60, older: true},
+	}
+	b := setup(t)
+	for _, tt := range tests {
+		if tt.older {
+			b.die(t, 1, tt.name, "1 day")
+		}
+		tx, err := b.pool.Begin(t.Context()) // its start fixes the minutes that count
+		require.NoError(t, err)
+		var now time.Time
+		require.NoError(t, tx.QueryRow(t.Context(), `SELECT now()`).Scan(&now))
+		_, err = tx.Exec(t.Context(), schema.Qualify(`INSERT INTO semel.dead_letters (consumer_id, message_id, reason, message_type, errors, last_failed_at)
+			SELECT semel.consumer_id('shipping'), gen_random_uuid(), 'exhausted', 'order.paid', ARRAY[$1::text], now() - n * $3::int * interval '1 second' / $2::int
+			FROM generate_series(1, $2) AS n`, b.schema), tt.name, tt.deaths, tt.seconds)
+		require.NoError(t, err)
+
+		groups, err := b.store.Groups(t.Context(), tx, dlq.Filter{})
+
+		require.NoError(t, tx.Rollback(t.Context()))
+		require.NoError(t, err)
+		age := groups.At.Sub(now) + time.Duration(tt.seconds)*time.Second
+		require.InDelta(t, float64(tt.deaths)/age.Minutes(), groups.List[0].PerMinute, 0.1, tt.name)
+	}
+}
+
+func TestGroups_OneDeathIsNoFlood(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.die(t, 1, "no carrier", "1 second")
+
+	require.LessOrEqual(t, b.groups(t, dlq.Filter{}).List[0].PerMinute, 1.0)
+}
+
+// chainOf returns the errors that the engine stores for a handler that does not return.
+func chainOf(handler func()) []string {
+	chain := make(chan []string)
+	go func() {
+		defer func() { chain <- []string{fmt.Sprint("handler panicked: ", recover()), string(debug.Stack())} }()
+		handler()
+	}()
+	return <-chain
+}
+
+type parcel struct{ weights []int }
+
+func (p *parcel) weigh(n int) int {
+	if n == 1 {
+		return p.weights[1]
+	}
+	return p.weights[n]
+}
+
+func (p *parcel) label(n int) int { return p.weights[n] }
+
+func pad(n int) string { return strings.Repeat(" ", n) }
+
+func first[T any](list []T) T { return list[0] }
+
+func quit() { runtime.Goexit() }
+
+func repanic(f func()) {
+	defer func() { panic(recover()) }()
+	f()
+}
+
+func TestErrorCause(t *testing.T) {
+	t.Parallel()
+
+	const in, outOfRange = "panic in github.com/semel-go/semel/dlq_test.", ": handler panicked: runtime error: index out of range [*] with length *"
+	var none *parcel
+	weigh := chainOf(func() { new(parcel).weigh(1) })
+	tests := []struct {
+		name  string
+		chain []string
+		want  string
+	}{
+		{"NoErrors", nil, ""},
+		{"NoPanic", []string{"order 7: status 503", "status 503"}, "order *: status 503"},
+		{"RuntimeError", weigh, in + "(*parcel).weigh" + outOfRange},
+		{"OtherLine", chainOf(func() { new(parcel).weigh(2) }), in + "(*parcel).weigh" + outOfRange},
+		{"OtherFunction", chainOf(func() { new(parcel).label(1) }), in + "(*parcel).label" + outOfRange},
+		{"NilPointer", chainOf(func() { none.label(1) }), in + "(*parcel).label: handler panicked: runtime error: invalid memory address or nil pointer dereference"},
+		{"Generic", chainOf(func() { first([]int{}) }), in + "first[...]" + outOfRange},
+		{"InStandardLibrary", chainOf(func() { pad(-1) }), in + "pad: handler panicked: strings: negative Repeat count"},
+		{"RaisedAgain", chainOf(func() { repanic(func() { new(parcel).label(1) }) }), in + "(*parcel).label" + outOfRange},
+		{"Wrapped", append([]string{"order 7 failed"}, weigh...), in + "(*parcel).weigh: order * failed"},
+		{"StackInTheText", []string{strings.Join(weigh, "\n")}, in + "(*parcel).weigh" + outOfRange},
+		{"Goexit", chainOf(quit), in + "quit: handler panicked: <nil>"},
+		{"CutStack", []string{"boom", "goroutine 1 [running]:\npanic("}, "boom"},
+	}
+	b := setup(t)
+	for _, tt := range tests {
+		var got string
+		require.NoError(t, b.pool.QueryRow(t.Context(), schema.Qualify(`SELECT semel.error_cause($1)`, b.schema), tt.chain).Scan(&got))
+		require.Equal(t, tt.want, got, tt.name)
+	}
+}
+
+// Panics with one text were one group, wherever they happened. The migration also splits the stored groups.
+func TestGroups_PanicsFromBeforeTheMigration(t *testing.T) {
+	t.Parallel()
+
+	const before = 16
+	b := setup(t)
+	_, err := schema.Down(t.Context(), b.pool, b.schema, before)
+	require.NoError(t, err)
+	b.die(t, 1, "order %s: status 503", "1 hour")
+	panicIn := func(handler func(), n int) {
+		b.exec(t, `INSERT INTO semel.dead_letters (consumer_id, message_id, reason, errors)
+			SELECT 1, gen_random_uuid(), 'exhausted', $1 FROM generate_series(1, $2::int)`, chainOf(handler), n)
+	}
+	panicIn(func() { new(parcel).weigh(1) }, 2000)
+	panicIn(func() { new(parcel).label(1) }, 200)
+	require.EqualValues(t, 2, b.number(t, `SELECT count(*) FROM semel.dead_letter_groups`))
+
+	_, err = schema.Up(t.Context(), b.pool, b.schema, schema.Version)
+	require.NoError(t, err)
+	panicIn(func() { new(parcel).weigh(2) }, 1)
+
+	require.True(t, b.groups(t, dlq.Filter{}).Incomplete)
+	require.NoError(t, b.store.CatchUp(t.Context(), b.pool, nil))
+	groups := b.groups(t, dlq.Filter{}).List
+	require.Len(t, groups, 3)
+	require.Equal(t, []int64{2001, 200, 1}, []int64{groups[0].Count, groups[1].Count, groups[2].Count})
+	require.Contains(t, groups[1].Pattern, "(*parcel).label")
+	require.Equal(t, "81f46ca55298", groups[2].ID, "other groups keep their ids")
+}
