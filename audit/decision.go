@@ -24,6 +24,9 @@ const (
 	Look         Action = "look"
 )
 
+// RunNow ends the pause of a stored message before its next attempt.
+const RunNow Action = "run_now"
+
 // The answers of semel recover to lost commits. Their decisions name a consumer and no message.
 const (
 	GoBack     Action = "go_back"

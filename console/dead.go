@@ -23,6 +23,13 @@ type deadList struct {
 	Filtered bool
 	Total    int64
 
+	// Search is the text to find in errors, or "". Total and the causes ignore it, so the page then omits them.
+	Search string
+
+	// Searched counts the letters that the search has read. With GaveUp, older letters remain.
+	Searched int
+	GaveUp   bool
+
 	Consumers, Types, Owners []string
 	Reasons                  []dlq.Reason
 
@@ -42,12 +49,16 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if err != nil {
 		return err
 	}
+	v.Search, err = r.search()
+	if err != nil {
+		return err
+	}
 	if r.Figures == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
 	all := v.Filter
 	all.Before = 0
-	v.Filtered = all != dlq.Filter{State: dlq.Open}
+	v.Filtered = all != dlq.Filter{State: dlq.Open} || v.Search != ""
 	v.Total, err = h.letters.Count(ctx, h.pool, all)
 	if errors.Is(err, dlq.ErrBadGroup) {
 		return invalid("The address does not name a cause.")
@@ -57,25 +68,36 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if err := h.addChoices(ctx, &v); err != nil {
 		return err
 	}
+	if v.Search != "" {
+		r.Refresh = 0 // a search may take seconds, so it must not repeat by itself
+		err = h.searchLetters(ctx, &v)
+	} else {
+		err = h.listLetters(ctx, &v)
+	}
+	if err != nil {
+		return err
+	}
+	if len(v.Letters) > pageSize {
+		v.Letters = v.Letters[:pageSize]
+		v.Older = v.link(v.Letters[pageSize-1].ID)
+	}
+	if v.Filter.Before != 0 {
+		v.Newest = v.link("")
+	}
+	return r.show("dead", v)
+}
+
+// listLetters reads one letter more than a page holds, and the causes for the first page.
+func (h *Handler) listLetters(ctx context.Context, v *deadList) (err error) {
 	if v.Filter.State == dlq.Open && v.Filter.Before == 0 {
-		if err := h.addCauses(ctx, &v); err != nil {
+		if err := h.addCauses(ctx, v); err != nil {
 			return err
 		}
 	}
 	page := v.Filter
 	page.Limit = pageSize + 1
 	v.Letters, err = h.letters.List(ctx, h.pool, page)
-	if err != nil {
-		return err
-	}
-	if len(v.Letters) > pageSize {
-		v.Letters = v.Letters[:pageSize]
-		v.Older = deadLink(all, v.Letters[pageSize-1].ID)
-	}
-	if v.Filter.Before != 0 {
-		v.Newest = deadLink(all, "")
-	}
-	return r.show("dead", v)
+	return err
 }
 
 func filterOf(r *request) (f dlq.Filter, err error) {
@@ -99,11 +121,14 @@ func filterOf(r *request) (f dlq.Filter, err error) {
 	return f, err
 }
 
-func deadLink(f dlq.Filter, before any) string {
+// link returns the address of another page of this list.
+func (v *deadList) link(before any) string {
+	f := v.Filter
 	if f.Unowned {
 		f.Owner = unowned
 	}
-	return link("dead", "consumer", f.Consumer, "reason", f.Reason, "type", f.Type, "state", f.State, "owner", f.Owner, "cause", f.Group, "before", before)
+	return link("dead", "consumer", f.Consumer, "reason", f.Reason, "type", f.Type, "state", f.State, "owner", f.Owner, "cause", f.Group,
+		"search", v.Search, "before", before)
 }
 
 // addChoices fills the menus of the filter. They include the chosen values,

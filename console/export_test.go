@@ -7,3 +7,6 @@ func (h *Handler) Uncached() { h.patience, h.figures.maxAge = time.Hour, 0 }
 
 // Impatient makes a page hold the place of every figure that is not there yet.
 func (h *Handler) Impatient() { h.patience = 0 }
+
+// SearchFor sets the time after which a search in error texts gives up.
+func (h *Handler) SearchFor(d time.Duration) { h.searchTime = d }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // number formats an integer of any type with thousands separators.
@@ -30,6 +32,9 @@ func pick(n any, one, many string) string {
 	}
 	return many
 }
+
+// uuidText formats the id under which a message is recorded.
+func uuidText(id [16]byte) string { return pgtype.UUID{Bytes: id, Valid: true}.String() }
 
 // span formats a duration with at most two units.
 func span(d time.Duration) string {

@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/waiting"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
@@ -51,6 +52,7 @@ type Handler struct {
 	sql       sqlfiles.Set
 	letters   dlq.Store
 	inbox     inbox.Store
+	waiting   waiting.Store
 	repair    repair.Store
 	outbox    outbox.Store
 	calls     calls.Store
@@ -66,6 +68,9 @@ type Handler struct {
 	// placeholder.
 	patience time.Duration
 
+	// searchTime is how long a search in error texts may take.
+	searchTime time.Duration
+
 	catchingUp atomic.Bool
 }
 
@@ -76,11 +81,12 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 	cfg.Schema = cmp.Or(cfg.Schema, schema.Default)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	h := &Handler{
-		pool: pool, cfg: cfg, pages: parsePages(), patience: 300 * time.Millisecond,
+		pool: pool, cfg: cfg, pages: parsePages(), patience: 300 * time.Millisecond, searchTime: searchTime,
 		barrier:   durable.NewBarrier(pool, standbyTimeout),
 		sql:       sqlfiles.Load(queries, cfg.Schema),
 		letters:   dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		inbox:     inbox.NewStore(cfg.Schema),
+		waiting:   waiting.NewStore(cfg.Schema),
 		repair:    repair.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outbox.NewStore(cfg.Schema),
 		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
@@ -105,10 +111,10 @@ type route func(ctx context.Context, r *request) error
 func (h *Handler) routes(segment string, a Access) (serve route, method string, allowed bool) {
 	pages := map[string]route{
 		"": h.overviewPage, "dead": h.deadPage, "cause": h.causePage, "job": h.jobPage, "message": h.messagePage,
-		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage,
+		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage, "waiting": h.waitingPage,
 	}
 	decisions := map[string]route{
-		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob,
+		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob, "run-now": h.runNow,
 		"decide-letter": h.decideLetter, "decide-event": h.decideEvent, "decide-call": h.decideCall,
 	}
 	switch segment {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
@@ -45,6 +46,9 @@ type messageView struct {
 
 // Found reports whether anything is known about the subject.
 func (v *messageView) Found() bool { return isFound(v.Story) || len(v.Panels) > 0 }
+
+// WhyNotFound is the explanation of semel show for a search without a result.
+func (*messageView) WhyNotFound() string { return activity.WhyNotFound }
 
 func isFound(s *story.Story) bool { return len(s.Messages)+len(s.Events) > 0 }
 

@@ -31,6 +31,9 @@ type content struct {
 	Text   string
 	Binary bool
 
+	// Indented is set if Text is JSON with other white space than the payload.
+	Indented bool
+
 	// Shown counts the bytes that Text shows. It is less than Size if the payload
 	// is cut.
 	Shown int
@@ -41,6 +44,10 @@ func contentOf(payload []byte) content {
 	if c.Binary {
 		c.Shown = min(c.Size, maxDumped)
 		c.Text = hex.Dump(payload[:c.Shown])
+		return c
+	}
+	if text, ok := indented(payload); ok {
+		c.Text, c.Shown, c.Indented = text, c.Size, text != string(payload)
 		return c
 	}
 	c.Text = strings.ToValidUTF8(string(payload[:min(c.Size, maxShown)]), "") // the cut may split a character

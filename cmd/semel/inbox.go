@@ -17,9 +17,10 @@ import (
 func inboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", do: inboxStatus},
+		{name: "groups", synopsis: " [flags]", summary: "Group the messages that wait for a retry by cause.", do: inboxGroups},
 		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", do: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", do: inboxShow},
-		{name: "run-now", synopsis: " (-consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages ready immediately.", note: asApplication, do: inboxRunNow},
+		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages ready immediately.", note: asApplication, do: inboxRunNow},
 		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Remove messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
 		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old records of handled messages.", note: asApplication, do: inboxPurge},
 	}

@@ -8,23 +8,46 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/waiting"
 )
 
 func inboxRunNow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	consumer := c.flags.String("consumer", "", "`name` of the consumer that the messages wait for")
-	seqs, confirmed := c.seqFlag(), c.confirmFlags("messages")
+	var f waiting.Filter
+	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
+	group := c.flags.String("group", "", "all delayed messages of this `group`, see \"semel inbox groups\"")
+	c.searchFlag(&f)
+	seqs, byFlag, confirmed := c.seqFlag(), c.byFlag(), c.confirmFlags("messages")
 	arguments, err := c.parse()
 	if err != nil {
 		return err
 	}
+	by, err := c.operatorName(*byFlag)
 	switch {
-	case len(*seqs) > 0 && (len(arguments) > 0 || *consumer != ""):
+	case err != nil:
+		return err
+	case *group != "" && !groupID.MatchString(*group):
+		return c.usage("-group %.80q: a group is 12 hexadecimal digits, see \"semel inbox groups\"", *group)
+	case *group != "" && len(arguments)+len(*seqs) > 0:
+		return c.usage("choose messages by -group, by id or by -seq, not by several")
+	case *group != "":
+		return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+			return c.runGroupNow(ctx, conn, f, *group, by, confirmed)
+		})
+	case f.Search != "":
+		return c.usage("-search needs -group: see \"semel inbox groups -search\"")
+	case len(*seqs) > 0 && (len(arguments) > 0 || f.Consumer != ""):
 		return c.usage("choose messages by -consumer or by -seq, not both")
-	case len(*seqs) == 0 && (len(arguments) == 0 || *consumer == ""):
-		return c.usage("%s needs -consumer and the ids of messages, or -seq: see \"semel inbox list -state delayed\"", c.path)
+	case len(*seqs) == 0 && (len(arguments) == 0 || f.Consumer == ""):
+		return c.usage("%s needs -consumer and the ids of messages, or -seq, or -group: see \"semel inbox groups\"", c.path)
 	}
+	return c.runMessagesNow(ctx, f.Consumer, arguments, *seqs, by, confirmed)
+}
+
+// runMessagesNow previews the messages with the given ids or seqs and, with -yes, makes them ready.
+func (c *invocation) runMessagesNow(ctx context.Context, consumer string, arguments []string, seqs []int64, by string, confirmed *confirmation) error {
 	var ids []string
 	for _, id := range arguments { // remove duplicates
 		if !slices.Contains(ids, id) {
@@ -35,31 +58,27 @@ func inboxRunNow(ctx context.Context, c *invocation) error {
 		noun: "messages", will: "make ready", did: "made ready", chosen: ids, why: make(map[string]string),
 		unchanged: "it only waits for a running consumer",
 	}
-	for _, seq := range *seqs {
+	for _, seq := range seqs {
 		d.chosen = append(d.chosen, fmt.Sprint("seq ", seq))
 	}
-	return c.withInbox(ctx, *consumer, func(conn *pgx.Conn, store inbox.Store) error {
-		records, err := loadStored(ctx, conn, store, *consumer, ids, *seqs)
+	return c.withInbox(ctx, consumer, func(conn *pgx.Conn, store inbox.Store) error {
+		records, err := loadStored(ctx, conn, store, consumer, ids, seqs)
 		if err != nil {
 			return err
 		}
 		d.objects = storedObjects(records)
 		d.print = func() error { return c.printStored(records) }
 		results := make(map[string]inbox.RunNowResult)
-		d.do = func(names []string) (changed []string, err error) {
-			for i, name := range names {
-				r, err := store.RunRecordNow(ctx, conn, &records[i])
+		d.do = func(names []string) ([]string, error) {
+			return recordEach(ctx, c, conn, names, func(tx pgx.Tx, name string) (audit.Decision, bool, error) {
+				record := &records[slices.Index(names, name)]
+				r, err := store.RunRecordNow(ctx, tx, record)
 				if err != nil {
-					return changed, err
+					return audit.Decision{}, false, err
 				}
-				results[name] = r
-				if r.Changed {
-					changed = append(changed, name)
-				} else {
-					d.why[name] = whyNotNow(&r)
-				}
-			}
-			return changed, nil
+				results[name], d.why[name] = r, whyNotNow(&r)
+				return audit.Decision{Action: audit.RunNow, By: by, ConsumerID: record.ConsumerID, MessageID: record.MessageID}, r.Changed, nil
+			})
 		}
 		d.state = func(id string) (string, error) {
 			if results[id].State == "" {

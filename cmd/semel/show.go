@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/activity"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )
@@ -41,8 +42,7 @@ func showStory(ctx context.Context, c *invocation) error {
 			printStory(c.stdout, s)
 		}
 		if err == nil && len(s.Messages)+len(s.Events) == 0 {
-			return fmt.Errorf("nothing found for %.64q: it is unknown or purged, or it is the key or correlation id of handled messages, "+
-				"which only a consumer with Config.Activity = inbox.ActivityAll records", masked(arguments[0]))
+			return fmt.Errorf("nothing found for %.64q: %s", masked(arguments[0]), activity.WhyNotFound)
 		}
 		return err
 	})

@@ -24,7 +24,7 @@ func TestPayloads(t *testing.T) {
 		{"script", script + "\u202e", "</textarea>" + script, "</textarea>" + script},
 		{"large", strings.Repeat("k", 900), strings.Repeat("x", 10<<20), "the first 65,536 of 10,485,760 bytes"},
 		{"binary", "\xff\x00", "\x00\xffAB", "00 ff 41 42"},
-		{"scripts", "طلب-4711", `{"name": "مرحبا بالعالم", "city": "東京都"}`, `"مرحبا بالعالم", "city": "東京都"`},
+		{"scripts", "طلب-4711", `{"name": "مرحبا بالعالم", "city": "東京都"}`, `"name": "مرحبا بالعالم",`},
 	} {
 		s.Kill(t, &handler.Message{ID: tt.name, Type: tt.name, Key: []byte(tt.key), Payload: []byte(tt.payload)})
 		ann.visit("message?q=" + tt.name).says("shipping has given up").press("Show payload").says(tt.want).check("payload-" + tt.name)

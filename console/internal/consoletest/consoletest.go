@@ -115,6 +115,18 @@ func (s *Service) KillOrders(t *testing.T, first, last int) {
 	}
 }
 
+// Delay stores the orders from first to last as messages that wait for a retry. In the error, %s is the key.
+func (s *Service) Delay(t *testing.T, first, last int, errorFormat string) {
+	t.Helper()
+	for n := first; n <= last; n++ {
+		msg := Order(n)
+		_, err := s.Inbox.Store(t.Context(), msg)
+		require.NoError(t, err)
+		s.Exec(t, `UPDATE inbox_messages SET attempts = 1, errors = ARRAY[$2], first_failed_at = now() - interval '20 minutes',
+			last_failed_at = now(), ready_at = now() + interval '2 hours' + seq * interval '1 second' WHERE message_text = $1`, msg.ID, fmt.Sprintf(errorFormat, msg.Key))
+	}
+}
+
 // Quarantine writes an event in quarantine and one behind it. It returns the id
 // of the first.
 func (s *Service) Quarantine(t *testing.T, aggregate, reason string) string {

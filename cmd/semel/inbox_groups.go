@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/literal"
+	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/waiting"
+)
+
+const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"
+
+func (c *invocation) searchFlag(f *waiting.Filter) {
+	c.flags.Func("search", "only messages with this `text` in an error, in upper or lower case", func(text string) error {
+		f.Search = text
+		return literal.Check(text)
+	})
+}
+
+func inboxGroups(ctx context.Context, c *invocation) error {
+	c.needsDatabase()
+	var f waiting.Filter
+	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
+	c.searchFlag(&f)
+	limit := c.flags.Int("limit", 20, "maximum number of groups")
+	asJSON := c.flags.Bool("json", false, "print JSON")
+	if err := c.parseNoArguments(); err != nil {
+		return err
+	}
+	if *limit < 1 {
+		return c.usage("-limit must be at least 1")
+	}
+	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+		survey, err := waiting.NewStore(c.schema).Survey(ctx, conn, f)
+		if err != nil {
+			return err
+		}
+		shown := survey.Groups[:min(len(survey.Groups), *limit)]
+		if *asJSON {
+			return writeJSON(c.stdout, object{"groups": objects(shown, waitingObject), "total_groups": len(survey.Groups), "at_least": survey.Partial})
+		}
+		if len(shown) == 0 {
+			fmt.Fprintln(c.stdout, "no matching message waits for a retry")
+		}
+		for i := range shown {
+			c.printWaitingGroup(&shown[i])
+			fmt.Fprintln(c.stdout)
+		}
+		if more := len(survey.Groups) - len(shown); more > 0 {
+			fmt.Fprintf(c.stdout, "and %d more: raise -limit, or add a filter\n", more)
+		}
+		if survey.Partial {
+			fmt.Fprintln(c.stdout, partialSurvey)
+		}
+		if len(shown) > 0 {
+			fmt.Fprintln(c.stdout, "after a fix: semel inbox run-now -group GROUP, with the same filter")
+		}
+		return nil
+	})
+}
+
+func (c *invocation) printWaitingGroup(g *waiting.Group) {
+	atLeast := ""
+	if g.Partial {
+		atLeast = "at least "
+	}
+	c.printLine("%s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Type)
+	c.printLine("  %s%s, %d delayed, since %s", atLeast, plural.Count(g.Count, "message"), g.Delayed, formatTime(g.Oldest))
+	c.printLine("  error  %s", cmp.Or(g.Pattern, "none: the messages were postponed"))
+	if !g.Next.IsZero() {
+		c.printLine("  next   %s", formatTime(g.Next))
+	}
+}
+
+func waitingObject(g waiting.Group) object {
+	o := object{
+		"id": g.ID, "consumer": nameOr(g.Consumer, g.ConsumerID), "message_type": g.Type, "pattern": g.Pattern,
+		"count": g.Count, "delayed": g.Delayed, "at_least": g.Partial,
+	}
+	o.putTime("first_failed_at", g.Oldest)
+	o.putTime("next_due", g.Next)
+	return o
+}
+
+// runGroupNow previews a group and, with -yes, makes its delayed messages ready.
+func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f waiting.Filter, id, by string, confirmed *confirmation) error {
+	store := waiting.NewStore(c.schema)
+	survey, err := store.Survey(ctx, conn, f)
+	if err != nil {
+		return err
+	}
+	g := survey.Group(id)
+	switch {
+	case g == nil && survey.Partial:
+		return fmt.Errorf("group %s was not found: %s", id, partialSurvey)
+	case g == nil:
+		return fmt.Errorf("no waiting message matches group %s: see \"semel inbox groups\"", id)
+	case !confirmed.asJSON:
+		fmt.Fprintf(c.stdout, "%s make ready all delayed messages of:\n", willOrWould(confirmed.yes))
+		c.printWaitingGroup(g)
+	case !confirmed.yes:
+		return cmp.Or(writeJSON(c.stdout, waitingObject(*g)), errNotConfirmed)
+	}
+	if !confirmed.yes {
+		return errNotConfirmed
+	}
+	line := newProgressLine(c.stderr)
+	selection := waiting.Selection{ConsumerID: g.ConsumerID, Group: g.ID, Search: f.Search, At: survey.At}
+	result, err := store.RunNow(ctx, conn, selection, by, func(r waiting.Result) { line.print(fmt.Sprintf("%d made ready", r.Ready)) })
+	line.clear()
+	if err == nil && result.Busy > 0 {
+		err = fmt.Errorf("%s stayed unchanged, because of another transaction: run this command again", plural.Count(result.Busy, "message"))
+	}
+	if confirmed.asJSON {
+		return cmp.Or(writeJSON(c.stdout, object{"group": g.ID, "changed": result.Ready, "busy": result.Busy}), err)
+	}
+	fmt.Fprintf(c.stdout, "\n%d made ready\n", result.Ready)
+	return err
+}

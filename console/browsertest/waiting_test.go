@@ -1,0 +1,36 @@
+package browsertest_test
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/console/internal/consoletest"
+)
+
+func TestWaiting(t *testing.T) {
+	s := consoletest.New(t, nil)
+	s.Delay(t, 1, 12, "book parcel for %s: carrier answered 503 Service Unavailable")
+	s.Delay(t, 13, 14, "address of %s has no postcode")
+	ann := open(t, serve(t, s.Pool, s.Schema), "ann")
+
+	ann.visit("").press("Waiting").says("14 messages wait for a retry, from 2 causes").check("waiting").picture("waiting", "light", 800)
+	ann.fill("search", "POSTCODE").load(chromedp.KeyEvent(kb.Enter)).says("2 messages wait").press("order-13").says("still waits")
+	s.Fixed.Store(true)
+	s.Work(t)
+	ann.visit("waiting").press("More messages").says("order-12").press("Run 12 now").saysOnReload("2 messages wait").check("waiting-ran")
+
+	require.EqualValues(t, 12, s.Count(t, effects))
+}
+
+func TestSearchAndIndent(t *testing.T) {
+	s := consoletest.New(t, nil)
+	s.KillOrders(t, 1, 12)
+	ann := open(t, serve(t, s.Pool, s.Schema), "ann")
+
+	ann.visit("dead").fill("search", "For ORDER-1").load(chromedp.KeyEvent(kb.Enter)).says("4 dead letters have").check("dead-search")
+	ann.press("order-10").press("Show payload").says("indented for reading").check("payload-indented").press("Replay 1 corrected").says("unchanged")
+	ann.visit("message?q=order-99").says("handled messages").check("not-found")
+}

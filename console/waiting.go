@@ -1,0 +1,167 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"time"
+
+	"github.com/semel-go/semel/internal/waiting"
+)
+
+// messagesPerCause is the number of messages that a cause lists beside other causes.
+const messagesPerCause = 3
+
+// waitingView is the page of the stored messages that wait for a retry.
+type waitingView struct {
+	*frame
+	Filter waiting.Filter
+
+	// Group is the id of the only cause to show, or "".
+	Group string
+
+	// Survey is nil if the search gave up.
+	Survey *waiting.Survey
+	Causes []waitingCause
+
+	// Total and AllCauses also count the causes that the page has no room for.
+	Total     int64
+	AllCauses int
+
+	Consumers []string
+
+	// Ran is the result of the action that led to this page, or nil. With Running, it has no result yet.
+	Ran     *waiting.Result
+	Running bool
+}
+
+// waitingCause is a group of waiting messages with its first messages.
+type waitingCause struct {
+	*waiting.Group
+	Messages []waiting.Message
+}
+
+// PanicsIn returns the function in which the handler panicked, or "".
+func (c waitingCause) PanicsIn() string { return panicsIn(c.Pattern) }
+
+// MaxBehind is the number at which the count of messages behind another one stops.
+func (waitingCause) MaxBehind() int64 { return waiting.MaxBehind }
+
+// Filtered reports whether the page may omit messages.
+func (v *waitingView) Filtered() bool { return v.Filter.Consumer+v.Filter.Search+v.Group != "" }
+
+func (h *Handler) waitingPage(ctx context.Context, r *request) error {
+	r.Section, r.Title = "waiting", "Waiting"
+	v, err := waitingViewOf(r)
+	if err != nil {
+		return err
+	}
+	if r.Figures == nil {
+		return r.show("overview", overview{frame: r.frame})
+	}
+	if v.Filter.Search != "" { // a search may read the whole inbox, so it must not repeat by itself
+		v.Filter.Patience, r.Refresh = h.searchTime, 0
+	}
+	consumers, err := h.letters.Consumers(ctx, h.pool)
+	if err != nil {
+		return err
+	}
+	v.Consumers = choices(consumers, v.Filter.Consumer)
+	v.Survey, err = h.waiting.Survey(ctx, h.pool, v.Filter)
+	if errors.Is(err, waiting.ErrGaveUp) {
+		return r.show("waiting", v)
+	} else if err != nil {
+		return err
+	}
+	if err := h.addWaitingCauses(ctx, v); err != nil {
+		return err
+	}
+	return r.show("waiting", v)
+}
+
+func waitingViewOf(r *request) (*waitingView, error) {
+	v := &waitingView{frame: r.frame, Running: r.value("running") != ""}
+	var ran waiting.Result
+	var errs [5]error
+	v.Filter.Consumer, errs[0] = r.text("consumer")
+	v.Filter.Search, errs[1] = r.search()
+	v.Group, errs[2] = r.text("cause")
+	ran.Ready, errs[3] = r.id("ran")
+	ran.Busy, errs[4] = r.id("busy")
+	if r.value("ran") != "" {
+		v.Ran = &ran
+	}
+	return v, errors.Join(errs[:]...)
+}
+
+func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
+	listed := messagesPerCause
+	if v.Group != "" {
+		listed = waiting.MaxListed
+	}
+	for i := range v.Survey.Groups {
+		g := &v.Survey.Groups[i]
+		if v.Group != "" && g.ID != v.Group {
+			continue
+		}
+		v.Total += g.Count
+		v.AllCauses++
+		if len(v.Causes) == maxCauses {
+			continue
+		}
+		messages, err := h.waiting.Messages(ctx, h.pool, g, listed)
+		if err != nil {
+			return err
+		}
+		g.Consumer = consumerName(g.Consumer, g.ConsumerID)
+		v.Causes = append(v.Causes, waitingCause{g, messages})
+	}
+	return nil
+}
+
+// runNow works in the background, because a large inbox takes longer than a proxy waits.
+// It waits briefly, so that the next page already shows the result for a small one.
+func (h *Handler) runNow(ctx context.Context, r *request) error {
+	selection, err := waitingSelectionOf(r)
+	if err != nil {
+		return err
+	}
+	var result waiting.Result
+	by, ended := r.Access.Name, make(chan error, 1)
+	started := h.background.start(func(ctx context.Context) {
+		var err error
+		result, err = h.waiting.RunNow(ctx, h.pool, selection, by, nil)
+		h.figures.expire()
+		if err != nil {
+			h.cfg.Logger.WarnContext(ctx, "console could not run a whole group now", slog.String("error", describe(err)))
+		}
+		ended <- err
+	})
+	if !started {
+		return errClosed
+	}
+	consumer := r.value("consumer")
+	select {
+	case err := <-ended:
+		if err != nil {
+			return err
+		}
+		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy))
+	case <-time.After(10 * h.patience):
+		return r.done(link("waiting", "consumer", consumer, "running", 1))
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func waitingSelectionOf(r *request) (waiting.Selection, error) {
+	consumer, consumerErr := strconv.ParseInt(r.value("consumer-id"), 10, 32)
+	at, atErr := time.Parse(time.RFC3339Nano, r.value("at"))
+	group, groupErr := r.text("cause")
+	search, searchErr := r.search()
+	if errors.Join(consumerErr, atErr, groupErr, searchErr) != nil || group == "" {
+		return waiting.Selection{}, invalid("The form does not name a set of messages.")
+	}
+	return waiting.Selection{ConsumerID: int32(consumer), Group: group, Search: search, At: at}, nil
+}
