@@ -74,7 +74,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, GoBack, AcceptLoss, Pause, Resume, Retire}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

@@ -129,7 +129,7 @@ func TestErrorCause(t *testing.T) {
 func TestGroups_PanicsFromBeforeTheMigration(t *testing.T) {
 	t.Parallel()
 
-	const before = 16
+	const before = 17
 	b := setup(t)
 	_, err := schema.Down(t.Context(), b.pool, b.schema, before)
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ func TestTool_Files(t *testing.T) {
 
 	goose, err := schema.Goose.Files("")
 	require.NoError(t, err)
-	require.NoError(t, fstest.TestFS(goose, "0001_create_tables.sql", "0017_watch_consumers.sql"))
+	require.NoError(t, fstest.TestFS(goose, "0001_create_tables.sql", "0018_keep_causes_and_results.sql"))
 
 	golangMigrate, err := schema.GolangMigrate.Files("")
 	require.NoError(t, err)

@@ -64,7 +64,7 @@ func TestJob_ResultOutlastsRecordAndReopening(t *testing.T) {
 func TestJob_ResultFromBeforeTheMigration(t *testing.T) {
 	t.Parallel()
 
-	const before = 16
+	const before = 17
 	b := setup(t, nil)
 	b.kill(t, 1, 2)
 	_, err := schema.Down(t.Context(), b.Pool, b.Schema, before)
