@@ -22,6 +22,7 @@ const (
 	UnknownCalls Kind = "unknown_calls" // it has calls with an unknown outcome
 	Failing      Kind = "failing"       // its messages fail and are tried again
 	NoWorker     Kind = "no_worker"     // its stored messages are ready, and no worker takes them
+	Lagging      Kind = "lagging"       // it runs, and falls behind its broker
 	Stopped      Kind = "stopped"       // it ran, and no longer does
 	Paused       Kind = "paused"        // an operator has paused it
 	Outage       Kind = "outage"        // it waits for the database or a dependency
@@ -44,7 +45,7 @@ const (
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{
-		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Stopped, Paused,
+		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
 	}
 }

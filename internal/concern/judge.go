@@ -37,6 +37,11 @@ const (
 	// lateAfter is how long a ready message or an event may wait while its process runs.
 	lateAfter = 5 * time.Minute
 
+	// A consumer lags if lagAtLeast messages have waited in its broker for lagAfter, and the backlog
+	// has not shrunk. A smaller count may consist of Kafka's transaction markers.
+	lagAfter   = 15 * time.Minute
+	lagAtLeast = 1000
+
 	// relayGrace is how long an event may wait without a relay.
 	relayGrace = 30 * time.Second
 
@@ -151,6 +156,7 @@ func (j *judge) progress(c *Consumer) {
 	}
 	j.failures(c)
 	j.workers(c)
+	j.lag(c)
 }
 
 // outage judges the pause of a consumer's processes, and reports whether it stops all messages.
@@ -298,6 +304,32 @@ func (j *judge) workers(c *Consumer) {
 	if j.hasLasted(latest(since, c.resumedAt()), limit) {
 		j.add(NeedsPerson, j.noWorker(c, since))
 	}
+}
+
+// lag compares the broker's backlog with that of lagAfter ago. A consumer that catches up
+// needs no person, and after a pause it gets the whole time to begin with that.
+func (j *judge) lag(c *Consumer) {
+	now := j.InBroker(c)
+	var settled int64
+	for _, m := range slices.Backward(c.Minutes) {
+		settled += m.Handled + m.Duplicates + m.Dead
+		if m.InBroker < 0 || !j.hasLasted(m.At, lagAfter) {
+			continue
+		}
+		isComparable := !now.Unknown && !j.hasLasted(m.At, lagAfter+currentFor) && m.At.After(c.resumedAt())
+		if isComparable && m.InBroker-settled >= lagAtLeast && now.N >= m.InBroker {
+			j.add(NeedsPerson, lagging(c, now))
+		}
+		return
+	}
+}
+
+// InBroker counts the messages of a consumer in its broker. Only a running process counts them.
+func (s *State) InBroker(c *Consumer) Count {
+	if !c.Running || !c.Sample.HasBroker || s.hasLasted(c.Sample.At, currentFor) {
+		return Count{Unknown: true}
+	}
+	return Count{N: c.Sample.InBroker}
 }
 
 // HasNoWorker reports whether nothing shows that a worker of the consumer runs, or did just now.

@@ -82,6 +82,19 @@ func (s Store) Read(ctx context.Context, db DB) *State {
 	return r.state
 }
 
+// ReadOutbox returns a state with only the events, and needs only the relay's privileges.
+// It lacks the pauses of relays, so an unavailable broker shows as [LateEvents].
+func (s Store) ReadOutbox(ctx context.Context, db DB) *State {
+	r := reading{Store: s, db: unprepared{db}, state: &State{At: time.Now().UTC()}}
+	r.part(ctx, PartEvents, func(ctx context.Context) error {
+		if err := r.readTime(ctx); err != nil {
+			return err
+		}
+		return r.readEvents(ctx)
+	})
+	return r.state
+}
+
 // unprepared runs queries without prepared statements, which works behind every pooler.
 type unprepared struct{ DB }
 
@@ -118,12 +131,19 @@ func (r *reading) consumer(name string) *Consumer {
 	return r.consumers[name]
 }
 
-func (r *reading) readConsumers(ctx context.Context) error {
+func (r *reading) readTime(ctx context.Context) error {
 	var now pgtype.Timestamptz
 	if err := pgscan.Into(ctx, r.db, []any{pgscan.Time(&now)}, r.sql("now")); err != nil {
 		return fmt.Errorf("read the database's time: %w", err)
 	}
 	r.state.At = msgrow.UTC(now)
+	return nil
+}
+
+func (r *reading) readConsumers(ctx context.Context) error {
+	if err := r.readTime(ctx); err != nil {
+		return err
+	}
 	states, err := r.pauses.List(ctx, r.db)
 	if err != nil {
 		return err

@@ -110,6 +110,14 @@ func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 	return found
 }
 
+func lagging(c *Consumer, inBroker Count) Concern {
+	return Concern{
+		Kind: Lagging, Consumer: c.Name, Count: inBroker, Unit: "waiting", Growing: true,
+		Summary: c.Name + " falls behind: the broker holds " + inBroker.of("message") + " for it",
+		Action:  "add workers or processes, or find what slows the handler",
+	}
+}
+
 func (s *State) blockedKeys(c *Consumer) Concern {
 	worst, behind := c.Blocked.Worst[0], Count{N: c.Blocked.Behind, AtLeast: c.Blocked.IsPartial()}
 	found := Concern{
