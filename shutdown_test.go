@@ -374,3 +374,22 @@ func TestShutdown_ClosesEachPublisherOnce(t *testing.T) {
 	require.Equal(t, 1, b.broker.closed())
 	require.EqualValues(t, 2, plainCloses.Load(), "two values that cannot be compared")
 }
+
+// A paused consumer keeps the service ready, and the shutdown does not wait for its stored messages.
+func TestShutdown_LeavesTheMessagesOfAPausedConsumer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	r := b.start(t)
+	_, err := inbox.NewStore(b.db.Schema).Pause(t.Context(), b.db.Pool, payments, "ann", "")
+	require.NoError(t, err)
+	testkit.Await(t, "the pause", func() bool { return r.Inbox(payments).Stats().Paused })
+	r.store(t, "one order", "m1", "m2")
+	r.awaitReady(t)
+
+	require.NoError(t, r.stop(t))
+
+	require.Empty(t, b.broker.payloads())
+	require.Equal(t, 2, b.count(t, "inbox_messages WHERE lease_owner IS NULL"))
+	require.False(t, b.log.Has("service may leave stored messages"))
+}

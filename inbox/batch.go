@@ -50,7 +50,7 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	results := make([]Result, len(msgs))
 	err := in.accept(ctx, "handle", msgs...)
 	if err == nil {
-		err = in.checkGates()
+		err = cmp.Or(in.checkPause(ctx), in.checkGates())
 	}
 	rest, restErr := results, err
 	for chunk := range slices.Chunk(msgs, in.cfg.MaxInFlight) { // the chunks bound the number of goroutines
@@ -121,7 +121,7 @@ func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
 	return owners
 }
 
-// refuse keeps a task from overtaking an unsettled one of its key, and from starting in an outage.
+// refuse keeps a task from overtaking an unsettled one of its key, and from starting in an outage or a pause.
 func (o *submitted) refuse(t *task) error {
 	if t.Context.Err() != nil {
 		return context.Cause(t.Context)
@@ -129,7 +129,7 @@ func (o *submitted) refuse(t *task) error {
 	if cause, ok := o.of.unsettled.Load(t.entry.Key); ok {
 		return fmt.Errorf("%w: %w", ErrNotStarted, cause.(error))
 	}
-	return t.outageMeanwhile()
+	return t.mayStart(t.Context)
 }
 
 func (o *submitted) conclude(t *task, outcome handler.Outcome, err error) {

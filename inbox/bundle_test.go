@@ -38,20 +38,21 @@ func setup(t *testing.T) *testBundle { return &testBundle{inboxkit.Setup(t)} }
 // Inbox is [testBundle.InboxOn] with the bundle's pool and consumer.
 func (b *testBundle) Inbox(t *testing.T, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
-	return withoutPurges(b.Bundle.Inbox(t, h, cfg))
+	return withoutTimers(b.Bundle.Inbox(t, h, cfg))
 }
 
 // InboxOn returns an inbox that purges only if the test calls [inbox.PurgeEvery].
 func (b *testBundle) InboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
-	return withoutPurges(b.Bundle.InboxOn(t, pool, consumer, h, cfg))
+	return withoutTimers(b.Bundle.InboxOn(t, pool, consumer, h, cfg))
 }
 
-// withoutPurges postpones the first purge. It comes at a random time, which now and then
-// would fall into a test that counts statements or keeps old records.
-func withoutPurges(in *inbox.Inbox) *inbox.Inbox {
+// withoutTimers postpones the first purge and the next read of the operator's pause. Now and
+// then they would fall into a test that counts statements or keeps old records.
+func withoutTimers(in *inbox.Inbox) *inbox.Inbox {
 	const century = 100 * 365 * 24 * time.Hour
 	inbox.PurgeEvery(in, century, century)
+	inbox.ReadPauseEvery(in, century)
 	return in
 }
 

@@ -128,7 +128,10 @@ func (in *Inbox) check(ctx context.Context) error {
 	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.explainPooler(err)
 	}
-	return in.explainPooler(in.noteSettings(ctx, conn))
+	if err := in.noteSettings(ctx, conn); err != nil {
+		return in.explainPooler(err)
+	}
+	return in.explainPooler(in.readPause(ctx, conn))
 }
 
 // connectForChecks opens a temporary connection if the pool has none to spare. Callers of

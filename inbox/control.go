@@ -39,7 +39,7 @@ func (in *Inbox) flush(ctx context.Context) error {
 	began := time.Now()
 	for {
 		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)
-		if err == nil && !pending {
+		if err == nil && !pending || in.pause.inForce.Load() {
 			return nil
 		}
 		if !sleep(flushPoll, ctx.Done()) {

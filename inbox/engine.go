@@ -1,7 +1,9 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/semel-go/semel/handler"
@@ -133,18 +135,23 @@ func (r *run) answer(t *task, err error) {
 //
 // After an error the message must be delivered again. The causes are the end of ctx, a
 // failed start check, [ErrOutage], [DependencyError], [ErrFull] and [ErrTooOld].
+//
+// After [Store.Pause] the error wraps ErrOutage, but the message of a webhook handler is stored.
 func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "handle", msg); err != nil {
 		return 0, err
 	}
 	outcome, err := in.process(ctx, in.newTask(msg, policy.Process))
+	if errors.Is(err, errPaused) && control.IsWebhook(ctx) { // a provider gives up if it is refused for long
+		return in.Store(ctx, msg)
+	}
 	return outcome, in.wrap("handle", msg, err)
 }
 
 // process queues and settles a message for a caller. The caller acknowledges it. Only a
 // message that may join a batch leaves the caller's goroutine.
 func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
-	if err := in.checkGates(); err != nil {
+	if err := cmp.Or(in.checkPause(ctx), in.checkGates()); err != nil {
 		return 0, err
 	}
 	if t.entry.Shares {
@@ -153,10 +160,14 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 	}
 	hasSlot := in.schedule.Enter(&t.entry)
 	defer in.schedule.Leave(&t.entry, nil)
-	if !hasSlot {
-		if err := t.await(ctx, nil, nil, nil); err != nil {
-			return 0, err
-		}
+	var err error
+	if hasSlot {
+		err = in.checkPause(ctx) // a pause that began meanwhile has not seen this slot in use
+	} else {
+		err = t.await(ctx, nil, nil, nil)
+	}
+	if err != nil {
+		return 0, err
 	}
 	return t.settle(ctx)
 }

@@ -16,6 +16,11 @@ func PurgeEvery(in *Inbox, every, look time.Duration) {
 	in.purges = purging.Rhythm{Every: every, Look: look}
 }
 
+// ReadPauseEvery sets how long runs and callers rely on a read of the operator's pause.
+func ReadPauseEvery(in *Inbox, every time.Duration) {
+	in.pause.watchEvery, in.pause.trustFor = every, every
+}
+
 // Purges runs only the purge loop.
 func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }
 

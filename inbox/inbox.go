@@ -55,6 +55,7 @@ type Inbox struct {
 	resends   resends
 	retention retention
 	purges    purging.Rhythm
+	pause     operatorPause
 
 	// handling and storing let one copy of a message run at a time. Store has its own
 	// turns, so that it waits for no handler.
@@ -132,6 +133,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		working:  make(chan struct{}, 1),
 		rowReady: make(chan struct{}, 1),
 		purges:   purging.Usual(),
+		pause:    operatorPause{watchEvery: watchPauseEvery, trustFor: trustPauseFor, reading: make(chan struct{}, 1)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.retention.isDefault = defaultRetention
@@ -148,6 +150,8 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		Delay:    cfg.QuickDelay,
 		MaxDelay: cfg.OutageMaxDelay,
 		Patience: cfg.QuickMaxDelay,
+
+		ReportSuspension: in.reportSuspension,
 	})
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()

@@ -61,7 +61,8 @@ const (
 	// Settled: the message has its outcome; it is acknowledged next.
 	Settled
 	// Paused: intake has stopped. The database or a gate (Err is a DependencyError) is
-	// unavailable, many messages in a row are too old or stalled, or commits are lost.
+	// unavailable, many messages in a row are too old or stalled, commits are lost,
+	// or an operator has paused the consumer.
 	Paused
 	// Resumed: the cause of the pause has ended.
 	Resumed

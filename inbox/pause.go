@@ -71,6 +71,14 @@ func (t *task) outageMeanwhile() error {
 	return result.Outage(*outage, nil)
 }
 
+// mayStart returns an error if a task that has got its slot must go back to its caller.
+func (t *task) mayStart(ctx context.Context) error {
+	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
+		return err
+	}
+	return t.in.checkPause(ctx)
+}
+
 // checkGates returns an error while a gate must not be tried. After that a caller may
 // pass, because a process without a source has no other message to try it with.
 func (in *Inbox) checkGates() error {

@@ -22,8 +22,9 @@ import (
 //
 // The message passes through the inbox, so a replay survives a crash and a parked
 // message keeps its place. The outcome is Stored if its quick attempts fail, its key has
-// earlier messages, or this process has no handler for its type. [Inbox.Work] or [Inbox.Run]
-// then continues. The other outcomes are Processed, Superseded, Skipped, Duplicate and Dead.
+// earlier messages, the consumer is paused, or this process has no handler for its type.
+// [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are Processed, Superseded,
+// Skipped, Duplicate and Dead.
 //
 // Concurrent replays of one letter have one effect; the second outcome is Duplicate.
 // Replaying a mismatch runs the second payload as a message of its own.
@@ -46,6 +47,9 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	outcome, err := in.process(ctx, t)
 	if err != nil {
 		in.release(ctx, t.Row.Owner, t.Row.ID)
+	}
+	if errors.Is(err, errPaused) {
+		return handler.Stored, nil
 	}
 	return outcome, in.wrap("handle", t.Message, err)
 }

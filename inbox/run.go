@@ -52,10 +52,10 @@ type run struct {
 // abandoned. The source acknowledges the settled messages, and Run returns nil. During
 // an outage, Run waits only for running handlers.
 //
-// While the database or a gate is unavailable, Run pauses the source and spends no
-// attempt. After many expired messages in a row it pauses until restart; see
-// [Config.TooOld]. A Kafka source also pauses when the database has lost commits; see
-// [Stats.Losses].
+// While the database or a gate is unavailable, and after [Store.Pause], Run pauses the
+// source and spends no attempt. After many expired messages in a row it pauses until
+// restart; see [Config.TooOld]. A Kafka source also pauses when the database has lost
+// commits; see [Stats.Losses].
 //
 // Run returns the error of a start check or of the source.
 func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
@@ -138,8 +138,10 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	}
 	r.crew = newCrew(r.drain.ended)
 	r.source = availability.Source{Pauser: pauser, Blocked: r.giveUp}
+	in.refreshPause(ctx, 0, in.cfg.StatementTimeout) // the start checks may have passed long ago
 	in.monitor.Add(ctx, &r.source)
 	defer in.monitor.Remove(&r.source)
+	r.helpers.Go(func() { r.watchPause(ctx) })
 	r.helpers.Go(func() {
 		select {
 		case <-ctx.Done():

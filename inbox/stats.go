@@ -1,10 +1,12 @@
 package inbox
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/activity"
 )
 
 // Stats holds the counts since [New], and the current activity.
@@ -35,7 +37,7 @@ type Stats struct {
 	Paused  bool
 
 	// PausedBy lists the causes of the current pauses in order: database, dependency (a
-	// gate), lost_commits, stalled and too_old.
+	// gate), lost_commits, operator (see [Store.Pause]), stalled and too_old.
 	PausedBy []string
 
 	// Losses lists the lost commits that wait for semel recover, or that are being read again.
@@ -81,6 +83,11 @@ func (in *Inbox) Stats() Stats {
 		}
 	}
 	blockedKeys, blocked := in.blocked.snapshot()
+	pausedBy, byOperator := in.activity.PausedBy(), in.pause.isShown()
+	if byOperator { // the recorder knows this pause only in a process with a run
+		pausedBy = append(pausedBy, activity.Operator)
+		slices.Sort(pausedBy)
+	}
 	return Stats{
 		Processed:        c.outcomes[handler.Processed].Load(),
 		Superseded:       c.outcomes[handler.Superseded].Load(),
@@ -101,8 +108,8 @@ func (in *Inbox) Stats() Stats {
 		Running:          running,
 		Waiting:          waiting,
 		Stuck:            int(c.stuck.Load()),
-		Paused:           c.paused.Load() > 0,
-		PausedBy:         in.activity.PausedBy(),
+		Paused:           c.paused.Load() > 0 || byOperator,
+		PausedBy:         pausedBy,
 		Losses:           in.losses.snapshot(),
 		GatesClosed:      unavailable,
 		Blocked:          blocked,

@@ -69,7 +69,7 @@ func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-c
 	for {
 		select {
 		case <-t.entry.Granted():
-			return t.outageMeanwhile()
+			return t.mayStart(ctx)
 		case <-timer:
 			t.in.schedule.Resume(&t.entry)
 		case <-wake:

@@ -55,6 +55,7 @@ const (
 	PauseStalled    PauseCause = activity.Stalled    // many messages in a row failed in the engine's statements
 	PauseTooOld     PauseCause = activity.TooOld     // many messages in a row were expired; it needs a restart
 	PauseBroker     PauseCause = activity.Broker     // a relay could not publish an aggregate type
+	PauseOperator   PauseCause = activity.Operator   // an operator had paused the consumer
 )
 
 // Pause is a time in which one process waited.

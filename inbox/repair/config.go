@@ -52,7 +52,8 @@ type Config struct {
 	Try int
 
 	// TryWait is how long the job waits for these letters before it stops.
-	// Defaults to one minute.
+	// Defaults to one minute. While an operator has paused their consumer, the job
+	// keeps waiting, and this time begins again at the resume.
 	TryWait time.Duration
 }
 

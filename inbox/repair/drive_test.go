@@ -331,3 +331,39 @@ func TestDrive_TypeIsStillUnknown(t *testing.T) {
 		})
 	}
 }
+
+// A try waits for a paused consumer instead of blaming it, and gets its whole time after the resume.
+func TestDrive_TryWaitsForAPausedConsumer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, nil)
+	want := b.kill(t, 1, 4)
+	b.failure.Store(nil)
+	consumers := inbox.NewStore(b.Schema)
+	_, err := consumers.Pause(t.Context(), b.Pool, "shipping", "ann", "")
+	require.NoError(t, err)
+	id := b.start(t, repair.Config{Action: repair.Replay, Try: 2, TryWait: time.Hour})
+	driveUntilTried := func() {
+		t.Helper()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		job, err := b.store.Drive(ctx, b.Pool, id, func(j repair.Job) {
+			if j.Started == 2 {
+				cancel()
+			}
+		})
+		require.Equal(t, repair.Running, job.State)
+		require.Error(t, err)
+	}
+
+	driveUntilTried()
+	b.exec(t, `UPDATE dead_letter_jobs SET next_at = next_at - interval '2 hours'`)
+	driveUntilTried()
+	_, err = consumers.Resume(t.Context(), b.Pool, "shipping", "ann")
+	require.NoError(t, err)
+	driveUntilTried()
+
+	b.work(t)
+	require.Equal(t, repair.Done, b.drive(t, id).State)
+	require.ElementsMatch(t, want, b.effects(t))
+}

@@ -100,7 +100,8 @@ type status struct {
 	// accepted counts the failures before the job was resumed. They no longer stop it.
 	accepted int64
 
-	// overdue reports that TryWait has passed since the last letter started.
+	// overdue reports that TryWait has passed since the last letter started, and since the
+	// last pause of its consumer.
 	overdue bool
 }
 

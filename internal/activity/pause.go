@@ -14,6 +14,7 @@ const (
 	TooOld      = "too_old"
 	Broker      = "broker"
 	LostCommits = "lost_commits"
+	Operator    = "operator"
 )
 
 const (
@@ -113,7 +114,7 @@ func (r *Recorder) Pause(cause, dependency string, err error) (end func()) {
 }
 
 // PausedBy returns the sorted causes of the pauses that stop the intake, also with
-// [Config.Off]. It reports a gate as a dependency.
+// [Config.Off]. It reports a gate as a dependency, and leaves [Operator] to the inbox.
 func (r *Recorder) PausedBy() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,6 +23,7 @@ type Inbox struct {
 
 	// Flush waits until the messages that were stored before the call have left the inbox.
 	// It does not wait for a delayed or parked message, or for the messages behind it.
+	// It does not wait at all while an operator has paused the consumer.
 	Flush func(ctx context.Context) error
 
 	// EndDrain ends the drain timeout of all runs, now and in the future.

@@ -71,15 +71,17 @@ func (s Store) List(ctx context.Context, q pgscan.Querier) ([]State, error) {
 }
 
 // Load returns the state of one consumer, or [ErrNoConsumer].
-func (s Store) Load(ctx context.Context, q pgscan.Querier, consumer string) (State, error) {
-	state, err := pgscan.One(ctx, q, decodeState, s.sql("list"), consumer)
+func (s Store) Load(ctx context.Context, db dedup.DB, consumer string) (State, error) {
+	state, err := scanState(db.QueryRow(ctx, s.sql("list"), consumer))
 	if errors.Is(err, pgx.ErrNoRows) {
 		return State{}, ErrNoConsumer
 	}
 	return state, err
 }
 
-func decodeState(row pgx.CollectableRow) (s State, err error) {
+func decodeState(row pgx.CollectableRow) (State, error) { return scanState(row) }
+
+func scanState(row pgx.Row) (s State, err error) {
 	var since, resumed pgtype.Timestamptz
 	err = row.Scan(&s.Consumer, pgscan.Time(&since), &s.By, &s.Reason, pgscan.Time(&resumed))
 	s.Since, s.ResumedAt = since.Time.UTC(), resumed.Time.UTC()

@@ -73,6 +73,9 @@ type Config struct {
 	// waits. Its context ends when Timeout expires. The provider then gets status
 	// 503, and Accept may finish in the background. If it succeeds, the provider's
 	// retry is a duplicate.
+	//
+	// Pass that context to the inbox's Process. While an operator has paused the
+	// consumer, Process then stores the message for Work or Run.
 	Accept AcceptFunc
 
 	// Clock returns the time that signed times are compared with. Defaults to

@@ -91,7 +91,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	body, end := h.read(w, r)
 	if end == pending {
-		end = h.receive(control.WithRetention(ctx, h.traits.retention), r, body)
+		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body)
 	}
 	if end != settled { // the events of a settled request are already counted
 		h.counts[end].Add(1)

@@ -6,7 +6,8 @@
 //  3. One probe or one message at a time tests the resource.
 //  4. The sources resume and the barrier opens.
 //
-// A gate is a dependency that all messages need.
+// A gate is a dependency that all messages need. An operator's pause is a suspension:
+// it takes the same steps without the third.
 package availability
 
 import (
@@ -30,6 +31,9 @@ type Config struct {
 
 	// Report is called when an outage begins, and its result when the wait ends.
 	Report func(context.Context, Outage) (ended func(recovered bool))
+
+	// ReportSuspension is Report for [Monitor.Suspend].
+	ReportSuspension func(context.Context) (ended func(lifted bool))
 
 	// Delay and MaxDelay shape the pauses between two tests.
 	Delay, MaxDelay time.Duration
@@ -59,6 +63,9 @@ type Monitor struct {
 	sources   []*Source
 	outages   map[*breaker.Breaker]*outage
 	recovered time.Time // recovered is the end of the database's last outage.
+
+	// suspension is nil unless [Monitor.Suspend] is in force.
+	suspension *suspension
 }
 
 // Source is a source of messages that the monitor can pause.
@@ -87,6 +94,9 @@ func (m *Monitor) Add(ctx context.Context, s *Source) {
 		}
 		ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 		m.spawn = func(f func(context.Context)) { m.running.Go(func() { f(ctx) }) }
+		if m.suspension != nil {
+			m.reportSuspension()
+		}
 		for _, gate := range m.cfg.Gates {
 			if gate.State() != breaker.Closed { // before the first message can start
 				m.begin(gate, nil)
@@ -147,12 +157,15 @@ func (m *Monitor) Pause(s *Source) (resume func()) {
 	return func() { m.change(func() { s.ownPauses-- }) }
 }
 
-// Blocked reports whether the database or a gate is unavailable.
+// Blocked reports whether the database or a gate is unavailable, or the consumer is suspended.
 func (m *Monitor) Blocked() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.outages[nil] != nil || slices.ContainsFunc(m.cfg.Gates, func(gate *breaker.Breaker) bool { return m.outages[gate] != nil })
+	return m.allowsNoTrial() || slices.ContainsFunc(m.cfg.Gates, func(gate *breaker.Breaker) bool { return m.outages[gate] != nil })
 }
+
+// allowsNoTrial reports whether all messages wait, even those that could test a gate. The caller holds mu.
+func (m *Monitor) allowsNoTrial() bool { return m.outages[nil] != nil || m.suspension != nil }
 
 // PausedByGate reports whether a gate keeps the sources paused.
 func (m *Monitor) PausedByGate() bool {
@@ -178,7 +191,7 @@ func (m *Monitor) change(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
-	all := m.outages[nil] != nil || m.pausedByGate()
+	all := m.allowsNoTrial() || m.pausedByGate()
 	for _, s := range m.sources {
 		s.setPaused(all || s.ownPauses > 0)
 	}

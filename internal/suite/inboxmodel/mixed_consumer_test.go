@@ -51,11 +51,15 @@ type consumer struct {
 	// crashPoint is the inbox.EventKind at which the process crashes, or 0.
 	crashPoint atomic.Int64
 	crashed    atomic.Bool
+
+	// mustRest reports that the process knows of a pause, or has started during one.
+	mustRest atomic.Bool
 }
 
 // start starts the process with the given index.
 func (w *world) start(i int, settings features) (err error) {
 	c := &consumer{w: w, settings: settings, source: memory.NewSource(w.queue)}
+	c.mustRest.Store(w.paused)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.breaker = breaker.New("provider", breaker.Config{OpenFor: 10 * time.Millisecond, OpenMax: 40 * time.Millisecond})
 	c.pool, err = c.link.pool(w.URL, w.serviceName(), 5)
@@ -357,6 +361,7 @@ func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 
 // handle writes the effect of a message, and then follows its behaviour.
 func (c *consumer) handle(ctx context.Context, msg *handler.Message, exec statements) error {
+	c.noteStart(msg)
 	m, mode := c.w.seen.attempt(msg)
 	err := exec(`INSERT INTO took VALUES ($1, $2, $3, $4)`, m.Name, c.w.seen.now(), c.w.seen.today(), string(msg.Payload) == editedBody)
 	hasCalled := c.settings.has(ledger) || c.settings.has(prepared)
@@ -373,6 +378,7 @@ func (c *consumer) handle(ctx context.Context, msg *handler.Message, exec statem
 
 // prepare calls the provider through the ledger.
 func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
+	c.noteStart(msg)
 	provider := c.w.provider
 	call := func(ctx context.Context, key string) ([]byte, error) {
 		return nil, c.breaker.Do(ctx, func(context.Context) error {

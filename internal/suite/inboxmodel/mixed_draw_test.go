@@ -84,7 +84,18 @@ func drawHistory(seed uint64) history {
 			h.Steps = append(h.Steps, d.step(oneOf(d, steps)))
 		}
 	}
+	if d.chance(0.25) {
+		h.Steps = d.withPause(h.Steps)
+	}
 	return h
+}
+
+// withPause puts some steps between a pause and a resume. A history has only one pause,
+// because its processes need a second to notice each change.
+func (d *drawer) withPause(steps []step) []step {
+	from := 1 + d.IntN(len(steps))
+	to := from + d.IntN(len(steps)-from+1)
+	return slices.Concat(steps[:from], []step{d.step(pause)}, steps[from:to], []step{d.step(resume)}, steps[to:])
 }
 
 // settings draws the settings of a process from those that are on.
@@ -105,7 +116,7 @@ func (d *drawer) step(do feature) step {
 		s.Messages = d.burst()
 	case importIDs:
 		s.Messages = []sent{d.plainMessage(oneOf(d, d.keys))}
-	case settle:
+	case settle, pause, resume:
 	case passDays:
 		s.Days = oneOf(d, []int{1, 2, 7, 8, 13, 13})
 	case databaseAway:

@@ -99,6 +99,8 @@ const (
 	edit       feature = "edit"
 	importIDs  feature = "import"
 	passDays   feature = "pass days and purge"
+	pause      feature = "pause"
+	resume     feature = "resume"
 
 	databaseAway feature = "database away"
 	tableLocked  feature = "records locked"

@@ -21,6 +21,7 @@ const (
 	altered         = "a message was altered"
 	notRouted       = "a dead letter has no event"
 	decisionRefused = "a decision was refused"
+	ignoresPause    = "a process ignores a pause"
 	noEnd           = "no end"
 	processDied     = "the process died"
 	rigFailed       = "the test itself failed"
@@ -82,6 +83,9 @@ func (j *judge) verdict() verdict {
 	defer j.mu.Unlock()
 	if j.altered != "" {
 		return verdict{altered, j.altered}
+	}
+	if name := j.startedInPause.Load(); name != nil {
+		return verdict{ignoresPause, "the handler of " + *name + " has started"}
 	}
 	for i, m := range j.fates {
 		switch most := j.mostEffects(m); {

@@ -89,6 +89,9 @@ func (m *fate) overlaps(other *fate) bool {
 // observations holds the facts that broker, handler and operator have seen. It is safe for
 // concurrent use. It never asks the engine.
 type observations struct {
+	// startedInPause names the first message whose handler started in a process that had to rest.
+	startedInPause atomic.Pointer[string]
+
 	clock, day atomic.Int64
 
 	mu    sync.Mutex // guards the fields below

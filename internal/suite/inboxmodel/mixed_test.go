@@ -34,6 +34,7 @@ import (
 //	mixed_consumer_test.go  one process of the service, with its handler
 //	mixed_route_test.go     its filter, its validation and its Prepared handler
 //	mixed_operator_test.go  the operator's decisions
+//	mixed_pause_test.go     the operator's pause
 //	mixed_seen_test.go      the observations of broker, handler and operator
 //	mixed_judge_test.go     the promises that those observations must keep
 //	mixed_shrink_test.go    from a failing history to a short one

@@ -48,6 +48,9 @@ type world struct {
 	// acknowledged counts the acknowledgements that the broker has received.
 	acknowledged atomic.Int64
 
+	// paused reports that the operator has paused the consumer.
+	paused bool
+
 	// originals holds the first record of each message.
 	originals []*record
 
@@ -120,6 +123,10 @@ func (w *world) take(ctx context.Context, s step) error {
 		w.seen.fix(picked(s, w.seen.unfixed()))
 	case settle:
 		return w.settle(ctx)
+	case pause:
+		return w.pause(ctx)
+	case resume:
+		return w.resume(ctx)
 	case passDays:
 		return w.passDays(ctx, s.Days)
 	case restart, reconfigure:
@@ -337,9 +344,12 @@ const countDue = `
 		WHERE dead.parked_at IS NOT NULL AND dead.key_hash = m.key_hash AND dead.seq <= m.seq
 	)`
 
-// settle waits until the broker has nothing left and no stored message is due. It gives up
-// only if both stand still, because a long history takes minutes on a busy machine.
+// settle ends a pause, and waits until the broker has nothing left and no stored message is due.
+// It gives up only if both stand still, because a long history takes minutes on a busy machine.
 func (w *world) settle(ctx context.Context) error {
+	if err := w.resume(ctx); err != nil {
+		return err
+	}
 	w.outages.Wait()
 	type progress struct{ acknowledged, due int64 }
 	var last progress

@@ -1,0 +1,154 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/pausing"
+)
+
+// This file makes a process obey [Store.Pause]. The process reads the pause by the clock,
+// and never for each message. The monitor then holds the messages of sources, as in an
+// outage. It holds no caller, so callers ask [Inbox.checkPause].
+
+const (
+	// watchPauseEvery is the time between two reads of a run.
+	watchPauseEvery = time.Second
+
+	// trustPauseFor is how long callers rely on a read. It outlasts the interval of the
+	// runs, so a caller reads only in a process without a run.
+	trustPauseFor = 3 * time.Second
+
+	// showPauseFor is how long [Stats] rely on a read. An idle process without a run
+	// reads nothing, and must not report for ever a pause that has ended.
+	showPauseFor = time.Minute
+
+	// readPauseTimeout is short, because callers wait for the read.
+	readPauseTimeout = 2 * time.Second
+
+	// tolerableMisses reads in a row may fail without a warning, because the pool may be busy.
+	tolerableMisses = 5
+)
+
+// errPaused is the cause of an operator's pause.
+var errPaused error = pausedError{}
+
+// pausedError is an [ErrOutage] whose text does not blame the database.
+type pausedError struct{}
+
+func (pausedError) Error() string        { return "paused by an operator" }
+func (pausedError) Is(target error) bool { return target == ErrOutage }
+
+// operatorPause is the last known state of the consumer's pause.
+type operatorPause struct {
+	// watchEvery and trustFor are the constants above, except in tests.
+	watchEvery, trustFor time.Duration
+
+	// inForce is set after the monitor has begun to hold the messages.
+	inForce atomic.Bool
+
+	// readAt is the end of the last read, even of a failed one. The start checks make the first.
+	readAt atomic.Pointer[time.Time]
+
+	// reading has capacity 1. The reader holds it, so an older state never replaces a newer one.
+	// It guards the fields below.
+	reading chan struct{}
+	lift    func()
+	misses  int
+	logged  throttle
+}
+
+func (p *operatorPause) wasReadWithin(d time.Duration) bool {
+	at := p.readAt.Load()
+	return at != nil && time.Since(*at) < d
+}
+
+// isShown reports whether [Stats] name the pause.
+func (p *operatorPause) isShown() bool { return p.inForce.Load() && p.wasReadWithin(showPauseFor) }
+
+// checkPause returns [errPaused] if a caller must start no handler. The caller must hold no connection.
+func (in *Inbox) checkPause(ctx context.Context) error {
+	in.refreshPause(ctx, in.pause.trustFor, readPauseTimeout)
+	if in.pause.inForce.Load() {
+		return errPaused
+	}
+	return nil
+}
+
+// watchPause follows the pause until the run drains.
+func (r *run) watchPause(ctx context.Context) {
+	every := r.in.pause.watchEvery
+	for sleep(every, r.drain.begun) {
+		r.in.refreshPause(ctx, every, readPauseTimeout)
+	}
+}
+
+// refreshPause reads the pause, unless the last read is younger than maxAge. After a
+// failure the last known state stays.
+func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration) {
+	p := &in.pause
+	if p.wasReadWithin(maxAge) {
+		return
+	}
+	select {
+	case p.reading <- struct{}{}:
+		defer func() { <-p.reading }()
+	case <-ctx.Done():
+		return
+	}
+	if p.wasReadWithin(maxAge) {
+		return
+	}
+	timed, cancel := context.WithTimeout(ctx, min(timeout, in.cfg.StatementTimeout))
+	defer cancel()
+	err := in.readPause(timed, in.watched)
+	if err == nil || ctx.Err() != nil { // after an impatient caller, the next one reads again
+		return
+	}
+	p.readAt.Store(new(time.Now()))
+	p.misses++
+	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.due() { // an outage has its own log line
+		in.log().WarnContext(ctx, "operator's pause not read: the last known state stays",
+			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.explainPooler(err)))
+	}
+}
+
+// readPause reads the pause and obeys it. The caller holds reading, or runs the start checks.
+func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
+	state, err := in.store.t.pauses.Load(ctx, db, in.consumer)
+	if err != nil && !errors.Is(err, pausing.ErrNoConsumer) { // a restore may have removed the name
+		return fmt.Errorf("read the operator's pause: %w", err)
+	}
+	p := &in.pause
+	switch {
+	case state.Paused() && p.lift == nil:
+		p.lift = in.monitor.Suspend()
+		p.inForce.Store(true)
+		in.log().WarnContext(ctx, "paused by an operator: intake paused",
+			slog.String("by", state.By), slog.String("reason", state.Reason), slog.Time("since", state.Since))
+	case !state.Paused() && p.lift != nil:
+		p.inForce.Store(false)
+		p.lift()
+		p.lift = nil
+		in.log().InfoContext(ctx, "resumed by an operator: intake resumed")
+	}
+	p.misses = 0
+	p.readAt.Store(new(time.Now()))
+	return nil
+}
+
+// reportSuspension is [availability.Config.ReportSuspension].
+func (in *Inbox) reportSuspension(ctx context.Context) func(lifted bool) {
+	endRecord := in.activity.Pause(activity.Operator, "", errPaused)
+	ended := in.reportPause(ctx, errPaused, nil)
+	return func(lifted bool) {
+		endRecord()
+		ended(lifted)
+	}
+}
