@@ -4,21 +4,17 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/concern"
 )
 
 // restartWindow is how long after a restart a cause counts as beginning with it.
 const restartWindow = 15 * time.Minute
-
-// rejection matches the status line of rejected credentials. Stored errors are
-// only text, and the match changes only the wording of a page.
-var rejection = regexp.MustCompile(`(?i)\b(401 Unauthorized|403 Forbidden|status( code)?:? 40[13])\b`)
 
 // cause is a group of dead letters with the data that explains it.
 type cause struct {
@@ -46,13 +42,12 @@ type restart struct {
 // Rate is the number of deaths a minute, rounded.
 func (c *cause) Rate() int64 { return int64(math.Round(c.PerMinute)) }
 
-// Growing reports whether a message died of the cause in the last minute. The
-// rate is an average, so it outlasts a fix by minutes.
-func (c *cause) Growing() bool { return c.Now.Sub(c.Last) < time.Minute }
+// Growing reports whether messages still die of the cause.
+func (c *cause) Growing() bool { return concern.IsGrowing(&c.Group, c.Now) }
 
 // Rejected reports whether the letters died of rejected credentials.
 func (c *cause) Rejected() bool {
-	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && rejection.MatchString(headline(c.SampleErrors))
+	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && concern.IsRejection(headline(c.SampleErrors))
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".
@@ -109,7 +104,7 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Grou
 	}
 	causes := make([]*cause, len(groups))
 	for i, g := range groups {
-		g.Consumer = consumerName(g.Consumer, g.ConsumerID)
+		g.Consumer = concern.NameOf(g.Consumer, g.ConsumerID)
 		c := &cause{Group: g, clock: s.clock, Began: g.First, State: s.Consumer(g.Consumer)}
 		for _, minute := range deaths[g.ID] {
 			c.Chart.add(s.Axis, minute.At, minute.Count)

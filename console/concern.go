@@ -1,142 +1,110 @@
 package console
 
 import (
-	"cmp"
 	"slices"
-	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/activity"
-	"github.com/semel-go/semel/internal/loss"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/concern"
 )
 
-// A consumer receives a storm of duplicates at this many a minute, if they are
-// also a fifth of its messages.
-const (
-	stormPerMinute = 60
-	stormShare     = 5
-)
-
-// concern is one row of the overview. Kind selects its wording in
-// templates/concerns.html.
-type concern struct {
+// row is a concern with the data for its wording in templates/concerns.html.
+type row struct {
 	clock
-	Kind  string
-	Count int64
-	Unit  string
-	Since time.Time
+	concern.Concern
 	Chart *series
 
-	Cause    *cause
-	Consumer *consumer
-	Outbox   *outboxState
-	Loss     *loss.Summary
+	// Cause is set if the row shows one cause of a consumer's dead letters.
+	Cause *cause
 
-	growing bool
+	// State is set for a concern of a consumer, and Outbox for one of the outbox.
+	State  *consumer
+	Outbox *outboxState
 }
 
-func concernOf(c *cause) *concern {
-	return &concern{clock: c.clock, Kind: "cause", Count: c.Count, Unit: "dead", Since: c.Began, Chart: &c.Chart, Cause: c, growing: c.Growing()}
-}
+// NeedsPerson reports whether a person must act.
+func (r *row) NeedsPerson() bool { return r.Severity == concern.NeedsPerson }
 
-// findConcerns sorts everything unusual into Mine and Recovering. Lost commits
-// come first, then growing concerns, then those that hold up the most messages.
-func (s *snapshot) findConcerns() {
-	explained := map[string]bool{} // consumers whose pause is part of a cause
-	var ofCalls *cause
-	for _, c := range s.Causes {
-		if c.Reason == dlq.CallUnknown && s.UnknownCalls > 0 {
-			ofCalls = cmp.Or(ofCalls, c)
-			continue
-		}
-		explained[c.Consumer] = explained[c.Consumer] || c.Rejected() && c.State.Rejected()
-		s.Mine = append(s.Mine, concernOf(c))
-	}
-	if s.UnknownCalls > 0 {
-		calls := &concern{clock: s.clock, Kind: "calls", Count: s.UnknownCalls, Unit: pick(s.UnknownCalls, "call", "calls")}
-		if ofCalls != nil {
-			calls.Since, calls.Chart = ofCalls.Began, &ofCalls.Chart
-		}
-		s.Mine = append(s.Mine, calls)
-	}
-	s.addOutboxConcerns()
-	for _, c := range s.Consumers {
-		s.addConsumerConcerns(c, explained[c.Name])
-	}
-	slices.SortStableFunc(s.Mine, func(a, b *concern) int {
-		if a.growing != b.growing {
-			if a.growing {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(b.Count, a.Count)
-	})
-	s.addLossConcerns()
-}
-
-func (s *snapshot) addLossConcerns() {
-	for _, c := range s.Consumers {
-		if c.PausedByLoss() && len(c.Losses) == 0 {
-			s.Lost = append(s.Lost, &concern{clock: s.clock, Kind: "lost", Count: c.Waiting(), Unit: "waiting", Since: c.Pause.BeganAt, Consumer: c})
-		}
-		for i, l := range c.Losses {
-			row := &concern{clock: s.clock, Kind: "lost", Count: l.Left, Unit: "to read again", Since: l.Since, Consumer: c, Loss: &c.Losses[i]}
-			switch l.State {
-			case loss.Paused:
-				s.Lost = append(s.Lost, row)
-			case loss.Resend:
-				row.Kind, row.Count, row.Unit = "resend", 1, "span to resend"
-				s.Lost = append(s.Lost, row)
-			case loss.GoingBack:
-				row.Kind = "going_back"
-				s.Recovering = append(s.Recovering, row)
-			}
-		}
-	}
-	s.Mine = slices.Concat(s.Lost, s.Mine)
-}
-
-func (s *snapshot) addOutboxConcerns() {
-	o := s.Outbox
-	if kind := o.Trouble(); kind != "" {
-		s.Mine = append(s.Mine, &concern{
-			clock: s.clock, Kind: kind, Count: o.Unpublished(), Unit: pick(o.Unpublished(), "event", "events"),
-			Since: s.Now.Add(-o.Total.Oldest), Chart: &o.Chart, Outbox: o, growing: true,
-		})
-	}
-	if n := o.Total.Quarantined; n > 0 {
-		s.Mine = append(s.Mine, &concern{clock: s.clock, Kind: "quarantine", Count: n, Unit: pick(n, "event", "events"), Outbox: o})
+func rowOf(c *cause) *row {
+	return &row{
+		clock: c.clock, Chart: &c.Chart, Cause: c,
+		Concern: concern.Concern{
+			Kind: concern.DeadLetters, Severity: concern.NeedsPerson, Consumer: c.Consumer,
+			Count: concern.Count{N: c.Count}, Unit: "dead", Since: c.Began, Growing: c.Growing(),
+		},
 	}
 }
 
-func (s *snapshot) addConsumerConcerns(c *consumer, explained bool) {
-	add := func(list *[]*concern, kind string, since time.Time) {
-		*list = append(*list, &concern{
-			clock: s.clock, Kind: kind, Count: c.Waiting(), Unit: "waiting", Since: since, Chart: &c.Backlog, Consumer: c, growing: true,
-		})
+// addRows sorts the concerns into the sections of the overview.
+func (s *snapshot) addRows(concerns []concern.Concern) {
+	var rows []*row
+	for _, c := range concerns {
+		rows = append(rows, s.rowsOf(c)...)
 	}
-	switch p := c.Pause; {
-	case c.Stopped():
-		add(&s.Mine, "stopped", c.SeenAt)
-	case explained:
-	case p != nil && p.Cause == activity.LostCommits: // see addLossConcerns
-	case c.Rejected():
-		add(&s.Mine, "rejected", p.BeganAt)
-	case p != nil && (p.Cause == story.PauseStalled || p.Cause == story.PauseTooOld):
-		add(&s.Mine, string(p.Cause), p.BeganAt)
-	case p != nil:
-		add(&s.Recovering, "paused", p.BeganAt)
-	case c.Retrying != nil:
-		s.Recovering = append(s.Recovering, &concern{clock: s.clock, Kind: "retrying", Count: c.Stored.Delayed, Unit: "waiting", Chart: &c.Backlog, Consumer: c})
+	slices.SortStableFunc(rows, func(a, b *row) int { return concern.Compare(&a.Concern, &b.Concern) })
+	for _, r := range rows {
+		switch {
+		case r.NeedsPerson():
+			s.Mine = append(s.Mine, r)
+		case r.Severity == concern.Unknown:
+			s.Unknown = append(s.Unknown, r)
+		case r.Kind == concern.Paused:
+			s.Paused = append(s.Paused, r)
+		default:
+			s.Recovering = append(s.Recovering, r)
+		}
+		s.HasLosses = s.HasLosses || r.IsLoss()
 	}
-	n := c.Duplicates.PerMinute
-	isStorm := n >= stormPerMinute && n*stormShare >= n+c.Handled.PerMinute
-	if isStorm {
-		s.Recovering = append(s.Recovering, &concern{
-			clock: s.clock, Kind: "duplicates", Count: n, Unit: "a minute",
-			Since: c.Duplicates.since(s.Now, max(stormPerMinute, n/stormShare)), Chart: &c.Duplicates.Chart, Consumer: c,
-		})
+}
+
+// rowsOf returns one row for a concern, except that dead letters are shown by their causes.
+func (s *snapshot) rowsOf(c concern.Concern) []*row {
+	r := &row{clock: s.clock, Concern: c}
+	switch {
+	case c.Unread != nil:
+		r.Error = describe(c.Unread.Err)
+		return []*row{r}
+	case c.Consumer == "":
+		r.Outbox = s.Outbox
+		if c.Kind != concern.Quarantine {
+			r.Chart = &s.Outbox.Chart
+		}
+		return []*row{r}
 	}
+	r.State = s.Consumer(c.Consumer)
+	ofCalls, others := s.causesOf(r.State)
+	switch c.Kind {
+	case concern.DeadLetters:
+		if len(others) > 0 {
+			return others
+		}
+	case concern.UnknownCalls:
+		if len(ofCalls) > 0 {
+			r.Chart = ofCalls[0].Chart
+		}
+	case concern.Rejected:
+		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) {
+			return nil // that row tells of the pause too
+		}
+		r.Chart = &r.State.BacklogChart
+	case concern.Duplicates:
+		r.Chart = &r.State.DuplicatesChart
+	case concern.LostCommits, concern.Resend, concern.GoingBack:
+	default:
+		r.Chart = &r.State.BacklogChart
+	}
+	return []*row{r}
+}
+
+// causesOf returns the listed causes of a consumer. Those that wait for the outcome of a call are set apart.
+func (s *snapshot) causesOf(c *consumer) (ofCalls, others []*row) {
+	for _, cause := range s.Causes {
+		switch {
+		case cause.Consumer != c.Name:
+		case cause.Reason == dlq.CallUnknown && c.UnknownCalls.N > 0:
+			ofCalls = append(ofCalls, rowOf(cause))
+		default:
+			others = append(others, rowOf(cause))
+		}
+	}
+	return ofCalls, others
 }

@@ -33,7 +33,7 @@ type deadList struct {
 	Consumers, Types, Owners []string
 	Reasons                  []dlq.Reason
 
-	Causes    []*concern
+	Causes    []*row
 	AllCauses int64
 	Letters   []dlq.Letter
 
@@ -172,7 +172,7 @@ func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
 		causes, err = h.readCauses(ctx, v.Figures, groups.List)
 	}
 	for _, c := range causes {
-		v.Causes = append(v.Causes, concernOf(c))
+		v.Causes = append(v.Causes, rowOf(c))
 	}
 	v.AllCauses = groups.Total
 	return err

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/internal/waiting"
@@ -58,6 +59,7 @@ type Handler struct {
 	calls     calls.Store
 	stories   story.Store
 	decisions audit.Store
+	concerns  concern.Store
 
 	barrier    *durable.Barrier
 	background background
@@ -92,6 +94,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		stories:   story.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
+		concerns:  concern.NewStore(cfg.Schema),
 	}
 	h.figures = cache[snapshot]{read: h.readSnapshot, start: h.background.start, maxAge: time.Second}
 	h.checkups = cache[checkup]{read: h.readCheckup, start: h.background.start, maxAge: 5 * time.Minute}
@@ -116,6 +119,7 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 	decisions := map[string]route{
 		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob, "run-now": h.runNow,
 		"decide-letter": h.decideLetter, "decide-event": h.decideEvent, "decide-call": h.decideCall,
+		"retire-consumer": h.retireConsumer,
 	}
 	switch segment {
 	case "payload":

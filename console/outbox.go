@@ -1,25 +1,21 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
 
 const (
-	// relayGrace is how long an event may wait without a relay, and lateAfter how
-	// long with one.
-	relayGrace = 30 * time.Second
-	lateAfter  = 5 * time.Minute
-
 	// maxPanels is the number of events or calls that one page offers for decision.
 	maxPanels = 20
 
@@ -36,8 +32,14 @@ type outboxState struct {
 	// Charts holds a chart for each aggregate type.
 	Charts map[string]*series
 
-	// Outage is the current outage of the broker, or nil.
-	Outage *story.Pause
+	// Trouble is the most urgent reason why events wait, or nil. It ignores the quarantine.
+	Trouble *concern.Concern
+
+	// Outage and Failing are the concerns about the broker and about failing events, or nil.
+	Outage, Failing *concern.Concern
+
+	// Needing counts the events that need a person.
+	Needing int64
 
 	// LastRelay is the relay that was seen last, or nil.
 	LastRelay *story.Process
@@ -46,30 +48,30 @@ type outboxState struct {
 // Unpublished counts the events that wait, without those in quarantine.
 func (o *outboxState) Unpublished() int64 { return o.Total.Pending + o.Total.Waiting }
 
-// Trouble names the reason why events wait too long, or is "".
-func (o *outboxState) Trouble() string {
-	switch {
-	case o.Unpublished() == 0:
-		return ""
-	case len(o.Relays) == 0 && o.Total.Oldest > relayGrace:
-		return "no_relay"
-	case o.Outage != nil:
-		return "no_broker"
-	case o.Total.Oldest > lateAfter && o.Total.Quarantined == 0: // events behind a quarantine are old too
-		return "late"
+// Is reports whether the trouble is of a kind.
+func (o *outboxState) Is(kind concern.Kind) bool { return o.Trouble != nil && o.Trouble.Kind == kind }
+
+func (o *outboxState) addConcerns(concerns []concern.Concern) {
+	var waiting int64
+	for i, c := range concerns {
+		switch c.Kind {
+		case concern.NoBroker:
+			o.Outage = &concerns[i]
+		case concern.FailingEvents:
+			o.Failing = &concerns[i]
+		case concern.NoRelay, concern.LateEvents:
+		default:
+			continue
+		}
+		o.Trouble = cmp.Or(o.Trouble, &concerns[i])
+		if c.Severity == concern.NeedsPerson {
+			waiting += c.Count.N
+		}
 	}
-	return ""
+	o.Needing = o.Total.Quarantined + min(waiting, o.Unpublished()) // two concerns may count one event
 }
 
-// Needing counts the events that need a person.
-func (o *outboxState) Needing() int64 {
-	if o.Trouble() == "" {
-		return o.Total.Quarantined
-	}
-	return o.Total.Quarantined + o.Unpublished()
-}
-
-func (h *Handler) readOutbox(ctx context.Context, s *snapshot, pauses []story.Pause) (*outboxState, error) {
+func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []concern.Concern) (*outboxState, error) {
 	status, err := h.outbox.Status(ctx, h.pool)
 	if err != nil {
 		return nil, err
@@ -88,11 +90,7 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, pauses []story.Pa
 			chart.add(s.Axis, f.At, f.Waiting)
 		}
 	}
-	for i, p := range pauses {
-		if p.Cause == story.PauseBroker && p.EndedAt.IsZero() {
-			o.Outage = &pauses[i]
-		}
-	}
+	o.addConcerns(concerns)
 	for i, p := range s.processes {
 		if p.Consumer == "" && (o.LastRelay == nil || p.SeenAt.After(o.LastRelay.SeenAt)) {
 			o.LastRelay = &s.processes[i]

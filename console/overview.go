@@ -2,6 +2,8 @@ package console
 
 import (
 	"context"
+
+	"github.com/semel-go/semel/internal/concern"
 )
 
 // overview answers the first questions: what is wrong, and since when.
@@ -14,7 +16,10 @@ type overview struct {
 	Share   int64
 
 	// Handled counts the messages that all consumers handle in a minute.
-	Handled int64
+	Handled concern.Count
+
+	// Others counts the problems of consumers that are no cause of dead letters.
+	Others int
 
 	Checkup      *checkup
 	CheckupError string
@@ -34,9 +39,15 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 		}
 	}
 	for _, c := range s.Consumers {
-		v.Handled += c.Handled.PerMinute
+		v.Handled.N += c.Handled.N
+		v.Handled.AtLeast = v.Handled.AtLeast || c.Handled.Unknown && !c.IsRetired()
 	}
-	if len(s.Lost) > 0 {
+	for _, problem := range s.Mine {
+		if problem.State != nil {
+			v.Others++
+		}
+	}
+	if s.HasLosses {
 		r.Title = "Lost commits"
 	}
 	if r.Failure != "" {

@@ -7,12 +7,13 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )
 
 // maxCauses is the number of causes that one page lists.
-const maxCauses = 20
+const maxCauses = concern.MaxCauses
 
 // snapshot is the state of the whole installation. All requests share it, so
 // it never changes after it was read.
@@ -32,12 +33,12 @@ type snapshot struct {
 	// Jobs holds the running jobs.
 	Jobs []jobState
 
-	// Mine holds the concerns that need a person, and Recovering the others.
-	Mine       []*concern
-	Recovering []*concern
+	// Mine holds the concerns that need a person, and Unknown the parts that could not be read.
+	// Paused holds the recent pauses of operators, and Recovering the rest.
+	Mine, Unknown, Paused, Recovering []*row
 
-	// Lost holds those of Mine that are about lost commits.
-	Lost []*concern
+	// HasLosses is set if Mine has a concern about lost commits.
+	HasLosses bool
 
 	processes []story.Process
 }
@@ -46,23 +47,23 @@ func (h *Handler) readSnapshot(ctx context.Context) (*snapshot, error) {
 	if err := schema.Check(ctx, h.pool, h.cfg.Schema); err != nil {
 		return nil, err
 	}
-	groups, err := h.letters.Groups(ctx, h.pool, dlq.Filter{Limit: maxCauses})
-	if err != nil {
-		return nil, err
+	state := h.concerns.Read(ctx, h.pool)
+	for _, u := range state.Unread {
+		if u.Part != concern.PartLosses && u.Part != concern.PartCalls { // the tables of the page need the others
+			return nil, u.Err
+		}
 	}
+	concerns, groups := concern.Judge(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()
 	}
 	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At), read: time.Now(), Groups: groups}
+	var err error
 	s.processes, err = h.stories.Processes(ctx, h.pool, s.Axis.start)
 	if err != nil {
 		return nil, err
 	}
-	pauses, err := h.stories.Pauses(ctx, h.pool, s.Now.Add(-time.Minute))
-	if err != nil {
-		return nil, err
-	}
-	s.Consumers, err = h.readConsumers(ctx, s, pauses)
+	s.Consumers, err = h.readConsumers(ctx, s, state, concerns)
 	if err != nil {
 		return nil, err
 	}
@@ -70,19 +71,18 @@ func (h *Handler) readSnapshot(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Outbox, err = h.readOutbox(ctx, s, pauses)
+	s.Outbox, err = h.readOutbox(ctx, s, concerns)
 	if err != nil {
 		return nil, err
 	}
-	s.UnknownCalls, err = h.calls.CountUnknown(ctx, h.pool)
-	if err != nil {
-		return nil, err
+	for _, c := range state.Consumers {
+		s.UnknownCalls += c.UnknownCalls.N
 	}
 	s.Jobs, err = h.readJobs(ctx, s.clock, repair.JobFilter{State: repair.Running, Limit: maxJobs})
 	if err != nil {
 		return nil, err
 	}
-	s.findConcerns()
+	s.addRows(concerns)
 	return s, nil
 }
 
@@ -93,7 +93,7 @@ func (s *snapshot) Consumer(name string) *consumer {
 			return c
 		}
 	}
-	return &consumer{Name: name}
+	return &consumer{Consumer: &concern.Consumer{Name: name}}
 }
 
 // catchUp sorts the dead letters from before the migration into groups. After a

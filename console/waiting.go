@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/internal/waiting"
 )
 
@@ -114,7 +115,7 @@ func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
 		if err != nil {
 			return err
 		}
-		g.Consumer = consumerName(g.Consumer, g.ConsumerID)
+		g.Consumer = concern.NameOf(g.Consumer, g.ConsumerID)
 		v.Causes = append(v.Causes, waitingCause{g, messages})
 	}
 	return nil

@@ -369,6 +369,13 @@ func (s *State) Current(c *Consumer) story.Figure {
 	return peak
 }
 
+// Handled counts the messages that a consumer handles in a minute. It is unknown for a consumer
+// that has never reported, which may run with its activity switched off.
+func (s *State) Handled(c *Consumer) Count {
+	hasReported := c.OnDemand || !c.RanUntil.IsZero() && !c.IsRetired() || len(c.Minutes) > 0
+	return Count{N: s.Current(c).Handled, Unknown: !hasReported}
+}
+
 func (j *judge) duplicates(c *Consumer) {
 	now := j.Current(c)
 	n := now.Duplicates
