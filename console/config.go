@@ -23,13 +23,20 @@ type Config struct {
 	// production". Defaults to none.
 	Title string
 
+	// PublicURL is the console's address in the browser, for example
+	// "https://ops.example.com/semel/". Set it behind a proxy that ends TLS or
+	// changes the Host header. Forms from this origin are accepted, and with
+	// https the cookie is Secure. An invalid value is reported on each page.
+	// Defaults to the host and the protocol of each request.
+	PublicURL string
+
 	// Codec decodes payloads, and encodes edited payloads and the results of
 	// calls. Use the codec of the consumers. Without it, an encoded payload can
 	// be replayed but neither shown nor edited.
 	Codec handler.Codec
 
-	// Logger receives failed requests and failed bulk jobs. Defaults to
-	// [slog.Default].
+	// Logger receives failed requests, refused forms and failed bulk jobs.
+	// Defaults to [slog.Default].
 	Logger *slog.Logger
 }
 

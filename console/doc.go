@@ -11,14 +11,15 @@
 //	defer page.Close()
 //	mux.Handle("/admin/semel/", page)
 //
-// The command semel console serves the same page on loopback.
+// The command semel console serves the same page, on loopback or behind a
+// login of its own.
 //
 // # Mounting
 //
 // All addresses in the pages are relative, and the handler reads only the last
 // segment of a path. It therefore works under any prefix that ends in a slash,
 // with or without [net/http.StripPrefix]. Replicas need no shared secret and no
-// sticky sessions.
+// sticky sessions. Behind a proxy, set [Config.PublicURL].
 //
 // # Protection
 //

@@ -10,3 +10,12 @@ func (h *Handler) Impatient() { h.patience = 0 }
 
 // SearchFor sets the time after which a search in error texts gives up.
 func (h *Handler) SearchFor(d time.Duration) { h.searchTime = d }
+
+// Method returns the method of a route, or "" if no route has this segment.
+func (h *Handler) Method(segment string) string {
+	serve, method, _ := h.routes(segment, Access{})
+	if serve == nil {
+		return ""
+	}
+	return method
+}

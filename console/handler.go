@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/site"
 	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/internal/waiting"
 	"github.com/semel-go/semel/outbox"
@@ -49,6 +50,10 @@ type Handler struct {
 	pool  *pgxpool.Pool
 	cfg   Config
 	pages *template.Template
+
+	// public is the parsed Config.PublicURL, unless publicErr is set.
+	public    site.Address
+	publicErr error
 
 	sql       sqlfiles.Set
 	letters   dlq.Store
@@ -96,6 +101,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  concern.NewStore(cfg.Schema),
 	}
+	h.public, h.publicErr = site.ParseAddress(cfg.PublicURL)
 	h.figures = cache[snapshot]{read: h.readSnapshot, start: h.background.start, maxAge: time.Second}
 	h.checkups = cache[checkup]{read: h.readCheckup, start: h.background.start, maxAge: 5 * time.Minute}
 	return h
@@ -137,15 +143,15 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	protect(w.Header())
-	segment := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
+	site.Protect(w.Header())
+	segment := site.Segment(r)
 	if serveAsset(w, r, segment) {
 		return
 	}
 	if original, err := url.ParseRequestURI(r.RequestURI); err == nil && segment == "" && !strings.HasSuffix(original.Path, "/") {
 		// The prefix lacks its slash, so relative addresses would leave it.
 		path := original.EscapedPath()
-		redirect(w, "./"+path[strings.LastIndexByte(path, '/')+1:]+"/")
+		site.Redirect(w, "./"+path[strings.LastIndexByte(path, '/')+1:]+"/")
 		return
 	}
 	req := &request{http: r, w: w, pages: h.pages, frame: &frame{clock: clock{time.Now()}, Access: h.authorize(r)}}
@@ -169,10 +175,15 @@ func (h *Handler) serve(r *request, segment string) error {
 	if !r.Access.View {
 		return notSignedIn(r.Access.Name)
 	}
-	r.Site, r.FormToken = h.cfg.Title, issueToken(r.w, r.http, r.Access.Name)
+	if h.publicErr != nil {
+		return &problem{Status: http.StatusInternalServerError, Title: "The console is not set up correctly", Text: "Config.PublicURL: " + h.publicErr.Error() + "."}
+	}
+	r.Site, r.FormToken, r.SignOut = h.cfg.Title, h.issueToken(r), site.HasSignOut(r.http.Context())
 	serve, method, allowed := h.routes(segment, r.Access)
 	rightMethod := r.http.Method == method || r.http.Method == http.MethodHead && method == http.MethodGet
 	switch {
+	case serve == nil && h.public.AddSlash(r.w, r.http):
+		return nil
 	case serve == nil:
 		return &problem{Status: http.StatusNotFound, Title: "There is no such page", Text: "Check the address."}
 	case !rightMethod:
@@ -191,7 +202,7 @@ func (h *Handler) serve(r *request, segment string) error {
 		r.Self, r.Refresh = "./"+segment+"?"+r.http.URL.Query().Encode(), refreshSlowly
 		return serve(ctx, r)
 	}
-	if err := checkForm(r); err != nil {
+	if err := h.checkForm(r); err != nil {
 		return err
 	}
 	// A closed browser tab must not interrupt an action between its steps.
@@ -220,13 +231,9 @@ func (h *Handler) confirm(ctx context.Context, server durable.Server) error {
 }
 
 // checkForm parses the form of a POST and verifies that one of our pages sent it.
-func checkForm(r *request) error {
-	foreign := &problem{
-		Status: http.StatusForbidden, Title: "Nothing changed: the form is not valid",
-		Text: "It is from another site or an earlier session, or the browser refuses cookies. Load the page again, then repeat the action.",
-	}
-	if new(http.CrossOriginProtection).Check(r.http) != nil {
-		return foreign
+func (h *Handler) checkForm(r *request) error {
+	if refusal := h.public.Refusal(r.http, h.cfg.Logger); refusal != "" {
+		return foreignForm(refusal)
 	}
 	r.http.Body = http.MaxBytesReader(r.w, r.http.Body, maxForm)
 	if err := r.http.ParseForm(); err != nil {
@@ -236,18 +243,12 @@ func checkForm(r *request) error {
 		return invalid("The form cannot be read.")
 	}
 	if !hasToken(r.http, r.Access.Name) {
-		return foreign
+		h.cfg.Logger.WarnContext(r.http.Context(), "console refused a form without a valid token", slog.String("operator", r.Access.Name))
+		text := "It is from another site or an earlier session, or the browser refuses cookies. Load the page again, then repeat the action."
+		if h.public.Secure() {
+			text += " The cookie needs HTTPS, because the public address is " + h.public.String() + "."
+		}
+		return foreignForm(text)
 	}
 	return nil
-}
-
-// protect sets the headers that confine a page to its own assets and keep it
-// out of caches and frames.
-func protect(header http.Header) {
-	header.Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "+
-		"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
-	header.Set("X-Content-Type-Options", "nosniff")
-	header.Set("Referrer-Policy", "same-origin")
-	header.Set("Cross-Origin-Resource-Policy", "same-origin")
-	header.Set("Cache-Control", "no-store")
 }

@@ -30,6 +30,10 @@ func invalid(text string) *problem {
 	return &problem{Status: http.StatusBadRequest, Title: "Nothing changed: the input is not valid", Text: text}
 }
 
+func foreignForm(text string) *problem {
+	return &problem{Status: http.StatusForbidden, Title: "Nothing changed: the form is not valid", Text: text}
+}
+
 func notSignedIn(name string) *problem {
 	p := &problem{Status: http.StatusForbidden, Title: "You may not see this page", Text: "The owner of this service decides who may look."}
 	if name != "" {

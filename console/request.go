@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/semel-go/semel/internal/site"
 )
 
 // The seconds after which the script loads a page again.
@@ -45,6 +47,9 @@ type frame struct {
 	Access Access
 
 	FormToken string
+
+	// SignOut is set behind the command's login, which serves the address sign-out.
+	SignOut bool
 
 	// Figures is nil before the first successful read.
 	Figures *snapshot
@@ -141,13 +146,6 @@ func (r *request) done(address string) error {
 	if err := r.changed(); err != nil {
 		return err
 	}
-	redirect(r.w, address)
+	site.Redirect(r.w, address)
 	return nil
-}
-
-// redirect keeps the address relative. [http.Redirect] would resolve it against
-// a path whose prefix may be stripped.
-func redirect(w http.ResponseWriter, address string) {
-	w.Header().Set("Location", address)
-	w.WriteHeader(http.StatusSeeOther)
 }

@@ -21,14 +21,13 @@ const (
 
 // issueToken returns the token for the forms of a page. It sets the cookie if
 // the browser has none.
-func issueToken(w http.ResponseWriter, r *http.Request, name string) string {
-	if secret, ok := secretOf(r); ok {
-		return tokenOf(secret, name)
+func (h *Handler) issueToken(r *request) string {
+	secret, ok := secretOf(r.http)
+	if !ok {
+		secret = rand.Text()
+		http.SetCookie(r.w, h.public.Cookie(r.http, tokenCookie, secret))
 	}
-	secret := rand.Text()
-	// Without a path, the browser limits the cookie to the handler's prefix.
-	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Value: secret, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
-	return tokenOf(secret, name)
+	return tokenOf(secret, r.Access.Name)
 }
 
 // hasToken reports whether the parsed form of r came from one of our pages.

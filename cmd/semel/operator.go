@@ -19,7 +19,7 @@ func (c *invocation) byFlag() *string {
 // operatorName validates -by and returns the name to record with a decision.
 func (c *invocation) operatorName(by string) (string, error) {
 	if by == "" {
-		return login(), nil
+		return systemLogin(), nil
 	}
 	if dlq.CheckOwner(by) != nil {
 		return "", c.usage("-by %.80q: a name is text without control characters, of at most %d bytes", by, dlq.MaxOwnerBytes)
@@ -27,8 +27,8 @@ func (c *invocation) operatorName(by string) (string, error) {
 	return by, nil
 }
 
-// login returns user@host, or "" if the user is unknown or the name is invalid.
-func login() string {
+// systemLogin returns user@host, or "" if the user is unknown or the name is invalid.
+func systemLogin() string {
 	name := os.Getenv("USER")
 	if u, err := user.Current(); err == nil {
 		name = u.Username
@@ -70,7 +70,7 @@ func recordEach[ID any](ctx context.Context, c *invocation, conn *pgx.Conn, ids 
 // recordLook records that the operator has seen a payload. If that fails, as on a
 // standby server, it only warns: the role can read the payload with SQL too.
 func (c *invocation) recordLook(ctx context.Context, conn *pgx.Conn, d audit.Decision) {
-	d.Action, d.By = audit.Look, login()
+	d.Action, d.By = audit.Look, systemLogin()
 	if err := audit.NewStore(c.schema).Record(ctx, conn, d); err != nil {
 		fmt.Fprintf(c.stderr, "this look at a payload is not recorded: %s\n", printable(err.Error()))
 	}

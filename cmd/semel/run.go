@@ -81,7 +81,8 @@ func commands() []command {
 		{name: "check", synopsis: " [flags]", summary: "Compare the backlog with limits, for a monitoring system.", exits: monitorCodes("no problem was found", "a problem was found, or a limit is exceeded"), do: check},
 		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), do: examine},
 		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), do: recoverLosses},
-		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page on loopback until interrupted.", note: consoleNote, exits: serverCodes(), do: serveConsole},
+		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), do: serveConsole},
+		{name: "passwd", synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, do: passwd},
 		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), do: relay},
 		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", do: printVersion},
 	}

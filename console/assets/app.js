@@ -69,6 +69,7 @@ async function refresh() {
   try {
     if (document.hidden) return schedule(1);
     const response = await fetch(location.href, { signal: AbortSignal.timeout(25000) });
+    if (response.status === 401) return location.reload(); // the session has ended: show the sign-in
     const next = new DOMParser().parseFromString(await response.text(), 'text/html');
     const alert = $('#alert', next);
     if (!alert || (!response.ok && !alert.firstElementChild)) throw new Error('not a page of the console');

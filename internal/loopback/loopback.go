@@ -1,4 +1,4 @@
-// Package loopback serves HTTP to the local machine only.
+// Package loopback serves HTTP, and confines a server without a login to the local machine.
 package loopback
 
 import (
@@ -21,30 +21,43 @@ const (
 	shutdownTimeout = 5 * time.Second
 )
 
-// Listen listens on a loopback address. The name localhost means 127.0.0.1.
-func Listen(ctx context.Context, address string) (net.Listener, error) {
+// Address reports whether address is a loopback address with a port. It replaces
+// the name localhost with 127.0.0.1.
+func Address(address string) (string, bool) {
 	if port, ok := strings.CutPrefix(address, "localhost:"); ok {
 		address = "127.0.0.1:" + port
 	}
-	if parsed, err := netip.ParseAddrPort(address); err != nil || !parsed.Addr().IsLoopback() {
+	parsed, err := netip.ParseAddrPort(address)
+	return address, err == nil && parsed.Addr().IsLoopback()
+}
+
+// Listen listens on a loopback address. The name localhost means 127.0.0.1.
+func Listen(ctx context.Context, address string) (net.Listener, error) {
+	address, ok := Address(address)
+	if !ok {
 		return nil, ErrAddress
 	}
 	return new(net.ListenConfig).Listen(ctx, "tcp", address)
 }
 
-// Serve serves h until ctx ends, and then lets requests finish for 5 s.
-//
-// It refuses a request whose Host header is not local. A foreign site could
-// otherwise point its own name at 127.0.0.1 and read the pages. Any port is
-// accepted, for SSH tunnels.
-func Serve(ctx context.Context, listener net.Listener, h http.Handler) error {
-	server := &http.Server{ReadTimeout: readTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isLocal(r.Host) {
-			http.Error(w, "This server answers only to localhost and loopback addresses.", http.StatusMisdirectedRequest)
+// Guard refuses a request whose Host header is neither local nor publicHost,
+// which may be empty. A foreign site could otherwise point its own name at
+// 127.0.0.1 and read the pages. Any port is accepted, for SSH tunnels.
+func Guard(h http.Handler, publicHost string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := hostOf(r)
+		if isLocal(host) || publicHost != "" && strings.EqualFold(host, publicHost) {
+			h.ServeHTTP(w, r)
 			return
 		}
-		h.ServeHTTP(w, r)
-	})}
+		http.Error(w, "This server answers only to localhost, loopback addresses and the host of -public-url.", http.StatusMisdirectedRequest)
+	})
+}
+
+// Serve serves h until ctx ends, and then lets requests finish for 5 s. A
+// handler without a login needs a [Guard].
+func Serve(ctx context.Context, listener net.Listener, h http.Handler) error {
+	server := &http.Server{ReadTimeout: readTimeout, Handler: h}
 	failed := make(chan error, 1) // the goroutine must end without a receiver
 	go func() { failed <- server.Serve(listener) }()
 	select {
@@ -60,10 +73,14 @@ func Serve(ctx context.Context, listener net.Listener, h http.Handler) error {
 	return nil
 }
 
-func isLocal(host string) bool {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
+func hostOf(r *http.Request) string {
+	if name, _, err := net.SplitHostPort(r.Host); err == nil {
+		return name
 	}
-	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return strings.Trim(r.Host, "[]")
+}
+
+func isLocal(host string) bool {
+	ip, err := netip.ParseAddr(host)
 	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
 }

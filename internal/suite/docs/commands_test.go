@@ -16,7 +16,7 @@ import (
 var (
 	makeCommand  = regexp.MustCompile(`\bmake ([a-z][a-z-]*)`)
 	goRunCommand = regexp.MustCompile(`\bgo run (\./[\w./-]+)((?: -\w+)*)`)
-	semelCommand = regexp.MustCompile("(?m)(?:^|[`/ ])semel ((?:(?:migrate|dlq|outbox|inbox|calls)(?: [a-z]+(?:-[a-z]+)*)?)|check|doctor|relay)([^`|#\n]*)")
+	semelCommand = regexp.MustCompile("(?m)(?:^|[`/ ])semel ((?:(?:migrate|dlq|outbox|inbox|calls)(?: [a-z]+(?:-[a-z]+)*)?)|check|doctor|relay|console|passwd)([^`|#\n]*)")
 	flagName     = regexp.MustCompile(`(?:^| )-([a-z][a-z-]*)`)
 )
 

@@ -86,7 +86,7 @@ func run(ctx context.Context, address string) (err error) {
 	fmt.Printf("the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\n", listener.Addr())
 
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return loopback.Serve(ctx, listener, mux) })
+	group.Go(func() error { return loopback.Serve(ctx, listener, loopback.Guard(mux, "")) })
 	group.Go(func() error { return trade(ctx, s) })
 	return group.Wait()
 }

@@ -1,0 +1,85 @@
+package login
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+)
+
+const maxFile = 1 << 20
+
+// file is the file of users. It is read for each request: a mounted secret
+// changes by a new link, and two quick edits can have one size and one time.
+type file struct {
+	path   string
+	logger *slog.Logger
+
+	// changed receives each new valid content.
+	changed func(users)
+
+	// mu guards the fields below. It is held while the file is read, so that an
+	// older content never replaces a newer one.
+	mu      sync.Mutex
+	content string
+	users   users
+
+	// failure is the last logged error, or "" if the last read succeeded.
+	failure string
+}
+
+// current returns the users, or false while the file is unusable. The last valid
+// content is no substitute, because the failed edit may have removed a user.
+func (f *file) current(ctx context.Context) (users, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.load(ctx); err != nil {
+		if f.failure != err.Error() {
+			f.logger.ErrorContext(ctx, "file of users is unusable: all requests are refused", slog.String("error", err.Error()))
+		}
+		f.failure = err.Error()
+		return nil, false
+	}
+	f.failure = ""
+	return f.users, true
+}
+
+func (f *file) load(ctx context.Context) error {
+	content, err := f.read()
+	if err != nil {
+		return fmt.Errorf("read the file of users: %w", err)
+	}
+	if f.users != nil && content == f.content && f.failure == "" {
+		return nil
+	}
+	all, err := parseUsers(content)
+	if err != nil {
+		return fmt.Errorf("read the file of users %s: %w", f.path, err)
+	}
+	f.content, f.users = content, all
+	f.changed(all)
+	actors := 0
+	for _, u := range all {
+		if u.mayAct {
+			actors++
+		}
+	}
+	f.logger.InfoContext(ctx, "file of users read", slog.Int("may_act", actors), slog.Int("may_view", len(all)-actors))
+	return nil
+}
+
+func (f *file) read() (string, error) {
+	info, err := os.Stat(f.path)
+	switch {
+	case err != nil:
+		return "", errors.Unwrap(err) // the path may be a line of the file, given by mistake
+	case !info.Mode().IsRegular():
+		return "", fmt.Errorf("%s is not a regular file", f.path)
+	case info.Size() > maxFile:
+		return "", fmt.Errorf("%s is larger than %d bytes", f.path, maxFile)
+	}
+	content, err := os.ReadFile(f.path)
+	return string(content), err
+}

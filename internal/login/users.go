@@ -1,0 +1,160 @@
+package login
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+// The roles of a line in the file of users.
+const (
+	View = "view"
+	Act  = "act"
+)
+
+const (
+	// newCost is the bcrypt cost of the lines that [Line] makes.
+	newCost = 11
+
+	// maxCost keeps a check near one second. Each wrong password takes as long
+	// as the file's most expensive hash.
+	maxCost = 14
+
+	// maxPassword is the number of bytes that bcrypt reads.
+	maxPassword = 72
+)
+
+var (
+	bcryptHash = regexp.MustCompile(`^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$`)
+	comment    = regexp.MustCompile(`(^|\s)#.*`)
+)
+
+// user is one line of the file.
+type user struct {
+	name, hash string
+	cost       int
+	mayAct     bool
+}
+
+// users is the content of the file, by name.
+type users map[string]user
+
+// CheckUser returns an error if a line cannot have this name or this role.
+func CheckUser(name, role string) error {
+	switch {
+	case role != View && role != Act:
+		return fmt.Errorf("the role must be %s or %s", View, Act)
+	case strings.Contains(name, ":"), comment.MatchString(name):
+		return errors.New("a name must not contain a colon, or a word that begins with #")
+	}
+	return checkName(name)
+}
+
+// Line returns a line for the file of users, with a new hash of the password.
+func Line(name, role, password string) (string, error) {
+	if err := CheckUser(name, role); err != nil {
+		return "", err
+	}
+	if password == "" || len(password) > maxPassword {
+		return "", fmt.Errorf("the password must have 1 to %d bytes", maxPassword)
+	}
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), newCost)
+	if err != nil {
+		return "", fmt.Errorf("hash the password: %w", err)
+	}
+	return name + ":" + string(hash) + ":" + role, nil
+}
+
+// parseUsers reads lines of the form name:hash:role. Its errors quote nothing,
+// because any part of a wrong line may be a hash or a password.
+func parseUsers(content string) (users, error) {
+	if strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff") {
+		return nil, errors.New("line 1: the text is UTF-16: save it as UTF-8")
+	}
+	all, firstLine := users{}, map[string]int{}
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(content)
+	for i, line := range strings.Split(lines, "\n") {
+		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
+		if line == "" {
+			continue
+		}
+		u, err := parseUser(line)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		if first, ok := firstLine[u.name]; ok {
+			return nil, fmt.Errorf("line %d: line %d has the same name: remove one of them", i+1, first)
+		}
+		all[u.name], firstLine[u.name] = u, i+1
+	}
+	if len(all) == 0 {
+		return nil, errors.New("it lists no user: add a line from semel passwd")
+	}
+	return all, nil
+}
+
+// parseUser reads one line. Without a role, as htpasswd writes it, the user only views.
+func parseUser(line string) (user, error) {
+	name, rest, ok := strings.Cut(line, ":")
+	if !ok {
+		return user{}, errors.New("expected name:hash:role")
+	}
+	hash, role, ok := strings.Cut(rest, ":")
+	if !ok {
+		role = View
+	}
+	name, hash, role = strings.TrimSpace(name), strings.TrimSpace(hash), strings.TrimSpace(role)
+	if !bcryptHash.MatchString(hash) {
+		return user{}, fmt.Errorf("the second field is %s: make the line with semel passwd or htpasswd -B", kindOf(hash))
+	}
+	cost, err := bcrypt.Cost([]byte(hash))
+	if err != nil || cost > maxCost {
+		return user{}, fmt.Errorf("the bcrypt cost must be between %d and %d", bcrypt.MinCost, maxCost)
+	}
+	return user{name: name, hash: hash, cost: cost, mayAct: role == Act}, CheckUser(name, role)
+}
+
+// kindOf describes a text that is not a bcrypt hash.
+func kindOf(hash string) string {
+	begins := func(prefix string) bool { return strings.HasPrefix(hash, prefix) }
+	switch {
+	case hash == "":
+		return "empty"
+	case begins("$2"), begins("$$2"):
+		return "a damaged bcrypt hash (check its length and its $ signs)"
+	case begins("$apr1$"), begins("$1$"):
+		return "an MD5 hash, not bcrypt"
+	case begins("{SHA}"), begins("{SSHA}"), begins("$5$"), begins("$6$"):
+		return "a SHA hash, not bcrypt"
+	}
+	return "not a bcrypt hash"
+}
+
+// compareFunc is the type of [bcrypt.CompareHashAndPassword].
+type compareFunc func(hash, password []byte) error
+
+// check reports whether the password is that of the named user. Every failure
+// takes the work of the most expensive hash, so its duration reveals no name.
+func (all users) check(name, password string, compare compareFunc) bool {
+	highest := bcrypt.MinCost
+	for _, u := range all {
+		highest = max(highest, u.cost)
+	}
+	u, known := all[name]
+	if !known {
+		u = user{hash: decoy(highest), cost: highest}
+	}
+	if compare([]byte(u.hash), []byte(password)) == nil && known && password != "" {
+		return true
+	}
+	for cost := u.cost; cost < highest; cost++ { // each round doubles the work done so far
+		_ = compare([]byte(decoy(cost)), []byte(password))
+	}
+	return false
+}
+
+// decoy returns a valid hash of no known password.
+func decoy(cost int) string { return fmt.Sprintf("$2a$%02d$%s", cost, strings.Repeat(".", 53)) }
