@@ -177,12 +177,13 @@ test-debezium: services-up ## publish 10,000 events with Debezium, configured fr
 
 # Not in make test or make lint: it would download Prometheus and compile two vendors' clients.
 .PHONY: test-telemetry
-test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry
+test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry, and test the alerts
 	@scripts/prometheus.sh
 	@for module in telemetry/prometheus telemetry/otel; do \
 		(cd $$module && ../../bin/golangci-lint run --allow-parallel-runners ./... && go mod tidy -diff) && \
 		($(with_services) bash -c "cd $$module && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4") || exit; \
 	done
+	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./internal/suite/alerts -count=1 -timeout $(TIMEOUT)
 
 # Not in make test-suites: it would download and compile both tools.
 .PHONY: test-migrators

@@ -170,7 +170,7 @@ func TestMonitor_RelayRoleReportsOnlyTheOutbox(t *testing.T) {
 
 	p, m := startMonitoredRelay(t, asRole(t, pgtest.New(t), "-relay"), newReceiver(t, signingSecret, nil).URL)
 
-	body := m.await(t, "/metrics", http.StatusOK, `semel_backlog_up{table="outbox"} 1`)
+	body := m.await(t, "/metrics", http.StatusOK, `semel_backlog_up{table="outbox"} 1`, `semel_backlog_up{table="outbox_concerns"} 1`)
 
 	require.NotContains(t, body, `table="dead_letters"`)
 	require.False(t, p.stderr.Has("permission denied"), p.stderr)

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
@@ -38,8 +38,9 @@ type Backlog struct {
 	reading singleflight.Group
 	tables  []*table
 
-	// ofRelay is set if the role may lack the operator's privileges, and outboxOnly while it does.
-	ofRelay, outboxOnly bool
+	// ofOutbox replaces tables while outboxOnly is set. Only a relay has it.
+	ofOutbox   []*table
+	outboxOnly bool
 }
 
 // A table has one statement. Each row names a figure, a consumer and a state. It then has
@@ -47,6 +48,9 @@ type Backlog struct {
 type table struct {
 	name, statement string
 	failing         bool
+
+	// state is set in place of a statement for the concerns, which span tables.
+	state func(context.Context, concern.DB) *concern.State
 }
 
 // NewBacklog validates its arguments and does no I/O. Zero values mean the default schema,
@@ -64,6 +68,7 @@ func NewBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, lo
 
 // OperatorBacklog is [NewBacklog] for valid arguments.
 func OperatorBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, logger *slog.Logger) *Backlog {
+	schemaName = cmp.Or(schemaName, schema.Default)
 	sql := sqlfiles.Load(queries, schemaName)
 	return &Backlog{
 		pool: pool, schema: schemaName, timeout: cmp.Or(timeout, 5*time.Second), logger: cmp.Or(logger, slog.Default()), limit: maxCounted,
@@ -73,15 +78,19 @@ func OperatorBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duratio
 			{name: "dead_letters", statement: sql("dead_letters")},
 			{name: "inbox_messages", statement: sql("inbox_messages")},
 			{name: "losses", statement: sql("losses")},
+			{name: "concerns", state: concern.NewStore(schemaName).Read}, // the last one gets all time that is left
 		},
 	}
 }
 
 // RelayBacklog is like [OperatorBacklog] while the role has the operator's privileges.
-// Otherwise it reads only the outbox, and the other tables have no series at all.
+// Otherwise it reads only the outbox and its concerns, and the other tables have no series at all.
 func RelayBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, logger *slog.Logger) *Backlog {
 	b := OperatorBacklog(pool, schemaName, timeout, logger)
-	b.ofRelay, b.outboxOnly = true, true
+	b.outboxOnly, b.ofOutbox = true, []*table{
+		{name: "outbox", statement: sqlfiles.Load(queries, b.schema)("outbox")},
+		{name: "outbox_concerns", state: concern.NewStore(b.schema).ReadOutbox},
+	}
 	return b
 }
 
@@ -105,9 +114,8 @@ func (b *Backlog) read(ctx context.Context) *Snapshot {
 		// A locked table must leave time for the later ones.
 		share := time.Until(deadline) / time.Duration(len(tables)-i)
 		part, err := b.readTable(ctx, t, share)
-		if err == nil {
-			maps.Copy(all.Values, part.Values)
-		} else if !t.failing && !errors.Is(ctx.Err(), context.Canceled) {
+		maps.Copy(all.Values, part.Values)
+		if err != nil && !t.failing && !errors.Is(ctx.Err(), context.Canceled) {
 			b.logger.WarnContext(ctx, "backlog not read: its metrics are missing", slog.String("table", t.name), slog.Any("error", err))
 		}
 		t.failing = err != nil
@@ -119,7 +127,7 @@ func (b *Backlog) read(ctx context.Context) *Snapshot {
 // readable asks for a relay's privileges first, because a refused read would fill the
 // server's log. Without an answer, the last one holds.
 func (b *Backlog) readable(ctx context.Context, timeout time.Duration) []*table {
-	if b.ofRelay {
+	if b.ofOutbox != nil {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		err := schema.CheckAccess(ctx, b.pool, b.schema, schema.Operator)
@@ -128,7 +136,7 @@ func (b *Backlog) readable(ctx context.Context, timeout time.Duration) []*table 
 		}
 	}
 	if b.outboxOnly {
-		return slices.DeleteFunc(slices.Clone(b.tables), func(t *table) bool { return t.name != "outbox" })
+		return b.ofOutbox
 	}
 	return b.tables
 }
@@ -136,6 +144,9 @@ func (b *Backlog) readable(ctx context.Context, timeout time.Duration) []*table 
 func (b *Backlog) readTable(ctx context.Context, t *table, timeout time.Duration) (*Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if t.state != nil {
+		return b.judge(t.state(ctx, b.pool))
+	}
 	var figure, consumer, state string
 	var value float64
 	var truncated bool
@@ -150,7 +161,10 @@ func (b *Backlog) readTable(ctx context.Context, t *table, timeout time.Duration
 		}
 		return nil
 	})
-	return s, err
+	if err != nil {
+		return NewSnapshot(), err
+	}
+	return s, nil
 }
 
 func (b *Backlog) addFigure(s *Snapshot, figure, consumer, state string, value float64) {

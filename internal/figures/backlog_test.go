@@ -3,6 +3,7 @@ package figures_test
 import (
 	"bytes"
 	"log/slog"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -78,6 +79,7 @@ func TestBacklog(t *testing.T) {
 			got[name] = float64((int(value) + 43200) / 86400) // in days
 		}
 	}
+	maps.DeleteFunc(got, func(name string, _ float64) bool { return strings.Contains(name, "concerns") })
 	require.Equal(t, map[string]float64{
 		"backlog.up calls": 1, "backlog.up dead_letters": 1, "backlog.up inbox_messages": 1, "backlog.up outbox": 1,
 		"backlog.truncated calls": 0, "backlog.truncated dead_letters": 0, "backlog.truncated inbox_messages": 0, "backlog.truncated outbox": 0,
@@ -165,6 +167,7 @@ func TestBacklog_MissingSchema(t *testing.T) {
 
 	require.Equal(t, map[string]float64{
 		"backlog.up calls": 0, "backlog.up dead_letters": 0, "backlog.up inbox_messages": 0, "backlog.up outbox": 0, "backlog.up losses": 0,
+		"backlog.up concerns": 0,
 	}, readBacklog(t.Context(), b))
 }
 
@@ -181,7 +184,7 @@ func TestBacklog_PgBouncer(t *testing.T) {
 	for range 3 {
 		pool.Reset() // a new client would prepare the same names in the same session
 		require.Subset(t, readBacklog(t.Context(), b), map[string]float64{
-			"backlog.up calls": 1, "backlog.up dead_letters": 1, "backlog.up inbox_messages": 1, "backlog.up outbox": 1,
+			"backlog.up calls": 1, "backlog.up dead_letters": 1, "backlog.up inbox_messages": 1, "backlog.up outbox": 1, "backlog.up concerns": 1,
 		})
 	}
 }

@@ -7,7 +7,9 @@ func (b *Backlog) SetLimit(limit int) { b.limit = limit }
 func (b *Backlog) Statements() map[string]string {
 	statements := make(map[string]string)
 	for _, t := range b.tables {
-		statements[t.name] = t.statement
+		if t.statement != "" {
+			statements[t.name] = t.statement
+		}
 	}
 	return statements
 }

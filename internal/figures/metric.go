@@ -46,6 +46,10 @@ const (
 	EventAge
 	UnknownCalls
 	Losses
+
+	Concerns
+	ConsumerUp
+	BrokerLag
 )
 
 // Kind says how a value changes, and how the values of one series combine.
@@ -117,6 +121,10 @@ func Catalogue() []Definition {
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},
 		UnknownCalls:     {"semel.backlog.unknown_calls", Gauge, consumer, "Calls with an unknown outcome."},
 		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of commits that wait for a decision."},
+
+		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this concern needs a person."},
+		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer runs, 0 if all have stopped."},
+		BrokerLag:  {"semel.backlog.broker_lag", Gauge, consumer, "Messages that wait in the broker, as a running consumer last counted them."},
 	}
 }
 

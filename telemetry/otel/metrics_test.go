@@ -71,6 +71,13 @@ func (b *testBundle) total(t *testing.T, name string) float64 {
 	return b.collect(t)[name].total
 }
 
+// counted is a source whose broker has a backlog.
+type counted struct{ *memory.Source }
+
+func (counted) Backlog(context.Context) (map[string]int64, error) {
+	return map[string]int64{"orders": 740}, nil
+}
+
 func TestMetrics_AreDocumented(t *testing.T) {
 	t.Parallel()
 
@@ -88,6 +95,12 @@ func TestMetrics_AreDocumented(t *testing.T) {
 		require.NoError(t, err)
 	}
 	b.relay(t, memory.NewQueue("events"))
+	start(t, func(ctx context.Context) error {
+		return in.Run(ctx, counted{memory.NewSource(memory.NewQueue("orders"))})
+	})
+	require.Eventually(t, func() bool {
+		return in.FlushActivity(t.Context()) == nil && b.total(t, "semel.backlog.broker_lag") == 740
+	}, deadline, tick)
 	require.Eventually(t, func() bool { return b.total(t, "semel.relay.published_events") == 1 }, deadline, tick)
 
 	all := b.collect(t)
@@ -108,6 +121,7 @@ func TestMetrics_AreDocumented(t *testing.T) {
 	for name, want := range map[string]float64{
 		"messaging.process.duration": 3, "messaging.client.consumed.messages": 3, "messaging.client.sent.messages": 1,
 		"semel.consumer.messages": 3, "semel.consumer.dead_letters": 1, "semel.backlog.dead_letters": 1, "semel.breaker.calls": 5,
+		"semel.concerns": 1, "semel.backlog.consumer_up": 1,
 	} {
 		require.Equal(t, want, all[name].total, name)
 	}

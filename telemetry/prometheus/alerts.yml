@@ -1,17 +1,192 @@
-# Alert rules for Semel. Load this file with rule_files, and adapt the limits to your service.
-# The rules assume one database for each job. The runbook explains each command.
+# Alert rules for Semel. Load this file with rule_files. The rules assume one database for each job.
+# The runbook explains each command.
 groups:
+  # Semel decides what needs a person, so these alerts agree with the console and with "semel check".
+  # The parts with "unless" apply only to programs with an older library, which report no concerns.
   - name: semel
+    interval: 30s
     rules:
+      # The concerns of each database, with the subject also as the label consumer. Only a running consumer shows some
+      # kinds. They stay while it is down, so that no alert resolves because its consumer has stopped.
+      - record: job:semel_concerns:held
+        expr: |
+          label_replace(max by (job, kind, subject) (semel_concerns), "consumer", "$1", "subject", "(.*)")
+          or (
+            job:semel_concerns:held{kind=~"failing|lagging|outage|rejected|stalled|too_old|no_worker|blocked_keys"}
+            and on (job, consumer) semel_backlog_consumer_up == 0
+          )
+
+      - alert: SemelCommitsLost
+        expr: |
+          max by (job, consumer) (job:semel_concerns:held{kind=~"lost_commits|resend"})
+          or (max by (job, consumer) (semel_backlog_losses) > 0 unless on (job) semel_backlog_up{table="concerns"})
+        labels: {severity: critical}
+        annotations:
+          summary: A failover or a restore has lost commits of {{ $labels.consumer }}.
+          action: >-
+            Run "semel recover". It shows the lost messages, and how to get them back.
+
+      - alert: SemelConsumerStopped
+        expr: max by (job, consumer) (job:semel_concerns:held{kind="stopped"})
+        labels: {severity: critical}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} does not run, and its backlog is unknown.
+          action: >-
+            Start it. If it was removed or renamed, run "semel consumer retire".
+
+      # The concern appears 3 minutes after the first failure. A "for" would delay the alert beyond 5 minutes.
+      - alert: SemelMessagesFailing
+        expr: max by (job, consumer) (job:semel_concerns:held{kind="failing"})
+        labels: {severity: critical}
+        annotations:
+          summary: Messages of {{ $labels.consumer }} keep failing.
+          action: >-
+            Run "semel inbox list" and read the errors. If they began with a deployment, roll it back. Then run "semel
+            inbox run-now".
+
+      - alert: SemelConsumerLagging
+        expr: max by (job, consumer) (job:semel_concerns:held{kind="lagging"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} falls behind its broker.
+          action: >-
+            Run "semel check" for the size of the backlog. Add workers or processes, or find what slows the handler.
+
+      - alert: SemelConsumerWaits
+        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Messages of {{ $labels.consumer }} wait, cause {{ $labels.kind }}.
+          action: >-
+            Run "semel check". It names the dependency or the error, and what to do.
+
+      - alert: SemelPauseForgotten
+        expr: max by (job, consumer) (job:semel_concerns:held{kind="paused"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: An operator paused {{ $labels.consumer }} long ago.
+          action: >-
+            Run "semel check" for the name and the reason. When the reason is gone, run "semel consumer resume".
+
+      - alert: SemelStoredMessagesWait
+        expr: |
+          max by (job, consumer) (job:semel_concerns:held{kind="no_worker"})
+          or (max by (job, consumer) (semel_backlog_ready_age_seconds) > 300 unless on (job) semel_backlog_up{table="concerns"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Stored messages of {{ $labels.consumer }} wait for a worker.
+          action: >-
+            Run "semel inbox status". Start a process that calls Run or Work, or add workers.
+
+      - alert: SemelKeysBlocked
+        expr: |
+          max by (job, consumer) (job:semel_concerns:held{kind="blocked_keys"})
+          or (
+            max by (job, consumer) (semel_consumer_blocked_keys) > 0
+            unless on (consumer) (semel_backlog_dead_letters and on (job) semel_backlog_up{table="concerns"})
+          )
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages wait.
+          action: >-
+            Run "semel doctor" for the keys. Replay or discard their dead letters, or fix the cause and run "semel inbox
+            run-now".
+
       - alert: SemelDeadLetters
-        expr: max by (job, consumer) (semel_backlog_dead_letters) > 0
-        for: 5m
+        expr: |
+          max by (job, consumer) (job:semel_concerns:held{kind="dead_letters"})
+          or (max by (job, consumer) (semel_backlog_dead_letters) > 0 unless on (job) semel_backlog_up{table="concerns"})
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: Consumer {{ $labels.consumer }} has open dead letters.
           action: >-
             Run "semel dlq list". Fix the cause, then run "semel dlq replay" or "semel dlq discard".
 
+      - alert: SemelCallsUnknown
+        expr: |
+          max by (job, consumer) (job:semel_concerns:held{kind="unknown_calls"})
+          or (max by (job, consumer) (semel_backlog_unknown_calls) > 0 unless on (job) semel_backlog_up{table="concerns"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} has calls with an unknown outcome.
+          action: >-
+            Run "semel calls list". Search for each key at the provider, then run "semel calls resolve".
+
+      - alert: SemelEventsNotPublished
+        expr: |
+          label_replace(max by (job) (job:semel_concerns:held{kind=~"no_relay|no_broker|late_events"}), "state", "pending", "", "")
+          or label_replace(max by (job) (job:semel_concerns:held{kind="failing_events"}), "state", "waiting", "", "")
+          or (
+            max by (job, state) (semel_backlog_event_age_seconds{state!="quarantined"}) > 300
+            unless on (job) semel_backlog_up{table=~"concerns|outbox_concerns"}
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Events in the state {{ $labels.state }} are not published.
+          action: >-
+            Run "semel outbox status". If it lists no relay, start one. Otherwise restore the broker, or read the errors
+            in "semel outbox list -state waiting".
+
+      - alert: SemelEventsQuarantined
+        expr: |
+          max by (job) (job:semel_concerns:held{kind="quarantine"})
+          or (
+            max by (job) (semel_backlog_events{state="quarantined"}) > 0
+            unless on (job) semel_backlog_up{table=~"concerns|outbox_concerns"}
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Events are quarantined. By default, later events of their aggregates wait.
+          action: >-
+            Run "semel outbox list -quarantined". Fix the cause, then run "semel outbox retry" or "semel outbox
+            discard".
+
+      # A newer library may know more kinds than this file.
+      - alert: SemelOtherConcern
+        expr: |
+          max by (job, kind, subject) (job:semel_concerns:held{
+            kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
+            kind!~"dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine"
+          })
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The concern {{ $labels.kind }} of {{ $labels.subject }} needs a person.
+          action: >-
+            Run "semel check". It says what is wrong, and what to do.
+
+      - alert: SemelBacklogUnreadable
+        expr: max by (job, table) (semel_backlog_up) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Table {{ $labels.table }} cannot be read, so the alerts on its backlog cannot fire.
+          action: >-
+            Read the log line "backlog not read". Restore the database, or run the output of "semel migrate grants
+            -operator".
+
+      - alert: SemelBacklogMissing
+        expr: absent(semel_backlog_up)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No process reports backlogs, so the alerts on them cannot fire.
+          action: >-
+            Give the console -metrics-listen, or set Config.Backlog in one service. Check that it runs, and that Prometheus
+            scrapes it.
+
+  # These facts are known only to a process, also while the database is unavailable. Adapt the limits to your service.
+  - name: semel-processes
+    rules:
       - alert: SemelManyMessagesDie
         expr: sum by (job, consumer) (increase(semel_consumer_dead_letters_total[5m])) > 100
         labels: {severity: critical}
@@ -22,7 +197,7 @@ groups:
             letters.
 
       - alert: SemelConsumerPaused
-        expr: max by (job, consumer, cause) (semel_consumer_paused) > 0
+        expr: max by (job, consumer, cause) (semel_consumer_paused{cause!="operator"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -30,14 +205,6 @@ groups:
           action: >-
             Read the log line "intake paused". Restore the database or the dependency, and the consumer resumes. For
             stalled, fix the logged error. For too_old, restore the offsets and restart.
-
-      - alert: SemelCommitsLost
-        expr: max by (job, consumer) (semel_backlog_losses) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: A failover or a restore has lost commits of {{ $labels.consumer }}.
-          action: >-
-            Run "semel recover". It shows the lost messages, and how to get them back.
 
       - alert: SemelHandlerStuck
         expr: sum by (job, consumer) (semel_consumer_stuck) > 0
@@ -47,54 +214,6 @@ groups:
           summary: A handler of {{ $labels.consumer }} ignores its cancelled context.
           action: >-
             Find the log line "handler is stuck". Pass the context to the blocking call, and restart the process.
-
-      - alert: SemelKeysBlocked
-        expr: max by (job, consumer) (semel_consumer_blocked_keys) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages wait.
-          action: >-
-            Run "semel doctor" for the keys. Replay or discard their dead letters, or fix the cause and run "semel inbox
-            run-now".
-
-      - alert: SemelStoredMessagesWait
-        expr: max by (job, consumer) (semel_backlog_ready_age_seconds) > 300
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Stored messages of {{ $labels.consumer }} have waited over 5 minutes for a worker.
-          action: >-
-            Run "semel inbox status". Start a process that calls Run or Work, or add workers.
-
-      - alert: SemelCallsUnknown
-        expr: max by (job, consumer) (semel_backlog_unknown_calls) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: Consumer {{ $labels.consumer }} has calls with an unknown outcome.
-          action: >-
-            Run "semel calls list". Search for each key at the provider, then run "semel calls resolve".
-
-      - alert: SemelEventsNotPublished
-        expr: max by (job, state) (semel_backlog_event_age_seconds{state!="quarantined"}) > 300
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Events in the state {{ $labels.state }} are older than 5 minutes.
-          action: >-
-            Run "semel outbox status". If it lists no relay, start one. Otherwise restore the broker, or read the errors
-            in "semel outbox list -state waiting".
-
-      - alert: SemelEventsQuarantined
-        expr: max by (job) (semel_backlog_events{state="quarantined"}) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Events are quarantined. By default, later events of their aggregates wait.
-          action: >-
-            Run "semel outbox list -quarantined". Fix the cause, then run "semel outbox retry" or "semel outbox
-            discard".
 
       - alert: SemelPurgeFailing
         expr: max by (job) (semel_relay_purge_failing) > 0
@@ -114,22 +233,3 @@ groups:
           summary: Dependency {{ $labels.breaker }} is unavailable, and its messages wait.
           action: >-
             Check the dependency and its credentials. The messages resume when a trial call succeeds.
-
-      - alert: SemelBacklogUnreadable
-        expr: max by (job, table) (semel_backlog_up) == 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Table {{ $labels.table }} cannot be read, so the alerts on its backlog cannot fire.
-          action: >-
-            Read the log line "backlog not read". Restore the database, or run the output of "semel migrate grants
-            -operator".
-
-      - alert: SemelBacklogMissing
-        expr: absent(semel_backlog_up)
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: No process reports backlogs, so the alerts on them cannot fire.
-          action: >-
-            Set Config.Backlog in one service, and check that Prometheus scrapes it.

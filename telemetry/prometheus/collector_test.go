@@ -91,6 +91,7 @@ func TestCollector_ExhaustedPool(t *testing.T) {
 # HELP semel_backlog_up 1 if the table was read, 0 if the read failed.
 # TYPE semel_backlog_up gauge
 semel_backlog_up{table="calls"} 0
+semel_backlog_up{table="concerns"} 0
 semel_backlog_up{table="dead_letters"} 0
 semel_backlog_up{table="inbox_messages"} 0
 semel_backlog_up{table="losses"} 0

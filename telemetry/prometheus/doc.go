@@ -47,10 +47,14 @@
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
 //   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
 //   - semel_backlog_losses{consumer}: Losses of commits that wait for a decision.
+//   - semel_concerns{kind,subject}: 1 while this concern needs a person.
+//   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
+//   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //
-// The causes of a pause are database, dependency, stalled and too_old. A stored message is
-// ready, delayed (also while a worker has it) or blocked (parked, or behind its key). An
-// event is pending, waiting (for a retry) or quarantined.
+// The causes of a pause are database, dependency, stalled and too_old. The causes lost_commits
+// and operator have a series only while they last. A stored message is ready, delayed (also
+// while a worker has it) or blocked (parked, or behind its key). An event is pending, waiting
+// (for a retry) or quarantined.
 //
 // A message with the outcome stored counts again with its final outcome. The duration includes
 // quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. The engine may refund
@@ -61,13 +65,25 @@
 // Every process with [Config.Backlog] reports the same backlogs, so combine them with max,
 // never with sum. One such process for each database is enough.
 //
-// A scrape runs four statements, and concurrent scrapes share them. Each count stops at
+// A scrape uses one connection, and concurrent scrapes share its reads. Each count stops at
 // 100,000 rows, except that of indexed dead letters. The table's figures are then lower
 // bounds, and those of 0 are left out. If a read fails, semel_backlog_up is 0 and the table
 // has no other series.
 //
 // An event is pending until its row is marked as published. If Debezium publishes the events,
-// mark them more often than the limit of the alert SemelEventsNotPublished.
+// mark them, or the alert SemelEventsNotPublished fires.
+//
+// # Concerns
+//
+// The metric semel_concerns has a series for each problem that the console shows as needing a
+// person, and that fails "semel check". Its subject is a consumer's name, or "outbox". The series
+// ends with the problem. If semel_backlog_up{table="concerns"} is 0, concerns may be missing.
+//
+// A consumer has no semel_backlog_consumer_up if it is retired, records no activity, or never
+// calls Run or Work. It has no semel_backlog_broker_lag unless a running process counts its broker.
+//
+// These three metrics come from the library. With a library that lacks them, alerts.yml
+// uses limits of its own, and has no alerts on failing, lagging or stopped consumers.
 //
 // # Labels
 //

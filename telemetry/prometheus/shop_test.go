@@ -81,7 +81,14 @@ func (s *shop) startBilling(t *testing.T) {
 	_, err := s.Pool.Exec(t.Context(), `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
 		VALUES (consumer_id('billing'), gen_random_uuid(), 'charge', 'key', 4)`)
 	require.NoError(t, err)
-	start(t, func(ctx context.Context) error { return in.Run(ctx, memory.NewSource(queue)) })
+	start(t, func(ctx context.Context) error { return in.Run(ctx, counted{memory.NewSource(queue)}) })
+}
+
+// counted is a source whose broker has a backlog.
+type counted struct{ *memory.Source }
+
+func (counted) Backlog(context.Context) (map[string]int64, error) {
+	return map[string]int64{"invoices": 740}, nil
 }
 
 func (s *shop) startShipping(t *testing.T) {

@@ -72,3 +72,66 @@ tests:
         eval_time: 70m
         exp_samples:
           - {value: 1, labels: 'ALERTS{alertname="SemelBacklogMissing", alertstate="firing", severity="warning"}'}
+
+  # The cases above have the metrics of an older library. Those below have concerns.
+  - name: where Semel judges, figures and an operator's pause raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="console", table="concerns"}', values: 1x70}
+      - {series: 'semel_backlog_dead_letters{job="console", consumer="shipping"}', values: 1x70}
+      - {series: 'semel_backlog_ready_age_seconds{job="console", consumer="shipping"}', values: 0+60x70}
+      - {series: 'semel_backlog_event_age_seconds{job="console", state="pending"}', values: 0+60x70}
+      - {series: 'semel_backlog_up{job="relay", table="outbox_concerns"}', values: 1x70}
+      - {series: 'semel_backlog_event_age_seconds{job="relay", state="pending"}', values: 0+60x70}
+      - {series: 'semel_consumer_blocked_keys{job="shop", consumer="shipping"}', values: 128x70}
+      - {series: 'semel_consumer_paused{job="shop", consumer="shipping", cause="operator"}', values: 1x70}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 70m
+        exp_samples: []
+
+  # The first failure is at 0. The concern appears at 3 minutes, and the scrape just misses it.
+  - name: failing messages raise an alert within 5 minutes
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x5}
+      - {series: 'semel_concerns{job="shop", kind="failing", subject="shipping"}', values: _x4 1}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 4m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelMessagesFailing", alertstate="firing", severity="critical", job="shop", consumer="shipping"}'}
+
+  # The consumer stops at 10 minutes, and runs again at 60. Its dead letters are discarded meanwhile.
+  - name: an alert does not resolve because its consumer has stopped
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x70}
+      - {series: 'semel_backlog_consumer_up{job="shop", consumer="shipping"}', values: 1x9 0x49 1x10}
+      - {series: 'semel_concerns{job="shop", kind="rejected", subject="shipping"}', values: 1x9 stale}
+      - {series: 'semel_concerns{job="shop", kind="dead_letters", subject="shipping"}', values: 1x20 stale}
+      - {series: 'semel_concerns{job="shop", kind="stopped", subject="shipping"}', values: _x12 1x47 stale}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 59m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelConsumerWaits", alertstate="firing", severity="critical", job="shop", consumer="shipping", kind="rejected"}'}
+          - {value: 1, labels: 'ALERTS{alertname="SemelConsumerStopped", alertstate="firing", severity="critical", job="shop", consumer="shipping"}'}
+      - expr: ALERTS
+        eval_time: 60m
+        exp_samples: []
+
+  - name: a lag, a forgotten pause and a newer kind raise their alerts
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x1}
+      - {series: 'semel_concerns{job="shop", kind="lagging", subject="shipping"}', values: 1x1}
+      - {series: 'semel_concerns{job="shop", kind="paused", subject="billing"}', values: 1x1}
+      - {series: 'semel_concerns{job="shop", kind="newer", subject="outbox"}', values: 1x1}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelConsumerLagging", alertstate="firing", severity="warning", job="shop", consumer="shipping"}'}
+          - {value: 1, labels: 'ALERTS{alertname="SemelPauseForgotten", alertstate="firing", severity="warning", job="shop", consumer="billing"}'}
+          - {value: 1, labels: 'ALERTS{alertname="SemelOtherConcern", alertstate="firing", severity="warning", job="shop", kind="newer", subject="outbox"}'}
