@@ -51,7 +51,7 @@ type Publisher struct {
 	// in-sync replicas.
 	unsafe bool
 
-	// safeSize is the size in bytes up to which the client accepts every record.
+	// safeSize is the size in bytes up to which the client and a usual topic accept every record.
 	safeSize int
 
 	// All publishers that stem from one NewPublisher share these fields.
@@ -59,6 +59,10 @@ type Publisher struct {
 	late       *late.Messages
 	producerID *producerID
 }
+
+// usualTopicLimit is the client's default size of a batch, which fits a topic with Kafka's
+// defaults. A client with a higher limit may still write to such topics.
+const usualTopicLimit = 1_000_012
 
 // described tells a relay the publisher's destination.
 type described = destination.Description
@@ -72,7 +76,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	unsafe := client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()
 	limit, _ := client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	p := &Publisher{
-		client: client, unsafe: unsafe, safeSize: int(limit),
+		client: client, unsafe: unsafe, safeSize: min(int(limit), usualTopicLimit),
 		locks: &topicLocks{}, late: &late.Messages{}, producerID: &producerID{client: client},
 	}
 	return p.To(topic)
@@ -110,8 +114,9 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // A message that is too large or that the brokers refuse has a permanent error.
 // If its topic is missing or forbidden, the error is an ordinary one, so a
 // relay retries the message until its MaxAge. Every other error satisfies
-// [handler.IsUnavailable]: the brokers are unavailable, or the client may write to
-// no topic yet. If the topic was recreated, the next attempt uses the new one.
+// [handler.IsUnavailable]: the brokers are unavailable, they refuse the client's
+// login or compression, or the client may write to no topic yet. If the topic was
+// recreated, the next attempt uses the new one.
 //
 // If ctx ends first, the message may still be written, for example after the
 // delay of a quota. A retry with the same id, key, type and payload then waits
@@ -381,8 +386,7 @@ func publishError(msg *handler.Message, err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return err
 	}
-	forbidden := errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
-	if isRefusal(err) && !forbidden || errors.Is(err, kerr.CorruptMessage) {
+	if isRefusal(err) && !isClientError(err) || errors.Is(err, kerr.CorruptMessage) {
 		return handler.Unavailable(err) // the record may be the cause
 	}
 	// A partition without a leader is an outage, even while other partitions
@@ -392,21 +396,24 @@ func publishError(msg *handler.Message, err error) error {
 
 // isBatchError reports whether another record in the batch may have caused err.
 func isBatchError(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
-		errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
+	return isOneOf(err, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp)
+}
+
+// isClientError reports whether err is about the client's rights, login or compression.
+// Event Hubs refuses a compression as an unsupported message format.
+func isClientError(err error) bool {
+	return isOneOf(err, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+		kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
+		kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat)
 }
 
 // isPermanent reports whether err is about the message. The client's rights are not:
 // an operator can grant them. Nor is an unknown topic id: the topic was recreated, and
 // the next attempt goes to the new one.
 func isPermanent(err error) bool {
-	for _, permanent := range [...]*kerr.Error{
-		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.PolicyViolation,
-		kerr.InvalidTopicException, kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType,
-	} {
-		if errors.Is(err, permanent) {
-			return true
-		}
-	}
-	return false
+	return isBatchError(err) || isOneOf(err, kerr.PolicyViolation, kerr.InvalidTopicException)
+}
+
+func isOneOf(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/evidence"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -156,6 +158,52 @@ func TestPublisher_Forbidden(t *testing.T) {
 
 	require.ErrorIs(t, errs[0], kerr.TopicAuthorizationFailed)
 	require.False(t, handler.IsPermanent(errs[0]) || handler.IsUnavailable(errs[0]), "a forbidden topic is a failed attempt")
+}
+
+// Event Hubs refused snappy, and a relay quarantined good events for it. A refusal of
+// the client's settings is an outage that no message has caused.
+func TestPublisher_ClientRefused(t *testing.T) {
+	t.Parallel()
+
+	for _, refusal := range []*kerr.Error{kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType, kerr.SaslAuthenticationFailed} {
+		t.Run(refusal.Message, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, 1)
+			b.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: refusal, Count: -1})
+
+			err := kafka.NewPublisher(b.producer(t)).To(b.topic).Publish(t.Context(), []*handler.Message{{ID: "one"}})[0]
+
+			require.ErrorIs(t, err, refusal)
+			require.False(t, handler.IsPermanent(err))
+			require.True(t, handler.IsUnavailable(err) && evidence.IsOutage(err))
+		})
+	}
+}
+
+// bufferedRecords counts the records that a client was given.
+type bufferedRecords struct{ atomic.Int64 }
+
+func (b *bufferedRecords) OnProduceRecordBuffered(*kgo.Record) { b.Add(1) }
+
+// With a raised limit, the client got the next message of a key before the topic had
+// refused the large one. It could then write that message first.
+func TestPublisher_RaisedLimit(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, 1)
+	topic := b.newTopic(t, 1, map[string]*string{"max.message.bytes": kadm.StringPtr("1000000")})
+	var buffered bufferedRecords
+	client := b.producer(t, kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(&buffered))
+
+	errs := kafka.NewPublisher(client).To(topic).Publish(t.Context(), []*handler.Message{
+		{ID: "1", Key: []byte("a"), Payload: make([]byte, 2_000_000)},
+		{ID: "2", Key: []byte("a")},
+	})
+
+	require.ErrorIs(t, errs[0], kerr.MessageTooLarge)
+	require.ErrorIs(t, errs[1], kafka.ErrBehindFailed)
+	require.EqualValues(t, 2, buffered.Load(), "only the large message, and its retry alone")
 }
 
 // The publisher refuses a client that does not wait for all replicas or that
