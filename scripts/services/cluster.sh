@@ -4,6 +4,7 @@
 #   scripts/services/cluster.sh installed KIND ''         Succeed if the broker is installed.
 #   scripts/services/cluster.sh ports KIND DIR            Choose ports, and print that of each node.
 #   scripts/services/cluster.sh run KIND DIR N OWNER      Exec node N (0 to 2), with its data in DIR/N.
+#   scripts/services/cluster.sh alone kafka DIR OWNER     Exec a single broker, with the settings of DIR/more.properties.
 #   scripts/services/cluster.sh epmd rabbitmq DIR OWNER   Exec the name server that the nodes share.
 #   scripts/services/cluster.sh ctl rabbitmq DIR N ...    Run rabbitmqctl on node N.
 #
@@ -55,6 +56,14 @@ run_kafka() {
 	become "$2" "${kafka_java[@]}" -cp "$jars/*" kafka.Kafka "$state/kafka/server.properties"
 }
 
+run_kafka_alone() {
+	local state=$cluster
+	mkdir -p "$state/kafka"
+	cat <(kafka_properties "$(port_of 0)") "$state/more.properties" >"$state/kafka/server.properties"
+	kafka_format "$state/kafka" "$jars"
+	become "$1" "${kafka_java[@]}" -cp "$jars/*" kafka.Kafka "$state/kafka/server.properties"
+}
+
 # rabbitmq_member_env sets the environment of node $1. All nodes use the epmd port of the first.
 rabbitmq_member_env() {
 	local state=$cluster/$1
@@ -86,6 +95,7 @@ ports-*)
 	for n in 0 1 2; do port_of $n; done
 	;;
 run-*) "run_$kind" "$@" ;;
+alone-kafka) run_kafka_alone "$@" ;;
 epmd-rabbitmq)
 	rabbitmq_member_env 0
 	become "$1" epmd

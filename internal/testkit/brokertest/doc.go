@@ -1,5 +1,6 @@
 // Package brokertest administers Kafka and RabbitMQ for tests: it creates topics
-// and users, and starts private RabbitMQ nodes and clusters of both brokers.
+// and users, and starts private RabbitMQ nodes, clusters of both brokers, and a Kafka
+// with TLS and ACLs.
 //
 // It is separate from package services because it imports the broker clients.
 // "go mod tidy" follows the imports of a dependency's tests. In services, the
