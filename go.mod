@@ -17,6 +17,7 @@ require (
 	github.com/twmb/franz-go/pkg/kmsg v1.15.1
 	go.uber.org/goleak v1.3.0
 	golang.org/x/crypto v0.51.0
+	golang.org/x/oauth2 v0.37.0
 	golang.org/x/sync v0.23.0
 	pgregory.net/rapid v1.3.0
 )

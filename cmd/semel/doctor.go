@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ type doctorCommand struct {
 	management, vhost, queues string
 	retention                 age
 	kafka                     kafkaFlags
-	seeds                     []string
+	cluster                   *kafkaCluster
 	asJSON                    bool
 }
 
@@ -51,8 +52,7 @@ func examine(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
-	c.flags.StringVar(&d.kafka.brokers, "kafka", "", "also check Kafka topics; seed broker `addresses`, host:port,... (default $"+kafkaVariable+")")
-	c.kafkaSecurityFlags(&d.kafka)
+	c.kafkaFlags(&d.kafka, "also check Kafka topics")
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: these `topics`, a,b,... (default those that the consumer's group has read)")
 	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the group (default the consumer's)")
 	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")
@@ -101,14 +101,14 @@ func (d *doctorCommand) run(ctx context.Context) error {
 		}
 	}
 	if withKafka {
-		seeds, opts, err := d.kafkaOptions(&d.kafka)
+		var err error
+		d.cluster, err = d.kafkaCluster(&d.kafka)
 		if err != nil {
 			return err
 		}
-		d.seeds = seeds
-		kafka, err = kgo.NewClient(append(opts, kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))...)
+		kafka, err = d.cluster.newClient(kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))
 		if err != nil {
-			return d.usage("create a Kafka client for %s: %s", strings.Join(seeds, ","), err)
+			return d.usage("%s", err)
 		}
 		defer kafka.Close()
 	}
@@ -242,7 +242,8 @@ func (d *doctorCommand) examineKafka(ctx context.Context, client *kgo.Client, co
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
-		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("ask Kafka at %s: %w", strings.Join(d.seeds, ","), err), "check that the brokers are running and that -kafka names them")}
+		advice := cmp.Or(kafkaAdvice(err), "check that the brokers are running and that -kafka names them")
+		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("ask Kafka at %s: %w", d.cluster, err), advice)}
 	}
 	admin := kadm.NewClient(client)
 	if d.topics != "" {

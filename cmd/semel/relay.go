@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -19,8 +20,11 @@ type target struct {
 	close     func(ctx context.Context) error
 }
 
-// attemptTimeout bounds a publish attempt. A short lease lowers it.
-const attemptTimeout = 5 * time.Second
+// Bounds of a publish attempt. A short lease lowers the default.
+const (
+	defaultAttemptTimeout = 5 * time.Second
+	minAttemptTimeout     = 100 * time.Millisecond
+)
 
 // closeTimeout bounds closing the connection to the broker.
 const closeTimeout = 5 * time.Second
@@ -28,7 +32,7 @@ const closeTimeout = 5 * time.Second
 // relay publishes events until its context ends.
 func relay(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	kafka := c.kafkaFlags()
+	kafka := c.producerFlags()
 	rabbitmq := c.rabbitMQFlags()
 	http := c.httpFlags()
 	archive := c.archiveFlags()
@@ -36,6 +40,7 @@ func relay(ctx context.Context, c *invocation) error {
 	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
 	c.flags.DurationVar(&cfg.Lease, "lease", time.Minute, "how long the shards of a killed relay stay reserved")
+	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
 	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
 	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
@@ -47,15 +52,14 @@ func relay(ctx context.Context, c *invocation) error {
 	if retention == 0 {
 		cfg.Retention = outbox.KeepForever
 	}
-	if cfg.Lease < time.Second {
-		return c.usage("-lease must be at least 1s")
+	if err := c.checkRelayTimes(cfg); err != nil {
+		return err
 	}
 	if *fromLog {
 		cfg.Engine = replication.Engine{}
 	}
 	cfg.Schema, cfg.Archive, cfg.ArchiveRetention = c.schema, archive.store(), time.Duration(archive.retain)
 	cfg.Logger = slog.New(slog.NewJSONHandler(c.stderr, nil))
-	cfg.AttemptTimeout = min(attemptTimeout, cfg.Lease/2)
 	t, err := c.chooseTarget(kafka, rabbitmq, http, &cfg)
 	if err != nil {
 		return err
@@ -94,13 +98,36 @@ func relay(ctx context.Context, c *invocation) error {
 	return nil
 }
 
+// checkRelayTimes checks -lease and -attempt-timeout.
+func (c *invocation) checkRelayTimes(cfg outbox.RelayConfig) error {
+	switch {
+	case cfg.Lease < time.Second:
+		return c.usage("-lease must be at least 1s")
+	case cfg.AttemptTimeout != 0 && cfg.AttemptTimeout < minAttemptTimeout:
+		return c.usage("-attempt-timeout is %s; it must be at least %s", cfg.AttemptTimeout, minAttemptTimeout)
+	case cfg.AttemptTimeout > cfg.Lease/2:
+		return c.usage("-attempt-timeout is %s and -lease is %s; an attempt must end within half of the lease: raise -lease to %s or more",
+			cfg.AttemptTimeout, cfg.Lease, 2*cfg.AttemptTimeout)
+	}
+	return nil
+}
+
+// brokerTimeout returns the limit for one write to a broker, or for its answer. The
+// clients' default of 10 s would end a longer attempt early. Kafka's client allows 15 minutes.
+func brokerTimeout(cfg outbox.RelayConfig) time.Duration {
+	return min(max(cfg.AttemptTimeout, 10*time.Second), 15*time.Minute)
+}
+
 // chooseTarget selects the target from the flags or, without any, from the
-// environment.
-func (c *invocation) chooseTarget(kafka *kafkaFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
+// environment. It gives cfg the target's default for the attempt timeout.
+func (c *invocation) chooseTarget(kafka *producerFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	toKafka, toRabbitMQ, toHTTP := kafka.given(), rabbitmq.given(), http.given()
 	if !toKafka && !toRabbitMQ && !toHTTP {
 		toKafka, toRabbitMQ = hasAddress(kafkaVariable), hasAddress(amqpVariable)
 		toHTTP = !toKafka && !toRabbitMQ && hasAddress(webhookVariable) // other programs use this variable too
+	}
+	if !toHTTP {
+		cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, min(defaultAttemptTimeout, cfg.Lease/2))
 	}
 	switch {
 	case toKafka && toRabbitMQ, toKafka && toHTTP, toRabbitMQ && toHTTP:

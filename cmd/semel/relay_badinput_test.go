@@ -37,7 +37,7 @@ func lastError(t *testing.T, db *pgtest.DB, kind string) (text string) {
 	return text
 }
 
-// An event above the topic's or the client's size limit is quarantined, and an
+// An event above the topic's size limit or -kafka-batch-bytes is quarantined, and an
 // event for a missing topic waits. Each holds up only its own aggregate.
 func TestRelay_Kafka_Refused(t *testing.T) {
 	t.Parallel()
@@ -68,7 +68,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 			event("order", "3", 10), event("narrow", "2", 10))
 	}))
 
-	p := startRelay(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix)
+	p := startRelay(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix, "-kafka-batch-bytes", "1500000")
 
 	for kind, want := range map[string]struct{ states, err string }{
 		"missing": {"waiting 1, pending 1", "UNKNOWN_TOPIC_OR_PARTITION"},
@@ -78,6 +78,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 		require.Eventually(t, func() bool { return statesOf(t, db, kind) == want.states }, deadline, 10*time.Millisecond, "%s: %s\n%s", kind, want.states, p.stderr)
 		require.Contains(t, lastError(t, db, kind), want.err)
 	}
+	require.Contains(t, lastError(t, db, "order"), "max.message.bytes of the topic and -kafka-batch-bytes")
 	p.stop(t, syscall.SIGTERM)
 	require.Equal(t, 2, strings.Count(p.stderr.String(), "event is in quarantine: an operator must retry or discard it"))
 }

@@ -35,7 +35,7 @@ const (
 func (c *invocation) httpFlags() *httpFlags {
 	f := &httpFlags{}
 	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...; several, separated by spaces, during rotation); if the URL contains a password, prefer $"+webhookVariable)
-	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long the endpoint may take to answer (default "+defaultHTTPTimeout.String()+")")
+	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long the endpoint may take to answer (default "+defaultHTTPTimeout.String()+", or four fifths of -attempt-timeout)")
 	c.flags.IntVar(&f.atOnce, "http-at-once", 0, "HTTP: maximum number of concurrent requests, one per aggregate (default 100)")
 	c.flags.BoolVar(&f.plainText, "http-allow-plain", false, "HTTP: allow a remote URL without TLS; an attacker on the network can read events and forge responses")
 	return f
@@ -43,15 +43,14 @@ func (c *invocation) httpFlags() *httpFlags {
 
 func (f *httpFlags) given() bool { return *f != httpFlags{} }
 
-// httpTarget sets the attempt timeout a quarter above the request timeout, so
+// httpTarget keeps the attempt timeout a quarter above the request timeout, so
 // that a slow request is reported as a request timeout.
 func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	endpoint, from := address("http", f.url, webhookVariable)
 	secrets := strings.Fields(os.Getenv(webhookSecretVariable))
-	timeout, atOnce := cmp.Or(f.timeout, defaultHTTPTimeout), cmp.Or(f.atOnce, defaultHTTPAtOnce)
-	if f.timeout == 0 {
-		timeout = min(timeout, cfg.Lease*2/5)
-	}
+	withinAttempt := cfg.AttemptTimeout * 4 / 5 // It is 0 without -attempt-timeout.
+	timeout := cmp.Or(f.timeout, withinAttempt, min(defaultHTTPTimeout, cfg.Lease*2/5))
+	atOnce := cmp.Or(f.atOnce, defaultHTTPAtOnce)
 	switch {
 	case endpoint == "":
 		return nil, c.usage("no endpoint: give -http or set $%s, for example https://shop.example.com/hook", webhookVariable)
@@ -61,6 +60,8 @@ func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target,
 		return nil, c.usage("no signing secret: set $%s to whsec_ and 24 to 64 random bytes in base64; the endpoint must know it too", webhookSecretVariable)
 	case timeout < time.Millisecond || timeout > cfg.Lease*2/5:
 		return nil, c.usage("-http-timeout is %s; it must be from 1ms to two fifths of -lease, %s", timeout, cfg.Lease*2/5)
+	case withinAttempt > 0 && timeout > withinAttempt:
+		return nil, c.usage("-http-timeout is %s; it must be at most four fifths of -attempt-timeout, %s", timeout, withinAttempt)
 	case atOnce < 1 || atOnce > 10_000:
 		return nil, c.usage("-http-at-once is %d; it must be from 1 to 10000", atOnce)
 	}
@@ -70,7 +71,7 @@ func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target,
 	if err != nil {
 		return nil, c.usage("post to the URL in %s with the secrets in $%s: %s", from, webhookSecretVariable, err)
 	}
-	cfg.AttemptTimeout = timeout * 5 / 4
+	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, timeout*5/4)
 	host := ""
 	if u, err := url.Parse(endpoint); err == nil {
 		host = u.Host

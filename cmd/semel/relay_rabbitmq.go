@@ -62,7 +62,9 @@ func (c *invocation) rabbitMQTarget(f *rabbitMQFlags, cfg outbox.RelayConfig) (*
 	if err != nil {
 		return nil, c.usage("read the URL in %s: %s", from, err)
 	}
-	config := rabbitmq.PublisherConfig{URL: url, Exchange: f.exchange, RoutingKey: key, Window: 1000, Logger: cfg.Logger}
+	config := rabbitmq.PublisherConfig{
+		URL: url, Exchange: f.exchange, RoutingKey: key, Window: 1000, RequestTimeout: brokerTimeout(cfg), Logger: cfg.Logger,
+	}
 	if byType {
 		config.ExchangeOf = func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) }
 	}

@@ -1,0 +1,3 @@
+// Package securekafka tests the command semel on a real Kafka with TLS, client
+// certificates, OAUTHBEARER and ACLs. It has only tests.
+package securekafka
