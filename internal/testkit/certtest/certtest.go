@@ -35,24 +35,24 @@ func NewCA(tb testing.TB, name string) *Identity {
 	return sign(tb, authority(name), nil)
 }
 
-// Intermediate returns a CA below ca.
-func (ca *Identity) Intermediate(tb testing.TB, name string) *Identity {
+// Intermediate returns a CA below this one.
+func (id *Identity) Intermediate(tb testing.TB, name string) *Identity {
 	tb.Helper()
-	return sign(tb, authority(name), ca)
+	return sign(tb, authority(name), id)
 }
 
 // Issue returns a certificate for a client, or for a server at 127.0.0.1.
-func (ca *Identity) Issue(tb testing.TB, name string) *Identity {
+func (id *Identity) Issue(tb testing.TB, name string) *Identity {
 	tb.Helper()
-	return sign(tb, leaf(name), ca)
+	return sign(tb, leaf(name), id)
 }
 
 // IssueExpired is like [Identity.Issue], but the certificate expired an hour ago.
-func (ca *Identity) IssueExpired(tb testing.TB, name string) *Identity {
+func (id *Identity) IssueExpired(tb testing.TB, name string) *Identity {
 	tb.Helper()
 	template := leaf(name)
 	template.NotAfter = time.Now().Add(-time.Hour)
-	return sign(tb, template, ca)
+	return sign(tb, template, id)
 }
 
 // ServerConfig returns the settings of a server that presents this certificate.
