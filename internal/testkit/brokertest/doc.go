@@ -1,5 +1,5 @@
-// Package brokertest administers Kafka and RabbitMQ for tests: it creates topics
-// and users, and starts private RabbitMQ nodes, clusters of both brokers, and a Kafka
+// Package brokertest administers Kafka and RabbitMQ for tests. It creates topics
+// and users. It starts private RabbitMQ nodes, clusters of both brokers, and a Kafka
 // with TLS and ACLs.
 //
 // It is separate from package services because it imports the broker clients.
