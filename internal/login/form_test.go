@@ -62,6 +62,20 @@ func TestForm_RefusesAForeignSignIn(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, w.Code)
 	require.Contains(t, w.Body.String(), "-public-url")
 	require.Equal(t, "401", v.sees())
+	require.False(t, v.b.log.Has("operator signed in"))
+}
+
+// An ingress that keeps the Host header works without a public address, so operators may omit it.
+func TestForm_SecureCookieWithoutPublicAddress(t *testing.T) {
+	t.Parallel()
+
+	for origin, want := range map[string]bool{"https://example.com": true, "http://example.com": false} {
+		v := setup(t, annLine).browser()
+
+		v.send(http.MethodPost, "/sign-in", url.Values{"name": {"ann"}, "password": {annPassword}}, "Origin", origin)
+
+		require.Equal(t, want, v.cookies["semel_session"].Secure, origin)
+	}
 }
 
 func TestForm_RedirectStaysInTheConsole(t *testing.T) {

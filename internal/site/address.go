@@ -81,7 +81,9 @@ func (a Address) AddSlash(w http.ResponseWriter, r *http.Request) bool {
 // Cookie returns a cookie that scripts cannot read, and that forms of other sites
 // do not send. It has no path, so the browser limits it to the console's prefix.
 func (a Address) Cookie(r *http.Request, name, value string) *http.Cookie {
-	return &http.Cookie{Name: name, Value: value, HttpOnly: true, Secure: a.secure || r.TLS != nil, SameSite: http.SameSiteLaxMode}
+	// Without a public address, the origin of a form still reveals a proxy that ends TLS.
+	secure := a.secure || r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://")
+	return &http.Cookie{Name: name, Value: value, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode}
 }
 
 // Refusal logs a POST that a page of another origin sent, and returns an
