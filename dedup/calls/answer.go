@@ -15,6 +15,9 @@ const statusConflict = 409
 // classify sets the outcome of an attempt that returned err under callCtx. An answer
 // proves something about its own attempt only.
 func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
+	if !t.sentNothing(err) {
+		t.lastError = ""
+	}
 	refused := handler.IsPermanent(err)
 	switch {
 	case t.sentNothing(err):
@@ -95,16 +98,18 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 		// could lose its answer and extend the deadline.
 		t.outcome = t.awaitDeadline()
 		t.outcome.keepLease = true
+		t.lastError = reason.Error()
 	case l.ask(ctx, t):
 		t.outcome = ifNotDone
 	case t.outcome.state == Unknown:
 		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))
+	default:
+		t.lastError = reason.Error()
 	}
 }
 
 // unresolved reports whether an earlier attempt under this key has an unknown outcome.
 // An operator's decision to retry does not resolve that attempt.
 func (t *try) unresolved() bool {
-	neverSent := t.before.state == Ready && !t.before.sentFirst.Valid
-	return !neverSent && t.before.state != Failed && !t.notDone
+	return !t.before.neverSent() && t.before.state != Failed && !t.notDone
 }

@@ -2,7 +2,6 @@ package calls
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -91,6 +90,9 @@ type try struct {
 	// stored is the recorded result. It is used if the call was not taken.
 	stored stored
 
+	// lastError is the error of the last request, unless the outcome contains it already: see lasterror.go.
+	lastError string
+
 	// notDone reports that the provider answered No in this try.
 	notDone bool
 
@@ -116,6 +118,9 @@ type rowState struct {
 	sentFirst pgtype.Timestamptz
 	deadline  pgtype.Timestamptz
 }
+
+// neverSent reports whether no request has left under the current key.
+func (s rowState) neverSent() bool { return s.state == Ready && !s.sentFirst.Valid }
 
 // outcome is the outcome of a try.
 type outcome struct {
@@ -198,7 +203,7 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	case wait:
 		t.outcome = t.awaitDeadline()
 	case giveUp:
-		t.outcome = t.unknown(errors.New("the idempotency key is expired or unsupported, and WasItDone is not set"))
+		t.outcome = t.unknown(errNoKey)
 	}
 	return nil
 }

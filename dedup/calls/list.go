@@ -59,8 +59,8 @@ type Record struct {
 	// in progress.
 	UnderWay bool
 
-	// Error is the error of the last attempt. For a call that is [Done], it is the
-	// reason why the result was not kept.
+	// Error is the last recorded error. If the call was not repeated afterwards, it begins with the
+	// reason for that. For a call that is [Done], it is the reason why the result was not kept.
 	Error string
 
 	// ResolvedBy names the operator who last resolved the call.

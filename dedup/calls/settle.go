@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 
 // settle commits the outcome of a try and returns the results of Do.
 func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
-	e := t.outcome
+	e := t.outcome.withLastError(t.lastError)
 	if e.recorded {
 		return e.result, nil
 	}
@@ -29,11 +30,9 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	}
 	s := t.onRelease
 	s.state = e.state
-	reason := e.err
-	if handler.IsInFlight(e.err) { // a wait, not an error of the call
+	reason := cmp.Or(e.reason, e.err)
+	if handler.IsInFlight(e.err) && t.outcome.reason == nil { // the ledger's own wait, not an answer of the provider
 		reason = nil
-	} else if e.reason != nil {
-		reason = e.reason
 	}
 	ours, err := l.release(ctx, t, s, reason)
 	switch {

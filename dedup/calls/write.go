@@ -65,6 +65,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
 	t.fresh = t.taken && t.epoch == 1
+	t.lastError = t.lastErrorIn(t.stored.lost.String)
 	t.onRelease = t.before
 	if t.fresh && !t.opts.AskFirst {
 		t.before = rowState{state: Ready} // before this attempt nothing was sent

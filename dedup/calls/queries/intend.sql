@@ -12,7 +12,7 @@ SET state = 1, -- started
     lease_until = clock_timestamp() + $8::interval,
     deadline = greatest(c.deadline, clock_timestamp() + $9::interval),
     sent_first_at = CASE WHEN c.generation = $6::int THEN coalesce(c.sent_first_at, clock_timestamp()) ELSE clock_timestamp() END,
-    error = NULL,
+    error = CASE WHEN c.generation = $6::int AND c.sent_first_at IS NOT NULL THEN c.error END, -- it outlives a repeat that records none
     updated_at = clock_timestamp()
 WHERE c.consumer_id = $1::int
   AND c.message_id = $2::uuid

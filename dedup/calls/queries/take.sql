@@ -39,7 +39,7 @@ WITH seen AS MATERIALIZED (
         epoch = c.epoch + 1
     WHERE c.state <> 2 -- done
       AND (c.lease_until IS NULL OR c.lease_until <= clock_timestamp())
-    RETURNING c.state, c.generation, c.epoch, c.attempts, c.idempotency_key, c.sent_first_at, c.deadline
+    RETURNING c.state, c.generation, c.epoch, c.attempts, c.idempotency_key, c.sent_first_at, c.deadline, c.error
 )
 SELECT
     (SELECT s.outcome FROM seen AS s), timestamptz_send(clock_timestamp()),
@@ -52,7 +52,7 @@ FROM (VALUES (1)) AS one (n)
 LEFT JOIN (
     SELECT
         true AS taken, k.state, k.generation, k.epoch, k.attempts, k.idempotency_key, k.sent_first_at, k.deadline,
-        NULL::bytea AS result, NULL::text AS result_codec, NULL::text AS error
+        NULL::bytea AS result, NULL::text AS result_codec, k.error
     FROM taken AS k
     UNION ALL
     SELECT

@@ -1,0 +1,47 @@
+package calls
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// A try can end without a request of its own, for example because the key has expired or a breaker is open.
+// Its error then says only why nothing was sent. An operator also needs the error of the last request,
+// so that error follows in the same text. Each later try finds it there again.
+const (
+	lastErrorLabel = "; last error of the call: "
+
+	// noLastError stands for the error of an attempt whose process died.
+	noLastError = "none was recorded"
+
+	// maxPreface bounds the recorded text before the label, so that lists and pages still show the last error.
+	maxPreface = 300
+)
+
+var errNoKey = errors.New("the idempotency key is expired or unsupported, and WasItDone is not set")
+
+// lastErrorIn returns the error of the last request from the recorded text, or "" if no request was made.
+func (t *try) lastErrorIn(recorded string) string {
+	_, last, found := strings.Cut(recorded, lastErrorLabel)
+	switch {
+	case found:
+		return last
+	case t.fresh || t.before.neverSent():
+		return ""
+	case recorded == errNoKey.Error(): // an older release has overwritten the error
+		return noLastError
+	}
+	return cmp.Or(recorded, noLastError)
+}
+
+// withLastError adds the text of the last request's error. The marks of that error must not decide again.
+func (o outcome) withLastError(last string) outcome {
+	if last == "" || o.err == nil {
+		return o
+	}
+	o.reason = fmt.Errorf("%.*s%s%s", maxPreface, cmp.Or(o.reason, o.err), lastErrorLabel, last)
+	o.err = fmt.Errorf("%w%s%s", o.err, lastErrorLabel, last)
+	return o
+}
