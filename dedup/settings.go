@@ -23,6 +23,10 @@ type Settings struct {
 	PoolSize int // maximum connections of the pool
 	MaxBatch int // messages per transaction; 0 also if the consumer cannot use batches
 
+	// PoolID is equal for the consumers of one process that use the same pool. It is empty
+	// in a semel.Service, which limits the handlers of all its consumers together.
+	PoolID string
+
 	Retention      time.Duration // of message records
 	HandlerTimeout time.Duration // of one attempt
 	MaxPayload     int           // bytes
@@ -59,6 +63,7 @@ type ConsumerSettings struct {
 type storedSettings struct {
 	Workers             int     `json:"workers,omitempty"`
 	PoolSize            int     `json:"pool_size,omitempty"`
+	PoolID              string  `json:"pool_id,omitempty"`
 	MaxBatch            int     `json:"max_batch,omitempty"`
 	Retention           seconds `json:"retention,omitempty"`
 	HandlerTimeout      seconds `json:"handler_timeout,omitempty"`
@@ -111,7 +116,7 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 // connection.
 func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, settings Settings) error {
 	text, err := json.Marshal(storedSettings{
-		Workers: settings.Workers, PoolSize: settings.PoolSize, MaxBatch: settings.MaxBatch,
+		Workers: settings.Workers, PoolSize: settings.PoolSize, PoolID: settings.PoolID, MaxBatch: settings.MaxBatch,
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
 		MaxPayload: settings.MaxPayload, Ordering: settings.Ordering, TooOld: settings.TooOld,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
@@ -163,7 +168,7 @@ func decodeSettings(row pgx.CollectableRow) (ConsumerSettings, error) {
 		return c, nil
 	}
 	c.Settings = Settings{
-		Workers: stored.Workers, PoolSize: stored.PoolSize, MaxBatch: stored.MaxBatch,
+		Workers: stored.Workers, PoolSize: stored.PoolSize, PoolID: stored.PoolID, MaxBatch: stored.MaxBatch,
 		Retention: time.Duration(stored.Retention), HandlerTimeout: time.Duration(stored.HandlerTimeout),
 		MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld,
 		RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
 )
@@ -19,7 +21,7 @@ type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
-		ShareTurns: in.runner.ShareTurns,
+		ShareTurns: in.shareTurns,
 		Consume:    in.consumeOnly,
 		Flush:      in.flush,
 		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
@@ -46,4 +48,9 @@ func (in *Inbox) flush(ctx context.Context) error {
 			return fmt.Errorf("handle the stored messages of consumer %q: %w", in.consumer, cmp.Or(err, context.Cause(ctx)))
 		}
 	}
+}
+
+func (in *Inbox) shareTurns(turns *semaphore.Weighted) {
+	in.sharesTurns = true
+	in.runner.ShareTurns(turns)
 }

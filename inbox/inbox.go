@@ -86,6 +86,9 @@ type Inbox struct {
 	// crew runs the goroutines of tasks that belong to no run.
 	crew *crew
 
+	// sharesTurns is set before the first use, if a semel.Service limits the handlers of its consumers together.
+	sharesTurns bool
+
 	warnedOfMissingID sync.Once
 
 	// working has capacity 1. The worker holds it, so that this process runs only one.

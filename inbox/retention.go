@@ -84,6 +84,7 @@ func (in *Inbox) noteSettingsAgain(ctx context.Context) error {
 // see an outdated retention. The caller holds [startup.running].
 func (in *Inbox) noteSettings(ctx context.Context, db dedup.DB) error {
 	asked, settings := in.retention.asked(), in.cfg.settings(in.pool.Config().MaxConns)
+	settings.PoolID = in.poolID()
 	var noted time.Duration
 	for {
 		current, err := in.agreeOnRetention(ctx, db, asked)

@@ -175,6 +175,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		var recorded []dedup.ConsumerSettings
 		if usable {
 			add(doctor.Rights(ctx, conn, d.schema))
+			add(doctor.SharedSchema(ctx, conn, d.schema)...)
 			var err error
 			recorded, err = dedup.NewStore(d.schema).LoadSettings(ctx, conn)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/doctor"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -40,8 +41,18 @@ func migrateUp(ctx context.Context, c *invocation) error {
 		if err == nil && len(done) == 0 {
 			fmt.Fprintf(c.stdout, "schema %q is up to date\n", c.schema)
 		}
+		c.warnOfSharedSchema(ctx, conn) // also after an error, which a foreign table may have caused
 		return err
 	})
+}
+
+// warnOfSharedSchema ignores a check that could not run, because it must not fail a migration.
+func (c *invocation) warnOfSharedSchema(ctx context.Context, conn *pgx.Conn) {
+	for _, f := range doctor.SharedSchema(ctx, conn, c.schema) {
+		if f.Level == doctor.Warning {
+			fmt.Fprintf(c.stderr, "warning: %s\n  why: %s\n  do:  %s\n", printable(f.Found), f.Why, printable(f.Do))
+		}
+	}
 }
 
 func migrateDown(ctx context.Context, c *invocation) error {

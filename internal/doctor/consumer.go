@@ -16,6 +16,9 @@ type Consumer struct {
 	Settings dedup.Settings
 	Err      error
 
+	// SamePool holds the other consumers whose workers use the same pool.
+	SamePool []dedup.ConsumerSettings
+
 	// Retention is the recorded or assumed retention. Negative means forever,
 	// zero unknown.
 	Retention time.Duration
@@ -32,6 +35,7 @@ func Consumers(recorded []dedup.ConsumerSettings, only string, retention time.Du
 				Recorded:  !n.NotedAt.IsZero() || n.Settings != dedup.Settings{},
 				Settings:  n.Settings,
 				Err:       n.Err,
+				SamePool:  samePool(recorded, n),
 				Retention: n.Settings.Retention,
 			})
 		}
@@ -45,6 +49,15 @@ func Consumers(recorded []dedup.ConsumerSettings, only string, retention time.Du
 		}
 	}
 	return all
+}
+
+func samePool(recorded []dedup.ConsumerSettings, as dedup.ConsumerSettings) (others []dedup.ConsumerSettings) {
+	for _, n := range recorded {
+		if n.Settings.PoolID != "" && n.Settings.PoolID == as.Settings.PoolID && n.Consumer != as.Consumer {
+			others = append(others, n)
+		}
+	}
+	return others
 }
 
 // Settings reports consumers with missing or unreadable settings, which most

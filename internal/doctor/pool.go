@@ -1,6 +1,10 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 const poolCheck = "pool"
 
@@ -27,25 +31,17 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	var findings []Finding
 	limit, by := s.limit()
 	sum, known := 0, 0
+	var counted []string // a shared pool counts once
 	for _, c := range consumers {
 		if c.Settings.PoolSize < 1 {
 			continue
 		}
 		known++
-		sum += c.Settings.PoolSize
-		if c.Settings.Workers > c.Settings.PoolSize-engineConns {
-			findings = append(findings, Finding{
-				Check: poolCheck, Consumer: c.Name, Level: Warning,
-				Found: fmt.Sprintf("%d workers share a pool of %d connections", c.Settings.Workers, c.Settings.PoolSize),
-				Why:   "writes of dead letters, retries and leases must wait for a handler to release a connection",
-				Do:    fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", c.Settings.Workers+engineConns),
-			})
-		} else {
-			findings = append(findings, Finding{
-				Check: poolCheck, Consumer: c.Name, Level: OK,
-				Found: fmt.Sprintf("%d workers have a pool of %d connections", c.Settings.Workers, c.Settings.PoolSize),
-			})
+		if id := c.Settings.PoolID; id == "" || !slices.Contains(counted, id) {
+			counted = append(counted, id)
+			sum += c.Settings.PoolSize
 		}
+		findings = append(findings, c.workersFit())
 		if pooled {
 			continue
 		}
@@ -65,7 +61,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 			findings = append(findings, tooMany)
 		}
 	}
-	if pooled || known < 2 || sum <= limit {
+	if pooled || len(counted) < 2 || sum <= limit {
 		return findings
 	}
 	return append(findings, Finding{
@@ -74,4 +70,31 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 		Why:   "at peak load some consumers cannot connect and treat that as an outage",
 		Do:    "raise that limit, or lower pool_max_conns; ignore this if these consumers share a pool in one process",
 	})
+}
+
+// workersFit reports whether the handlers on the consumer's pool leave connections for the rest.
+func (c Consumer) workersFit() Finding {
+	f := Finding{Check: poolCheck, Consumer: c.Name, Level: OK}
+	workers, size := c.Settings.Workers, c.Settings.PoolSize
+	var others []string
+	for _, other := range c.SamePool {
+		workers += other.Settings.Workers
+		others = append(others, other.Consumer)
+	}
+	whose := ""
+	if len(others) > 0 {
+		whose = " of this consumer and of " + strings.Join(others, ", ")
+	}
+	if workers <= size-engineConns {
+		f.Found = fmt.Sprintf("%d workers%s have a pool of %d connections", workers, whose, size)
+		return f
+	}
+	f.Level = Warning
+	f.Found = fmt.Sprintf("%d workers%s share a pool of %d connections", workers, whose, size)
+	f.Why = "writes of dead letters, retries and leases, and any relay on this pool, must wait for a handler to release a connection"
+	f.Do = fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", workers+engineConns)
+	if len(others) > 0 {
+		f.Do += "; or run the parts in a semel.Service, which shares the pool safely"
+	}
+	return f
 }

@@ -19,6 +19,9 @@ type Server struct {
 	FullPageWrites    bool
 	Autovacuum        bool
 
+	// Neon is set on a server of Neon. Its local disk is only a cache, and a storage service keeps the commits.
+	Neon bool
+
 	// Connections is the server's limit for ordinary roles. RoleConnections and
 	// DatabaseConnections are further limits; negative means none.
 	Connections         int
@@ -36,7 +39,7 @@ func ReadServer(ctx context.Context, db DB, schemaName string) (Server, error) {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	var s Server
 	err := db.QueryRow(ctx, sql("server")).Scan(&s.Role, &s.SynchronousCommit, &s.Fsync, &s.FullPageWrites, &s.Autovacuum,
-		&s.Connections, &s.RoleConnections, &s.DatabaseConnections)
+		&s.Connections, &s.RoleConnections, &s.DatabaseConnections, &s.Neon)
 	if err == nil {
 		s.CommitOff, err = texts(ctx, db, sql("commit_settings"), schemaName, []string{"off", "false", "no", "0"})
 	}
@@ -74,6 +77,12 @@ func (s Server) Durability() []Finding {
 	}
 	for _, command := range s.CommitOff {
 		add(Problem, command+" has set synchronous_commit to off", lost, command+" RESET synchronous_commit")
+	}
+	if s.Neon {
+		if len(findings) == 0 {
+			add(OK, "this is Neon: its storage service keeps the commits, so it needs no fsync", "", "")
+		}
+		return findings
 	}
 	if !s.Fsync {
 		add(Problem, "fsync is off", "a machine crash can corrupt the whole database", "set fsync = on in postgresql.conf")

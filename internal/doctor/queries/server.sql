@@ -1,6 +1,6 @@
 -- Reads the server and session settings for the durability, vacuum and pool
 -- checks. A connection limit of -1 means none. reserved_connections exists
--- since PostgreSQL 16.
+-- since PostgreSQL 16. Neon's extension defines the two settings of the last column.
 -- Locks: nothing. Reads the catalog only.
 SELECT
     session_user,
@@ -12,7 +12,8 @@ SELECT
         - current_setting('superuser_reserved_connections')::int
         - coalesce(current_setting('reserved_connections', true), '0')::int,
     r.rolconnlimit,
-    d.datconnlimit
+    d.datconnlimit,
+    concat(current_setting('neon.tenant_id', true), current_setting('neon.timeline_id', true)) <> ''
 FROM pg_catalog.pg_roles AS r
 JOIN pg_catalog.pg_database AS d ON d.datname = current_database()
 WHERE r.rolname = session_user
