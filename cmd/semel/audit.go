@@ -106,7 +106,8 @@ func auditPurge(ctx context.Context, c *invocation) error {
 	p.yes, p.asJSON = confirmed.yes, confirmed.asJSON
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		will := fmt.Sprintf("delete the decisions that were made more than %s ago\n", ageText(p.older))
-		return c.purge(p, will, func(func(int64, float64)) ([]tally, error) {
+		return c.purge(p, will, func(line *progressLine) ([]tally, error) {
+			line.begin("deleting decisions")
 			deleted, err := audit.NewStore(c.schema).Purge(ctx, conn, p.older)
 			return []tally{{"deleted", deleted}}, err
 		})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,12 +14,8 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 )
 
-const (
-	barWidth = 20
-
-	// stopTimeout bounds the work after an interruption.
-	stopTimeout = 10 * time.Second
-)
+// stopTimeout bounds the work after an interruption.
+const stopTimeout = 10 * time.Second
 
 // replayCodes returns the exit codes of the commands that may drive a replay.
 func replayCodes() exitCodes {
@@ -54,8 +49,8 @@ func (c *invocation) driveJob(ctx context.Context, conn *pgx.Conn, job repair.Jo
 }
 
 func jobProgress(j *repair.Job) string {
-	full := int(min(max(barWidth*(j.Total-j.Left())/max(j.Total, 1), 0), barWidth))
-	text := fmt.Sprintf("[%s%s] %d of %d started", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), j.Started, j.Total)
+	part := float64(j.Total-j.Left()) / float64(max(j.Total, 1))
+	text := fmt.Sprintf("%s %d of %d started", bar(part, barWidth), j.Started, j.Total)
 	if j.Action == repair.Replay {
 		text += ": " + jobResults(j)
 	}

@@ -40,9 +40,10 @@ func dlqPurge(ctx context.Context, c *invocation) error {
 		if p.redactAfter > 0 {
 			fmt.Fprintf(&will, "delete payload and header values of %s that %s more than %s ago\n", which, closed, ageText(p.redactAfter))
 		}
-		return c.purge(p, will.String(), func(progress func(int64, float64)) ([]tally, error) {
+		return c.purge(p, will.String(), func(line *progressLine) ([]tally, error) {
 			done, err := store.Purge(ctx, conn, dlq.PurgeConfig{
-				Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch, Progress: progress,
+				Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch,
+				Progress: scanProgress(line, "dead letters purged"),
 			})
 			return []tally{{"deleted", done.Deleted}, {"redacted", done.Redacted}}, err
 		})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -45,19 +44,20 @@ func importIDs(ctx context.Context, c *invocation) error {
 		return c.usage("-consumer: %s", err)
 	}
 	cfg.Schema, cfg.Write = c.schema, f.yes
-	printedAt := time.Now()
+	line := c.progressBar(f.asJSON)
+	cfg.Reading = func(rows int64) { line.unknown(fmt.Sprintf("%d rows read", rows)) }
 	cfg.Progress = func(done, total int64) {
-		if time.Since(printedAt) >= progressInterval {
-			printedAt = time.Now()
-			fmt.Fprintf(c.stderr, "%d of %d ids done (%d %%)\n", done, total, 100*done/total)
-		}
+		line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %d ids done", done, total))
+		line.log(fmt.Sprintf("%d of %d ids done (%d %%)", done, total, 100*done/total))
 	}
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		consumers, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
 		if err != nil {
 			return err
 		}
+		line.begin("reading the table")
 		r, err := idimport.Run(ctx, conn, cfg)
+		line.clear()
 		if err != nil {
 			return err
 		}

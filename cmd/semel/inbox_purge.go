@@ -38,12 +38,14 @@ func inboxPurge(ctx context.Context, c *invocation) error {
 			return err
 		}
 		will := fmt.Sprintf("delete the records of %s more than %s ago\n", what, ageText(p.older))
-		return c.purge(p, will, func(progress func(int64, float64)) ([]tally, error) {
-			store, cfg := dedup.NewStore(c.schema), dedup.PurgeConfig{Consumer: *consumer, Batch: p.batch, Progress: progress}
+		return c.purge(p, will, func(line *progressLine) ([]tally, error) {
+			store, cfg := dedup.NewStore(c.schema), dedup.PurgeConfig{Consumer: *consumer, Batch: p.batch}
+			cfg.Progress = scanProgress(line, "records deleted")
 			deleted, err := store.Purge(ctx, conn, p.older, cfg)
 			if err != nil {
 				return nil, err
 			}
+			cfg.Progress = scanProgress(line, "calls deleted")
 			// PurgeCalls deletes the calls of messages that have no row.
 			calls, err := store.PurgeCalls(ctx, conn, p.older, cfg)
 			tallies := []tally{{"deleted", deleted}}

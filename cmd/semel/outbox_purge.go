@@ -22,7 +22,9 @@ func outboxPurge(ctx context.Context, c *invocation) error {
 	publisher.cfg.Batch = p.batch
 	cfg := outbox.PurgeConfig{Batch: p.batch, Archive: archive.store(), ArchiveRetention: time.Duration(archive.retain)}
 	will := "delete events that were published or discarded more than %s ago\n"
+	label := "events deleted"
 	if cfg.Archive != nil {
+		label = "events archived"
 		will = "archive events that were published or discarded more than %s ago, verify the files, and delete the rows\n"
 	}
 	will = fmt.Sprintf(will, ageText(p.older))
@@ -30,7 +32,7 @@ func outboxPurge(ctx context.Context, c *invocation) error {
 		will = fmt.Sprintf("wait for slot %q, and mark the events that it has confirmed as published\n", publisher.slot) + will
 	}
 	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
-		return c.purge(p, will, func(progress func(int64, float64)) (tallies []tally, err error) {
+		return c.purge(p, will, func(line *progressLine) (tallies []tally, err error) {
 			if publisher.slot != "" {
 				marked, err := c.markPublished(ctx, conn, publisher)
 				if err != nil {
@@ -38,7 +40,7 @@ func outboxPurge(ctx context.Context, c *invocation) error {
 				}
 				tallies = append(tallies, tally{"marked", marked})
 			}
-			cfg.Progress = progress
+			cfg.Progress = scanProgress(line, label)
 			deleted, err := store.Purge(ctx, conn, p.older, cfg)
 			return append(tallies, tally{"deleted", deleted}), err
 		})

@@ -35,7 +35,9 @@ func outboxRestore(ctx context.Context, c *invocation) error {
 	if len(names) == 0 {
 		return c.usage("name the files to restore, such as events-1-10000-....jsonl.gz")
 	}
-	files, err := readArchived(ctx, names)
+	line := c.progressBar(*asJSON)
+	files, err := readArchived(ctx, names, line)
+	line.clear()
 	if err != nil {
 		return err
 	}
@@ -44,17 +46,8 @@ func outboxRestore(ctx context.Context, c *invocation) error {
 	}
 	c.needsNoYes = true
 	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
-		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-			for i := range files {
-				f := &files[i]
-				var err error
-				f.restored, f.skipped, err = store.Restore(ctx, tx, f.archived)
-				if err != nil {
-					return fmt.Errorf("restore %s: %w", f.name, err)
-				}
-			}
-			return nil
-		})
+		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return restoreFiles(ctx, tx, store, files, line) })
+		line.clear()
 		if err != nil {
 			return err
 		}
@@ -62,9 +55,27 @@ func outboxRestore(ctx context.Context, c *invocation) error {
 	})
 }
 
+func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []restoredFile, line *progressLine) (err error) {
+	showFiles(line, 0, len(files), "restored")
+	for i := range files {
+		f := &files[i]
+		f.restored, f.skipped, err = store.Restore(ctx, tx, f.archived)
+		if err != nil {
+			return fmt.Errorf("restore %s: %w", f.name, err)
+		}
+		showFiles(line, i+1, len(files), "restored")
+	}
+	return nil
+}
+
+func showFiles(line *progressLine, done, total int, verb string) {
+	line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, plural.Count(total, "file"), verb))
+}
+
 // readArchived reads and verifies all files, so that a damaged file prevents
 // any change.
-func readArchived(ctx context.Context, names []string) ([]restoredFile, error) {
+func readArchived(ctx context.Context, names []string, line *progressLine) ([]restoredFile, error) {
+	showFiles(line, 0, len(names), "verified")
 	files := make([]restoredFile, len(names))
 	for i, name := range names {
 		real, err := filepath.EvalSymlinks(name)
@@ -76,6 +87,7 @@ func readArchived(ctx context.Context, names []string) ([]restoredFile, error) {
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
 		files[i] = restoredFile{name: name, archived: archived}
+		showFiles(line, i+1, len(names), "verified")
 	}
 	return files, nil
 }

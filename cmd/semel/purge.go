@@ -50,7 +50,7 @@ func (c *invocation) parsePurge(p *purge) error {
 }
 
 // purge prints the description will and, with -yes, runs do.
-func (c *invocation) purge(p *purge, will string, do func(progress func(int64, float64)) ([]tally, error)) error {
+func (c *invocation) purge(p *purge, will string, do func(line *progressLine) ([]tally, error)) error {
 	if !p.asJSON {
 		for line := range strings.Lines(will) {
 			fmt.Fprint(c.stdout, willOrWould(p.yes)+" "+line)
@@ -59,13 +59,9 @@ func (c *invocation) purge(p *purge, will string, do func(progress func(int64, f
 	if !p.yes {
 		return errNotConfirmed
 	}
-	printedAt := time.Now()
-	tallies, err := do(func(changed int64, part float64) {
-		if time.Since(printedAt) >= progressInterval {
-			printedAt = time.Now()
-			fmt.Fprintf(c.stderr, "%d rows changed, %.0f %% of the table done\n", changed, 100*part)
-		}
-	})
+	line := c.progressBar(p.asJSON)
+	tallies, err := do(line)
+	line.clear()
 	if err != nil {
 		return err
 	}
@@ -80,4 +76,14 @@ func (c *invocation) purge(p *purge, will string, do func(progress func(int64, f
 		return writeJSON(c.stdout, out)
 	}
 	return nil
+}
+
+// scanProgress begins the scan of a table, and returns the function for its progress.
+// The label follows the number of changed rows, such as "events deleted".
+func scanProgress(line *progressLine, label string) func(changed int64, part float64) {
+	line.begin("0 " + label)
+	return func(changed int64, part float64) {
+		line.advance(part, fmt.Sprintf("%d %s", changed, label))
+		line.log(fmt.Sprintf("%d rows changed, %.0f %% of the table done", changed, 100*part))
+	}
 }

@@ -51,6 +51,9 @@ type Config struct {
 	// Write makes the import write records. Without it, the import only counts.
 	Write bool
 
+	// Reading, if set, is called after each batch that is read from the table, while the total is unknown.
+	Reading func(rows int64)
+
 	// Progress is called after each batch. It must not be nil.
 	Progress func(done, total int64)
 }

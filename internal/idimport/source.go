@@ -37,6 +37,9 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 		if len(batch) < im.Batch {
 			return nil
 		}
+		if im.Reading != nil {
+			im.Reading(im.report.Rows)
+		}
 		err := out.Encode(batch)
 		batch = batch[:0]
 		return err
