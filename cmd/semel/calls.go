@@ -152,7 +152,7 @@ func callsShow(ctx context.Context, c *invocation) error {
 			if i > 0 {
 				fmt.Fprintln(c.stdout)
 			}
-			printCall(c.stdout, r)
+			printCall(c.stdout, r, fmt.Sprintf(".[%d].result", i))
 		}
 		if *asJSON {
 			return writeJSON(c.stdout, whole)
@@ -174,7 +174,7 @@ func (c *invocation) callsOf(ctx context.Context, conn *pgx.Conn, store calls.St
 	return records, err
 }
 
-func printCall(w io.Writer, r *calls.Record) {
+func printCall(w io.Writer, r *calls.Record, resultPath string) {
 	field := fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
 	field("message", r.Message)
@@ -205,6 +205,6 @@ func printCall(w io.Writer, r *calls.Record) {
 	case len(r.Result) == 0:
 		fmt.Fprint(w, "\nempty result\n")
 	default:
-		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), body(r.Result))
+		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), body(r.Result, resultPath))
 	}
 }

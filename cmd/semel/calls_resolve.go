@@ -35,7 +35,7 @@ func callsResolve(ctx context.Context, c *invocation) error {
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
-	file := c.flags.String("result", "", "with -done: the `file` that contains the exact result")
+	file := c.flags.String("result", "", "with -done: the `file` that contains the exact result; - reads standard input")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
 	messages, err := c.parse()
@@ -66,7 +66,7 @@ func callsResolve(ctx context.Context, c *invocation) error {
 		return err
 	}
 	if *file != "" {
-		r.Result, err = readFile("result", *file, maxResultFile)
+		r.Result, err = readInput(ctx, "result", *file, maxResultFile)
 		if err != nil {
 			return err
 		}

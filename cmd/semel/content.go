@@ -16,7 +16,10 @@ type content struct {
 	keyID   string
 }
 
-func (c content) print(w io.Writer) {
+func (c content) print(w io.Writer) { c.printAt(w, ".payload") }
+
+// printAt prints a content whose payload has another path in the output of -json.
+func (c content) printAt(w io.Writer, jsonPath string) {
 	if len(c.headers) > 0 {
 		fmt.Fprint(w, "\nheaders\n")
 		for _, h := range c.headers {
@@ -35,7 +38,7 @@ func (c content) print(w io.Writer) {
 	case len(c.payload) == 0:
 		fmt.Fprint(w, "\nempty payload\n")
 	default:
-		fmt.Fprintf(w, "\npayload, %d bytes\n%s", len(c.payload), body(c.payload))
+		fmt.Fprintf(w, "\npayload, %d bytes\n%s", len(c.payload), body(c.payload, jsonPath))
 	}
 }
 

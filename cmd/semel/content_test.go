@@ -2,9 +2,11 @@ package main_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,4 +71,36 @@ func TestShow_Encoded(t *testing.T) {
 	}, time.Minute, tick)
 	stop()
 	require.NoError(t, <-done)
+}
+
+// Case G12: "semel dlq show" printed 5 MB of text to the terminal.
+func TestShow_LongText(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.send(t, handler.Dead, "a", "a1")
+	s.send(t, handler.Stored, "a", "a2")
+	ledger(t, s.db)
+	events(t, s.db)
+	long := "x" + strings.Repeat("é", 50_000) // the limit splits a character
+	s.exec(t, `UPDATE inbox_messages SET payload = $1`, []byte(long))
+	s.exec(t, `UPDATE dead_letters SET payload = $1`, []byte(long))
+	s.exec(t, `UPDATE outbox SET payload = $1 WHERE id = $2`, []byte(long), eventID(1))
+	s.exec(t, `UPDATE calls SET result = $1 WHERE state = 2 AND error IS NULL`, []byte(long))
+	requireCut := func(path string, args ...string) {
+		t.Helper()
+		text := mustRun(t, s.db, args...)
+		require.Less(t, len(text), 40_000, args)
+		require.Contains(t, text, "éé\n... 83618 more bytes; for the exact bytes, add: -json | jq -j '"+path+"'\n", args)
+	}
+
+	requireCut(".payload", "dlq", "show", "1")
+	requireCut(".payload", "inbox", "show", "-consumer", "shipping", "a2")
+	requireCut(".payload", "outbox", "show", eventID(1))
+	requireCut(".[0].result", "calls", "show", "-consumer", "billing", "-step", "create-invoice", "evt_3")
+	var whole struct{ Payload string }
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, s.db, "dlq", "show", "1", "-json")), &whole))
+	require.Len(t, whole.Payload, len(long))
+	require.Zero(t, editFromInput(t, s, "short", "-yes").code)
+	requireCut(".edits[0].payload_before", "dlq", "show", "1")
 }

@@ -68,11 +68,11 @@ func (c *invocation) decideLetters(ctx context.Context, ids []int64, confirmed *
 			if err != nil {
 				return err
 			}
-			l.Message.Payload, l.Message.Headers = nil, nil // bounds memory use
 			changes, err := applies(conn, l)
 			if err != nil {
 				return err
 			}
+			l.Message.Payload, l.Message.Headers = nil, nil // bounds memory use
 			o := letterObject(l)
 			o["would_change"] = changes
 			d.objects = append(d.objects, o)

@@ -1,14 +1,20 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
 )
 
@@ -17,7 +23,7 @@ const maxPayloadFile = 64 << 20
 
 func dlqEdit(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	file := c.flags.String("payload", "", "the `file` that contains the exact corrected payload")
+	file := c.flags.String("payload", "", "the `file` that contains the exact corrected payload; - reads standard input")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("dead letter")
 	ids, err := c.parseLetterIDs()
@@ -31,16 +37,20 @@ func dlqEdit(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	payload, err := readFile("payload", *file, maxPayloadFile)
+	payload, err := readInput(ctx, "payload", *file, maxPayloadFile)
 	if err != nil {
 		return err
 	}
 	d := decision[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
-	applies := func(_ *pgx.Conn, l *dlq.Letter) (bool, error) {
+	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 		if l.Encoded {
 			return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)
 		}
-		return isOpenWithPayload(l), nil
+		if !isOpenWithPayload(l) {
+			return false, nil
+		}
+		c.warnOfPayload(l.Message, payload)
+		return true, c.warnOfDoneCalls(ctx, conn, l)
 	}
 	err = c.decideEach(ctx, ids, confirmed, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
 		return repair.NewStore(c.schema).Edit(ctx, conn, l.ID, payload, name)
@@ -51,8 +61,34 @@ func dlqEdit(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// warnOfPayload names a corrected payload that is probably a mistake. It never quotes the payload.
+func (c *invocation) warnOfPayload(original *handler.Message, payload []byte) {
+	var syntax *json.SyntaxError
+	switch {
+	case len(bytes.TrimSpace(payload)) == 0:
+		fmt.Fprintln(c.stderr, "warning: the new payload is empty")
+	case isMeantAsJSON(original) && errors.As(json.Unmarshal(payload, new(json.RawMessage)), &syntax):
+		fmt.Fprintf(c.stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", syntax.Offset)
+	}
+}
+
+// isMeantAsJSON also accepts damaged JSON, because that is a common reason for an edit.
+func isMeantAsJSON(m *handler.Message) bool {
+	text := bytes.TrimSpace(m.Payload)
+	return json.Valid(text) || bytes.HasPrefix(text, []byte("{")) || strings.Contains(strings.ToLower(m.ContentType), "json")
+}
+
+// warnOfDoneCalls names the calls that an edit cannot change, because the message keeps its id.
+func (c *invocation) warnOfDoneCalls(ctx context.Context, conn *pgx.Conn, l *dlq.Letter) error {
+	done, err := calls.NewStore(c.schema).List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: calls.Done})
+	for i := range done {
+		fmt.Fprintf(c.stderr, "warning: call %q is already done and is not repeated: the handler gets the new payload with the old result\n", done[i].Step)
+	}
+	return err
+}
+
 func printEdits(w io.Writer, edits []repair.Edit) {
-	for _, e := range edits {
+	for i, e := range edits {
 		fmt.Fprintf(w, "\nbefore the edit by %s at %s:", printable(cmp.Or(e.By, "an operator")), formatTime(e.At))
 		switch {
 		case e.Redacted:
@@ -60,7 +96,7 @@ func printEdits(w io.Writer, edits []repair.Edit) {
 		case e.Encoded:
 			fmt.Fprintf(w, "\npayload is encoded: %d bytes\n", len(e.Before))
 		default:
-			content{payload: e.Before}.print(w)
+			content{payload: e.Before}.printAt(w, fmt.Sprintf(".edits[%d].payload_before", i))
 		}
 	}
 }

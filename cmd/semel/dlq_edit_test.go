@@ -3,6 +3,7 @@ package main_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,4 +26,46 @@ func TestDLQ_Edit(t *testing.T) {
 	require.Regexp(t, `(?s)\{"id": 2\}\n\nbefore the edit by ann at .*\{"id": 1\}\n$`, mustRun(t, s.db, "dlq", "show", "1"))
 	require.Contains(t, mustRun(t, s.db, "dlq", "show", "1", "-json"), `"payload_before": "{\"id\": 1}"`)
 	require.Contains(t, s.semel(t, "dlq", "edit", "1", "-payload", file, "-yes").stdout, "a replay is in progress")
+}
+
+// editFromInput edits dead letter 1, with the payload on standard input.
+func editFromInput(t *testing.T, s *shop, payload string, args ...string) result {
+	t.Helper()
+	cmd := program(t.Context(), s.db.URL, append([]string{"dlq", "edit", "1", "-payload", "-", "-schema", s.db.Schema}, args...)...)
+	var stdout, stderr strings.Builder
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(payload), &stdout, &stderr
+	require.NoError(t, cmd.Start())
+	_ = cmd.Wait() // the result has the exit code
+	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// Case G12: an empty file and invalid JSON were accepted without a word, and - was a file name.
+func TestDLQ_EditWarns(t *testing.T) {
+	t.Parallel()
+
+	const notJSON = "warning: the message is JSON, but the new payload is not valid JSON: see byte 6\n"
+	s := newShop(t)
+	s.send(t, handler.Dead, "a", "a1")
+	tests := []struct{ original, edited, warning string }{
+		{original: `{"id": 1}`, edited: `{"id": 2}`},
+		{original: `{"id": 1}`, edited: "", warning: "warning: the new payload is empty\n"},
+		{original: `plain`, edited: "\n", warning: "warning: the new payload is empty\n"},
+		{original: `[1]`, edited: `{"id"}`, warning: notJSON},
+		{original: `{"id": 1,}`, edited: `{"id"}`, warning: notJSON},
+		{original: `<id>1</id>`, edited: `<id>2</id>`},
+	}
+	for _, tt := range tests {
+		s.exec(t, `UPDATE dead_letters SET payload = $1`, []byte(tt.original))
+		s.exec(t, `UPDATE inbox_messages SET payload = $1`, []byte(tt.original))
+
+		require.Equal(t, tt.warning+"semel: nothing was done: add -yes to do it\n", editFromInput(t, s, tt.edited).stderr, tt)
+	}
+
+	s.exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
+		VALUES (consumer_id('shipping'), message_id('a1'), 'book', 'k', 2), (consumer_id('shipping'), message_id('a1'), 'mail', 'k', 3),
+			(consumer_id('billing'), message_id('a1'), 'charge', 'k', 2)`)
+	r := editFromInput(t, s, "<id>\x00</id>", "-yes")
+	require.Zero(t, r.code, r.stderr)
+	require.Equal(t, "warning: call \"book\" is already done and is not repeated: the handler gets the new payload with the old result\n", r.stderr)
+	require.Equal(t, "<id>\x00</id>", string(s.letter(t, 1).Message.Payload))
 }

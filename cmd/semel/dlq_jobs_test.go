@@ -72,7 +72,8 @@ func TestDLQ_RepairsInTextMode(t *testing.T) {
 			want := s.letter(t, 1).Message
 			want.Payload = []byte("\\x41\xff")
 
-			mustRun(t, db, "dlq", "edit", "1", "-payload", file, "-yes")
+			edited := semel(t, db.URL, "dlq", "edit", "1", "-payload", file, "-yes", "-schema", db.Schema) // it warns of invalid JSON
+			require.Zero(t, edited.code, edited.stderr)
 			mustRun(t, db, "dlq", "discard", "-group", group, "-yes")
 
 			require.Equal(t, want, s.letter(t, 1).Message)

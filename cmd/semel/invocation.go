@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 
 	"github.com/semel-go/semel/schema"
@@ -101,20 +100,3 @@ func (c *invocation) usage(format string, args ...any) error {
 
 // allStates is the -state value that disables the filter.
 const allStates = "all"
-
-// readFile reads a file of at most limit bytes. The noun names its content in errors.
-func readFile(noun, path string, limit int) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("read the %s: %w", noun, err)
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	content, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read the %s: %w", noun, err)
-	case len(content) > limit:
-		return nil, fmt.Errorf("the %s in %s is larger than %d bytes", noun, path, limit)
-	}
-	return content, nil
-}

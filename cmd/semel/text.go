@@ -25,19 +25,30 @@ func oneLine(s string, width int) string {
 	return string(runes)
 }
 
-// dumpBytes limits the hex dump of binary data.
-const dumpBytes = 512
+// The limits of a payload or a result in text output, in bytes.
+const (
+	textBytes = 16 << 10
+	dumpBytes = 512
+)
 
-// body formats bytes as text or, if they are binary, as a hex dump of the
-// beginning.
-func body(bytes []byte) string {
+// body formats the beginning of bytes as text or, if they are binary, as a hex dump.
+// jsonPath says where the output of -json has them.
+func body(bytes []byte, jsonPath string) string {
 	if escape.IsText(bytes) {
-		return strings.TrimSuffix(printable(string(bytes)), "\n") + "\n"
+		return textBody(bytes, jsonPath)
 	}
 	if len(bytes) <= dumpBytes {
 		return hex.Dump(bytes)
 	}
 	return hex.Dump(bytes[:dumpBytes]) + fmt.Sprintf("... %d more bytes; -json has them all\n", len(bytes)-dumpBytes)
+}
+
+func textBody(bytes []byte, jsonPath string) string {
+	if len(bytes) <= textBytes {
+		return strings.TrimSuffix(printable(string(bytes)), "\n") + "\n"
+	}
+	shown := strings.ToValidUTF8(string(bytes[:textBytes]), "") // the cut may split a character
+	return fmt.Sprintf("%s\n... %d more bytes; for the exact bytes, add: -json | jq -j '%s'\n", printable(shown), len(bytes)-len(shown), jsonPath)
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
