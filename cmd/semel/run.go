@@ -84,6 +84,7 @@ func commands() []command {
 		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), do: serveConsole},
 		{name: "passwd", synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, do: passwd},
 		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), do: relay},
+		{name: "completion", summary: "Print a script that completes commands and flags in a shell.", group: completionCommands()},
 		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", do: printVersion},
 	}
 }
@@ -91,6 +92,10 @@ func commands() []command {
 // run executes the command in args and writes its results to stdout. It prints
 // an error to stderr before returning it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+	if len(args) > 0 && args[0] == completeRequest {
+		complete(ctx, args[1:], stdout)
+		return nil
+	}
 	if len(args) > 0 && (args[0] == "-version" || args[0] == "--version") {
 		args = append([]string{"version"}, args[1:]...)
 	}
