@@ -74,6 +74,8 @@ func newDatabase(t *testing.T) string {
 		require.NoError(t, err)
 		require.NoError(t, admin.Close(ctx))
 	})
+	_, err = admin.Exec(t.Context(), "ALTER DATABASE "+name+" SET search_path = public") // the role may be named semel
+	require.NoError(t, err)
 	base.Path = "/" + name
 	return base.String()
 }

@@ -85,7 +85,7 @@ func plants() map[string]Plant {
 			if t.before.state != Failed {
 				t.call.Key += fmt.Sprint("-", t.call.Attempt)
 			}`}},
-		"refusal-after-unknown": {{"dedup/calls/answer.go", "return !neverSent &&", "return false && !neverSent &&"}},
+		"refusal-after-unknown": {{"dedup/calls/answer.go", "return !t.before.neverSent() &&", "return false && !t.before.neverSent() &&"}},
 		"asked-while-running":   {{"dedup/calls/next.go", "return now.Before(c.Deadline)", "return false"}},
 
 		"mark-before-confirm": {{"outbox/internal/relay/sender.go", "published := s.publisher.Publish(ctx, msgs)", `
