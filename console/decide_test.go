@@ -61,7 +61,7 @@ func TestEvent_Decisions(t *testing.T) {
 	ann := b.visit(t, "ann").get("outbox").says(http.StatusOK, "given up on 2 events", "1 event waits behind it")
 	ben := b.visit(t, "ben").get("outbox")
 
-	next := ann.press("Try 1 event").says(http.StatusOK, "ann sent the event for another try", "Retrying")
+	next := ann.press("Try 1 event").says(http.StatusOK, "ann sent the event for another try")
 	ben.press("Discard 1 event").says(http.StatusConflict, "ann decided first")
 	next.press("Discard 1 event").says(http.StatusOK, "ann discarded the event").follow("Follow the event").says(http.StatusOK, "was discarded")
 
@@ -132,4 +132,16 @@ func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	ben.press("Decide", "found", "not-done").says(http.StatusConflict)
 
 	require.EqualValues(t, 4, b.Count(t, `SELECT state FROM calls`))
+}
+
+// Case G11: the page called pending events "Waiting", and waiting ones "Retrying".
+func TestStates_NamedAsInCommands(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Quarantine(t, "order-1", "too large")
+	ann := b.visit(t, "ann")
+
+	ann.get("outbox").says(http.StatusOK, "PendingWaitingQuarantined", "order101")
+	ann.get("dead").says(http.StatusOK, "OpenReplayingResolvedDiscarded")
 }

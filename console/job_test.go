@@ -25,7 +25,7 @@ func TestJob_TryThenRest(t *testing.T) {
 	b.Work(t)
 	ann := b.visit(t, "ann")
 
-	failed := ann.cause().press("Replay 5").await("5 of 5 died again").says(http.StatusOK, "The cause is not fixed")
+	failed := ann.cause().press("Replay 5").await("5 of 5 failed again").says(http.StatusOK, "The cause is not fixed")
 	require.NotContains(t, failed.html, "Replay the other")
 	ann.cause().says(http.StatusOK, "Fix the cause first")
 
@@ -109,6 +109,6 @@ func TestJob_StopAndContinueOnAnotherReplica(t *testing.T) {
 	b.Fixed.Store(true)
 	b.Work(t)
 
-	job.do(http.MethodGet, job.url.String(), nil).says(http.StatusOK, "Interrupted after").press("Continue").await("60 of 60 were handled")
+	job.do(http.MethodGet, job.url.String(), nil).says(http.StatusOK, "Running, but no process").press("Continue").await("60 of 60 were handled")
 	require.EqualValues(t, 60, b.Count(t, `SELECT count(*) FROM effects`))
 }

@@ -47,7 +47,7 @@ func TestIncidents(t *testing.T) {
 	ann.fill("q", order).load(chromedp.KeyEvent(kb.Enter)).
 		says("shipping has given up; billing waits", "waits behind").picture("message", "dark", 860).check("message")
 
-	ann.press("died of this cause").press("Replay 5").says("5 of 5 died again").check("try-failed")
+	ann.press("died of this cause").press("Replay 5").says("5 of 5 failed again").check("try-failed")
 	fix(shop.BadDeploy)
 	ann.press("Back to the cause").press("Replay 5").says("5 of 5 were handled").check("try-handled").
 		press("Replay the other").says("No message of this cause is dead any more")

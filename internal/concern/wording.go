@@ -240,7 +240,7 @@ func noRelay(o *Outbox, since time.Time) Concern {
 func noBroker(o *Outbox, p *story.Pause, since time.Time) Concern {
 	found := ofEvents(NoBroker, o.Unpublished(), since)
 	found.Summary, found.Error = "the relay cannot reach its broker to publish "+found.Count.of("event"), p.Error
-	found.Action = "check the broker; when it is back, the relay publishes the waiting events in order"
+	found.Action = "check the broker; when it is back, the relay publishes the pending events in order"
 	return found
 }
 
