@@ -48,17 +48,16 @@ func (h *Handler) readSnapshot(ctx context.Context) (*snapshot, error) {
 		return nil, err
 	}
 	state := h.concerns.Read(ctx, h.pool)
-	for _, u := range state.Unread {
-		if u.Part != concern.PartLosses && u.Part != concern.PartCalls { // the tables of the page need the others
-			return nil, u.Err
-		}
+	// The tables of the page need these parts. Any other is shown as a concern.
+	err := state.Err(concern.PartConsumers, concern.PartActivity, concern.PartLetters, concern.PartEvents, concern.PartMessages)
+	if err != nil {
+		return nil, err
 	}
 	concerns, groups := concern.Judge(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()
 	}
 	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At), read: time.Now(), Groups: groups}
-	var err error
 	s.processes, err = h.stories.Processes(ctx, h.pool, s.Axis.start)
 	if err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func subjectOf(d *audit.Decision) string {
 		return "event " + d.EventID
 	case concernsLoss(d):
 		return "lost commits"
-	case d.Action == audit.Pause || d.Action == audit.Resume:
+	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire:
 		return "the consumer"
 	}
 	return "message " + uuidText(d.MessageID)

@@ -17,8 +17,8 @@ import (
 // errOver means that a limit is exceeded. The details are already printed.
 var errOver = errors.New("over a limit")
 
-// check compares the backlog with limits. Exit code 2 means that a limit is
-// exceeded. Every other error, including a usage error, gives exit code 1.
+// check judges all concerns, or compares the backlog with limits. Exit code 2 means that a concern
+// needs a person, or that a limit is exceeded. Every other error, including a usage error, gives exit code 1.
 func check(ctx context.Context, c *invocation) error {
 	err := c.check(ctx)
 	var usage *usageError
@@ -46,9 +46,6 @@ func (c *invocation) check(ctx context.Context) error {
 	}
 	asked := c.givenFlags()
 	hasLimit := asked["max-pending-age"] || asked["max-quarantined"] || asked["max-dead"] || asked["max-unowned"] || asked["max-unknown-calls"]
-	if !hasLimit {
-		return c.usage("give at least one limit: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls")
-	}
 	if *maxQuarantined < 0 || *maxDead < 0 || *maxUnowned < 0 || *maxUnknown < 0 {
 		return c.usage("-max-quarantined, -max-dead, -max-unowned and -max-unknown-calls must not be negative")
 	}
@@ -60,6 +57,9 @@ func (c *invocation) check(ctx context.Context) error {
 			} else if err != nil {
 				return err
 			}
+		}
+		if !hasLimit {
+			return c.checkConcerns(ctx, conn, *asJSON)
 		}
 		var events outbox.KindStatus
 		if asked["max-pending-age"] || asked["max-quarantined"] {

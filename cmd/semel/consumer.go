@@ -24,6 +24,10 @@ func consumerCommands() []command {
 			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: asApplication,
 			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, do: consumerResume,
 		},
+		{
+			name: "retire", synopsis: " NAME -yes [flags]", summary: "End the warning about a consumer that need not run any more.", note: retireNote,
+			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer runs, or the command failed"}, do: consumerRetire,
+		},
 	}
 }
 

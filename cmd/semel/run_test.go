@@ -135,7 +135,6 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "RecoverBoth", args: []string{"recover", "-yes", "-accept"}, code: 2, want: "-yes and -accept are mutually exclusive"},
 		{name: "RecoverEmptyConsumer", args: []string{"recover", "-accept", "-consumer", ""}, code: 2, want: "-consumer is empty"},
 		{name: "CheckNegativeUnknown", args: []string{"check", "-max-unknown-calls", "-1"}, code: 1, want: "must not be negative"},
-		{name: "CheckNothing", args: []string{"check"}, code: 1, want: "give at least one limit: -max-pending-age, -max-quarantined, -max-dead, -max-unowned, -max-unknown-calls"},
 		{name: "CheckNegative", args: []string{"check", "-max-dead", "-1"}, code: 1, want: "must not be negative"},
 		{name: "CheckNegativeUnowned", args: []string{"check", "-max-unowned", "-1"}, code: 1, want: "must not be negative"},
 		{name: "CheckUnknownFlag", args: []string{"check", "-max-ded", "1"}, code: 1, want: "flag provided but not defined"},

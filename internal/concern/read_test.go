@@ -1,14 +1,27 @@
 package concern_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
 )
 
 // read requires that all parts are readable.
@@ -47,5 +60,164 @@ func TestRead_Scenes(t *testing.T) {
 				require.Contains(t, fmt.Sprint(concern.Judge(state)), text)
 			}
 		})
+	}
+}
+
+// Case G1: failures escalate with each feature that changes how they are stored.
+func TestRead_FailingVariants(t *testing.T) {
+	t.Parallel()
+
+	failure := errors.New("no carrier")
+	all := func(*handler.Message) error { return failure }
+	only := func(err error) func(*handler.Message) error {
+		return func(msg *handler.Message) error {
+			if msg.ID == "evt-1" {
+				return err
+			}
+			return nil
+		}
+	}
+	tests := []struct {
+		name     string
+		cfg      inbox.Config
+		handle   func(*handler.Message) error
+		messages int
+
+		// failed is a condition on a stored message that has failed often enough.
+		failed string
+	}{
+		{"UnknownType", inbox.Config{Ordering: inbox.ViaInbox}, only(handler.ErrUnknownType), 30, "errors IS NOT NULL"},
+		{"LongDelays", inbox.Config{}, func(*handler.Message) error { return handler.RetryAfter(time.Hour, failure) }, 3, "attempts > 0"},
+		{"LowTraffic", inbox.Config{}, all, 1, "attempts >= 3"},
+		{"Strict", inbox.Config{Ordering: inbox.Strict}, all, 5, "attempts >= 3"},
+		{"ViaInbox", inbox.Config{Ordering: inbox.ViaInbox}, all, 5, "attempts >= 3"},
+		{"Batches", inbox.Config{MaxBatch: 8}, all, 16, "attempts >= 3"},
+		{"RareType", inbox.Config{}, only(failure), 100, "attempts >= 4"},
+	}
+	for _, tt := range services.Sample(tests, 3) {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			scenes.Deliver(t, scenes.NewInbox(t, b.DB, tt.cfg, tt.handle), scenes.Orders(tt.messages)...)
+			testkit.Await(t, "only failed messages", func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE (`+tt.failed+`) IS NOT TRUE`) == 0 })
+
+			scenes.AgeFailures(t, b.DB, 3*time.Minute)
+
+			require.Equal(t, []concern.Kind{concern.Failing}, needed(read(t, b.DB)))
+		})
+	}
+}
+
+func setup(t *testing.T) *inboxkit.Bundle {
+	t.Helper()
+	return &inboxkit.Bundle{DB: pgtest.New(t)}
+}
+
+// asRole returns a pool whose role has the grants of one program.
+func asRole(t *testing.T, b *inboxkit.Bundle, grants schema.Role) (pool *pgxpool.Pool, role string) {
+	t.Helper()
+	role = b.Schema + "_" + string(grants)
+	var sql strings.Builder
+	require.NoError(t, schema.Grants(&sql, b.Schema, grants, role))
+	b.Exec(t, `CREATE ROLE `+role+`; GRANT `+role+` TO CURRENT_USER;`+sql.String())
+	t.Cleanup(func() {
+		_, err := b.Pool.Exec(context.Background(), `DROP OWNED BY `+role+`; DROP ROLE `+role)
+		require.NoError(t, err)
+	})
+	config := b.Pool.Config()
+	config.ConnConfig.RuntimeParams["role"] = role
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	return pool, role
+}
+
+// Case G2: the warning vanished with the consumer's activity. An older program purges with a
+// plain DELETE, and its role may not write the columns that keep the warning.
+func TestRead_StoppedOutlastsThePurge(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	scenes.StoppedSinceYesterday(t, b.DB)
+	before := read(t, b.DB).Consumers[0]
+	purger, _ := asRole(t, b, schema.Application)
+
+	_, err := purger.Exec(t.Context(), `DELETE FROM activity_figures; DELETE FROM activity_processes`)
+	require.NoError(t, err)
+
+	state := read(t, b.DB)
+	after := state.Consumers[0]
+	require.Equal(t, []concern.Kind{concern.Stopped}, needed(state))
+	require.Equal(t, before.RanUntil, after.RanUntil)
+	require.Equal(t, before.Sample.At, after.Sample.At)
+	require.EqualValues(t, 740, after.Sample.Backlog)
+}
+
+func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	store := concern.NewStore(b.Schema)
+	scenes.StoppedSinceYesterday(t, b.DB)
+	application, _ := asRole(t, b, schema.Application)
+	require.ErrorIs(t, store.Retire(t.Context(), application, "shiping", "ann"), pausing.ErrNoConsumer)
+	require.NoError(t, store.Retire(t.Context(), application, scenes.Consumer, "ann"))
+	require.Empty(t, needed(read(t, b.DB)))
+
+	stop := scenes.Run(t, scenes.NewInbox(t, b.DB, inbox.Config{}, func(*handler.Message) error { return nil }).Work)
+	testkit.Await(t, "a running consumer", func() bool { return read(t, b.DB).Consumers[0].Running })
+	require.ErrorIs(t, store.Retire(t.Context(), application, scenes.Consumer, "ben"), concern.ErrRunning)
+	stop()
+	b.Exec(t, `UPDATE activity_processes SET seen_at = seen_at - interval '1 h'; UPDATE consumers SET retired_at = retired_at - interval '1 h'`)
+
+	require.Equal(t, []concern.Kind{concern.Stopped}, needed(read(t, b.DB)))
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'retire'`))
+}
+
+// A role with the grants of an earlier release cannot read all tables. The other parts still count.
+func TestRead_MissingPrivilegeIsUnknown(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	scenes.EveryMessageFails(t, b.DB)
+	operator, role := asRole(t, b, schema.Operator)
+	store := concern.NewStore(b.Schema)
+	require.Empty(t, store.Read(t.Context(), operator).Unread)
+
+	b.Exec(t, `REVOKE ALL ON losses, activity_processes FROM `+role)
+	state := store.Read(t.Context(), operator)
+
+	require.Equal(t, []concern.Kind{concern.Failing}, needed(state))
+	require.Len(t, state.Unread, 2)
+	require.False(t, state.Knows(concern.PartLosses))
+	require.False(t, state.Knows(concern.PartActivity))
+	require.Contains(t, concern.Judge(state)[1].Action, "semel migrate grants")
+}
+
+// The pool has the default settings, whose prepared statements this pooler would mix up.
+func TestRead_BehindAPooler(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO inbox_messages (consumer_id, message_id, key, key_hash, ready_at, attempts, first_failed_at, errors)
+		VALUES (7, gen_random_uuid(), 'a', 1, now() + interval '1 h', 9, now() - interval '1 h', '{failed}'), (7, gen_random_uuid(), 'a', 1, NULL, 0, NULL, NULL);
+		INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (7, gen_random_uuid(), 'permanent');
+		INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state) VALUES (7, gen_random_uuid(), 'charge', 'k', 4)`)
+	address := b.PgBouncer(t)
+
+	for range 3 {
+		config, err := pgxpool.ParseConfig(address)
+		require.NoError(t, err)
+		config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeCacheStatement
+		pool, err := pgxpool.NewWithConfig(t.Context(), config)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+
+		state := concern.NewStore(b.Schema).Read(t.Context(), pool)
+
+		require.Empty(t, state.Unread)
+		require.ElementsMatch(t, []concern.Kind{concern.BlockedKeys, concern.Failing, concern.DeadLetters, concern.UnknownCalls}, needed(state))
 	}
 }

@@ -49,10 +49,18 @@ type Unread struct {
 	Err  error
 }
 
-// Knows reports whether a part was read.
-func (s *State) Knows(part Part) bool {
-	return !slices.ContainsFunc(s.Unread, func(u Unread) bool { return u.Part == part })
+// Err returns the error of the first of the parts that could not be read, or nil.
+func (s *State) Err(parts ...Part) error {
+	for _, u := range s.Unread {
+		if slices.Contains(parts, u.Part) {
+			return u.Err
+		}
+	}
+	return nil
 }
+
+// Knows reports whether a part was read.
+func (s *State) Knows(part Part) bool { return s.Err(part) == nil }
 
 // Consumer is the state of one consumer, over all its processes.
 type Consumer struct {

@@ -178,7 +178,7 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 		}
 		found.Since, found.Growing = earliest(found.Since, g.First), found.Growing || IsGrowing(&g, s.At)
 		if found.Error == "" && len(g.SampleErrors) > 0 {
-			found.Error = g.SampleErrors[0]
+			found.Error = fmt.Sprintf("%.1000s", g.SampleErrors[0])
 		}
 	}
 	return found

@@ -1,0 +1,112 @@
+package main_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/scenes"
+)
+
+// Cases G1, G2, G4 and G7: a plain check judges each incident, and the doctor reports the same concerns.
+func TestCheck_Scenes(t *testing.T) {
+	t.Parallel()
+
+	for _, scene := range scenes.All() {
+		t.Run(scene.Name, func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			scene.Stage(t, db)
+			wantCode := 2
+			if len(scene.Kinds) == 0 {
+				wantCode = 0
+			}
+
+			text, asJSON := semel(t, db.URL, "check", "-schema", db.Schema), semel(t, db.URL, "check", "-json", "-schema", db.Schema)
+			findings := unwrapped(doctor(t, db, nil).stdout)
+
+			require.Equal(t, []int{wantCode, wantCode}, []int{text.code, asJSON.code}, text.stderr)
+			require.Equal(t, wantCode == 0, strings.Contains(text.stdout, "nothing needs a person"))
+			require.Equal(t, scene.Kinds, neededKinds(t, asJSON.stdout))
+			require.Equal(t, len(scene.Kinds), strings.Count(findings, "warning concern"), findings)
+			for _, kind := range scene.Kinds {
+				require.Contains(t, findings, "warning concern "+string(kind))
+			}
+			for _, shown := range scene.Shows {
+				require.Contains(t, unwrapped(text.stdout), shown)
+				require.Contains(t, findings, shown)
+			}
+			if scene.Name == "OneBlockingKey" {
+				require.Regexp(t, `blocked keys, consumer shipping: "account-7" for 10m\S* \(seq \d+, dead letter \d+, holds up 50 messages\), "order-.* and 109 more`, findings)
+			}
+		})
+	}
+}
+
+func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+func neededKinds(t *testing.T, output string) (kinds []concern.Kind) {
+	t.Helper()
+	var report struct {
+		OK       bool
+		Concerns []struct {
+			Kind     concern.Kind
+			Severity concern.Severity
+			Count    *int64
+		}
+	}
+	require.NoError(t, json.Unmarshal([]byte(output), &report))
+	for _, c := range report.Concerns {
+		require.Equal(t, c.Kind == concern.Stopped, c.Count == nil, "only the backlog of a stopped consumer is unknown")
+		if c.Severity == concern.NeedsPerson {
+			kinds = append(kinds, c.Kind)
+		}
+	}
+	require.Equal(t, len(kinds) == 0, report.OK)
+	return kinds
+}
+
+func TestCheck_UnreadablePartDoesNotPass(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE losses RENAME TO gone`)
+	require.NoError(t, err)
+
+	r := semel(t, db.URL, "check", "-schema", db.Schema)
+
+	require.Equal(t, 1, r.code)
+	require.Contains(t, unwrapped(r.stdout), "unknown the losses of commits cannot be read")
+	require.NotContains(t, r.stdout, "nothing needs a person")
+	require.Contains(t, unwrapped(doctor(t, db, nil).stdout), "not checked concern unreadable")
+}
+
+// Case G2: the warning about a stopped consumer stays until an operator retires it.
+func TestConsumer_Retire(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	scenes.StoppedSinceYesterday(t, db)
+	_, err := db.Pool.Exec(t.Context(), `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (consumer_id('shipping'), gen_random_uuid(), now())`)
+	require.NoError(t, err)
+	run := func(args ...string) result { return semel(t, db.URL, append(args, "-schema", db.Schema)...) }
+
+	preview := run("consumer", "retire", "shipping")
+	require.Equal(t, 1, preview.code)
+	require.Regexp(t, "^would retire shipping.*\nno process will handle its 1 stored message", preview.stdout)
+	require.Contains(t, run("consumer", "retire", "shiping", "-yes").stderr, `no consumer "shiping"`)
+	require.Equal(t, 2, run("check").code)
+
+	require.Contains(t, mustRun(t, db, "consumer", "retire", "shipping", "-yes", "-by", "ann"), "retired shipping")
+	require.Equal(t, "nothing needs a person\n", mustRun(t, db, "check"))
+	require.Regexp(t, `ann +retire +the consumer +shipping`, mustRun(t, db, "audit", "list"))
+
+	_, err = db.Pool.Exec(t.Context(), `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)
+	require.NoError(t, err)
+	require.Contains(t, run("consumer", "retire", "shipping", "-yes").stderr, "it runs: stop its processes first")
+}

@@ -1,0 +1,210 @@
+package concern_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/blockedkeys"
+	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/story"
+)
+
+// ago returns a time before the moment that the tests judge.
+func ago(minutes float64) time.Time {
+	return time.Date(2026, 3, 1, 12, 0, 30, 0, time.UTC).Add(-time.Duration(minutes * float64(time.Minute)))
+}
+
+// minutes returns the figures of consecutive minutes that end with the current one. Each pair
+// holds handled messages and failed attempts.
+func minutes(pairs ...[2]int64) (all []story.Figure) {
+	for i, p := range pairs {
+		all = append(all, story.Figure{At: ago(float64(len(pairs) - 1 - i)).Truncate(time.Minute), Handled: p[0], FailedAttempts: p[1]})
+	}
+	return all
+}
+
+func failures(messages, attempts int64, since time.Time) concern.Failures {
+	return concern.Failures{Messages: concern.Count{N: messages}, Attempts: attempts, Since: since}
+}
+
+func pause(cause story.PauseCause, began, ended time.Time) story.Pause {
+	return story.Pause{Cause: cause, BeganAt: began, EndedAt: ended}
+}
+
+// judged returns each concern's kind, with an exclamation mark if it needs a person.
+func judged(t *testing.T, s *concern.State) (kinds []string) {
+	t.Helper()
+	s.At = ago(0)
+	for _, c := range concern.Judge(s) {
+		require.Contains(t, concern.Kinds(), c.Kind)
+		require.NotEmpty(t, c.Summary)
+		require.NotEmpty(t, c.Action)
+		mark := map[concern.Severity]string{concern.NeedsPerson: "!", concern.Unknown: "?"}
+		kinds = append(kinds, string(c.Kind)+mark[c.Severity])
+	}
+	return kinds
+}
+
+func TestJudge_Consumer(t *testing.T) {
+	t.Parallel()
+
+	type consumer = concern.Consumer
+	var open time.Time
+	var (
+		busy      = minutes([2]int64{500, 15}, [2]int64{500, 15}, [2]int64{500, 15}, [2]int64{500, 15}, [2]int64{200, 6})
+		allFail   = minutes([2]int64{500, 0}, [2]int64{0, 4}, [2]int64{0, 0}, [2]int64{0, 4}, [2]int64{0, 4})
+		repeated  = concern.Failures{Messages: concern.Count{N: 1}, Attempts: 9, Since: ago(3), RepeatedSince: ago(3)}
+		postponed = concern.Failures{Messages: concern.Count{N: 5}, PostponedSince: ago(4)}
+		late      = inbox.ConsumerStatus{Ready: 9, OldestReady: time.Hour}
+		ready     = inbox.ConsumerStatus{Ready: 9, OldestReady: 3 * time.Minute}
+		blocked   = blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a", Behind: 2}}, Total: 1, Holding: 1, Behind: 2}
+	)
+	tests := []struct {
+		name string
+		c    consumer
+		want string
+	}{
+		{"Idle", consumer{Running: true}, "[]"},
+		{"FreshFailures", consumer{Failures: failures(90, 270, ago(0.5))}, "[failing]"},
+		{"AllFailInLongDelays", consumer{Failures: failures(90, 90, ago(3))}, "[failing!]"},
+		{"OnlyMessageFailsEachAttempt", consumer{Failures: failures(1, 3, ago(3))}, "[failing!]"},
+		{"OnlyMessageFailedOnce", consumer{Failures: failures(1, 1, ago(30))}, "[failing]"},
+		{"OnePercentInLongDelays", consumer{Failures: failures(22, 66, ago(4)), Minutes: busy}, "[failing]"},
+		{"OneTypeInLongDelays", consumer{Failures: failures(200, 600, ago(4)), Minutes: busy}, "[failing!]"},
+		{"RareTypeFailsAgain", consumer{Failures: repeated, Minutes: busy}, "[failing!]"},
+		{"NoProcessKnowsTheType", consumer{Failures: postponed, Minutes: busy}, "[failing!]"},
+		{"PostponedByAnOutage", consumer{Failures: postponed, Pauses: []story.Pause{pause(story.PauseDependency, ago(4), open)}}, "[outage]"},
+		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Pauses: []story.Pause{pause(story.PauseDependency, ago(4), ago(1))}}, "[failing]"},
+		{"FailuresAreNeverStored", consumer{Minutes: allFail}, "[failing!]"},
+		{"BurstOfFailures", consumer{Minutes: minutes([2]int64{500, 0}, [2]int64{0, 900}, [2]int64{0, 900})}, "[]"},
+		{"FailuresHaveEnded", consumer{Minutes: minutes([2]int64{0, 90}, [2]int64{0, 90}, [2]int64{0, 90}, [2]int64{30, 0})}, "[]"},
+		{"FailuresAreOld", consumer{Minutes: minutes([2]int64{0, 90}, [2]int64{0, 90}, [2]int64{0, 90}, [2]int64{}, [2]int64{})}, "[]"},
+		{"EachMessageFailsOnce", consumer{Minutes: minutes([2]int64{90, 90}, [2]int64{90, 90}, [2]int64{90, 90})}, "[]"},
+
+		{"GapOfADeploy", consumer{RanUntil: ago(1), Stored: ready}, "[]"},
+		{"Stopped", consumer{RanUntil: ago(2), Stored: late, Failures: repeated}, "[stopped!]"},
+		{"OnlyWebhooksRun", consumer{RanUntil: ago(60), OnDemand: true}, "[stopped!]"},
+		{"OnDemand", consumer{OnDemand: true}, "[]"},
+		{"NeverReported", consumer{}, "[]"},
+		{"Retired", consumer{RanUntil: ago(60), RetiredAt: ago(30), Stored: late, LastStored: ago(60)}, "[]"},
+		{"RetiredWithDeadLetters", consumer{RanUntil: ago(60), RetiredAt: ago(30), Dead: 1}, "[dead_letters!]"},
+		{"StoredAfterRetirement", consumer{RanUntil: ago(90), RetiredAt: ago(70), Stored: late, LastStored: ago(60)}, "[no_worker!]"},
+		{"RanAfterRetirement", consumer{RanUntil: ago(10), RetiredAt: ago(30)}, "[stopped!]"},
+
+		{"NoWorker", consumer{OnDemand: true, Stored: ready}, "[no_worker!]"},
+		{"BusyWorkers", consumer{Running: true, Stored: ready}, "[]"},
+		{"SlowWorkers", consumer{Running: true, Stored: late}, "[no_worker!]"},
+		{"JustResumed", consumer{Running: true, Stored: late, Operator: pausing.State{ResumedAt: ago(4)}}, "[]"},
+		{"OutageJustEnded", consumer{Running: true, Stored: late, Pauses: []story.Pause{pause(story.PauseGate, ago(60), ago(4))}}, "[]"},
+
+		{"FreshPause", consumer{Operator: pausing.State{Since: ago(59)}, Stored: late, Failures: repeated, Blocked: blocked}, "[paused]"},
+		{"ForgottenPause", consumer{Operator: pausing.State{Since: ago(60)}}, "[paused!]"},
+		{"ShortOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(4), open)}, Stored: late, Minutes: allFail}, "[outage]"},
+		{"LongOutage", consumer{Pauses: []story.Pause{pause(story.PauseDatabase, ago(5), open)}}, "[outage!]"},
+		{"FlappingOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
+		{"SecondOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(9), ago(3))}}, "[outage]"},
+		{"OutageHidesNoFailure", consumer{Pauses: []story.Pause{pause(story.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
+		{"Rejected", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), {Cause: story.PauseGate, Error: "status 401"}}}, "[rejected!]"},
+		{"Stalled", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), pause(story.PauseStalled, ago(0), open)}}, "[stalled!]"},
+		{"TooOld", consumer{Pauses: []story.Pause{pause(story.PauseTooOld, ago(0), open)}}, "[too_old!]"},
+
+		{"BlockedKeyComesFirst", consumer{Blocked: blocked, Dead: 129, Failures: repeated}, "[blocked_keys! failing! dead_letters!]"},
+		{"HarmlessKeys", consumer{Blocked: blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a"}}, Total: 128}}, "[]"},
+		{"LettersOfCalls", consumer{Dead: 2, DeadOfCalls: 2, UnknownCalls: concern.Count{N: 2}}, "[unknown_calls!]"},
+		{"LettersOfDecidedCalls", consumer{Dead: 2, DeadOfCalls: 2}, "[dead_letters!]"},
+		{"Losses", consumer{Dead: 9, Losses: []loss.Summary{{State: loss.GoingBack}, {State: loss.Resend}, {State: loss.Paused, Left: 5}}}, "[lost_commits! resend! dead_letters! going_back]"},
+		{"OnlyThePauseOfALoss", consumer{Pauses: []story.Pause{pause(activity.LostCommits, ago(0), open)}}, "[lost_commits!]"},
+		{"Storm", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 240}}}, "[duplicates]"},
+		{"UsualDuplicates", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 241}}}, "[]"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Equal(t, tt.want, fmt.Sprint(judged(t, &concern.State{Consumers: []*consumer{&tt.c}})))
+		})
+	}
+}
+
+func TestJudge_Outbox(t *testing.T) {
+	t.Parallel()
+
+	type outbox = concern.Outbox
+	events := func(minutes float64) concern.Events {
+		return concern.Events{Count: concern.Count{N: 3}, Oldest: ago(minutes), Since: ago(minutes)}
+	}
+	outage := func(minutes float64) []story.Pause { return []story.Pause{pause(story.PauseBroker, ago(minutes), time.Time{})} }
+	tests := []struct {
+		name string
+		o    outbox
+		want string
+	}{
+		{"Empty", outbox{Pauses: outage(9)}, "[]"},
+		{"RelayRestarts", outbox{Pending: events(0.4), Free: events(0.4)}, "[]"},
+		{"NoRelay", outbox{Pending: events(9), Free: events(9)}, "[no_relay!]"},
+		{"Busy", outbox{Relays: 1, Pending: events(4), Free: events(4)}, "[]"},
+		{"Late", outbox{Relays: 1, Pending: events(5), Free: events(5)}, "[late_events!]"},
+		{"BehindAQuarantine", outbox{Relays: 1, Pending: events(60), Quarantined: events(60)}, "[quarantine!]"},
+		{"LateBesideAQuarantine", outbox{Relays: 1, Pending: events(60), Free: events(9), Quarantined: events(60)}, "[late_events! quarantine!]"},
+		{"FreshFailure", outbox{Relays: 1, Failing: events(1)}, "[failing_events]"},
+		{"FailingBesideAQuarantine", outbox{Relays: 1, Pending: events(60), Failing: events(3), Quarantined: events(60)}, "[failing_events! quarantine!]"},
+		{"ShortOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Pauses: outage(1)}, "[no_broker]"},
+		{"LongOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Pauses: outage(5)}, "[no_broker!]"},
+		{"OutageWithLateEvents", outbox{Relays: 1, Pending: events(9), Free: events(9), Pauses: outage(1)}, "[no_broker!]"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Equal(t, tt.want, fmt.Sprint(judged(t, &concern.State{Outbox: tt.o})))
+		})
+	}
+}
+
+func TestJudge_Unread(t *testing.T) {
+	t.Parallel()
+
+	s := &concern.State{
+		Consumers: []*concern.Consumer{{Dead: 1}},
+		Unread:    []concern.Unread{{Part: concern.PartEvents, Err: errors.New("timeout")}},
+	}
+
+	require.Equal(t, []string{"dead_letters!", "unreadable?"}, judged(t, s))
+}
+
+// Case G2: a backlog that no process counts was shown as 0.
+func TestState_Backlog(t *testing.T) {
+	t.Parallel()
+
+	type consumer = concern.Consumer
+	stored := inbox.ConsumerStatus{Ready: 2, Parked: 9}
+	sample := func(minutes float64) concern.Sample { return concern.Sample{At: ago(minutes), InBroker: 40, HasBroker: true} }
+	tests := []struct {
+		name string
+		c    consumer
+		want string
+	}{
+		{"Runs", consumer{Running: true, Stored: stored, Sample: sample(1)}, "42"},
+		{"HasNoBroker", consumer{Running: true}, "0"},
+		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},
+		{"BrokerDoesNotAnswer", consumer{Running: true, Sample: sample(3)}, "unknown"},
+		{"Stopped", consumer{RanUntil: ago(1), Stored: stored, Sample: sample(1)}, "unknown"},
+		{"NeverReported", consumer{}, "unknown"},
+		{"NeverReportedWithMessages", consumer{Stored: stored}, "at least 2"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Equal(t, tt.want, (&concern.State{At: ago(0)}).Backlog(&tt.c).String())
+		})
+	}
+}
