@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/concern"
 	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/pausing"
 	"github.com/semel-go/semel/internal/site"
 	"github.com/semel-go/semel/internal/sqlfiles"
 	"github.com/semel-go/semel/internal/waiting"
@@ -65,6 +66,7 @@ type Handler struct {
 	stories   story.Store
 	decisions audit.Store
 	concerns  concern.Store
+	pauses    pausing.Store
 
 	barrier    *durable.Barrier
 	background background
@@ -100,6 +102,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		stories:   story.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  concern.NewStore(cfg.Schema),
+		pauses:    pausing.NewStore(cfg.Schema),
 	}
 	h.public, h.publicErr = site.ParseAddress(cfg.PublicURL)
 	h.figures = cache[snapshot]{read: h.readSnapshot, start: h.background.start, maxAge: time.Second}
@@ -120,12 +123,13 @@ type route func(ctx context.Context, r *request) error
 func (h *Handler) routes(segment string, a Access) (serve route, method string, allowed bool) {
 	pages := map[string]route{
 		"": h.overviewPage, "dead": h.deadPage, "cause": h.causePage, "job": h.jobPage, "message": h.messagePage,
-		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage, "waiting": h.waitingPage,
+		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage, "pause": h.pausePage, "waiting": h.waitingPage,
 	}
 	decisions := map[string]route{
 		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob, "run-now": h.runNow,
 		"decide-letter": h.decideLetter, "decide-event": h.decideEvent, "decide-call": h.decideCall,
 		"retire-consumer": h.retireConsumer,
+		"pause-consumer":  h.pauseConsumer, "resume-consumer": h.resumeConsumer,
 	}
 	switch segment {
 	case "payload":

@@ -1,0 +1,97 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/semel-go/semel/internal/pausing"
+)
+
+// pauseView is the operator's pause of one consumer, on its own page or in a row of the overview.
+type pauseView struct {
+	*frame
+	State pausing.State
+}
+
+// Version tells one pause from the next, so that an old page cannot end a newer one.
+func (v pauseView) Version() string { return strconv.FormatInt(v.State.Since.UnixMicro(), 10) }
+
+// MaxReason is the limit of the form's field.
+func (pauseView) MaxReason() int { return pausing.MaxReason }
+
+// PauseOf returns the view for a row of the overview. It is nil for an unregistered
+// consumer, and if the pauses could not be read.
+func (f *frame) PauseOf(state pausing.State) *pauseView {
+	if state.Consumer == "" {
+		return nil
+	}
+	return &pauseView{frame: f, State: state}
+}
+
+func (h *Handler) pausePage(ctx context.Context, r *request) error {
+	v, err := h.loadPause(ctx, r)
+	if err != nil {
+		return err
+	}
+	r.Section, r.Title = "overview", "Pause or resume"
+	return r.show("pause", v)
+}
+
+func (h *Handler) loadPause(ctx context.Context, r *request) (pauseView, error) {
+	name, err := r.text("consumer")
+	if err != nil {
+		return pauseView{}, err
+	}
+	state, err := h.pauses.Load(ctx, h.pool, name)
+	if errors.Is(err, pausing.ErrNoConsumer) {
+		err = &problem{Status: http.StatusNotFound, Title: "There is no such consumer", Text: "The overview lists all consumers.", Next: "./"}
+	}
+	return pauseView{frame: r.frame, State: state}, err
+}
+
+func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
+	v, err := h.loadPause(ctx, r)
+	if err != nil {
+		return err
+	}
+	reason := strings.TrimSpace(r.value("why"))
+	if pausing.CheckReason(reason) != nil {
+		return invalid("A reason is text of at most " + number(pausing.MaxReason) + " characters.")
+	}
+	state, changed, err := h.pauses.Pause(ctx, h.pool, v.State.Consumer, r.Access.Name, reason)
+	switch {
+	case err != nil:
+		return err
+	case !changed:
+		return pausedMeanwhile(r, state)
+	}
+	return r.done(link("pause", "consumer", state.Consumer))
+}
+
+// resumeConsumer shows the consumer also if it was resumed already: its page says so.
+func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
+	v, err := h.loadPause(ctx, r)
+	if err != nil {
+		return err
+	}
+	if v.State.Paused() && r.value("seen") != v.Version() {
+		return pausedMeanwhile(r, v.State)
+	}
+	if _, _, err := h.pauses.Resume(ctx, h.pool, v.State.Consumer, r.Access.Name); err != nil {
+		return err
+	}
+	return r.done(link("pause", "consumer", v.State.Consumer))
+}
+
+func pausedMeanwhile(r *request, state pausing.State) *problem {
+	return &problem{
+		Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(state.By, "an operator")) + " decided first",
+		Text: fmt.Sprintf("The consumer was paused at %s, after your page was sent.", r.Second(state.Since)),
+		Next: link("pause", "consumer", state.Consumer),
+	}
+}
