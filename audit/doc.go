@@ -6,6 +6,7 @@
 //
 // The database records each replay, discard and reopening of a dead letter, in the
 // same transaction. Package inbox/repair records edits and the assignments of its jobs.
+// Package inbox records each pause and resume of a consumer.
 //
 // The command semel and the console record the other actions. A program that calls
 // the stores for these actions passes its transaction to [Store.Record].

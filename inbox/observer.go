@@ -61,8 +61,8 @@ const (
 	// Settled: the message has its outcome; it is acknowledged next.
 	Settled
 	// Paused: intake has stopped. The database or a gate (Err is a DependencyError) is
-	// unavailable, many messages in a row are too old or stalled, commits are lost,
-	// or an operator has paused the consumer.
+	// unavailable, many messages in a row are too old or stalled, or commits are lost.
+	// An operator's pause has this event too.
 	Paused
 	// Resumed: the cause of the pause has ended.
 	Resumed

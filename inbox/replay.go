@@ -22,7 +22,7 @@ import (
 //
 // The message passes through the inbox, so a replay survives a crash and a parked
 // message keeps its place. The outcome is Stored if its quick attempts fail, its key has
-// earlier messages, the consumer is paused, or this process has no handler for its type.
+// earlier messages, or this process has no handler for its type. So it is during a pause.
 // [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are Processed, Superseded,
 // Skipped, Duplicate and Dead.
 //

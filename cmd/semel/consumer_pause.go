@@ -138,3 +138,14 @@ func pauseText(s pausing.State) string {
 	}
 	return printable(text)
 }
+
+// notePauses explains why replays may wait. An empty name means all consumers.
+// It ignores errors, because the replay does not depend on it.
+func (c *invocation) notePauses(ctx context.Context, conn *pgx.Conn, consumer string) {
+	states, _ := pausing.NewStore(c.schema).List(ctx, conn)
+	for _, s := range states {
+		if s.Paused() && (consumer == "" || consumer == s.Consumer) {
+			fmt.Fprintf(c.stderr, "replays for %s wait, because it is %s\n", printable(s.Consumer), pauseText(s))
+		}
+	}
+}

@@ -38,3 +38,16 @@ func TestConsumer_PauseAndResume(t *testing.T) {
 	got = regexp.MustCompile(`"db_role": ".*"`).ReplaceAllString(got, `"db_role": "ROLE"`)
 	requireGolden(t, "consumer_pause.txt", strings.ReplaceAll(got, "bad\x1b[2Jdeploy\n", "REASON\n"))
 }
+
+func TestConsumer_ReplayNamesThePause(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO consumers (id, name, paused_at, paused_by) VALUES (consumer_id('shipping'), 'shipping', '2026-03-01 10:00:00Z', 'ann');
+		INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent')`)
+	require.NoError(t, err)
+
+	require.Contains(t, transcript(t, db, "dlq replay -consumer shipping -yes"),
+		"replays for shipping wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
+}

@@ -28,6 +28,9 @@ func replayCodes() exitCodes {
 // driveJob drives a job to its end and reports it. An interruption stops the job, so
 // that no other process continues it.
 func (c *invocation) driveJob(ctx context.Context, conn *pgx.Conn, job repair.Job, by string, asJSON bool) error {
+	if job.Action == repair.Replay {
+		c.notePauses(ctx, conn, job.Filter.Consumer)
+	}
 	jobs, line := repair.NewStore(c.schema), newProgressLine(c.stderr)
 	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) { line.print(jobProgress(&j)) })
 	line.clear()

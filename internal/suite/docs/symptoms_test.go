@@ -67,6 +67,11 @@ var symptoms = map[string]func(*testing.T, *testBundle){
 		b.process(t, handler.Stored, orderPaid("evt_1"), orderPaid("evt_2"))
 		b.exec(t, `UPDATE semel.inbox_messages SET ready_at = clock_timestamp() + interval '1 hour'`)
 	},
+	"A consumer must stop for a while": func(t *testing.T, b *testBundle) {
+		t.Helper()
+		b.fixed.Store(true)
+		b.process(t, handler.Processed, orderPaid("evt_1"))
+	},
 	"A call has an unknown outcome": loseCallAnswer,
 	"Was it handled or published?": func(t *testing.T, b *testBundle) {
 		t.Helper()
