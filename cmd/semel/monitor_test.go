@@ -1,6 +1,7 @@
 package main_test
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"io"
 	"net"
@@ -176,39 +177,26 @@ func TestMonitor_RelayRoleReportsOnlyTheOutbox(t *testing.T) {
 	require.False(t, p.stderr.Has("permission denied"), p.stderr)
 }
 
-// Scrapes wait for a locked table. They hold one connection, and the relay keeps publishing.
-func TestMonitor_ScrapesLeaveThePoolAlone(t *testing.T) {
+// The command's pool has one connection, so a second one belongs to the scrapes.
+func TestMonitor_ScrapesHaveTheirOwnConnection(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	_, m := startMonitoredRelay(t, &pgtest.DB{Schema: db.Schema, URL: db.URL + "&pool_max_conns=4"}, newReceiver(t, signingSecret, nil).URL)
-	m.await(t, "/readyz", http.StatusOK)
-	tx, err := db.Pool.Begin(t.Context())
+	u, err := url.Parse(db.URL)
 	require.NoError(t, err)
-	defer func() { require.NoError(t, tx.Rollback(t.Context())) }()
-	_, err = tx.Exec(t.Context(), `LOCK TABLE calls`)
-	require.NoError(t, err)
-	var scrapers sync.WaitGroup
-	t.Cleanup(scrapers.Wait)
+	name, query := "monitor_"+rand.Text(), u.Query()
+	query.Set("application_name", name)
+	query.Set("pool_max_conns", "1")
+	u.RawQuery = query.Encode()
+	_, m := startMonitoredConsole(t, &pgtest.DB{Schema: db.Schema, URL: u.String()})
 
-	for range 8 {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, string(m)+"/metrics", nil)
-		require.NoError(t, err)
-		scrapers.Go(func() {
-			for t.Context().Err() == nil {
-				if resp, err := http.DefaultClient.Do(req); err == nil {
-					_ = resp.Body.Close()
-				}
-			}
-		})
-	}
-	testkit.Await(t, "a scrape waits for the lock", func() (waits bool) {
-		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE relation = 'calls'::regclass AND NOT granted)`).Scan(&waits))
-		return waits
+	testkit.Await(t, "two connections", func() bool {
+		m.get(t, "/readyz")
+		m.get(t, "/metrics")
+		var n int
+		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1`, name).Scan(&n))
+		return n == 2
 	})
-	writeEach(t, db, 3, "a")
-
-	testkit.Await(t, "the relay publishes", func() bool { return waiting(t, db) == 0 })
 }
 
 func TestMonitor_FailedStart(t *testing.T) {
