@@ -39,6 +39,7 @@ func TestOverview_Concerns(t *testing.T) {
 		pause = process + `INSERT INTO activity_pauses (process_id, number, began_at, dependency, cause, error) SELECT id, 1, now(), 'smtp.example', `
 		event = `SELECT outbox_write('order', '1', 'OrderPacked', '{}');`
 		relay = `INSERT INTO relays (id, name, alive_until) VALUES (gen_random_uuid(), 'host/2', now() + interval '1 h');`
+		ready = `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (consumer_id('mail'), gen_random_uuid(), now() - interval '1 h')`
 		aged  = `UPDATE outbox SET created_at = now() - interval '1 h'`
 	)
 	tests := []struct {
@@ -48,6 +49,12 @@ func TestOverview_Concerns(t *testing.T) {
 		{name: "Runs", sql: process, want: "mailruns", wantCalm: true},
 		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "mail does not run"},
 		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "mail waits for smtp.example", wantCalm: true},
+		{name: "LongOutage", sql: pause + `'gate', '' FROM activity_processes; UPDATE activity_pauses SET began_at = now() - interval '1 h'`, want: "The outage does not end"},
+		{name: "ForgottenPause", sql: `UPDATE consumers SET paused_at = now() - interval '2 h'`, want: "mail is still paused"},
+		{name: "FreshPause", sql: `UPDATE consumers SET paused_at = now()`, want: "Paused by an operator", wantCalm: true},
+		{name: "NoWorker", sql: ready, want: "mail may not run"},
+		{name: "SlowWorkers", sql: process + ready, want: "Its workers do not keep up"},
+		{name: "NeverReported", want: "does not reportunknown unknown", wantCalm: true},
 		{name: "Credentials", sql: pause + `'gate', 'status 401' FROM activity_processes`, want: "smtp.example rejects our credentials"},
 		{name: "Stalled", sql: pause + `'stalled', '' FROM activity_processes`, want: "its messages make no progress"},
 		{name: "TooOld", sql: pause + `'too_old', '' FROM activity_processes`, want: "it receives very old messages"},

@@ -22,6 +22,14 @@ import (
 
 // symptoms maps each heading of docs/runbook.md to a function that causes it.
 var symptoms = map[string]func(*testing.T, *testBundle){
+	"What needs a person": func(t *testing.T, b *testBundle) {
+		t.Helper()
+		b.addDeadLetters(t, "evt_1")
+	},
+	"A consumer does not run": func(t *testing.T, b *testBundle) {
+		t.Helper()
+		b.exec(t, `INSERT INTO semel.consumers (id, name, ran_until) VALUES (semel.consumer_id('shipping'), 'shipping', now() - interval '1 day')`)
+	},
 	"Events are not published": func(t *testing.T, b *testBundle) {
 		t.Helper()
 		b.writeEvents(t, "1", "2", "3")

@@ -1,0 +1,83 @@
+package console_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/testkit/scenes"
+)
+
+var firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
+
+// Cases G1, G2, G4 and G7: the overview names each incident first, and leaves a healthy service alone.
+func TestOverview_Scenes(t *testing.T) {
+	t.Parallel()
+
+	first := map[string]string{
+		"EveryMessageFails":     "Messages of shipping keep failing",
+		"StoppedSinceYesterday": "shipping does not run",
+		"FailingEvents":         "The relay fails to publish 30 events",
+		"OneBlockingKey":        "shipping: key account-7 holds up 50 messages",
+	}
+	for _, scene := range scenes.All() {
+		t.Run(scene.Name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			scene.Stage(t, b.DB)
+			ann := b.visit(t, "ann")
+
+			page := ann.get("").await("Figures of").says(http.StatusOK, scene.Shows...)
+
+			require.Equal(t, first[scene.Name], textOf(firstRow.FindString(page.html)))
+			require.Equal(t, len(scene.Kinds) == 0, regexp.MustCompile(calm).MatchString(page.html))
+			if scene.Name == "FailingEvents" {
+				outbox := ann.get("outbox").says(http.StatusOK, append(scene.Shows, "30 fail with an error", "Outbox 31")...)
+				require.NotContains(t, outbox.html, "is late")
+			}
+		})
+	}
+}
+
+// A kind without wording would be a row without a title.
+func TestOverview_WordsEachKind(t *testing.T) {
+	t.Parallel()
+
+	template, err := os.ReadFile("templates/concerns.html")
+	require.NoError(t, err)
+
+	for _, kind := range concern.Kinds() {
+		require.Contains(t, string(template), fmt.Sprintf("eq .Kind %q", kind))
+	}
+}
+
+func TestOverview_Retire(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	scenes.StoppedSinceYesterday(t, b.DB)
+	b.visit(t, "viewer").get("").await("Retire").press("Retire shipping").says(http.StatusForbidden)
+	stale := b.visit(t, "ben").get("").says(http.StatusOK, "The last count was 740, at ")
+
+	ann := b.visit(t, "ann")
+	ann.get("").press("Retire shipping").says(http.StatusOK, calm, "retired")
+
+	ann.get("decisions").says(http.StatusOK, "annretired the consumershipping")
+	b.Exec(t, `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)
+	stale.press("Retire shipping").says(http.StatusConflict, "the consumer runs")
+}
+
+func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `ALTER TABLE losses RENAME TO gone`)
+
+	b.visit(t, "ann").get("").says(http.StatusOK, "Not everything could be checked", "The losses of commits cannot be read")
+}
