@@ -16,6 +16,9 @@ import (
 // restartWindow is how long after a restart a cause counts as beginning with it.
 const restartWindow = 15 * time.Minute
 
+// restartMemory is how long ago such a restart may be, whatever range the charts have.
+const restartMemory = 6 * time.Hour
+
 // cause is a group of dead letters with the data that explains it.
 type cause struct {
 	dlq.Group
@@ -31,7 +34,10 @@ type cause struct {
 
 // restart is a start of the consumer shortly before a cause began.
 type restart struct {
+	// The mark is valid if OnAxis is set.
 	mark
+	OnAxis bool
+
 	At     time.Time
 	Before time.Duration
 
@@ -147,11 +153,11 @@ func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 			continue
 		}
 		if found == nil {
-			i, ok := s.Axis.index(p.StartedAt)
-			if !ok || t.Sub(p.StartedAt) > restartWindow {
+			if s.Now.Sub(p.StartedAt) > restartMemory || t.Sub(p.StartedAt) > restartWindow {
 				return nil
 			}
-			found = &restart{mark: mark{X: i * stepWidth}, At: p.StartedAt, Before: t.Sub(p.StartedAt), Version: p.Version}
+			i, onAxis := s.Axis.index(p.StartedAt)
+			found = &restart{mark: mark{X: i * stepWidth}, OnAxis: onAxis, At: p.StartedAt, Before: t.Sub(p.StartedAt), Version: p.Version}
 		} else if p.StoppedAt.After(p.StartedAt) || found.At.Sub(p.StartedAt) > time.Minute { // not a replica of the same start
 			if p.Version == found.Version {
 				found.Version = ""

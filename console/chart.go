@@ -7,12 +7,14 @@ import (
 	"time"
 )
 
-// All charts share one time axis: 72 steps of 5 minutes, 4 units wide each.
+// All charts share one time axis: 72 steps, 4 units wide each. A [timeRange] gives their time.
 const (
-	step       = 5 * time.Minute
 	steps      = 72
 	stepWidth  = 4
 	chartWidth = steps * stepWidth
+
+	// gridSteps is the distance of the lines in style.css.
+	gridSteps = 12
 
 	// chartFloor is the y coordinate of zero.
 	chartFloor = 36
@@ -21,17 +23,22 @@ const (
 	chartRange = 34
 )
 
-// axis is the six hours that end with the current step.
-type axis struct{ start time.Time }
+// axis is the range that ends with the current step.
+type axis struct {
+	timeRange
+	start time.Time
+}
 
-func axisAt(now time.Time) axis {
-	return axis{now.UTC().Truncate(step).Add(step - steps*step)}
+// axisAt counts the steps from 1970, as the database does.
+func axisAt(now time.Time, r timeRange) axis {
+	current := now.UTC().Add(-(time.Duration(now.UnixNano()) % r.Step))
+	return axis{r, current.Add(r.Step - steps*r.Step)}
 }
 
 // index returns the step that contains t.
 func (a axis) index(t time.Time) (i int, ok bool) {
 	since := t.Sub(a.start)
-	return int(since / step), since >= 0 && since < steps*step
+	return int(since / a.Step), since >= 0 && since < steps*a.Step
 }
 
 // mark is a labelled position on the axis.
@@ -46,20 +53,29 @@ func (m mark) Percent() string { return fmt.Sprintf("%.1f%%", 100*float64(m.X)/c
 // OnLeft reports whether the label has no room on the left of its line.
 func (m mark) OnLeft() bool { return m.X < chartWidth/2 }
 
-// Hours returns the full hours. It omits those whose label would be cut off.
-func (a axis) Hours() []mark {
+// Labels returns the round times or the days. It omits those whose label would be cut off.
+func (a axis) Labels() []mark {
+	layout := "15:04"
+	if a.labelEvery >= 24*time.Hour {
+		layout = "Mon"
+	}
 	var marks []mark
-	for i := 2; i < steps; i++ {
-		if t := a.start.Add(time.Duration(i) * step); t.Minute() == 0 {
-			marks = append(marks, mark{i * stepWidth, t.Format("15:04")})
+	for t := a.start.Truncate(a.labelEvery); t.Before(a.start.Add(steps * a.Step)); t = t.Add(a.labelEvery) {
+		if x := int(stepWidth * t.Sub(a.start) / a.Step); x >= 2*stepWidth {
+			marks = append(marks, mark{x, t.Format(layout)})
 		}
 	}
 	return marks
 }
 
-// Phase is the number of steps before the first full hour. It selects the CSS
-// class that draws the hour lines.
-func (a axis) Phase() int { return (60 - a.start.Minute()) % 60 / int(step/time.Minute) }
+// Grid returns the CSS class that draws a line at each label, or "" if the lines would miss the labels.
+func (a axis) Grid() string {
+	if a.labelEvery != gridSteps*a.Step {
+		return ""
+	}
+	past := int(a.start.Sub(a.start.Truncate(a.labelEvery)) / a.Step)
+	return fmt.Sprint("phase", (gridSteps-past)%gridSteps)
+}
 
 // series holds one value for each step of the axis.
 type series [steps]int64

@@ -3,7 +3,12 @@ package console
 import "time"
 
 // Uncached makes each request wait for figures that were read after it began.
-func (h *Handler) Uncached() { h.patience, h.figures.maxAge = time.Hour, 0 }
+func (h *Handler) Uncached() {
+	h.patience = time.Hour
+	for _, figures := range h.figures {
+		figures.maxAge = 0
+	}
+}
 
 // Impatient makes a page hold the place of every figure that is not there yet.
 func (h *Handler) Impatient() { h.patience = 0 }

@@ -70,7 +70,7 @@ type Handler struct {
 
 	barrier    *durable.Barrier
 	background background
-	figures    cache[snapshot]
+	figures    figureCaches
 	checkups   cache[checkup]
 
 	// patience is how long a page waits for a figure before it shows a
@@ -105,7 +105,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		pauses:    pausing.NewStore(cfg.Schema),
 	}
 	h.public, h.publicErr = site.ParseAddress(cfg.PublicURL)
-	h.figures = cache[snapshot]{read: h.readSnapshot, start: h.background.start, maxAge: time.Second}
+	h.figures = h.newFigureCaches()
 	h.checkups = cache[checkup]{read: h.readCheckup, start: h.background.start, maxAge: 5 * time.Minute}
 	return h
 }
@@ -199,10 +199,13 @@ func (h *Handler) serve(r *request, segment string) error {
 	if err := schema.CheckName(h.cfg.Schema); err != nil {
 		return err
 	}
+	if method == http.MethodGet && r.http.URL.Query().Has(rangeParameter) {
+		return h.chooseRange(r, segment)
+	}
 	if method == http.MethodGet {
 		ctx, cancel := context.WithTimeout(r.http.Context(), readTimeout)
 		defer cancel()
-		h.addFigures(ctx, r.frame)
+		h.addFigures(ctx, r)
 		r.Self, r.Refresh = "./"+segment+"?"+r.http.URL.Query().Encode(), refreshSlowly
 		return serve(ctx, r)
 	}
@@ -212,7 +215,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	// A closed browser tab must not interrupt an action between its steps.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.http.Context()), actionTimeout)
 	defer cancel()
-	h.addFigures(ctx, r.frame)
+	h.addFigures(ctx, r)
 	var server durable.Server
 	if err := h.pool.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {
 		return err

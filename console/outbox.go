@@ -76,7 +76,7 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []concer
 	if err != nil {
 		return nil, err
 	}
-	figures, err := h.stories.OutboxFigures(ctx, h.pool, s.Axis.start, step)
+	figures, err := h.stories.OutboxFigures(ctx, h.pool, s.Axis.start, s.Axis.Step)
 	if err != nil {
 		return nil, err
 	}

@@ -66,11 +66,12 @@ func (f *frame) Stale() bool {
 	return f.Figures != nil && (f.Failure != "" || time.Since(f.Figures.read) > freshFor)
 }
 
-func (h *Handler) addFigures(ctx context.Context, f *frame) {
-	state := h.figures.get(ctx, h.patience)
+func (h *Handler) addFigures(ctx context.Context, r *request) {
+	f, figures := r.frame, h.figures.of(r.http)
+	state := figures.get(ctx, h.patience)
 	fresh := state.Value != nil && time.Since(state.Value.read) <= freshFor
 	if state.Late && state.Err == nil && !fresh {
-		state = h.figures.get(ctx, 10*h.patience) // the page has nothing better to show
+		state = figures.get(ctx, 10*h.patience) // the page has nothing better to show
 	}
 	f.Figures, f.Late = state.Value, state.Late
 	if state.Err != nil {

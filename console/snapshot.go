@@ -43,7 +43,7 @@ type snapshot struct {
 	processes []story.Process
 }
 
-func (h *Handler) readSnapshot(ctx context.Context) (*snapshot, error) {
+func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, error) {
 	if err := schema.Check(ctx, h.pool, h.cfg.Schema); err != nil {
 		return nil, err
 	}
@@ -57,8 +57,8 @@ func (h *Handler) readSnapshot(ctx context.Context) (*snapshot, error) {
 	if groups.Incomplete {
 		h.catchUp()
 	}
-	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At), read: time.Now(), Groups: groups}
-	s.processes, err = h.stories.Processes(ctx, h.pool, s.Axis.start)
+	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r), read: time.Now(), Groups: groups}
+	s.processes, err = h.stories.Processes(ctx, h.pool, s.Now.Add(-restartMemory))
 	if err != nil {
 		return nil, err
 	}

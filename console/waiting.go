@@ -11,8 +11,15 @@ import (
 	"github.com/semel-go/semel/internal/waiting"
 )
 
-// messagesPerCause is the number of messages that a cause lists beside other causes.
-const messagesPerCause = 3
+const (
+	// messagesPerCause is the number of messages that a cause lists beside other causes.
+	messagesPerCause = 3
+
+	// From manyWaiting messages on, the page loads again only after refreshRarely seconds.
+	// Their causes cost the database up to a second each time.
+	manyWaiting   = 2000
+	refreshRarely = 30
+)
 
 // waitingView is the page of the stored messages that wait for a retry.
 type waitingView struct {
@@ -77,6 +84,9 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	}
 	if err := h.addWaitingCauses(ctx, v); err != nil {
 		return err
+	}
+	if r.Refresh != 0 && (v.Survey.Partial || v.Total >= manyWaiting) {
+		r.Refresh = refreshRarely
 	}
 	return r.show("waiting", v)
 }

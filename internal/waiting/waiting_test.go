@@ -187,3 +187,29 @@ func TestRunNow_ReachesBeyondTheSurvey(t *testing.T) {
 	t.Log("run now:", time.Since(began))
 	require.EqualValues(t, 3, b.count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > now()`))
 }
+
+// Behind a pooler, pgx sends parameters without asking the server for their types.
+func TestStore_WithoutPreparedStatements(t *testing.T) {
+	t.Parallel()
+
+	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
+		b := setup(t)
+		b.mix(t)
+		config := b.Pool.Config().ConnConfig
+		config.DefaultQueryExecMode = mode
+		conn, err := pgx.ConnectConfig(t.Context(), config)
+		require.NoError(t, err)
+
+		survey, err := b.store.Survey(t.Context(), conn, waiting.Filter{Search: ": Status 503", Patience: time.Hour})
+		require.NoError(t, err, mode)
+		g := &survey.Groups[0]
+		messages, err := b.store.Messages(t.Context(), conn, g, 2)
+		require.NoError(t, err, mode)
+		result, err := b.store.RunNow(t.Context(), conn, waiting.Selection{ConsumerID: g.ConsumerID, Group: g.ID, At: survey.At}, "ann", nil)
+
+		require.NoError(t, err, mode)
+		require.Len(t, messages, 2)
+		require.Equal(t, waiting.Result{Ready: 4}, result)
+		require.NoError(t, conn.Close(t.Context()))
+	}
+}
