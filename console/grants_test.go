@@ -22,6 +22,7 @@ func TestHandler_Privileges(t *testing.T) {
 	s.KillOrders(t, 1, 3)
 	s.Quarantine(t, "order-1", "too large")
 	s.LoseAnswer(t, 4)
+	s.Delay(t, 5, 5, "no carrier for %s")
 	role := s.Schema + "_console"
 	s.Exec(t, `CREATE ROLE `+role+`; GRANT `+role+` TO CURRENT_USER`)
 	t.Cleanup(func() {
@@ -47,8 +48,10 @@ func TestHandler_Privileges(t *testing.T) {
 	}
 	editor := ann.payload().says(http.StatusOK, "secret-1")
 	ann.cause().press("Replay all").says(http.StatusServiceUnavailable, "semel migrate grants")
+	ann.get("waiting").press("Run 1 now").says(http.StatusServiceUnavailable, "semel migrate grants")
 
 	grant(schema.Application)
+	ann.get("waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready")
 	editor.press("Replay 1 corrected", "payload", `"corrected"`).says(http.StatusOK)
 	ann.cause().press("Discard 2", "confirm", "2").await("2 messages discarded")
 	ann.get("calls").press("Decide", "found", "retry").says(http.StatusOK)

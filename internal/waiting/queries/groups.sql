@@ -15,7 +15,7 @@ WITH examined AS MATERIALIZED (
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1 AND i.ready_at <= now() /* search.sql */
         ORDER BY i.ready_at
-        LIMIT (SELECT $3)
+        LIMIT (SELECT $3::bigint)
     )
 )
 SELECT

@@ -41,7 +41,7 @@ WITH step AS MATERIALIZED (
     RETURNING message_id, dead_letter_id
 ), recorded AS (
     INSERT INTO semel.decisions (action, decided_by, consumer_id, message_id, dead_letter_id, detail)
-    SELECT 'run_now', nullif($7::text, ''), $1, message_id, dead_letter_id, 'group ' || $5
+    SELECT 'run_now', nullif($7::text, ''), $1::int, message_id, dead_letter_id, 'group ' || $5
     FROM changed
 )
 SELECT (SELECT message_id FROM step ORDER BY message_id DESC LIMIT 1), (SELECT count(*) FROM chosen), (SELECT count(*) FROM changed)
