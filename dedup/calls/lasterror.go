@@ -41,7 +41,7 @@ func (o outcome) withLastError(last string) outcome {
 	if last == "" || o.err == nil {
 		return o
 	}
-	o.reason = fmt.Errorf("%.*s%s%s", maxPreface, cmp.Or(o.reason, o.err), lastErrorLabel, last)
+	o.reason = fmt.Errorf("%.*s%s%s", maxPreface, cmp.Or(o.reason, o.err).Error(), lastErrorLabel, last)
 	o.err = fmt.Errorf("%w%s%s", o.err, lastErrorLabel, last)
 	return o
 }
