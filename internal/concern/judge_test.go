@@ -141,7 +141,9 @@ func TestJudge_Outbox(t *testing.T) {
 	events := func(minutes float64) concern.Events {
 		return concern.Events{Count: concern.Count{N: 3}, Oldest: ago(minutes), Since: ago(minutes)}
 	}
-	outage := func(minutes float64) []story.Pause { return []story.Pause{pause(story.PauseBroker, ago(minutes), time.Time{})} }
+	outage := func(minutes float64) []story.Pause {
+		return []story.Pause{pause(story.PauseBroker, ago(minutes), time.Time{})}
+	}
 	tests := []struct {
 		name string
 		o    outbox
@@ -186,7 +188,9 @@ func TestState_Backlog(t *testing.T) {
 
 	type consumer = concern.Consumer
 	stored := inbox.ConsumerStatus{Ready: 2, Parked: 9}
-	sample := func(minutes float64) concern.Sample { return concern.Sample{At: ago(minutes), InBroker: 40, HasBroker: true} }
+	sample := func(minutes float64) concern.Sample {
+		return concern.Sample{At: ago(minutes), InBroker: 40, HasBroker: true}
+	}
 	tests := []struct {
 		name string
 		c    consumer

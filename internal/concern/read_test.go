@@ -100,7 +100,9 @@ func TestRead_FailingVariants(t *testing.T) {
 
 			b := setup(t)
 			scenes.Deliver(t, scenes.NewInbox(t, b.DB, tt.cfg, tt.handle), scenes.Orders(tt.messages)...)
-			testkit.Await(t, "only failed messages", func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE (`+tt.failed+`) IS NOT TRUE`) == 0 })
+			testkit.Await(t, "only failed messages", func() bool {
+				return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE (`+tt.failed+`) IS NOT TRUE`) == 0
+			})
 
 			scenes.AgeFailures(t, b.DB, 3*time.Minute)
 

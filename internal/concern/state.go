@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-// State is what the database knows about an installation at one moment.
+// State describes an installation at one moment.
 type State struct {
 	// At is the database's time. It is the local time if the database does not answer.
 	At time.Time

@@ -1,6 +1,6 @@
 -- semel: oldest-binary 1
 --
--- What outlasts the activity of a stopped consumer, and its retirement: columns in a tiny
+-- The last traces of a stopped consumer, and its retirement: columns in a tiny
 -- table, which is not rewritten. Triggers fill them, so the purges of older programs do too.
 --
 -- ALTER TABLE waits for all transactions that use the table. If it gives up, run it again.

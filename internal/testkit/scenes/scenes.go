@@ -70,7 +70,9 @@ func EveryMessageFails(t *testing.T, db *pgtest.DB) {
 func StoppedSinceYesterday(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	in := NewInbox(t, db, inbox.Config{}, func(*handler.Message) error { return nil })
-	stop := Run(t, func(ctx context.Context) error { return in.Run(ctx, lagging{memory.NewSource(memory.NewQueue("orders"))}) })
+	stop := Run(t, func(ctx context.Context) error {
+		return in.Run(ctx, lagging{memory.NewSource(memory.NewQueue("orders"))})
+	})
 	testkit.Await(t, "a sample of the broker", func() bool {
 		require.NoError(t, in.FlushActivity(t.Context()))
 		return count(t, db, `SELECT count(*) FROM activity_figures WHERE in_broker = 740`) > 0
