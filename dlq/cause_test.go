@@ -110,7 +110,7 @@ func TestErrorCause(t *testing.T) {
 		{"OtherFunction", chainOf(func() { new(parcel).label(1) }), in + "(*parcel).label" + outOfRange},
 		{"NilPointer", chainOf(func() { none.label(1) }), in + "(*parcel).label: handler panicked: runtime error: invalid memory address or nil pointer dereference"},
 		{"Generic", chainOf(func() { first([]int{}) }), in + "first[...]" + outOfRange},
-		{"InStandardLibrary", chainOf(func() { pad(-1) }), in + "pad: handler panicked: strings: negative Repeat count"},
+		{"InStandardLibrary", chainOf(func() { t.Log(pad(-1)) }), in + "pad: handler panicked: strings: negative Repeat count"},
 		{"RaisedAgain", chainOf(func() { repanic(func() { new(parcel).label(1) }) }), in + "(*parcel).label" + outOfRange},
 		{"Wrapped", append([]string{"order 7 failed"}, weigh...), in + "(*parcel).weigh: order * failed"},
 		{"StackInTheText", []string{strings.Join(weigh, "\n")}, in + "(*parcel).weigh" + outOfRange},
