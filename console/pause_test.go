@@ -39,7 +39,7 @@ func TestPause_Refused(t *testing.T) {
 	ann, viewer := b.visit(t, "ann"), b.visit(t, "viewer")
 	form := ann.get("pause?consumer=shipping")
 
-	ann.get("pause?consumer=shiping").says(http.StatusNotFound, "no such consumer")
+	ann.get("pause?consumer=shipment").says(http.StatusNotFound, "no such consumer")
 	form.press("Pause", "why", strings.Repeat("x", 1001)).says(http.StatusBadRequest, "at most 1,000 characters")
 	form.press("Pause", "token", "").says(http.StatusForbidden, "the form is not valid")
 	require.NotContains(t, viewer.get("").html, "pause?")

@@ -73,9 +73,9 @@ func TestPause_UnknownConsumer(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shiping", "ann", "")
+	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shipment", "ann", "")
 	require.ErrorIs(t, err, inbox.ErrNoConsumer)
-	_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shiping", "ann")
+	_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipment", "ann")
 	require.ErrorIs(t, err, inbox.ErrNoConsumer)
 }
 

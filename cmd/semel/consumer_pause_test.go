@@ -20,7 +20,7 @@ func TestConsumer_PauseAndResume(t *testing.T) {
 
 	got += transcript(t, db,
 		"consumer pause shipping",
-		"consumer pause shiping -yes",
+		"consumer pause shipment -yes",
 		"consumer pause -yes",
 		"consumer pause shipping -yes -by ann -why bad\x1b[2Jdeploy",
 		"consumer pause shipping -yes -by ben",

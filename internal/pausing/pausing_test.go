@@ -94,7 +94,7 @@ func TestStore_RefusedPauseChangesNothing(t *testing.T) {
 	_, err := b.Pool.Exec(t.Context(), `ALTER TABLE decisions ADD CONSTRAINT unwritable CHECK (detail <> 'unwritable')`)
 	require.NoError(t, err)
 	for _, tt := range []struct{ consumer, by, reason, want string }{
-		{consumer: "shiping", want: `pause consumer "shiping": no such consumer`},
+		{consumer: "shipment", want: `pause consumer "shipment": no such consumer`},
 		{consumer: "", want: "it is empty"},
 		{consumer: "shipping", by: "a\nb", want: "control characters"},
 		{consumer: "shipping", reason: "\x00", want: "the reason must be text"},
