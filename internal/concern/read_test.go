@@ -163,7 +163,7 @@ func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
 	store := concern.NewStore(b.Schema)
 	scenes.StoppedSinceYesterday(t, b.DB)
 	application, _ := asRole(t, b, schema.Application)
-	require.ErrorIs(t, store.Retire(t.Context(), application, "shiping", "ann"), pausing.ErrNoConsumer)
+	require.ErrorIs(t, store.Retire(t.Context(), application, "billing", "ann"), pausing.ErrNoConsumer)
 	require.NoError(t, store.Retire(t.Context(), application, scenes.Consumer, "ann"))
 	require.Empty(t, needed(read(t, b.DB)))
 
