@@ -144,9 +144,9 @@ type blockedKeys struct {
 	checked time.Time
 	warned  map[string]time.Time
 
-	mu     sync.Mutex // guards the fields below
+	mu    sync.Mutex // guards the fields below
 	worst []BlockedKey
-	total  int
+	total int
 }
 
 func (b *blockedKeys) snapshot() ([]BlockedKey, int) {
