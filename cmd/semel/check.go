@@ -59,7 +59,7 @@ func (c *invocation) check(ctx context.Context) error {
 			}
 		}
 		if !hasLimit {
-			return c.checkConcerns(ctx, conn, *asJSON)
+			return c.checkConcerns(ctx, *asJSON)
 		}
 		var events outbox.KindStatus
 		if asked["max-pending-age"] || asked["max-quarantined"] {

@@ -1,13 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/concern"
 )
@@ -21,16 +20,22 @@ const concernsTimeout = time.Minute
 // errUnjudged means that no concern needs a person, but some could not be read.
 var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
 
-func (c *invocation) readConcerns(ctx context.Context, conn *pgx.Conn) []concern.Concern {
+// readConcerns uses a pool, because a part that times out loses its connection.
+func (c *invocation) readConcerns(ctx context.Context) ([]concern.Concern, error) {
 	ctx, cancel := context.WithTimeout(ctx, concernsTimeout)
 	defer cancel()
-	return concern.Judge(concern.NewStore(c.schema).Read(ctx, conn))
+	pool, err := c.openPool(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer pool.Close()
+	return concern.Judge(concern.NewStore(c.schema).Read(ctx, pool)), nil
 }
 
 // checkConcerns returns errProblem if a concern needs a person.
-func (c *invocation) checkConcerns(ctx context.Context, conn *pgx.Conn, asJSON bool) error {
-	concerns := c.readConcerns(ctx, conn)
-	if err := context.Cause(ctx); err != nil {
+func (c *invocation) checkConcerns(ctx context.Context, asJSON bool) error {
+	concerns, err := c.readConcerns(ctx)
+	if err := cmp.Or(context.Cause(ctx), err); err != nil {
 		return err
 	}
 	verdict := verdictOn(concerns)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 )
@@ -84,6 +85,36 @@ func TestCheck_UnreadablePartDoesNotPass(t *testing.T) {
 	require.Contains(t, unwrapped(r.stdout), "unknown the losses of commits cannot be read")
 	require.NotContains(t, r.stdout, "nothing needs a person")
 	require.Contains(t, unwrapped(doctor(t, db, nil).stdout), "not checked concern unreadable")
+}
+
+// A part that times out loses its connection. That hid the concerns of all later parts.
+func TestCheck_LostConnectionHidesOnlyOnePart(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (7, gen_random_uuid(), 'permanent')`)
+	require.NoError(t, err)
+	lock, err := db.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer func() { _ = lock.Rollback(t.Context()) }()
+	_, err = lock.Exec(t.Context(), `LOCK TABLE calls`)
+	require.NoError(t, err)
+	var output strings.Builder
+	check := program(t.Context(), db.URL, "check", "-schema", db.Schema)
+	check.Stdout = &output
+	require.NoError(t, check.Start())
+
+	testkit.Await(t, "an ended read of the calls", func() bool {
+		ended, err := db.Pool.Exec(t.Context(), `
+			SELECT pg_terminate_backend(pid) FROM pg_locks
+			WHERE relation = 'calls'::regclass AND NOT granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`)
+		require.NoError(t, err)
+		return ended.RowsAffected() > 0
+	})
+
+	require.Error(t, check.Wait())
+	require.Contains(t, output.String(), "has 1 open dead letter")
+	require.Equal(t, 1, strings.Count(unwrapped(output.String()), "cannot be read"), output.String())
 }
 
 // Case G2: the warning about a stopped consumer stays until an operator retires it.

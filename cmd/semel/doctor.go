@@ -200,7 +200,11 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
-			add(doctor.Concerns(d.readConcerns(ctx, conn), d.consumer)...)
+			if concerns, err := d.readConcerns(ctx); err != nil {
+				add(doctor.QueryFailed("concern", "", err))
+			} else {
+				add(doctor.Concerns(concerns, d.consumer)...)
+			}
 			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
 			add(doctor.InboxBacklogs(ctx, conn, d.schema, consumers)...)
 			add(doctor.ProviderRetentions(ctx, conn, d.schema, consumers)...)
