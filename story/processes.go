@@ -54,7 +54,7 @@ const (
 	PauseDependency PauseCause = activity.Dependency // only the messages that need this dependency waited
 	PauseStalled    PauseCause = activity.Stalled    // many messages in a row failed in the engine's statements
 	PauseTooOld     PauseCause = activity.TooOld     // many messages in a row were expired; it needs a restart
-	PauseBroker     PauseCause = activity.Broker     // a relay could not publish an aggregate type
+	PauseBroker     PauseCause = activity.Broker     // a relay could not publish an aggregate type, or a source could not read
 	PauseOperator   PauseCause = activity.Operator   // an operator had paused the consumer
 )
 
@@ -64,7 +64,7 @@ type Pause struct {
 	Process  string // see [Process.Name]
 	Cause    PauseCause
 
-	// Dependency is the name of the breaker. For [PauseBroker] it is the aggregate type.
+	// Dependency is the name of the breaker. For [PauseBroker] of a relay it is the aggregate type.
 	Dependency string
 
 	// Error is the error that began the pause.

@@ -2,10 +2,12 @@ package activity
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"time"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/sqlstate"
 )
 
@@ -17,6 +19,9 @@ const (
 	// After so many failed writes the recorder warns. Without a run it then stops trying
 	// until the next message, because the pool may be closed.
 	maxFailures = 6
+
+	// ownBroker is the dependency in the pause of a consumer's source. Pages print it after "waits for".
+	ownBroker = "its broker"
 )
 
 // run is one call of [Recorder.Attend].
@@ -165,8 +170,20 @@ func (r *Recorder) take() *report {
 	return taken
 }
 
-// brokerBacklog asks the sources. It returns nil if the answer would be incomplete.
-func (r *Recorder) brokerBacklog(ctx context.Context) map[string]int64 {
+// watchBroker returns the backlog in the broker, or nil if it is unknown. It records a
+// pause while a source is down.
+func (r *Recorder) watchBroker(ctx context.Context) map[string]int64 {
+	backlog, err := r.brokerBacklog(ctx)
+	if errors.As(err, new(*control.SourceDownError)) {
+		r.BrokerFailed(ownBroker, err)
+	} else {
+		r.BrokerConfirmed(ownBroker)
+	}
+	return backlog
+}
+
+// brokerBacklog asks the sources. It returns no incomplete answer.
+func (r *Recorder) brokerBacklog(ctx context.Context) (map[string]int64, error) {
 	r.mu.Lock()
 	runs := maps.Clone(r.runs)
 	r.mu.Unlock()
@@ -178,12 +195,12 @@ func (r *Recorder) brokerBacklog(ctx context.Context) map[string]int64 {
 			continue
 		}
 		backlog, err := run.source.Backlog(ctx)
-		if err != nil { // the source reports an unavailable broker
-			return nil
+		if err != nil {
+			return nil, err
 		}
 		for place, n := range backlog {
 			all[storable(place, maxNameBytes)] = n
 		}
 	}
-	return all
+	return all, nil
 }

@@ -82,7 +82,7 @@ func (r *Recorder) write(ctx context.Context, why occasion) error {
 	minute := time.Now().Truncate(time.Minute)
 	w.inBroker = pgtype.Text{String: w.cfg.Destination, Valid: w.cfg.Destination != ""}
 	if why != last {
-		if backlog := r.brokerBacklog(ctx); len(backlog) > 0 {
+		if backlog := r.watchBroker(ctx); len(backlog) > 0 {
 			text, err := json.Marshal(backlog)
 			w.inBroker = pgtype.Text{String: string(text), Valid: err == nil}
 		}

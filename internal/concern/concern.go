@@ -25,7 +25,7 @@ const (
 	Lagging      Kind = "lagging"       // it runs, and falls behind its broker
 	Stopped      Kind = "stopped"       // it ran, and no longer does
 	Paused       Kind = "paused"        // an operator has paused it
-	Outage       Kind = "outage"        // it waits for the database or a dependency
+	Outage       Kind = "outage"        // it waits for the database, its broker or a dependency
 	Rejected     Kind = "rejected"      // a dependency rejects its credentials
 	Stalled      Kind = "stalled"       // it has paused, because its transactions do not complete
 	TooOld       Kind = "too_old"       // it has paused, because it receives expired messages

@@ -176,7 +176,7 @@ func (j *judge) outage(c *Consumer) (stopsIntake bool) {
 		since := outageStart(c.Pauses, p)
 		j.add(personIf(j.hasLasted(since, outageAfter)), j.waiting(c, p, since))
 	}
-	return p.Cause != story.PauseDependency
+	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
 }
 
 // Pause returns the gravest open pause of the consumer's processes, or nil. Among equals it
@@ -234,13 +234,22 @@ func (j *judge) failures(c *Consumer) {
 		f.Messages.N*failingShare >= f.Messages.N+c.handledSince(f.Since)
 	streak := j.failingStreak(c)
 	switch {
-	case repeats || isWidespread || !streak.IsZero():
-		j.add(NeedsPerson, failing(c, earliest(f.Since, streak)))
+	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
+		j.add(NeedsPerson, failing(c, streak))
+	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
+		j.add(NeedsPerson, failing(c, f.Since))
 	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hasPausedWithin(c, failingAfter):
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
 	case f.Messages.N > 0 && c.Pause() == nil: // otherwise they may only wait for a dependency
 		j.add(Recovering, retrying(c))
 	}
+}
+
+// hasRecovered reports whether the failures ended in time, and messages were handled in a later
+// minute. The last messages of a short outage may still wait for minutes.
+func (c *Consumer) hasRecovered() bool {
+	f := c.Failures
+	return !f.Last.IsZero() && f.Last.Sub(f.Since) < failingAfter && c.handledSince(f.Last.Add(time.Minute)) > 0
 }
 
 // hasPausedWithin reports whether a recent pause explains postponed messages.
@@ -259,7 +268,7 @@ func (c *Consumer) handledSince(t time.Time) (n int64) {
 
 // failingStreak returns the start of the current streak of failing minutes, or zero.
 // Idle minutes do not end a streak.
-func (j *judge) failingStreak(c *Consumer) time.Time {
+func (s *State) failingStreak(c *Consumer) time.Time {
 	var first, last time.Time
 	var minutes, attempts int64
 	for _, m := range slices.Backward(c.Minutes) {
@@ -273,8 +282,9 @@ func (j *judge) failingStreak(c *Consumer) time.Time {
 		minutes, attempts = minutes+1, attempts+m.FailedAttempts
 	}
 	// The failures that led to a pause are explained by it.
-	isCurrent := !j.hasLasted(last, currentFor) && last.After(c.resumedAt())
-	if minutes < streakMinutes || attempts < streakAttempts || !isCurrent {
+	isCurrent := !s.hasLasted(last, currentFor) && last.After(c.resumedAt())
+	isLong := s.hasLasted(first, failingAfter+time.Minute) // the failures may have begun at that minute's end
+	if minutes < streakMinutes || attempts < streakAttempts || !isCurrent || !isLong {
 		return time.Time{}
 	}
 	return first
@@ -347,10 +357,14 @@ func (s *State) Backlog(c *Consumer) Count {
 		return Count{Unknown: true}
 	case !c.Running && (!c.OnDemand || c.Sample.HasBroker), !s.Knows(PartActivity):
 		return atLeast(stored)
-	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor):
+	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor), c.lacksBroker():
 		return atLeast(stored)
 	}
 	return Count{N: stored + c.Sample.InBroker, AtLeast: c.StoredAtLeast}
+}
+
+func (c *Consumer) lacksBroker() bool {
+	return slices.ContainsFunc(c.Pauses, func(p story.Pause) bool { return p.Cause == story.PauseBroker && p.EndedAt.IsZero() })
 }
 
 // Current returns the highest figures of the current and the previous minute. At is the

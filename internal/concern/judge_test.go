@@ -60,13 +60,16 @@ func TestJudge_Consumer(t *testing.T) {
 	var open time.Time
 	var (
 		busy      = minutes([2]int64{500, 15}, [2]int64{500, 15}, [2]int64{500, 15}, [2]int64{500, 15}, [2]int64{200, 6})
-		allFail   = minutes([2]int64{500, 0}, [2]int64{0, 4}, [2]int64{0, 0}, [2]int64{0, 4}, [2]int64{0, 4})
+		allFail   = minutes([2]int64{500, 0}, [2]int64{0, 4}, [2]int64{0, 0}, [2]int64{0, 0}, [2]int64{0, 4}, [2]int64{0, 4})
 		repeated  = concern.Failures{Messages: concern.Count{N: 1}, Attempts: 9, Since: ago(3), RepeatedSince: ago(3)}
 		postponed = concern.Failures{Messages: concern.Count{N: 5}, PostponedSince: ago(4)}
 		late      = inbox.ConsumerStatus{Ready: 9, OldestReady: time.Hour}
 		ready     = inbox.ConsumerStatus{Ready: 9, OldestReady: 3 * time.Minute}
 		blocked   = blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a", Behind: 2}}, Total: 1, Holding: 1, Behind: 2}
 	)
+	lastFailed := func(minutes float64) concern.Failures {
+		return concern.Failures{Messages: concern.Count{N: 1}, Attempts: 9, Since: ago(4), RepeatedSince: ago(4), Last: ago(minutes)}
+	}
 	tests := []struct {
 		name string
 		c    consumer
@@ -85,6 +88,10 @@ func TestJudge_Consumer(t *testing.T) {
 		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Pauses: []story.Pause{pause(story.PauseDependency, ago(4), ago(1))}}, "[failing]"},
 		{"FailuresAreNeverStored", consumer{Minutes: allFail}, "[failing!]"},
 		{"BurstOfFailures", consumer{Minutes: minutes([2]int64{500, 0}, [2]int64{0, 900}, [2]int64{0, 900})}, "[]"},
+		{"BurstTouchesThreeMinutes", consumer{Minutes: minutes([2]int64{5, 90}, [2]int64{0, 900}, [2]int64{0, 90})}, "[]"},
+		{"LastOfAShortOutage", consumer{Failures: lastFailed(2), Minutes: busy}, "[failing]"},
+		{"NothingHandledSinceTheFailure", consumer{Failures: lastFailed(2), Minutes: minutes([2]int64{9, 9}, [2]int64{}, [2]int64{})}, "[failing!]"},
+		{"FailedAgainAfterThreeMinutes", consumer{Failures: lastFailed(1), Minutes: busy}, "[failing!]"},
 		{"FailuresHaveEnded", consumer{Minutes: minutes([2]int64{0, 90}, [2]int64{0, 90}, [2]int64{0, 90}, [2]int64{30, 0})}, "[]"},
 		{"FailuresAreOld", consumer{Minutes: minutes([2]int64{0, 90}, [2]int64{0, 90}, [2]int64{0, 90}, [2]int64{}, [2]int64{})}, "[]"},
 		{"EachMessageFailsOnce", consumer{Minutes: minutes([2]int64{90, 90}, [2]int64{90, 90}, [2]int64{90, 90})}, "[]"},
@@ -112,6 +119,7 @@ func TestJudge_Consumer(t *testing.T) {
 		{"FlappingOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
 		{"SecondOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(9), ago(3))}}, "[outage]"},
 		{"OutageHidesNoFailure", consumer{Pauses: []story.Pause{pause(story.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
+		{"NoBrokerHidesNoFailure", consumer{Pauses: []story.Pause{pause(story.PauseBroker, ago(5), open)}, Failures: repeated}, "[failing! outage!]"},
 		{"Rejected", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), {Cause: story.PauseGate, Error: "status 401"}}}, "[rejected!]"},
 		{"Stalled", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), pause(story.PauseStalled, ago(0), open)}}, "[stalled!]"},
 		{"TooOld", consumer{Pauses: []story.Pause{pause(story.PauseTooOld, ago(0), open)}}, "[too_old!]"},
@@ -132,6 +140,16 @@ func TestJudge_Consumer(t *testing.T) {
 			require.Equal(t, tt.want, fmt.Sprint(judged(t, &concern.State{Consumers: []*consumer{&tt.c}})))
 		})
 	}
+}
+
+// The first failing minute begins before its first failure, which may have followed a deploy.
+func TestJudge_FailingSinceTheFirstFailure(t *testing.T) {
+	t.Parallel()
+
+	fails := [2]int64{0, 90}
+	c := &concern.Consumer{Failures: failures(90, 450, ago(4)), Minutes: minutes(fails, fails, fails, fails, fails)}
+
+	require.Equal(t, ago(4), concern.Judge(&concern.State{At: ago(0), Consumers: []*concern.Consumer{c}})[0].Since)
 }
 
 func TestJudge_Outbox(t *testing.T) {
@@ -200,6 +218,7 @@ func TestState_Backlog(t *testing.T) {
 		{"HasNoBroker", consumer{Running: true}, "0"},
 		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},
 		{"BrokerDoesNotAnswer", consumer{Running: true, Sample: sample(3)}, "unknown"},
+		{"BrokerNeverAnswered", consumer{Running: true, Pauses: []story.Pause{pause(story.PauseBroker, ago(1), time.Time{})}}, "unknown"},
 		{"Stopped", consumer{RanUntil: ago(1), Stored: stored, Sample: sample(1)}, "unknown"},
 		{"NeverReported", consumer{}, "unknown"},
 		{"NeverReportedWithMessages", consumer{Stored: stored}, "at least 2"},

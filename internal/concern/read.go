@@ -31,8 +31,8 @@ const (
 	// MaxCauses bounds [State.Causes].
 	MaxCauses = 20
 
-	// maxCounted bounds the events and calls that are read, and maxLooked the stored
-	// messages of one consumer.
+	// maxCounted bounds the events, calls and attempts that are read, and maxLooked the
+	// stored messages of one consumer.
 	maxCounted int64 = 100_000
 	maxLooked  int64 = 10_000
 )
@@ -191,6 +191,19 @@ func (r *reading) readActivity(ctx context.Context) error {
 		c := r.consumer(f.Consumer)
 		c.Minutes = append(c.Minutes, f)
 	}
+	return r.readLastErrors(ctx)
+}
+
+// readLastErrors finds the errors of failures that are never stored, such as slow timeouts.
+func (r *reading) readLastErrors(ctx context.Context) error {
+	for _, c := range r.consumers {
+		if r.state.failingStreak(c).IsZero() {
+			continue
+		}
+		if err := pgscan.Into(ctx, r.db, []any{&c.LastError}, r.sql("last_error"), c.Name, maxCounted); err != nil {
+			return fmt.Errorf("find the last error of %.64q: %w", c.Name, err)
+		}
+	}
 	return nil
 }
 
@@ -286,13 +299,13 @@ func (r *reading) readMessages(ctx context.Context) error {
 
 func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 	f := &c.Failures
-	var since, repeatedSince, postponedSince, lastStored pgtype.Timestamptz
+	var since, repeatedSince, last, postponedSince, lastStored pgtype.Timestamptz
 	targets := []any{
 		&f.Messages.N, &f.Messages.AtLeast, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
-		pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
+		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
 	}
 	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, maxLooked, repeatedAttempts, repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
-	c.LastStored = msgrow.UTC(lastStored)
+	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
 	return err
 }

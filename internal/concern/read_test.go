@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/pausing"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -22,6 +25,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/memory"
 )
 
 // read requires that all parts are readable.
@@ -105,10 +109,77 @@ func TestRead_FailingVariants(t *testing.T) {
 			})
 
 			scenes.AgeFailures(t, b.DB, 3*time.Minute)
+			b.Exec(t, `UPDATE inbox_messages SET last_failed_at = now() WHERE attempts >= 4`) // short delays repeat it meanwhile
 
 			require.Equal(t, []concern.Kind{concern.Failing}, needed(read(t, b.DB)))
 		})
 	}
+}
+
+// Handlers that time out keep all workers in quick attempts, so no message is stored.
+func TestRead_ErrorOfFailuresThatAreNeverStored(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO consumers (id, name) VALUES (7, 'shipping');
+		INSERT INTO activity_figures (consumer_id, minute, failed)
+		SELECT 7, date_trunc('minute', now()) - n * interval '1 min', 4 FROM generate_series(0, 5) AS n;
+		INSERT INTO activity_messages (consumer_id, message_id, at, keep_until, outcome, error)
+		SELECT id, gen_random_uuid(), now(), now() + n * interval '1 s', 'failed', error
+		FROM (VALUES (7, 1, 'an earlier error'), (7, 2, 'handler timeout'), (8, 3, 'of another consumer')) AS v (id, n, error)`)
+
+	require.Equal(t, "handler timeout", concern.Judge(read(t, b.DB))[0].Error)
+}
+
+// The last messages of a short outage wait in long delays, while the later ones are handled.
+func TestRead_EndedFailuresNeedNoPerson(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO consumers (id, name) VALUES (7, 'shipping');
+		INSERT INTO activity_figures (consumer_id, minute, handled) VALUES (7, date_trunc('minute', now()), 60);
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at, attempts, first_failed_at, last_failed_at, errors)
+		VALUES (7, gen_random_uuid(), now() + interval '1 h', 12, now() - interval '4 min', now() - interval '3 min', '{refused}')`)
+	require.Empty(t, needed(read(t, b.DB)))
+
+	b.Exec(t, `UPDATE inbox_messages SET last_failed_at = now()`)
+	require.Equal(t, []concern.Kind{concern.Failing}, needed(read(t, b.DB)))
+}
+
+// A consumer with a wrong address or topic was shown as running, with no message waiting.
+func TestRead_SourceIsDown(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	source := &downSource{Source: memory.NewSource(memory.NewQueue("orders"))}
+	in := scenes.NewInbox(t, b.DB, inbox.Config{}, func(*handler.Message) error { return nil })
+	scenes.Run(t, func(ctx context.Context) error { return in.Run(ctx, source) })
+	hasOutage := func() bool {
+		require.NoError(t, in.FlushActivity(t.Context()))
+		return slices.ContainsFunc(concern.Judge(read(t, b.DB)), func(c concern.Concern) bool { return c.Kind == concern.Outage })
+	}
+	testkit.Await(t, "an outage", hasOutage)
+
+	found := concern.Judge(read(t, b.DB))[0]
+	require.Equal(t, "shipping waits for its broker: no such topic: unknown", fmt.Sprint(found.Summary, ": ", found.Error, ": ", found.Count))
+
+	source.isBack.Store(true)
+	testkit.Await(t, "the end of the outage", func() bool { return !hasOutage() })
+}
+
+// downSource is a source without its broker. Afterwards it may only not count.
+type downSource struct {
+	*memory.Source
+	isBack atomic.Bool
+}
+
+func (s *downSource) Backlog(context.Context) (map[string]int64, error) {
+	if s.isBack.Load() {
+		return nil, errors.New("access refused")
+	}
+	return nil, &control.SourceDownError{Err: errors.New("no such topic")}
 }
 
 func setup(t *testing.T) *inboxkit.Bundle {

@@ -98,6 +98,9 @@ type Consumer struct {
 	// LastStored is when its latest ready or delayed message was stored, or zero.
 	LastStored time.Time
 
+	// LastError is that of the latest failed attempt. It is read only while nearly all attempts fail.
+	LastError string
+
 	Failures Failures
 	Blocked  blockedkeys.Keys
 
@@ -138,6 +141,9 @@ type Failures struct {
 	// Since is the earliest first failure. RepeatedSince considers only the messages that failed
 	// again after their quick attempts. Each is zero without such a message.
 	Since, RepeatedSince time.Time
+
+	// Last is the latest failure, or zero.
+	Last time.Time
 
 	// PostponedSince is when the oldest was stored that has an error but has spent no attempt, or
 	// zero. Such a message waits for a dependency, or for a process that knows its type.

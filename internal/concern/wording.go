@@ -135,19 +135,16 @@ func (s *State) blockedKeys(c *Consumer) Concern {
 }
 
 func failing(c *Consumer, since time.Time) Concern {
-	return Concern{
-		Kind: Failing, Consumer: c.Name, Since: since, Count: failedMessages(c), Unit: "failing", Error: c.Failures.Error, Growing: true,
+	found := Concern{
+		Kind: Failing, Consumer: c.Name, Since: since, Count: c.Failures.Messages, Unit: "failing", Growing: true,
+		Error:   cmp.Or(c.LastError, c.Failures.Error),
 		Summary: "messages of " + c.Name + " keep failing",
 		Action:  "read the errors in semel inbox list; fix the cause or roll the deploy back, then use semel inbox run-now",
 	}
-}
-
-// failedMessages is unknown if no failed message is stored, as during quick attempts.
-func failedMessages(c *Consumer) Count {
-	if c.Failures.Messages.N == 0 {
-		return Count{Unknown: true}
+	if found.Count.N == 0 { // no failed message is stored, as during quick attempts
+		found.Count, found.Action = Count{Unknown: true}, "fix the cause or roll the deploy back; the consumer's log has all errors"
 	}
-	return c.Failures.Messages
+	return found
 }
 
 func retrying(c *Consumer) Concern {

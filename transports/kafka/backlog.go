@@ -17,7 +17,8 @@ const (
 // Backlog returns the distance from the first unsettled record to the end of each
 // assigned partition, by "topic/partition". Compaction and transaction markers make it
 // higher than the number of messages. It asks the brokers, so it also works during a
-// pause. Outside of Run it returns no partitions.
+// pause. Outside of Run it returns no partitions. It returns an error while the brokers
+// cannot be reached, or a topic is missing.
 //
 // The inbox records the result; see package story.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
@@ -26,6 +27,9 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	s.mu.Unlock()
 	if m == nil {
 		return nil, nil
+	}
+	if down := m.down.Load(); down != nil {
+		return nil, down
 	}
 	positions := make(map[partition]int64)
 	for _, a := range m.all() {

@@ -1,10 +1,14 @@
 package kafka_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -30,4 +34,23 @@ func TestSource_Backlog(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, map[string]int64{b.topic + "/0": 3, b.topic + "/1": 1}, backlog)
 	})
+}
+
+func TestSource_BacklogOfAMissingTopic(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, 1)
+	config := b.config()
+	config.Topics = []string{b.topic + "-missing"}
+	source := b.sourceOf(config)
+	start(t, source, transporttest.SinkConfig{})
+	isDown := func() bool {
+		_, err := source.Backlog(t.Context())
+		return errors.As(err, new(*control.SourceDownError)) && errors.Is(err, kerr.UnknownTopicOrPartition)
+	}
+	testkit.Await(t, "a source that is down", isDown)
+
+	b.createTopic(t, config.Topics[0], 1, nil)
+
+	testkit.Await(t, "a source that is back", func() bool { return !isDown() })
 }

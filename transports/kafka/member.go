@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 )
 
 // shutdownTimeout bounds the last proof, the last commit and leaving the group, each
@@ -37,6 +38,9 @@ type member struct {
 	// partitionCounts holds the highest count seen for each topic. Only watch uses
 	// it.
 	partitionCounts map[string]int
+
+	// down is the result of watch's last check of the topics, or nil if it passed.
+	down atomic.Pointer[control.SourceDownError]
 
 	// otherConsumers holds the consumers in the same group that were already
 	// logged. Only watch uses it.

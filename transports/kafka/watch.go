@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/semel-go/semel/internal/control"
 )
 
 const (
@@ -34,7 +36,9 @@ func (m *member) watch(ctx context.Context) {
 		case <-timer.C:
 		}
 		wasHealthy := healthy
-		healthy = m.checkTopics(ctx)
+		down := m.checkTopics(ctx)
+		m.down.Store(down)
+		healthy = down == nil
 		if !first {
 			// The client alone finds new topics and partitions after minutes. As the
 			// group's leader it must also find those of the other members' topics.
@@ -52,24 +56,23 @@ func (m *member) watch(ctx context.Context) {
 	}
 }
 
-// checkTopics reports whether all topics are available, and logs any problems.
-func (m *member) checkTopics(ctx context.Context) bool {
+// checkTopics returns nil if all topics are available. It logs all problems, and returns the last.
+func (m *member) checkTopics(ctx context.Context) (down *control.SourceDownError) {
 	requestCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	topics, err := fetchMetadata(requestCtx, m.client, m.source.config.Topics)
 	todo, isFatal := classify(err)
 	switch {
 	case ctx.Err() != nil:
-		return true // errors during shutdown are irrelevant
+		return nil // errors during shutdown are irrelevant
 	case isFatal:
 		m.fail(fmt.Errorf("fetch topic metadata: %w: %s", err, todo))
-		return false
+		return &control.SourceDownError{Err: err}
 	case err != nil:
 		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers run, and that kgo.SeedBrokers, TLS and SASL match them",
 			slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers)))
-		return false
+		return &control.SourceDownError{Err: err}
 	}
-	healthy := true
 	for i := range topics {
 		name := ""
 		if topics[i].Topic != nil {
@@ -80,21 +83,19 @@ func (m *member) checkTopics(ctx context.Context) bool {
 			m.countPartitions(ctx, name, len(topics[i].Partitions))
 			continue
 		}
-		healthy = false
+		down = &control.SourceDownError{Err: fmt.Errorf("fetch metadata of topic %q: %w", name, err)}
 		todo, isFatal := classify(err)
 		switch {
 		case isFatal:
-			m.fail(fmt.Errorf("fetch metadata of topic %q: %w: %s", name, err, todo))
+			m.fail(fmt.Errorf("%w: %s", down.Err, todo))
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			m.countPartitions(ctx, name, 0)
-			m.report.problem("a topic does not exist; waiting for it", fmt.Errorf("fetch metadata of topic %q: %w", name, err),
-				"create the topic, or correct SourceConfig.Topics")
+			m.report.problem("a topic does not exist; waiting for it", down.Err, "create the topic, or correct SourceConfig.Topics")
 		default:
-			m.report.problem("a topic is not available; waiting for it", fmt.Errorf("fetch metadata of topic %q: %w", name, err),
-				"check the brokers' health")
+			m.report.problem("a topic is not available; waiting for it", down.Err, "check the brokers' health")
 		}
 	}
-	return healthy
+	return down
 }
 
 // countPartitions logs the growth of a topic. It warns because producers then move

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/semel-go/semel/internal/control"
 )
 
 var errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
@@ -25,6 +27,9 @@ type counter struct {
 //
 // The inbox records the result; see package story.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
+	if stats := s.status.snapshot(); stats.State == Connecting && stats.LastError != nil {
+		return nil, &control.SourceDownError{Err: fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError)}
+	}
 	type answer struct {
 		ready int
 		err   error

@@ -1,10 +1,15 @@
 package rabbitmq_test
 
 import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -28,4 +33,29 @@ func TestSource_Backlog(t *testing.T) {
 	r.stop(t)
 	_, err := r.source.Backlog(t.Context())
 	require.ErrorContains(t, err, "not connected")
+}
+
+func TestSource_BacklogWithoutABroker(t *testing.T) {
+	t.Parallel()
+
+	var isBack atomic.Bool
+	config := setup(t).sourceConfig()
+	config.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if !isBack.Load() {
+			return nil, errors.New("no route to host")
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	r := run(t, config, transporttest.SinkConfig{})
+	isDown := func() bool {
+		_, err := r.source.Backlog(t.Context())
+		return errors.As(err, new(*control.SourceDownError))
+	}
+	require.Eventually(t, isDown, waitTimeout, tick)
+
+	isBack.Store(true)
+	r.await(t, rabbitmq.Consuming)
+
+	require.False(t, isDown())
+	r.stop(t)
 }

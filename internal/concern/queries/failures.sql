@@ -27,6 +27,7 @@ SELECT
     timestamptz_send(min(f.since) FILTER (
         WHERE f.attempts >= $3::int OR f.last_failed_at >= f.since + $4::bigint * interval '1 microsecond'
     )),
+    timestamptz_send(max(f.last_failed_at) FILTER (WHERE f.attempts > 0 AND isfinite(f.last_failed_at))),
     timestamptz_send(min(f.stored_at) FILTER (WHERE f.attempts = 0)),
     timestamptz_send((SELECT max(l.stored_at) FROM looked AS l)),
     coalesce((SELECT message FROM example), ''), coalesce((SELECT error FROM example), '')
