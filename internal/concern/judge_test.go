@@ -152,6 +152,15 @@ func TestJudge_FailingSinceTheFirstFailure(t *testing.T) {
 	require.Equal(t, ago(4), concern.Judge(&concern.State{At: ago(0), Consumers: []*concern.Consumer{c}})[0].Since)
 }
 
+// A consumer that crashes at its start never counts its broker. Its sample of 0 is not its backlog.
+func TestJudge_LastCountWithoutTheBroker(t *testing.T) {
+	t.Parallel()
+
+	c := &concern.Consumer{RanUntil: ago(5), Sample: concern.Sample{At: ago(5)}}
+
+	require.Contains(t, concern.Judge(&concern.State{At: ago(0), Consumers: []*concern.Consumer{c}})[0].Summary, "only stored messages")
+}
+
 func TestJudge_Outbox(t *testing.T) {
 	t.Parallel()
 

@@ -53,6 +53,9 @@ func (s *State) stopped(c *Consumer) Concern {
 	found.Summary = c.Name + " does not run, and its backlog is unknown"
 	if !c.Sample.At.IsZero() {
 		found.Summary += fmt.Sprintf("; the last count was %d, at %s", c.Sample.Backlog, utc(c.Sample.At))
+		if !c.Sample.HasBroker {
+			found.Summary += " (only stored messages)"
+		}
 	}
 	found.Action = "start it; if it was removed or renamed, or now runs with ActivityOff, run semel consumer retire with its name"
 	return found
