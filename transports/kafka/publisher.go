@@ -58,6 +58,7 @@ type Publisher struct {
 	locks      *topicLocks
 	late       *late.Messages
 	producerID *producerID
+	refusals   *refusals
 }
 
 // usualTopicLimit is the client's default size of a batch, which fits a topic with Kafka's
@@ -77,7 +78,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	limit, _ := client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	p := &Publisher{
 		client: client, unsafe: unsafe, safeSize: min(int(limit), usualTopicLimit),
-		locks: &topicLocks{}, late: &late.Messages{}, producerID: &producerID{client: client},
+		locks: &topicLocks{}, late: &late.Messages{}, producerID: &producerID{client: client}, refusals: &refusals{},
 	}
 	return p.To(topic)
 }
@@ -110,6 +111,11 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // Publish sends msgs and waits for the brokers' confirmations until ctx ends.
 // Messages with the same key and topic are written in the order of msgs. If one
 // fails, the later ones fail with [ErrBehindFailed].
+//
+// Keep kgo.ProducerBatchMaxBytes within max.message.bytes of each topic. If a topic
+// refuses a batch, a message can overtake an earlier one of its key at that moment.
+// For the next 10 minutes, each message of that topic waits for the confirmation of
+// its key's previous one.
 //
 // A message that is too large or that the brokers refuse has a permanent error.
 // If its topic is missing or forbidden, the error is an ordinary one, so a
@@ -212,12 +218,31 @@ func (c *publishing) keyAt(i int) orderKey { return orderKey{c.topics[i], string
 // send publishes the messages at these indexes.
 func (c *publishing) send(ctx context.Context, indexes []int) {
 	for len(indexes) > 0 {
-		var retryAlone []int
-		indexes, retryAlone = c.round(ctx, indexes, shared)
+		now, later := c.splitByRefusals(indexes)
+		rest, retryAlone := c.round(ctx, now, shared)
 		for _, i := range retryAlone {
 			c.round(ctx, []int{i}, exclusive)
 		}
+		indexes = slices.Concat(rest, later)
+		slices.Sort(indexes)
 	}
+}
+
+// splitByRefusals leaves only the first message of each key in now, if its topic has lately refused a batch.
+func (c *publishing) splitByRefusals(indexes []int) (now, later []int) {
+	taken := map[orderKey]bool{}
+	for _, i := range indexes {
+		hasKey := c.msgs[i] != nil && len(c.msgs[i].Key) > 0
+		if hasKey && taken[c.keyAt(i)] {
+			later = append(later, i)
+			continue
+		}
+		now = append(now, i)
+		if hasKey && c.refusals.isRecent(c.topics[i]) {
+			taken[c.keyAt(i)] = true
+		}
+	}
+	return now, later
 }
 
 // round sends messages and returns the rest. It stops after a message that may be
@@ -281,6 +306,9 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 		select {
 		case got := <-answers:
 			c.errs[got.i] = publishError(c.msgs[got.i], got.err)
+			if isBatchError(got.err) && sizeOf(got.record) <= c.safeSize { // a larger record has ended its round
+				c.refusals.note(got.record.Topic)
+			}
 			if mode == shared && isBatchError(got.err) {
 				retryAlone = append(retryAlone, got.i)
 				continue

@@ -360,3 +360,36 @@ func TestPublisher_LargeMessageOfAnotherCall(t *testing.T) {
 		require.ErrorIs(t, <-result, kerr.MessageTooLarge)
 	})
 }
+
+// A refusal could arrive between two messages of a key. The client then dropped the
+// first one and wrote the second, so a topic with a low limit got them out of order.
+func TestPublisher_AfterRefusedBatch(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, 1)
+	topic := b.newTopic(t, 1, map[string]*string{"max.message.bytes": kadm.StringPtr("10000")})
+	var buffered bufferedRecords
+	client := b.producer(t, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(&buffered))
+	p := kafka.NewPublisher(client).To(topic)
+	large := &handler.Message{ID: "large", Key: []byte("a"), Payload: make([]byte, 20_000)}
+	require.ErrorIs(t, p.Publish(t.Context(), []*handler.Message{large})[0], kerr.MessageTooLarge)
+	buffered.Store(0)
+
+	errs := p.Publish(t.Context(), []*handler.Message{large, {ID: "behind", Key: []byte("a")}})
+
+	require.ErrorIs(t, errs[0], kerr.MessageTooLarge)
+	require.ErrorIs(t, errs[1], kafka.ErrBehindFailed)
+	require.EqualValues(t, 2, buffered.Load(), "only the large message, and its retry alone")
+
+	errs = p.Publish(t.Context(), []*handler.Message{
+		{ID: "1", Key: []byte("a"), Payload: []byte("1")},
+		{ID: "2", Key: []byte("a"), Payload: []byte("2")},
+		nil,
+		{ID: "3", Key: []byte("a"), Payload: []byte("3")},
+	})
+
+	require.ErrorIs(t, errs[2], kafka.ErrNoMessage)
+	for i, r := range b.consume(t, topic, 3) {
+		require.Equal(t, strconv.Itoa(i+1), string(r.Value))
+	}
+}
