@@ -47,6 +47,10 @@ func TestSnippets_AreExamples(t *testing.T) {
 	}
 	// TestSnippets_ProgramsCompile builds these two from their pages.
 	examples = append(examples, parseExample(t, readmeProgram(t)), parseExample(t, serviceProgram(t)))
+	// TestTutorial builds the files of its page.
+	for _, source := range blocks(read(t, tutorialPage), "go") {
+		examples = append(examples, parseExample(t, source))
+	}
 
 	for _, page := range files(t, func(file string) bool { return path.Ext(file) == ".md" }) {
 		for _, finding := range checkSnippets(read(t, page), examples) {
