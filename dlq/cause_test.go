@@ -1,6 +1,7 @@
 package dlq_test
 
 import (
+	"compress/gzip"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
@@ -83,6 +85,13 @@ func (p *parcel) label(n int) int { return p.weights[n] }
 
 func pad(n int) string { return strings.Repeat(" ", n) }
 
+func pack(w *gzip.Writer) { w.Reset(nil) }
+
+// panicOf returns the errors of a panic in a function of another module.
+func panicOf(function string) []string {
+	return []string{"boom", "goroutine 1 [running]:\npanic({0x1, 0x2})\n\tpanic.go:1\n" + function + "(0x1)\n\tpay.go:1\nmain.main()\n"}
+}
+
 func first[T any](list []T) T { return list[0] }
 
 func quit() { runtime.Goexit() }
@@ -111,6 +120,10 @@ func TestErrorCause(t *testing.T) {
 		{"NilPointer", chainOf(func() { none.label(1) }), in + "(*parcel).label: handler panicked: runtime error: invalid memory address or nil pointer dereference"},
 		{"Generic", chainOf(func() { first([]int{}) }), in + "first[...]" + outOfRange},
 		{"InStandardLibrary", chainOf(func() { t.Log(pad(-1)) }), in + "pad: handler panicked: strings: negative Repeat count"},
+		{"InRarePartOfStandardLibrary", chainOf(func() { pack(nil) }), in + "pack: handler panicked: runtime error: invalid memory address or nil pointer dereference"},
+		{"ModuleWithoutDot", panicOf("shop/pay.Charge"), "panic in shop/pay.Charge: boom"},
+		{"ModuleNamedLikeStandardDirectory", panicOf("database/pay.Charge"), "panic in database/pay.Charge: boom"},
+		{"DomainNamedLikeStandardPackage", panicOf("crypto.example/pay.Charge"), "panic in crypto.example/pay.Charge: boom"},
 		{"RaisedAgain", chainOf(func() { repanic(func() { new(parcel).label(1) }) }), in + "(*parcel).label" + outOfRange},
 		{"Wrapped", append([]string{"order 7 failed"}, weigh...), in + "(*parcel).weigh: order * failed"},
 		{"StackInTheText", []string{strings.Join(weigh, "\n")}, in + "(*parcel).weigh" + outOfRange},
@@ -121,7 +134,7 @@ func TestErrorCause(t *testing.T) {
 	for _, tt := range tests {
 		var got string
 		require.NoError(t, b.pool.QueryRow(t.Context(), schema.Qualify(`SELECT semel.error_cause($1)`, b.schema), tt.chain).Scan(&got))
-		require.Equal(t, tt.want, got, tt.name)
+		assert.Equal(t, tt.want, got, tt.name)
 	}
 }
 

@@ -2,6 +2,7 @@ package schema_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
@@ -121,4 +123,35 @@ func TestPrint_StopsAfterAFailedMigration(t *testing.T) {
 			require.Equal(t, tt.from, query[int](t, b, `SELECT count(*) FROM semel.schema_migrations`))
 		})
 	}
+}
+
+// Migration 18 waits for a step of a job, and a console reads the job's results meanwhile.
+// The reader locks the view before its table, so the opposite order was a deadlock.
+func TestUp_BesideAReaderOfJobs(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 17)
+	require.NoError(t, err)
+	step, migrator, reader := b.connect(t, "0"), b.connect(t, "1h"), b.connect(t, "0")
+	_, err = step.Exec(t.Context(), schema.Qualify(`BEGIN; SELECT FROM semel.dead_letter_job_items`, b.name))
+	require.NoError(t, err)
+	ended := make(chan error, 2)
+	block := func(conn *pgx.Conn, f func() error) {
+		pid := int32(conn.PgConn().PID())
+		go func() { ended <- f() }()
+		testkit.Await(t, "a wait for a lock", func() bool { return query[bool](t, b, `SELECT pg_blocking_pids($1) <> '{}'`, pid) })
+	}
+
+	block(migrator, func() error {
+		_, err := schema.Up(t.Context(), migrator, b.name, 18)
+		return err
+	})
+	block(reader, func() error {
+		_, err := reader.Exec(t.Context(), schema.Qualify(`SELECT FROM semel.dead_letter_job_results`, b.name))
+		return err
+	})
+	_, err = step.Exec(t.Context(), `COMMIT`)
+
+	require.NoError(t, errors.Join(err, <-ended, <-ended))
 }

@@ -9,14 +9,16 @@
 
 -- A stack lists the latest panic first, so the original one is the last.
 -- The standard library is skipped, because it panics for a mistake of its caller.
+-- It is listed by name, because a user's module need not have a dot in its path.
 -- Group ids are hashes of the result: a change of this function changes them.
 CREATE FUNCTION semel.error_cause(errors text[]) RETURNS text
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on
 AS $$
 DECLARE
-    standard CONSTANT text := '^(?:bufio|bytes|container|context|crypto|database|encoding|errors|fmt|html|internal|io|iter|log|maps|math'
-        '|net|os|reflect|regexp|runtime|slices|sort|strconv|strings|sync|testing|text|time|unicode)[./]';
+    standard CONSTANT text := '^(?:archive/(?:tar|zip)|bufio|bytes|compress|container/(?:heap|list|ring)|context|crypto|database/sql'
+        '|encoding|errors|expvar|flag|fmt|hash|html|image|internal|io|iter|log|maps|math|mime|net|os|path|reflect|regexp|runtime'
+        '|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode|unique|vendor|weak)(?:/|\.[^/]*$)';
     error    text COLLATE "C";
     frames   text COLLATE "C";
     frame    text COLLATE "C";
@@ -141,6 +143,9 @@ CREATE CONSTRAINT TRIGGER dead_letters_replayed AFTER UPDATE OF state ON semel.d
     DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW WHEN (OLD.state = 'replaying' AND NEW.state <> 'replaying')
     EXECUTE FUNCTION semel.dead_letters_replayed();
+
+-- This only locks the view. Its readers lock it before its table, so the opposite order could deadlock.
+ALTER VIEW semel.dead_letter_job_results RESET (security_barrier);
 
 ALTER TABLE semel.dead_letter_job_items
     ADD COLUMN result text;
