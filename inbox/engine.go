@@ -141,7 +141,11 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 	if err := in.accept(ctx, "handle", msg); err != nil {
 		return 0, err
 	}
-	outcome, err := in.process(ctx, in.newTask(msg, policy.Process))
+	t := in.newTask(msg, policy.Process)
+	if control.IsWebhook(ctx) && in.followsBacklog(ctx, t) {
+		return in.Store(ctx, msg)
+	}
+	outcome, err := in.process(ctx, t)
 	if errors.Is(err, errPaused) && control.IsWebhook(ctx) { // a provider gives up if it is refused for long
 		return in.Store(ctx, msg)
 	}

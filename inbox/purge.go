@@ -58,6 +58,9 @@ func (in *Inbox) purgeOnce(ctx context.Context, progress func(int64, float64)) (
 
 // purgeRecords deletes expired records, the calls of messages that have no record, and old crash marks.
 func (in *Inbox) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
+	if in.pause.hasBacklog.Load() { // the messages that wait in the broker would become too old
+		return 0, nil
+	}
 	if waits, err := in.hasOpenGap(ctx); waits || err != nil {
 		return 0, err
 	}

@@ -32,6 +32,9 @@ const (
 	// readPauseTimeout is short, because callers wait for the read.
 	readPauseTimeout = 2 * time.Second
 
+	// catchUpFor is the time after a resume in which messages of the pause may still wait.
+	catchUpFor = 6 * time.Hour
+
 	// tolerableMisses reads in a row may fail without a warning, because the pool may be busy.
 	tolerableMisses = 5
 )
@@ -52,6 +55,9 @@ type operatorPause struct {
 
 	// inForce is set after the monitor has begun to hold the messages.
 	inForce atomic.Bool
+
+	// hasBacklog is set during a pause, and for catchUpFor after it.
+	hasBacklog atomic.Bool
 
 	// readAt is the end of the last read, even of a failed one. The start checks make the first.
 	readAt atomic.Pointer[time.Time]
@@ -79,6 +85,22 @@ func (in *Inbox) checkPause(ctx context.Context) error {
 		return errPaused
 	}
 	return nil
+}
+
+// followsBacklog reports whether a webhook could overtake one that a pause has stored.
+// Only PerKey needs this: the other orderings check with every claim.
+func (in *Inbox) followsBacklog(ctx context.Context, t *task) bool {
+	if t.Ordered || len(t.Message.Key) == 0 {
+		return false
+	}
+	in.refreshPause(ctx, in.pause.trustFor, readPauseTimeout)
+	if !in.pause.hasBacklog.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	waits, err := in.rows.HasKey(ctx, in.watched, t.Message.Key)
+	return waits || err != nil
 }
 
 // watchPause follows the pause until the run drains.
@@ -126,6 +148,7 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 		return fmt.Errorf("read the operator's pause: %w", err)
 	}
 	p := &in.pause
+	p.hasBacklog.Store(state.Paused() || time.Since(state.ResumedAt) < catchUpFor)
 	switch {
 	case state.Paused() && p.lift == nil:
 		p.lift = in.monitor.Suspend()

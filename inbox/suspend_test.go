@@ -346,6 +346,67 @@ func TestPause_WebhooksAndReplaysWait(t *testing.T) {
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
+// After the resume, a webhook that Accept would handle at once must not overtake those of the pause.
+func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+
+	for name, ordering := range map[string]inbox.Ordering{"PerKey": inbox.PerKey, "Strict": inbox.Strict} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			in := b.pausable(t, b.Pool, effect, inbox.Config{Ordering: ordering})
+			send := func(endpoint, key string) {
+				keyOf := func(*handler.Message) []byte { return []byte(key) }
+				receive(t, nil, webhook.Stripe(providerSecret), webhook.Config{Endpoint: endpoint, Key: keyOf, Accept: in.Process})
+			}
+			processAll(t, in, message("before"))
+			b.pause(t)
+			awaitRefusal(t, in)
+			send("paid", "order-1")
+			b.resume(t)
+			testkit.Await(t, "the resume", func() bool {
+				_, err := in.Process(t.Context(), message("before"))
+				return err == nil
+			})
+
+			send("refunded", "order-1")
+			send("other", "order-2")
+
+			require.Equal(t, 2, b.inboxRows(t), "only the webhooks of the first order wait")
+			works(t, in)
+			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			send("closed", "order-1")
+			require.Equal(t, 5, b.Count(t, `SELECT count(*) FROM effects`))
+		})
+	}
+}
+
+// A pause lasts longer than the retention. A purge would make the messages in the broker too old.
+func TestPause_HoldsThePurge(t *testing.T) {
+	t.Parallel()
+
+	b, cfg := setup(t), inbox.Config{Retention: 2 * day}
+	purge := func() int64 {
+		purged, err := inbox.PurgeOnce(t.Context(), b.pausable(t, b.Pool, effect, cfg))
+		require.NoError(t, err)
+		return purged
+	}
+	require.NoError(t, b.Inbox(t, effect, cfg).Ready(t.Context()))
+	b.insertRecords(t, "shipping", "old-", 1, "4 days")
+
+	b.pause(t)
+	require.Zero(t, purge())
+	b.resume(t)
+	require.Zero(t, purge())
+	outcome, err := b.Inbox(t, effect, cfg).Process(t.Context(), old("waited", 3*day))
+	require.NoError(t, err)
+	require.Equal(t, handler.Processed, outcome)
+
+	b.Exec(t, `UPDATE consumers SET resumed_at = now() - interval '7 hours'`)
+	require.EqualValues(t, 1, purge())
+}
+
 // A pause and a gate's outage end independently. No message tests the gate during the pause.
 func TestPause_BesideAGate(t *testing.T) {
 	t.Parallel()
