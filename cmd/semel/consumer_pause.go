@@ -149,3 +149,15 @@ func (c *invocation) notePauses(ctx context.Context, conn *pgx.Conn, consumer st
 		}
 	}
 }
+
+// consumerOf returns the one consumer that a filter selects, or "" if that is not known.
+func (c *invocation) consumerOf(ctx context.Context, conn *pgx.Conn, f dlq.Filter) string {
+	if f.Consumer != "" || f.Group == "" {
+		return f.Consumer
+	}
+	letters, err := dlq.NewStore(c.schema).List(ctx, conn, dlq.Filter{Group: f.Group, Limit: 1})
+	if err != nil || len(letters) == 0 {
+		return ""
+	}
+	return letters[0].Consumer
+}

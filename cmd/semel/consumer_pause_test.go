@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -50,4 +51,22 @@ func TestConsumer_ReplayNamesThePause(t *testing.T) {
 
 	require.Contains(t, transcript(t, db, "dlq replay -consumer shipping -yes"),
 		"replays for shipping wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
+}
+
+// The replay of a group said that it waits for any paused consumer, also for an unrelated one.
+func TestConsumer_ReplayOfAGroupNamesOnlyItsPause(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO consumers (id, name, paused_at) SELECT consumer_id(name), name, now() FROM unnest(ARRAY['billing', 'shipping']) AS name;
+		INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent')`)
+	require.NoError(t, err)
+	groups, err := dlq.NewStore(db.Schema).Groups(t.Context(), db.Pool, dlq.Filter{})
+	require.NoError(t, err)
+
+	got := transcript(t, db, "dlq replay -group "+groups.List[0].ID+" -yes")
+
+	require.Contains(t, got, "replays for shipping wait")
+	require.NotContains(t, got, "billing")
 }

@@ -29,7 +29,7 @@ func replayCodes() exitCodes {
 // that no other process continues it.
 func (c *invocation) driveJob(ctx context.Context, conn *pgx.Conn, job repair.Job, by string, asJSON bool) error {
 	if job.Action == repair.Replay {
-		c.notePauses(ctx, conn, job.Filter.Consumer)
+		c.notePauses(ctx, conn, c.consumerOf(ctx, conn, job.Filter))
 	}
 	jobs, line := repair.NewStore(c.schema), newProgressLine(c.stderr)
 	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) { line.print(jobProgress(&j)) })
