@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
@@ -134,7 +133,7 @@ func TestErrorCause(t *testing.T) {
 	for _, tt := range tests {
 		var got string
 		require.NoError(t, b.pool.QueryRow(t.Context(), schema.Qualify(`SELECT semel.error_cause($1)`, b.schema), tt.chain).Scan(&got))
-		assert.Equal(t, tt.want, got, tt.name)
+		require.Equal(t, tt.want, got, tt.name)
 	}
 }
 
