@@ -90,7 +90,7 @@ func TestRead_FailingVariants(t *testing.T) {
 		// failed is a condition on a stored message that has failed often enough.
 		failed string
 	}{
-		{"UnknownType", inbox.Config{Ordering: inbox.ViaInbox}, only(handler.ErrUnknownType), 30, "errors IS NOT NULL"},
+		{"UnknownType", inbox.Config{Ordering: inbox.ViaInbox}, only(handler.Permanent(handler.ErrUnknownType)), 30, "errors IS NOT NULL AND attempts = 0"},
 		{"LongDelays", inbox.Config{}, func(*handler.Message) error { return handler.RetryAfter(time.Hour, failure) }, 3, "attempts > 0"},
 		{"LowTraffic", inbox.Config{}, all, 1, "attempts >= 3"},
 		{"Strict", inbox.Config{Ordering: inbox.Strict}, all, 5, "attempts >= 3"},
