@@ -26,7 +26,8 @@ func (in *Inbox) newHandle() controlled {
 		Flush:      in.flush,
 		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
 
-		AskRetention: in.retention.ask,
+		AskRetention:   in.retention.ask,
+		ReadPauseEvery: in.pause.readEvery,
 	})
 }
 

@@ -17,9 +17,7 @@ func PurgeEvery(in *Inbox, every, look time.Duration) {
 }
 
 // ReadPauseEvery sets how long runs and callers rely on a read of the operator's pause.
-func ReadPauseEvery(in *Inbox, every time.Duration) {
-	in.pause.watchEvery, in.pause.trustFor = every, every
-}
+func ReadPauseEvery(in *Inbox, every time.Duration) { in.pause.readEvery(every) }
 
 // Purges runs only the purge loop.
 func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }

@@ -70,6 +70,8 @@ type operatorPause struct {
 	logged  throttle
 }
 
+func (p *operatorPause) readEvery(d time.Duration) { p.watchEvery, p.trustFor = d, d }
+
 func (p *operatorPause) wasReadWithin(d time.Duration) bool {
 	at := p.readAt.Load()
 	return at != nil && time.Since(*at) < d

@@ -31,6 +31,10 @@ type Inbox struct {
 
 	// AskRetention tells the inbox how long a provider may send copies. It does no I/O.
 	AskRetention func(time.Duration)
+
+	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
+	// tests that count statements. Call it before the inbox is used.
+	ReadPauseEvery func(time.Duration)
 }
 
 // Relay holds the controls of a relay.
