@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The rate was an average over five minutes, also for a cause that had lasted one.
+// Case G6: the rate was an average over five minutes, also for a cause that had lasted one.
 func TestGroups_RateOfAYoungCause(t *testing.T) {
 	t.Parallel()
 
@@ -137,7 +137,7 @@ func TestErrorCause(t *testing.T) {
 	}
 }
 
-// Panics with one text were one group, wherever they happened. The migration also splits the stored groups.
+// Case G6: panics with one text were one group, wherever they happened. The migration also splits the stored groups.
 func TestGroups_PanicsFromBeforeTheMigration(t *testing.T) {
 	t.Parallel()
 
