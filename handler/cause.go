@@ -30,6 +30,9 @@ type Cause struct {
 	kept        any
 	outcome     Outcome
 	afterCommit []func()
+
+	// queued holds the statements of a [Queued] handler until the end of the batch.
+	queued *queue
 }
 
 // Keep passes value from Prepare to the handler of the same attempt, which

@@ -35,16 +35,24 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		var value T
-		payload := withoutBOM(msg.Payload)
-		if err := json.Unmarshal(payload, &value); err != nil {
-			reason := whereJSONFails(err, int64(len(msg.Payload)-len(payload)))
-			if !json.Valid(payload) {
-				reason += formatAdvice(msg)
-			}
-			return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), reflect.TypeFor[T](), ErrUndecodable, reason))
+		if err := decodeJSON(msg, &value); err != nil {
+			return err
 		}
 		return h(ctx, tx, value, msg)
 	}
+}
+
+func decodeJSON[T any](msg *Message, value *T) error {
+	payload := withoutBOM(msg.Payload)
+	err := json.Unmarshal(payload, value)
+	if err == nil {
+		return nil
+	}
+	reason := whereJSONFails(err, int64(len(msg.Payload)-len(payload)))
+	if !json.Valid(payload) {
+		reason += formatAdvice(msg)
+	}
+	return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), reflect.TypeFor[T](), ErrUndecodable, reason))
 }
 
 // whereJSONFails describes err and its position. It avoids the text of err,

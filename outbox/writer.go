@@ -83,22 +83,23 @@ func WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error {
 // anything is sent.
 func (w Writer) Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	rows, err := w.rowsOf(ctx, events)
-	if err != nil {
+	if err != nil || len(rows) == 0 {
 		return err
 	}
-	switch len(rows) {
-	case 0:
-		return nil
-	case 1:
-		_, err = tx.Exec(ctx, w.queries().sql("insert"), rows[0].args()...)
-	default:
-		_, err = tx.Exec(ctx, w.queries().sql("insert_many"), columns(rows)...)
-	}
-	if err != nil {
+	statement, args := w.insert(rows)
+	if _, err := tx.Exec(ctx, statement, args...); err != nil {
 		return fmt.Errorf("write %s to the outbox: %w", named(events), err)
 	}
 	w.wakeAfter(ctx)
 	return nil
+}
+
+// insert returns the statement that writes rows, and its parameters.
+func (w Writer) insert(rows []row) (statement string, args []any) {
+	if len(rows) == 1 {
+		return w.queries().sql("insert"), rows[0].args()
+	}
+	return w.queries().sql("insert_many"), columns(rows)
 }
 
 // wakeAfter arranges the call of wake after the commit. Only the transaction of a

@@ -1,0 +1,145 @@
+package handler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var errQueuedLate = errors.New("a statement or event was queued after the handler had returned, and was not sent: a callback must not queue")
+
+// sendCollected serves all queued handlers. The engine tells collections apart by this
+// address, so the routes of a [Mux] share one round trip.
+var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []*Cause) error {
+	queues := make([]*queue, len(causes))
+	var earliest time.Time
+	for i, cause := range causes {
+		queues[i] = cause.queued
+		if own := cause.queued.deadline; !own.IsZero() && (earliest.IsZero() || own.Before(earliest)) {
+			earliest = own
+		}
+	}
+	if earliest.IsZero() {
+		return send(ctx, tx, queues...)
+	}
+	// The middleware has returned, but a limit such as that of Timeout must still hold.
+	ctx, cancel := context.WithDeadline(ctx, earliest)
+	defer cancel()
+	if err := send(ctx, tx, queues...); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// Queued returns a handler for a function that queues its statements on b instead of
+// sending them. The statements of all messages of a transaction travel in one round trip,
+// in the order in which the handlers ran. The inbox's Config.MaxBatch limits the number of
+// messages, and defaults to 1. The handler is safe for concurrent use if f is.
+//
+// f runs for one message, with that message's context. If it returns an error, nothing of b
+// is sent. The arguments of its statements are encoded later, so it must not reuse their
+// memory. Statements that control the transaction, such as COMMIT or SAVEPOINT, are refused.
+//
+// To check a result, set a callback such as [pgx.QueuedQuery.Exec]. Its error fails the
+// message. It may call [Cause.End] and [Cause.AfterCommit]. If it queues on b, the attempt
+// fails. In a batch it runs after the middleware has returned, so ctx may have ended.
+//
+// If a statement or a callback fails in a batch, the transaction is rolled back. The engine
+// then runs each message alone, and only those runs count as attempts.
+//
+// The handler works behind a [Mux] and middleware. If middleware has used the transaction
+// before the handler, the statements of that message are sent at once. Middleware that uses
+// the transaction after the handler makes each message run alone.
+//
+// It panics if f is nil.
+func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func {
+	if f == nil {
+		panic("handler: Queued handler is nil")
+	}
+	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
+		q := &queue{}
+		if err := f(ctx, &q.batch, msg); err != nil {
+			return err
+		}
+		q.statements = q.batch.QueuedQueries
+		if len(q.statements) == 0 {
+			return nil
+		}
+		if err := q.check(); err != nil {
+			return err
+		}
+		if q.postpone(ctx, tx, msg) {
+			return nil
+		}
+		return send(ctx, tx, q)
+	}
+}
+
+// QueuedJSON is [Queued] for a payload that is decoded into a new T, by the rules of [JSON].
+//
+// It panics if f is nil.
+func QueuedJSON[T any](f func(ctx context.Context, b *pgx.Batch, value T, msg *Message) error) Func {
+	if f == nil {
+		panic("handler: QueuedJSON handler is nil")
+	}
+	return Queued(func(ctx context.Context, b *pgx.Batch, msg *Message) error {
+		var value T
+		if err := decodeJSON(msg, &value); err != nil {
+			return err
+		}
+		return f(ctx, b, value, msg)
+	})
+}
+
+// queue holds the work of one call of a queued handler.
+type queue struct {
+	// batch belongs to the user's function. statements is its content when that function returned.
+	batch      pgx.Batch
+	statements []*pgx.QueuedQuery
+
+	// deadline is that of the handler's context, or zero. It is set if the sending is postponed.
+	deadline time.Time
+}
+
+// check refuses statements that control the transaction. After a ROLLBACK, the server would
+// commit the rest of the round trip without its claims, including the neighbours' statements.
+func (q *queue) check() error {
+	for i, statement := range q.statements {
+		if command := transactionCommand(statement.SQL); command != "" {
+			return fmt.Errorf("queued statement %d is %s: a queued handler must not control the transaction", i+1, command)
+		}
+	}
+	return nil
+}
+
+// postpone reports whether the engine will send the statements at the end of its batch.
+func (q *queue) postpone(ctx context.Context, tx pgx.Tx, msg *Message) bool {
+	engine, ok := tx.(collector)
+	cause := CauseFrom(ctx)
+	if !ok || cause == nil || cause.queued != nil || !engine.Collect(&sendCollected, msg, cause) {
+		return false
+	}
+	q.deadline, _ = ctx.Deadline()
+	cause.queued = q
+	return true
+}
+
+// send runs the statements of queues and their callbacks, in one round trip.
+func send(ctx context.Context, tx pgx.Tx, queues ...*queue) error {
+	all := &pgx.Batch{QueuedQueries: make([]*pgx.QueuedQuery, 0, len(queues)*len(queues[0].statements))}
+	for _, q := range queues {
+		all.QueuedQueries = append(all.QueuedQueries, q.statements...)
+	}
+	if err := tx.SendBatch(ctx, all).Close(); err != nil {
+		return err
+	}
+	for _, q := range queues {
+		if q.batch.Len() > len(q.statements) {
+			return errQueuedLate
+		}
+	}
+	return nil
+}
