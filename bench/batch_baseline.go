@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The batch size and the number of workers of the set-based handler.
+// The batch size and the number of workers of the set-based and the queued handler.
 const setSize, setWorkers = 100, 4
 
 // batchFunc handles several messages completely.

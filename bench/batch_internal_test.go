@@ -47,3 +47,16 @@ func TestRun_BatchesAndGrowth(t *testing.T) {
 	require.Regexp(t, `(?m)^BENCH batch\.vs_inline [0-9.]+ .*mean size [0-9.]+`, stdout.String())
 	require.Equal(t, 8, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }
+
+func TestRun_Queued(t *testing.T) {
+	services.Long(t)
+	services.Postgres(t)
+	t.Parallel()
+	var stdout, stderr bytes.Buffer
+
+	err := run(t.Context(), []string{"-run", `^queued\.vs_`, "-rounds", "1", "-for", "300ms"}, &stdout, &stderr)
+
+	require.NoError(t, err, stderr.String())
+	require.Regexp(t, `(?m)^BENCH queued\.vs_handwritten [0-9.]+ \(target >= 0\.85: .*mean size`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH queued\.vs_inline [0-9.]+ \(target >= 6: .*mean size`, stdout.String())
+}

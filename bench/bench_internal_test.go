@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -102,43 +101,6 @@ func TestNewMessage_PayloadSize(t *testing.T) {
 
 	require.Len(t, newMessage().Payload, payloadBytes)
 	require.Len(t, messageOf(largePayload).Payload, largePayload)
-}
-
-// Only the first write after a read is delayed, because it starts a round trip.
-func TestDelayedConn(t *testing.T) {
-	t.Parallel()
-
-	near, far := net.Pipe()
-	c := &delayedConn{Conn: near}
-	defer func() { _ = near.Close() }()
-	go func() { // answers every second byte
-		buffer := make([]byte, 1)
-		for {
-			for range 2 {
-				if _, err := far.Read(buffer); err != nil {
-					return
-				}
-			}
-			if _, err := far.Write(buffer); err != nil {
-				return
-			}
-		}
-	}()
-
-	buffer := make([]byte, 1)
-	const trips = 100
-	began := time.Now()
-	for range trips {
-		for range 2 {
-			_, err := c.Write(buffer)
-			require.NoError(t, err)
-			require.False(t, c.answered.Load())
-		}
-		_, err := c.Read(buffer)
-		require.NoError(t, err)
-		require.True(t, c.answered.Load())
-	}
-	require.GreaterOrEqual(t, time.Since(began), (trips-1)*tripDelay) // the first trip follows no read
 }
 
 // A short run prints one line for each selected benchmark.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/bench/handwritten"
+	"github.com/semel-go/semel/bench/internal/network"
 	"github.com/semel-go/semel/handler"
 )
 
@@ -30,23 +30,21 @@ func (b *bench) inline(ctx context.Context) (result, error) {
 // the disk does not.
 const remoteWorkers = 8
 
-// remote is like inline, with tripDelay added to each round trip.
+// remote is like inline, with a delay added to each round trip.
 func (b *bench) remote(ctx context.Context) (result, error) {
-	// A goroutine in a system call keeps its processor until the scheduler
-	// reclaims it. Spare processors keep that delay out of the round trips.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(remoteWorkers + runtime.NumCPU()))
+	defer network.SpareProcessors(remoteWorkers)()
 	db, err := newDatabase(ctx, remoteWorkers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	pool, err := newPool(ctx, db.schema, remoteWorkers, dialWithDelay)
+	pool, err := newPool(ctx, db.schema, remoteWorkers, network.Dial)
 	if err != nil {
 		return result{}, err
 	}
 	defer pool.Close()
 	r, err := b.againstBaseline(ctx, db, pool, remoteWorkers)
-	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", tripDelay))
+	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", network.TripDelay))
 	return r, err
 }
 

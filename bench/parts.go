@@ -60,7 +60,7 @@ func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handl
 		consumer++
 		db.expected.Add(int64(len(msgs)))
 		return timed(len(msgs), func() error {
-			in, err := runAll(ctx, db, consumer, size, k.source(), len(msgs))
+			in, err := runAll(ctx, db, consumer, size, work, k.source(), len(msgs))
 			inboxes = append(inboxes, in)
 			return err
 		})
@@ -88,14 +88,10 @@ func (db *database) baselineRate(ctx context.Context, consumer int32, size int, 
 }
 
 // runAll runs a new inbox until n messages of src are settled and acknowledged.
-func runAll(ctx context.Context, db *database, consumer, size int, src handler.Source, n int) (*inbox.Inbox, error) {
+func runAll(ctx context.Context, db *database, consumer, size int, h handler.Func, src handler.Source, n int) (*inbox.Inbox, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	cfg := inbox.Config{Schema: db.schema, Observer: countdown(n, cancel), Logger: silent()}
-	if err := setMaxBatch(&cfg, size); err != nil {
-		return nil, err
-	}
-	in, err := inbox.New(db.pool, fmt.Sprintf("bench %d", consumer), work, cfg)
+	in, err := db.roundInbox(consumer, size, h, countdown(n, cancel))
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +102,15 @@ func runAll(ctx context.Context, db *database, consumer, size int, src handler.S
 		return nil, fmt.Errorf("run ended after %d of %d messages: %w", got, n, context.Cause(ctx))
 	}
 	return in, nil
+}
+
+// roundInbox returns the inbox of a numbered consumer, with batches of up to size messages.
+func (db *database) roundInbox(consumer, size int, h handler.Func, observer inbox.Observer) (*inbox.Inbox, error) {
+	cfg := inbox.Config{Schema: db.schema, Observer: observer, Logger: silent()}
+	if err := setMaxBatch(&cfg, size); err != nil {
+		return nil, err
+	}
+	return inbox.New(db.pool, fmt.Sprintf("bench %d", consumer), h, cfg)
 }
 
 // countdown is an observer that calls done when n messages are settled.

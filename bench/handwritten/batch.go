@@ -54,3 +54,17 @@ func (c *BatchConsumer) Handle(ctx context.Context, msgs []*handler.Message) err
 		return c.Work(ctx, tx, fresh)
 	})
 }
+
+// Pipelined returns a Work for [BatchConsumer] that calls queue for each message, then
+// sends all statements in one round trip.
+func Pipelined(queue func(context.Context, *pgx.Batch, *handler.Message) error) func(context.Context, pgx.Tx, []*handler.Message) error {
+	return func(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) error {
+		var batch pgx.Batch
+		for _, msg := range msgs {
+			if err := queue(ctx, &batch, msg); err != nil {
+				return err
+			}
+		}
+		return tx.SendBatch(ctx, &batch).Close()
+	}
+}

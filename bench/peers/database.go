@@ -11,12 +11,33 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/bench/internal/network"
 )
 
 const (
 	connections = partitions + 2
 	stopTimeout = time.Minute
 )
+
+// link is the network between a side and the database. All sides use the pool of
+// their round, so a link delays them equally.
+type link int
+
+const (
+	loopback link = iota
+	remote
+)
+
+func allLinks() []link { return []link{loopback, remote} }
+
+// String implements [fmt.Stringer].
+func (l link) String() string {
+	if l == remote {
+		return fmt.Sprintf("+%g ms per round trip", network.TripDelay.Seconds()*1000)
+	}
+	return "loopback"
+}
 
 // database is the schema and the pool of one round. They end with the round, so a
 // side's polling and vacuuming cannot slow the next side.
@@ -31,7 +52,7 @@ type database struct {
 	handled atomic.Int64
 }
 
-func newDatabase(ctx context.Context, url string) (*database, error) {
+func newDatabase(ctx context.Context, url string, over link) (*database, error) {
 	config, err := poolConfig(url)
 	if err != nil {
 		return nil, err
@@ -39,6 +60,9 @@ func newDatabase(ctx context.Context, url string) (*database, error) {
 	db := &database{schema: "semel_peers_" + strings.ToLower(rand.Text()[:12])}
 	config.MinConns, config.MaxConns = connections, connections
 	config.ConnConfig.RuntimeParams["search_path"] = db.schema
+	if over == remote {
+		config.ConnConfig.DialFunc = network.Dial
+	}
 	db.pool, err = pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, fmt.Errorf("open pool: %w", err)

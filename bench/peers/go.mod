@@ -2,7 +2,10 @@ module github.com/semel-go/semel/bench/peers
 
 go 1.26.0
 
-replace github.com/semel-go/semel => ../..
+replace (
+	github.com/semel-go/semel => ../..
+	github.com/semel-go/semel/bench => ..
+)
 
 require (
 	github.com/ThreeDotsLabs/watermill v1.5.3
@@ -13,6 +16,7 @@ require (
 	github.com/riverqueue/river v0.51.2
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.51.2
 	github.com/semel-go/semel v0.0.0
+	github.com/semel-go/semel/bench v0.0.0
 	github.com/stretchr/testify v1.12.1
 	golang.org/x/sync v0.25.0
 	gorm.io/driver/postgres v1.6.3

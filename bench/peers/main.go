@@ -1,5 +1,6 @@
 // Command peers measures Semel beside Watermill, River, DBOS, GORM and handwritten
 // SQL, on one PostgreSQL. Its output explains the settings and the timed work of each.
+// Each side runs on loopback, and again with a delay in each round trip.
 //
 //	make bench-peers
 //	make bench-peers RUN=river ROUNDS=1 FOR=1s
@@ -56,9 +57,12 @@ func run(ctx context.Context, url string, args []string, stdout, stderr io.Write
 		return err
 	}
 	b.printSetup(stdout, server, sides)
-	results, err := b.measure(ctx, sides, stderr)
-	if err != nil {
-		return err
+	results := map[link]bySide{}
+	for _, over := range allLinks() {
+		results[over], err = b.measure(ctx, sides, over, stderr)
+		if err != nil {
+			return err
+		}
 	}
 	return report(stdout, sides, results)
 }

@@ -20,7 +20,9 @@ func TestRun_MeasuresEverySide(t *testing.T) {
 
 	require.NoError(t, err)
 	for _, s := range allSides() {
-		require.Regexp(t, `(?m)^`+s.name+` +[1-9].* 0 +0$`, out.String())
+		for _, over := range []string{`loopback`, `\+0\.5 ms per round trip`} {
+			require.Regexp(t, `(?m)^`+s.name+` +`+over+` +[1-9]\d* messages/s .* 0 +0$`, out.String())
+		}
 	}
 	for name, bound := range map[string]string{"watermill": "2", "river": "8", "dbos": "12", "gorm": "2.5"} {
 		require.Regexp(t, `(?m)^BENCH peers\.`+name+` [\d.]+ \(target >= `+bound+`: `, out.String())
@@ -55,7 +57,7 @@ func TestRound_CountsLostAndDoubledEffects(t *testing.T) {
 		}), nil
 	}}
 
-	r, err := bench{url: services.Postgres(t)}.round(t.Context(), faulty)
+	r, err := bench{url: services.Postgres(t)}.round(t.Context(), faulty, loopback)
 
 	require.NoError(t, err)
 	require.Equal(t, warmUpMessages+1, r.lost)
@@ -66,16 +68,20 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	t.Parallel()
 
 	var out strings.Builder
-
-	err := report(&out, []side{riverSide(), gormSide()}, map[string][]result{
+	onLoopback := bySide{
 		reference:      {{rate: 800}, {rate: 100}, {rate: 450}},
 		queueReference: {{rate: 200}, {rate: 20}, {rate: 300}},
 		"peers.river":  {{rate: 100}, {rate: 10}, {rate: 150}},
 		"peers.gorm":   {{rate: 400, lost: 1}, {rate: 50, doubled: 2}, {rate: 225}},
-	})
+	}
+	delayed := bySide{reference: {{rate: 90}}, "peers.river": {{rate: 3, doubled: 4}}, "peers.gorm": {{rate: 30}}}
 
-	require.EqualError(t, err, "peers.gorm lost 1 effects and doubled 2")
+	err := report(&out, []side{riverSide(), gormSide()}, map[link]bySide{loopback: onLoopback, remote: delayed})
+
+	require.EqualError(t, err, "peers.gorm (loopback) lost 1 effects and doubled 2\n"+
+		"peers.river (+0.5 ms per round trip) lost 0 effects and doubled 4")
+	require.Regexp(t, `(?m)^peers.gorm +\+0.5 ms per round trip +30 messages/s +30 +30 +3.00 `, out.String())
 	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (target >= 2.5: missed; ")
 	require.Contains(t, out.String(), "BENCH peers.river 8.000 (target >= 8: met; min 3.000, max 10.000 of 3 pairs; "+
-		"[semel.batch10 450/s, river 100/s]; only the peer stores the message; like-for-like with semel.stored 2.000)")
+		"[semel.batch100 450/s, river 100/s]; only the peer stores the message; like-for-like with semel.stored 2.000)")
 }

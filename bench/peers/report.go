@@ -17,7 +17,8 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "Each message has %d bytes and updates the balance of one of %d accounts.\n", payloadBytes, accounts)
 	fmt.Fprintf(w, "%d partitions with separate accounts deliver from memory, without a broker.\n", partitions)
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
-	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides in no BENCH line), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
+	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
+	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. The BENCH lines judge %[1]s.\n", loopback, remote)
 	fmt.Fprintf(w, "Watermill, River and DBOS also store each message, and %s does not. Their like-for-like is %s.\n", reference, queueReference)
 	for _, s := range sides {
 		fmt.Fprintf(w, "\n%s\n", s.name)
@@ -44,36 +45,44 @@ func withVersion(module string) string {
 	return module + " (unknown version)"
 }
 
-// report prints the table and the BENCH lines. It returns an error for each side that
+// report prints the table and the BENCH lines. It returns an error for each row with
 // lost or doubled effects.
-func report(w io.Writer, sides []side, results map[string][]result) error {
+func report(w io.Writer, sides []side, results map[link]bySide) error {
 	var errs []error
 	sides = slices.SortedFunc(slices.Values(sides), func(a, b side) int { return strings.Compare(a.name, b.name) })
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "\nside\tmessages/s\tmin\tmax\t%s against it\teffects\tlost\tdoubled\n", reference)
-	for _, s := range sides {
-		var effects, lost, doubled int
-		for _, r := range results[s.name] {
-			effects, lost, doubled = effects+r.effects, lost+r.lost, doubled+r.doubled
+	fmt.Fprintf(table, "\nside\tnetwork\trate\tmin\tmax\t%s against it\teffects\tlost\tdoubled\n", reference)
+	for _, over := range allLinks() {
+		for _, s := range sides {
+			errs = append(errs, printRow(table, s.name, over, results[over]))
 		}
-		if lost+doubled > 0 {
-			errs = append(errs, fmt.Errorf("%s lost %d effects and doubled %d", s.name, lost, doubled))
-		}
-		own := rates(results[s.name])
-		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\n", s.name, median(own), slices.Min(own), slices.Max(own),
-			median(ratios(results[reference], results[s.name])), effects, lost, doubled)
 	}
 	errs = append(errs, table.Flush())
 	fmt.Fprintln(w)
 	for _, s := range sides {
 		if s.target > 0 {
-			fmt.Fprintln(w, benchLine(s, results))
+			fmt.Fprintln(w, benchLine(s, results[loopback]))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func benchLine(peer side, results map[string][]result) string {
+// printRow returns an error if the side lost or doubled effects.
+func printRow(table io.Writer, name string, over link, results bySide) error {
+	var effects, lost, doubled int
+	for _, r := range results[name] {
+		effects, lost, doubled = effects+r.effects, lost+r.lost, doubled+r.doubled
+	}
+	own := rates(results[name])
+	fmt.Fprintf(table, "%s\t%s\t%.0f messages/s\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\n", name, over, median(own), slices.Min(own), slices.Max(own),
+		median(ratios(results[reference], results[name])), effects, lost, doubled)
+	if lost+doubled > 0 {
+		return fmt.Errorf("%s (%s) lost %d effects and doubled %d", name, over, lost, doubled)
+	}
+	return nil
+}
+
+func benchLine(peer side, results bySide) string {
 	ours, theirs := results[reference], results[peer.name]
 	pairs := ratios(ours, theirs)
 	value := math.Round(median(pairs)*1000) / 1000 // judged as printed

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/semel-go/semel/bench/internal/network"
 )
 
 const (
@@ -33,18 +35,24 @@ type result struct {
 	effects, lost, doubled int
 }
 
-// measure runs cycles of one round per side, and returns the results by side name.
+// bySide holds the rounds over one link, by side name.
+type bySide map[string][]result
+
+// measure runs cycles of one round per side.
 // Every second cycle is reversed, so that a drift of the machine favours no side.
-func (b bench) measure(ctx context.Context, sides []side, progress io.Writer) (map[string][]result, error) {
-	results := map[string][]result{}
+func (b bench) measure(ctx context.Context, sides []side, over link, progress io.Writer) (bySide, error) {
+	if over == remote {
+		defer network.SpareProcessors(connections)()
+	}
+	results := bySide{}
 	order := slices.Clone(sides)
 	for i := range b.rounds {
 		for _, s := range order {
-			r, err := b.round(ctx, s)
+			r, err := b.round(ctx, s, over)
 			if err != nil {
-				return nil, fmt.Errorf("round %d of %s: %w", i+1, s.name, err)
+				return nil, fmt.Errorf("round %d of %s, %s: %w", i+1, s.name, over, err)
 			}
-			fmt.Fprintf(progress, "round %d of %s: %.0f/s\n", i+1, s.name, r.rate)
+			fmt.Fprintf(progress, "round %d of %s, %s: %.0f/s\n", i+1, s.name, over, r.rate)
 			results[s.name] = append(results[s.name], r)
 		}
 		slices.Reverse(order)
@@ -52,8 +60,8 @@ func (b bench) measure(ctx context.Context, sides []side, progress io.Writer) (m
 	return results, nil
 }
 
-func (b bench) round(ctx context.Context, s side) (_ result, err error) {
-	db, err := newDatabase(ctx, b.url)
+func (b bench) round(ctx context.Context, s side, over link) (_ result, err error) {
+	db, err := newDatabase(ctx, b.url, over)
 	if err != nil {
 		return result{}, err
 	}

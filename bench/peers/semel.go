@@ -11,6 +11,14 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+const (
+	// maxBatch is the batch size of all of Semel's sides that use batches. It equals Watermill's.
+	maxBatch = watermillBatch
+
+	// batchPoll exceeds maxBatch, because batches form only from messages that wait for a worker.
+	batchPoll = 250
+)
+
 func semelSingle() side {
 	return side{
 		name:     "semel.single",
@@ -31,10 +39,20 @@ func semelSingle() side {
 func semelBatch() side {
 	return side{
 		name:     reference,
-		settings: "ProcessBatch, MaxBatch 10, the ordinary per-message handler",
-		timed:    "claim up to 10 ids, update for each, commit",
-		poll:     100,
-		start:    startProcessBatch(book, 10),
+		settings: "ProcessBatch, MaxBatch 100, the ordinary per-message handler",
+		timed:    "claim up to 100 ids, update for each, commit",
+		poll:     batchPoll,
+		start:    startProcessBatch(book),
+	}
+}
+
+func semelQueued() side {
+	return side{
+		name:     "semel.queued100",
+		settings: "ProcessBatch, MaxBatch 100, handler.Queued",
+		timed:    "claim up to 100 ids, send all updates in one round trip, commit",
+		poll:     batchPoll,
+		start:    startProcessBatch(handler.Queued(queueBooking)),
 	}
 }
 
@@ -43,25 +61,25 @@ func semelBatchFunc() side {
 		name:     "semel.batchfunc100",
 		settings: "ProcessBatch, MaxBatch 100, handler.Batch",
 		timed:    "claim up to 100 ids, one update for all, commit",
-		poll:     250, // batches form only from messages that wait for a worker
+		poll:     batchPoll,
 		brief:    true,
-		start:    startProcessBatch(handler.Batch(bookAll), 100),
+		start:    startProcessBatch(handler.Batch(bookAll)),
 	}
 }
 
 func semelStored() side {
 	return side{
 		name:     queueReference,
-		settings: "StoreAll and Work, MaxBatch 10, the ordinary per-message handler",
-		timed:    "store the messages; fetch them; claim up to 10 ids, update for each, remove the messages, commit",
+		settings: "StoreAll and Work, MaxBatch 100, the ordinary per-message handler",
+		timed:    "store the messages; fetch them; claim up to 100 ids, update for each, remove the messages, commit",
 		poll:     100,
-		backlog:  3000,
+		backlog:  8000, // as for Watermill
 		stores:   true,
 		start:    startStored,
 	}
 }
 
-func startProcessBatch(h handler.Func, maxBatch int) func(context.Context, *database) (deliverFunc, error) {
+func startProcessBatch(h handler.Func) func(context.Context, *database) (deliverFunc, error) {
 	return func(ctx context.Context, db *database) (deliverFunc, error) {
 		in, err := newInbox(ctx, db, h, maxBatch)
 		return func(ctx context.Context, payments []payment) error {
@@ -75,7 +93,7 @@ func startStored(ctx context.Context, db *database) (deliverFunc, error) {
 	in, err := newInbox(ctx, db, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		defer db.handled.Add(1)
 		return book(ctx, tx, msg)
-	}, 10)
+	}, maxBatch)
 	if err != nil {
 		return nil, err
 	}
@@ -92,11 +110,11 @@ func startStored(ctx context.Context, db *database) (deliverFunc, error) {
 	}, nil
 }
 
-func newInbox(ctx context.Context, db *database, h handler.Func, maxBatch int) (*inbox.Inbox, error) {
+func newInbox(ctx context.Context, db *database, h handler.Func, size int) (*inbox.Inbox, error) {
 	if _, err := schema.Up(ctx, db.pool, db.schema, 0); err != nil {
 		return nil, err
 	}
-	return inbox.New(db.pool, "peers", h, inbox.Config{Schema: db.schema, MaxBatch: maxBatch, Logger: errorLogger()})
+	return inbox.New(db.pool, "peers", h, inbox.Config{Schema: db.schema, MaxBatch: size, Logger: errorLogger()})
 }
 
 func semelMessage(p payment) *handler.Message {
@@ -114,6 +132,11 @@ func semelMessages(payments []payment) []*handler.Message {
 func book(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	_, err := tx.Exec(ctx, updateAccount, string(msg.Key))
 	return err
+}
+
+func queueBooking(_ context.Context, b *pgx.Batch, msg *handler.Message) error {
+	b.Queue(updateAccount, string(msg.Key))
+	return nil
 }
 
 // bookAll needs no grouping, because the messages of a batch have different keys.

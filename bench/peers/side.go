@@ -8,7 +8,7 @@ import (
 
 const (
 	// reference is the side that the judged ratios compare with a peer.
-	reference = "semel.batch10"
+	reference = "semel.batch100"
 	// queueReference is the side that does the same work as peers that store messages.
 	queueReference = "semel.stored"
 )
@@ -27,7 +27,7 @@ type side struct {
 	backlog int
 	// stores reports whether the side writes the payload to the database.
 	stores bool
-	// brief halves the time of the side's rounds, because no BENCH line uses them.
+	// brief halves the time of the side's rounds, because they only give context.
 	brief bool
 	// target is the least acceptable ratio of the reference to this peer.
 	target float64
@@ -43,7 +43,7 @@ type deliverFunc func(ctx context.Context, payments []payment) error
 // so that the two rounds of a ratio are close in time.
 func allSides() []side {
 	return []side{
-		semelSingle(), semelBatchFunc(),
+		semelSingle(), semelBatchFunc(), semelQueued(),
 		dbosSide(), gormSide(), semelBatch(), watermillSide(), riverSide(), semelStored(),
 		handwritten(1), handwritten(10), handwrittenPipeline(),
 	}

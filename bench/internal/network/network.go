@@ -1,18 +1,28 @@
-package main
+// Package network simulates the latency between a client and its database.
+package network
 
 import (
 	"context"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-// tripDelay is the network latency that the remote benchmark simulates.
-const tripDelay = 500 * time.Microsecond
+// TripDelay is the time that is added to each round trip.
+const TripDelay = 500 * time.Microsecond
 
-// dialWithDelay opens connections whose round trips take tripDelay longer.
-func dialWithDelay(ctx context.Context, network, addr string) (net.Conn, error) {
+// SpareProcessors adds a processor for each of n connections, until restore is called.
+// A goroutine in a system call keeps its processor until the scheduler reclaims it.
+// Spare processors keep that wait out of the round trips.
+func SpareProcessors(n int) (restore func()) {
+	before := runtime.GOMAXPROCS(n + runtime.NumCPU())
+	return func() { runtime.GOMAXPROCS(before) }
+}
+
+// Dial opens connections whose round trips take [TripDelay] longer.
+func Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
@@ -31,7 +41,7 @@ type delayedConn struct {
 // Write implements [net.Conn].
 func (c *delayedConn) Write(b []byte) (int, error) {
 	if c.answered.Swap(false) {
-		wait := syscall.NsecToTimespec(int64(tripDelay))
+		wait := syscall.NsecToTimespec(int64(TripDelay))
 		for syscall.Nanosleep(&wait, &wait) == syscall.EINTR { // resume after a signal
 		}
 	}
