@@ -37,7 +37,8 @@ type GuardConfig struct {
 
 	// Entity returns the key of the entity that a message describes. An empty
 	// result means that the message is unversioned. It must not block. Defaults to
-	// the message's key. If it is set, a guarded [handler.Batch] gets one message per call.
+	// the message's key. If it is set, a guarded [handler.Batch] gets one message per call,
+	// and a guarded [handler.Queued] needs a round trip for each message.
 	Entity func(*handler.Message) []byte
 
 	// Version returns the entity version that a message carries, if any. It must

@@ -9,7 +9,8 @@
 //	})
 //
 // [Validated] also checks the value. [Prepared] calls another service first, outside
-// the transaction. [Mux] selects a handler by the message's type.
+// the transaction. [Mux] selects a handler by the message's type. [Queued] and
+// [Batch] let the messages of a transaction share round trips.
 //
 // # Rules for handlers
 //

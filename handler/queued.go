@@ -46,13 +46,15 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // To check a result, set a callback such as [pgx.QueuedQuery.Exec]. Its error fails the
 // message. It may call [Cause.End] and [Cause.AfterCommit]. If it queues on b, the attempt
 // fails. In a batch it runs after the middleware has returned, so ctx may have ended.
+// The callback of [pgx.QueuedQuery.QueryRow] must call Scan.
 //
 // If a statement or a callback fails in a batch, the transaction is rolled back. The engine
 // then runs each message alone, and only those runs count as attempts.
 //
 // The handler works behind a [Mux] and middleware. If middleware has used the transaction
-// before the handler, the statements of that message are sent at once. Middleware that uses
-// the transaction after the handler makes each message run alone.
+// before the handler, the statements of that message are sent at once. The same holds if a
+// statement has a semicolon before its end. Middleware that uses the transaction after the
+// handler makes each message run alone. A deadline such as that of [Timeout] still applies.
 //
 // It panics if f is nil.
 func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func {
@@ -119,11 +121,23 @@ func (q *queue) check() error {
 func (q *queue) postpone(ctx context.Context, tx pgx.Tx, msg *Message) bool {
 	engine, ok := tx.(collector)
 	cause := CauseFrom(ctx)
-	if !ok || cause == nil || cause.queued != nil || !engine.Collect(&sendCollected, msg, cause) {
+	canCarry := cause != nil && cause.queued == nil
+	if !ok || !canCarry || !q.canShare() || !engine.Collect(&sendCollected, msg, cause) {
 		return false
 	}
 	q.deadline, _ = ctx.Deadline()
 	cause.queued = q
+	return true
+}
+
+// canShare reports whether the statements may travel with those of other messages. The simple
+// protocol accepts several statements in one text, whose results would reach a neighbour's callbacks.
+func (q *queue) canShare() bool {
+	for _, statement := range q.statements {
+		if !isOneStatement(statement.SQL) {
+			return false
+		}
+	}
 	return true
 }
 

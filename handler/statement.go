@@ -9,7 +9,8 @@ var transactionCommands = [...]string{"ABORT", "BEGIN", "COMMIT", "END", "PREPAR
 // transactionCommand returns the first word of sql if that statement controls the transaction.
 // Otherwise it returns "".
 func transactionCommand(sql string) string {
-	word := firstWord(sql)
+	sql = skipBlank(sql)
+	word := sql[:lengthWhile(sql, isWordByte)]
 	for _, command := range transactionCommands {
 		if len(word) == len(command) && strings.EqualFold(word, command) {
 			return command
@@ -18,8 +19,15 @@ func transactionCommand(sql string) string {
 	return ""
 }
 
-// firstWord skips white space, empty statements and comments, which nest in PostgreSQL.
-func firstWord(sql string) string {
+// isOneStatement reports whether sql certainly has exactly one result. A semicolon in a
+// literal or a later comment makes it report false.
+func isOneStatement(sql string) bool {
+	first, rest, _ := strings.Cut(skipBlank(sql), ";")
+	return first != "" && strings.TrimSpace(rest) == ""
+}
+
+// skipBlank removes leading white space, semicolons and comments, which nest in PostgreSQL.
+func skipBlank(sql string) string {
 	for depth := 0; sql != ""; {
 		switch {
 		case strings.HasPrefix(sql, "/*"):
@@ -33,7 +41,7 @@ func firstWord(sql string) string {
 		case strings.HasPrefix(sql, "--"):
 			sql = sql[lengthWhile(sql, func(c byte) bool { return c != '\n' && c != '\r' }):]
 		default:
-			return sql[:lengthWhile(sql, isWordByte)]
+			return sql
 		}
 	}
 	return ""

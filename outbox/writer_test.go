@@ -22,6 +22,14 @@ func writers() map[string]func(t *testing.T, b *testBundle, ctx context.Context,
 			t.Helper()
 			return pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error { return b.writer.Write(ctx, tx, events...) })
 		},
+		"Queue": func(t *testing.T, b *testBundle, ctx context.Context, events ...outbox.Event) error {
+			t.Helper()
+			batch := &pgx.Batch{}
+			if err := b.writer.Queue(ctx, batch, events...); err != nil {
+				return err
+			}
+			return b.Pool.SendBatch(ctx, batch).Close()
+		},
 		"SQL": func(t *testing.T, b *testBundle, ctx context.Context, events ...outbox.Event) error {
 			t.Helper()
 			db := stdlib.OpenDBFromPool(b.Pool)

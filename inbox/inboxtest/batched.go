@@ -11,16 +11,16 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// setBasedBatch is the MaxBatch for a set-based handler whose configuration has none.
+// setBasedBatch is the MaxBatch for a set-based or queued handler whose configuration has none.
 const setBasedBatch = 100
 
-// watchedTx notices a [handler.Batch] behind any routes and middleware.
+// watchedTx notices a [handler.Batch] or a [handler.Queued] behind any routes and middleware.
 type watchedTx struct {
 	pgx.Tx
 	setBased *atomic.Bool
 }
 
-// Collect is called by [handler.Batch], which then handles its message at once.
+// Collect is called by those handlers, which then handle their message at once.
 func (tx watchedTx) Collect(*func(context.Context, pgx.Tx, []*handler.Message, []*handler.Cause) error, *handler.Message, *handler.Cause) bool {
 	tx.setBased.Store(true)
 	return false

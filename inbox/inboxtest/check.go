@@ -22,8 +22,8 @@ const scenarioTimeout = 2 * time.Minute
 //   - All keys run concurrently, and each handler waits for the others before COMMIT.
 //   - At each statement the connection is cut, and the handler is cancelled. The
 //     connection is also cut before and after COMMIT.
-//   - Messages of different keys share a transaction. This applies to a [handler.Batch],
-//     unless [Config] sets MaxBatch to 1, and to any handler if it sets a higher one.
+//   - Messages of different keys share a transaction. This applies to a [handler.Batch] and a
+//     [handler.Queued], unless [Config] sets MaxBatch to 1, and to any handler if it sets a higher one.
 //
 // It reports the first mistake with t.Errorf. The options must include messages
 // and an [Effect].
@@ -60,7 +60,7 @@ type check struct {
 	want      effect
 	wantCalls int
 
-	// setBased reports that a message has reached a [handler.Batch].
+	// setBased reports that a message has reached a [handler.Batch] or a [handler.Queued].
 	setBased atomic.Bool
 }
 

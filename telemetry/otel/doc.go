@@ -33,6 +33,7 @@
 //     Without a traceparent in the message, it starts a new trace.
 //   - In a batch, each message keeps its own trace. A [handler.BatchFunc] runs in a batch span,
 //     which links to all handle spans. Write its events with [handler.ContextOf].
+//     A [handler.Queued] runs in its handle span, and its statements are sent in a batch span.
 //   - An event that a handler writes without a [Writer] continues the trace from the handle span.
 //
 // A process span and its metrics name the consumer in semel.consumer.name. They have

@@ -12,11 +12,11 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-var errUsedAfterBatch = errors.New("middleware used the transaction after handler.Batch")
+var errUsedAfterBatch = errors.New("middleware used the transaction after handler.Batch or handler.Queued")
 
 type batchFunc = func(context.Context, pgx.Tx, []*handler.Message, []*handler.Cause) error
 
-// collection holds the messages of a batch for one [handler.Batch].
+// collection holds the messages of a batch for one [handler.Batch], or for all [handler.Queued].
 type collection struct {
 	run    *batchFunc
 	msgs   []*handler.Message
@@ -24,7 +24,7 @@ type collection struct {
 	called bool
 }
 
-// Collect is called by [handler.Batch]. In a batch it postpones run until all handlers have returned.
+// Collect is called by [handler.Batch] and [handler.Queued]. In a batch it postpones run until all handlers have returned.
 //
 // It refuses if middleware has used the transaction. That middleware may have decided on
 // the basis of a row, and must find this message's work there when it reads for the next one.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/breaker"
@@ -332,6 +333,8 @@ func (c *consumer) handler() handler.Func {
 			}
 			return errs
 		})
+	case c.settings.has(queued):
+		h = c.countLostConnections(handler.Queued(c.queue))
 	case c.settings.has(databaseSQL):
 		h = sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
 			return c.handle(ctx, msg, func(sql string, args ...any) error {
@@ -347,7 +350,21 @@ func (c *consumer) handler() handler.Func {
 	return c.filter(h)
 }
 
-// countLostConnections notes the failures of a guard's statements, which the handler does not see.
+// queue is handle for a queued handler. A message that must fail does so in a callback,
+// after its effect is written.
+func (c *consumer) queue(ctx context.Context, b *pgx.Batch, msg *handler.Message) error {
+	err := c.handle(ctx, msg, func(sql string, args ...any) error {
+		b.Queue(sql, args...)
+		return nil
+	})
+	if !errors.Is(err, errModel) {
+		return err
+	}
+	b.QueuedQueries[0].Exec(func(pgconn.CommandTag) error { return err })
+	return nil
+}
+
+// countLostConnections notes the failures that handle does not see: of a guard's or of queued statements.
 // After a very short outage the probe succeeds, so such a failure uses an attempt.
 func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

@@ -12,7 +12,7 @@ import (
 // The features, by the place where a history uses them.
 var (
 	processSettings = features{
-		batches, setBased, databaseSQL, ledger, prepared, gate, shadow, letterRoute,
+		batches, setBased, queued, databaseSQL, ledger, prepared, gate, shadow, letterRoute,
 		naturalIDs, allActivity, neverPauses, oneWorker, smallWindows, serializable,
 	}
 	orderings       = features{strict, viaInbox}
@@ -31,6 +31,8 @@ var exclusions = [][2]feature{
 	{strict, serializable},
 	{viaInbox, serializable},
 	{setBased, databaseSQL},
+	{setBased, queued},
+	{queued, databaseSQL},
 	{shadow, ledger},
 	{shadow, prepared},
 	{ledger, prepared}, // they make the same call

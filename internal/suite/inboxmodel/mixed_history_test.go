@@ -36,6 +36,7 @@ const (
 	viaInbox     feature = "ViaInbox"
 	batches      feature = "MaxBatch"
 	setBased     feature = "handler.Batch"
+	queued       feature = "handler.Queued"
 	databaseSQL  feature = "sqltx"
 	ledger       feature = "ledger"
 	prepared     feature = "handler.Prepared"
