@@ -1,10 +1,13 @@
 package main
 
 import (
+	"log/slog"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/semel-go/semel/examples/internal/programtest"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/inbox"
 )
 
 var program programtest.Package
@@ -20,7 +23,9 @@ type testBundle struct {
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	s := program.Schema(t, tablesSQL)
-	return &testBundle{Schema: s, ledger: &ledger{pool: s.Pool, events: outbox.NewWriter(s.Name), wake: func() {}}}
+	l, err := newLedger(s.Pool, inbox.Config{Schema: s.Name, MaxBatch: 10, Logger: slog.New(slog.DiscardHandler)}, func() {})
+	require.NoError(t, err)
+	return &testBundle{Schema: s, ledger: l}
 }
 
 // publish simulates correct relays by copying the outbox to topic_records.
@@ -28,6 +33,7 @@ func (b *testBundle) publish(t *testing.T) {
 	t.Helper()
 	b.Exec(t, `
 		INSERT INTO topic_records (kind, aggregate, version, message, place)
-		SELECT aggregatetype, aggregateid, version, id, seq FROM semel.outbox;
+		SELECT aggregatetype, aggregateid, coalesce(version, 0), id, seq FROM semel.outbox;
 		UPDATE semel.outbox SET published_at = clock_timestamp()`)
+	b.Exec(t, numberEntries)
 }
