@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"log/slog"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -13,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/exampledb"
+	"github.com/semel-go/semel/outbox"
 )
 
 // A queued handler is written for one message. The statements of all messages of a
@@ -27,19 +27,22 @@ func Example_queued() {
 
 	type Deposit struct {
 		Account string
-		Cents   int
+		Cents   int64
 	}
-	credit := handler.QueuedJSON(func(_ context.Context, b *pgx.Batch, d Deposit, _ *handler.Message) error {
+
+	credit := handler.QueuedJSON(func(ctx context.Context, b *pgx.Batch, d Deposit, msg *handler.Message) error {
 		update := b.Queue(`UPDATE accounts SET balance = balance + $2 WHERE id = $1`, d.Account, d.Cents)
-		update.Exec(func(tag pgconn.CommandTag) error {
+		update.Exec(func(tag pgconn.CommandTag) error { // optional: checks the result
 			if tag.RowsAffected() == 0 {
 				return handler.Permanent(errors.New("unknown account"))
 			}
 			return nil
 		})
-		return nil
+		return outbox.Queue(ctx, b, outbox.Event{
+			AggregateType: "account", AggregateID: d.Account, Type: "Credited", Payload: msg.Payload,
+		})
 	})
-	in, err := inbox.New(pool, "ledger", credit, inbox.Config{MaxBatch: 100, Logger: slog.New(slog.DiscardHandler)})
+	in, err := inbox.New(pool, "ledger", credit, inbox.Config{MaxBatch: 100})
 	if err != nil {
 		log.Fatal(err)
 	}

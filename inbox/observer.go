@@ -166,8 +166,8 @@ const (
 	StepPrepare
 	// StepHandle: one run of the handler. It includes both passes of a [handler.Prepared].
 	StepHandle
-	// StepBatch: one run of a [handler.BatchFunc] that was postponed to the end of a batch,
-	// or the round trip that the [handler.Queued] handlers of a batch share.
+	// StepBatch: one run of a [handler.BatchFunc] that was postponed to the end of a batch.
+	// It is also the round trip that the [handler.Queued] handlers of a batch share.
 	StepBatch
 )
 
