@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -74,6 +75,36 @@ func TestBatch_EscapeSparesOtherHandlers(t *testing.T) {
 
 			require.Equal(t, []handler.Outcome{handler.Processed, handler.Dead, handler.Dead}, processAll(t, in, distinctKeys(3)...))
 			require.Equal(t, tt.calls, b.Count(t, `SELECT amount FROM balances`))
+		})
+	}
+}
+
+// A pgx batch rolled the transaction back, and the server then committed its other statements.
+// The engine saw only a failed attempt, so each retry committed them again.
+func TestSendBatch_WritesAfterRollbackAreNotRepeated(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]func(pgconn.CommandTag) error{
+		"Plain":         nil,
+		"CallbackFails": func(pgconn.CommandTag) error { return errors.New("unexpected count") },
+	}
+	for name, callback := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+				batch := &pgx.Batch{}
+				batch.Queue(`ROLLBACK`)
+				update := batch.Queue(`UPDATE balances SET amount = amount + 1`)
+				if callback != nil {
+					update.Exec(callback)
+				}
+				return tx.SendBatch(ctx, batch).Close()
+			}, inbox.Config{})
+
+			require.Equal(t, []handler.Outcome{handler.Dead}, processAll(t, in, message("evt_1")))
+			require.Equal(t, 1, b.Count(t, `SELECT amount FROM balances`))
 		})
 	}
 }

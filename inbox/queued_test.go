@@ -179,7 +179,7 @@ func TestQueued_SeveralStatementsInOneText(t *testing.T) {
 
 	runQueuedCases(t, "simple_protocol", map[string]queuedCase{
 		"TwoResults": {queue: queueSQL(`SELECT 'a'; SELECT 'b'`), outcome: handler.Processed, effects: 1},
-		"RollsBack":  {queue: queueSQL(`SELECT 1; ROLLBACK`), outcome: handler.Dead, attempts: 2},
+		"RollsBack":  {queue: queueSQL(`SELECT 1; ROLLBACK`), outcome: handler.Dead, attempts: 1},
 	})
 }
 

@@ -1,6 +1,11 @@
 package attempt
 
-import "github.com/jackc/pgx/v5"
+import (
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/internal/sqlstate"
+)
 
 // openResult keeps the connection taken until the handler has read a statement's results.
 type openResult struct {
@@ -73,6 +78,7 @@ func (r *handlerRow) Scan(dest ...any) error {
 type handlerBatch struct {
 	pgx.BatchResults
 	openResult
+	pg *pgconn.PgConn
 
 	// calledBack reports that a callback ran. The error of Close may then be that callback's,
 	// about a statement that was executed.
@@ -100,6 +106,15 @@ func (b *handlerBatch) Close() error {
 	if !b.calledBack {
 		_ = b.state.record(err)
 	}
+	if ranWhole := err == nil || b.calledBack && sqlstate.Of(err) == ""; ranWhole && !b.closed {
+		b.noteEscape()
+	}
 	b.close(err)
 	return err
+}
+
+// noteEscape looks for a batch that has ended the transaction. The server commits the
+// statements after a ROLLBACK by itself, and pgx does not tell whether there were any.
+func (b *handlerBatch) noteEscape() {
+	b.state.update(func() { b.state.escaped = b.state.escaped || b.pg.TxStatus() == 'I' })
 }

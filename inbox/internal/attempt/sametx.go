@@ -110,7 +110,7 @@ func (tx *transaction) diagnose(p *part, state *txState, res result.Result) resu
 	}
 	switch {
 	case state.escaped:
-		res = result.Result{Kind: result.Escaped, Err: fmt.Errorf("%w, which then committed on its own: a replay repeats those writes: %w", result.ErrTxEnded, res.Err)}
+		res = result.Result{Kind: result.Escaped, Err: fmt.Errorf("%w, which may then have committed on its own: a replay repeats those writes: %w", result.ErrTxEnded, res.Err)}
 	case inUse: // the connection must not be inspected
 	case tx.pg().IsClosed():
 		res.ConnLost, res.Err = true, tx.conn.Explain(res.Err)

@@ -54,7 +54,7 @@ type txState struct {
 	// savepoint reports that this handler has executed SAVEPOINT.
 	savepoint bool
 
-	// escaped reports that a statement of the handler ended with a commit.
+	// escaped reports that a statement of the handler ended with a commit, or that a pgx batch may have.
 	escaped bool
 
 	// mustRunAlone is the reason why the batch may have changed the handler's effect.
