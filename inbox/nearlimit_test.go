@@ -91,7 +91,9 @@ func TestNearLimit_StoredWithoutAnAnswer(t *testing.T) {
 	d.Message.Payload, d.NearLimit = []byte("near the limit"), true
 	cut := proxy.CutReply(func(sent []byte) bool {
 		stores := bytes.Contains(sent, d.Message.Payload)
-		proxy.Refuse(stores)
+		if stores { // the activity recorder sends at the same time, and must not end the outage
+			proxy.Refuse(true)
+		}
 		return stores
 	})
 
