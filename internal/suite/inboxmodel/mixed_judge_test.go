@@ -182,15 +182,22 @@ func (j *judge) mostEffects(m *fate) int {
 	for _, e := range j.effects[m.Name] {
 		settledDays = append(settledDays, e.Day)
 	}
-	most := 1
-	for i, h := range m.handovers {
-		isCopy := i > 0 || j.wasImported(m)
+	// The original is the handover that commits first, which can be any one before the first
+	// acknowledgement. If all of those may run unrecognised, the original is counted among them.
+	unrecognised, original := 0, 0
+	if j.wasImported(m) {
+		original = 1
+	}
+	for _, h := range m.handovers {
 		afterRetention := len(settledDays) > 0 && h.day-slices.Min(settledDays) >= retentionDays
-		if isCopy && (j.lacksStableID(m) || h.to.settings.has(shadow) || afterRetention) {
-			most++
+		switch {
+		case j.lacksStableID(m) || h.to.settings.has(shadow) || afterRetention:
+			unrecognised++
+		case h.at <= m.handovers[0].until:
+			original = 1
 		}
 	}
-	return most
+	return max(original+unrecognised, 1)
 }
 
 // lacksStableID reports whether the copies of a message can take effect under different ids.

@@ -37,6 +37,7 @@ import (
 //	mixed_pause_test.go     the operator's pause
 //	mixed_seen_test.go      the observations of broker, handler and operator
 //	mixed_judge_test.go     the promises that those observations must keep
+//	mixed_shadow_test.go    the judge itself, with a shadow copy in either order
 //	mixed_shrink_test.go    from a failing history to a short one
 
 // Environment variables of the mixed test.
@@ -147,7 +148,7 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 	}
 	t.Logf("MIXED histories=%d seconds=%.0f broken=%q seed=%d", played.Load(), found.after.Seconds(), found.Broken, found.seed)
 	shrunk, v := th.shrink(drawHistory(found.seed), found.verdict)
-	t.Fatalf("PROMISE BROKEN: %s\n%s\n\nThe history, shrunk:\n%s\nTo repeat it: %s=%d make test PKG=./internal/suite/inboxmodel RUN=TestMixed",
+	t.Fatalf("PROMISE BROKEN: %s\n%s\n\nThe history, shrunk:\n%s\nTo repeat it: %s=%d make test-full PKG=./internal/suite/inboxmodel RUN=TestMixed",
 		v.Broken, v.Detail, shrunk, seedVariable, found.seed)
 }
 
