@@ -12,8 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-
-	"github.com/semel-go/semel/examples/internal/database"
 	"github.com/semel-go/semel/examples/internal/procs"
 )
 
@@ -55,9 +53,6 @@ func Main(p Program) {
 }
 
 func (p Program) run(args []string) error {
-	if database.Supervise() {
-		return nil
-	}
 	if len(args) > 0 {
 		if role := p.Roles[args[0]]; role != nil {
 			return role(args[1:])

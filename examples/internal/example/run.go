@@ -82,7 +82,6 @@ func Open(ctx context.Context, out io.Writer, setup Setup) (r *Run, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.Logf("%s", r.Server.About)
 	r.Kafka, err = broker.Open(ctx)
 	if err != nil {
 		return r, err

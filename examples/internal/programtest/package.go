@@ -23,12 +23,9 @@ type Package struct {
 	server *database.Server
 }
 
-// Main is the TestMain of an example. It lets the test binary be the supervisor of
-// its embedded PostgreSQL.
+// Main is the TestMain of an example. It removes the binaries and stops the database
+// after the tests.
 func (p *Package) Main(m *testing.M) {
-	if database.Supervise() {
-		return
-	}
 	status := m.Run()
 	if p.server != nil {
 		p.server.Close()

@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,57 +23,94 @@ import (
 )
 
 const (
-	version         = "17.5.0"
+	defaultVersion  = "17"
 	mavenCentral    = "https://repo1.maven.org/maven2"
 	downloadTimeout = 5 * time.Minute
 	maxDownload     = 200 << 20
 )
 
-// build is a jar file with the binaries of one platform.
-type build struct{ platform, sha256 string }
+// build is a jar file with the programs of one version for one platform.
+type build struct{ version, platform, sha256 string }
 
-// binaries returns the folder of initdb and pg_ctl.
-func binaries(ctx context.Context) (string, error) {
-	if bin := os.Getenv("SEMEL_PG_BIN"); bin != "" {
-		return filepath.Abs(bin)
+// pinnedBuilds returns the builds for the platform of this process.
+func pinnedBuilds() []build {
+	return map[string][]build{
+		"linux/amd64": {
+			{"17.5.0", "linux-amd64", "646f3269075d1a23904127374e3cdbcef96beb32979fedee25d835877400fcbe"},
+			{"18.3.0", "linux-amd64", "1974c3a59c3ae010e9818e81637e425aad94eaac26e4ef533b42e081fe7ca345"},
+		},
+		"linux/arm64": {
+			{"17.5.0", "linux-arm64v8", "e02f27ff50ff2d90b6541d54f3f108505aacd84ea53c2890e976a684bfea2752"},
+			{"18.3.0", "linux-arm64v8", "1fb555a6602c13a113ab1f0cc9224d599948e85e51ac5f001393605505eaf78e"},
+		},
+		"darwin/amd64": {
+			{"17.5.0", "darwin-amd64", "fb70f783928e77c3d6ef5ca8ed644f1ac502f740fcfc032a375c8347820f2bdd"},
+			{"18.3.0", "darwin-amd64", "cb68c57232945f5e74db946e6077d70cec56bfed35959b21acc750cc80ca0977"},
+		},
+		"darwin/arm64": {
+			{"17.5.0", "darwin-arm64v8", "e9d3398e10c2ec926395498b03e75ad1a24eeaed82895e756a7e173b202cf6de"},
+			{"18.3.0", "darwin-arm64v8", "a18ec9ec6a905e04f5a08a8f7870bddadd635feb54dee332a3daf80fada3cb1a"},
+		},
+	}[runtime.GOOS+"/"+runtime.GOARCH]
+}
+
+// fetch returns the folder with the programs of a pinned version, such as 17 or 17.5.0.
+// It downloads them unless the cache has them.
+func fetch(ctx context.Context, version string, progress io.Writer) (string, error) {
+	builds := pinnedBuilds()
+	if len(builds) == 0 {
+		return "", fmt.Errorf("no build exists for %s/%s", runtime.GOOS, runtime.GOARCH)
 	}
-	platform := runtime.GOOS + "/" + runtime.GOARCH
-	b, ok := map[string]build{
-		"linux/amd64":  {"linux-amd64", "646f3269075d1a23904127374e3cdbcef96beb32979fedee25d835877400fcbe"},
-		"linux/arm64":  {"linux-arm64v8", "e02f27ff50ff2d90b6541d54f3f108505aacd84ea53c2890e976a684bfea2752"},
-		"darwin/amd64": {"darwin-amd64", "fb70f783928e77c3d6ef5ca8ed644f1ac502f740fcfc032a375c8347820f2bdd"},
-		"darwin/arm64": {"darwin-arm64v8", "e9d3398e10c2ec926395498b03e75ad1a24eeaed82895e756a7e173b202cf6de"},
-	}[platform]
-	if !ok {
-		return "", fmt.Errorf("no build exists for %s", platform)
+	i := slices.IndexFunc(builds, func(b build) bool { return strings.HasPrefix(b.version+".", version+".") })
+	if i < 0 {
+		return "", fmt.Errorf("SEMEL_PG_VERSION is %q: use 17 or 18", version)
 	}
 	cache, err := cacheDir()
 	if err != nil {
 		return "", fmt.Errorf("choose a default for SEMEL_PG_CACHE: %w", err)
 	}
-	home := filepath.Join(cache, b.platform+"-"+version)
-	return filepath.Join(home, "bin"), b.install(ctx, cmp.Or(os.Getenv("SEMEL_PG_MIRROR"), mavenCentral), home)
+	b := builds[i]
+	home := filepath.Join(cache, b.platform+"-"+b.version)
+	return filepath.Join(home, "bin"), b.install(ctx, cmp.Or(os.Getenv("SEMEL_PG_MIRROR"), mavenCentral), home, progress)
 }
 
 func cacheDir() (string, error) {
 	if dir := os.Getenv("SEMEL_PG_CACHE"); dir != "" {
 		return filepath.Abs(dir)
 	}
-	if os.Geteuid() == 0 {
-		return "/var/cache/semel-inboxtest", nil // the server's user cannot read root's home
+	parent, err := "/var/cache", error(nil) // the server's user cannot read root's home
+	if os.Geteuid() != 0 {
+		parent, err = os.UserCacheDir()
 	}
-	dir, err := os.UserCacheDir()
-	return filepath.Join(dir, "semel-inboxtest"), err
+	dir := filepath.Join(parent, "semel-inboxtest")
+	if err != nil || os.MkdirAll(dir, 0o755) != nil {
+		return temporaryCacheDir()
+	}
+	return dir, nil
+}
+
+// temporaryCacheDir serves a user without a writable home. Any user can create that
+// folder first and put programs into it, so it must belong to this user.
+func temporaryCacheDir() (string, error) {
+	dir := filepath.Join(os.TempDir(), fmt.Sprintf("semel-inboxtest-%d", os.Geteuid()))
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	if info, err := os.Lstat(dir); err != nil || !info.IsDir() || !isOwn(info) {
+		return "", fmt.Errorf("%s is not a folder of this user", dir)
+	}
+	return dir, nil
 }
 
 // install creates home atomically, unless it exists. Concurrent calls therefore need no lock.
-func (b build) install(ctx context.Context, repository, home string) error {
+func (b build) install(ctx context.Context, repository, home string, progress io.Writer) error {
 	if _, err := os.Stat(home); err == nil {
 		return nil
 	}
+	fmt.Fprintf(progress, "downloading PostgreSQL %s, once\n", b.version)
 	jar, err := b.download(ctx, repository)
 	if err != nil {
-		return fmt.Errorf("download version %s: %w", version, err)
+		return fmt.Errorf("download version %s: %w", b.version, err)
 	}
 	if err := os.MkdirAll(filepath.Dir(home), 0o755); err != nil {
 		return err
@@ -83,7 +121,7 @@ func (b build) install(ctx context.Context, repository, home string) error {
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
 	if err := errors.Join(unpack(jar, scratch), os.Chmod(scratch, 0o755)); err != nil {
-		return fmt.Errorf("unpack version %s: %w", version, err)
+		return fmt.Errorf("unpack version %s: %w", b.version, err)
 	}
 	if err := os.Rename(scratch, home); !errors.Is(err, fs.ErrExist) {
 		return err
@@ -93,7 +131,7 @@ func (b build) install(ctx context.Context, repository, home string) error {
 
 func (b build) download(ctx context.Context, repository string) ([]byte, error) {
 	url := fmt.Sprintf("%s/io/zonky/test/postgres/%s/%s/%[2]s-%[3]s.jar",
-		strings.TrimSuffix(repository, "/"), "embedded-postgres-binaries-"+b.platform, version)
+		strings.TrimSuffix(repository, "/"), "embedded-postgres-binaries-"+b.platform, b.version)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, errors.New("SEMEL_PG_MIRROR is not a valid URL") // the cause may quote a password

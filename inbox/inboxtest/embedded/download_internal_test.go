@@ -3,6 +3,7 @@ package embedded
 import (
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,6 +16,7 @@ import (
 func TestInstall(t *testing.T) {
 	t.Parallel()
 
+	const version = "1.2.3"
 	jar, err := os.ReadFile("testdata/fake.jar") // holds the text file bin/postgres and the symlink bin/link
 	require.NoError(t, err)
 	mux := http.NewServeMux()
@@ -23,7 +25,9 @@ func TestInstall(t *testing.T) {
 	mirror := httptest.NewServer(mux)
 	t.Cleanup(mirror.Close)
 	home := filepath.Join(t.TempDir(), "cache", "home")
-	install := func(platform, sum string) error { return build{platform, sum}.install(t.Context(), mirror.URL, home) }
+	install := func(platform, sum string) error {
+		return build{version, platform, sum}.install(t.Context(), mirror.URL, home, io.Discard)
+	}
 
 	require.ErrorContains(t, install("missing", ""), "404")
 	require.ErrorContains(t, install("fake", "00"), "checksum")

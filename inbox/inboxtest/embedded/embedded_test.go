@@ -1,12 +1,16 @@
 package embedded_test
 
 import (
+	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -27,17 +31,58 @@ func TestURL_ServerEndsWithTheTest(t *testing.T) {
 	t.Setenv("SEMEL_PG_BIN", installedPrograms(t))
 
 	var conn *pgx.Conn
+	var data string
 	require.True(t, t.Run("Running", func(t *testing.T) {
 		var err error
 		conn, err = pgx.Connect(context.Background(), embedded.URL(t))
 		require.NoError(t, err)
 		var addresses string
-		require.NoError(t, conn.QueryRow(t.Context(), `SHOW listen_addresses`).Scan(&addresses))
-		require.Empty(t, addresses)
+		require.NoError(t, conn.QueryRow(t.Context(), `SELECT current_setting('listen_addresses'), current_setting('data_directory')`).Scan(&addresses, &data))
+		require.Equal(t, "127.0.0.1", addresses)
+
+		stranger := conn.Config()
+		stranger.Password = "guessed"
+		_, err = pgx.ConnectConfig(t.Context(), stranger)
+		require.ErrorContains(t, err, "password authentication failed")
 	}))
 
 	require.Error(t, conn.Ping(t.Context()))
-	require.NoDirExists(t, conn.Config().Host)
+	require.NoDirExists(t, filepath.Dir(data))
+}
+
+func TestStart_UnknownVersion(t *testing.T) {
+	t.Setenv("SEMEL_PG_BIN", "")
+	t.Setenv("SEMEL_PG_VERSION", "1")
+
+	_, _, err := embedded.Start(t.Context(), nil)
+
+	require.ErrorContains(t, err, `SEMEL_PG_VERSION is "1": use 17 or 18`)
+}
+
+func TestStart_ServerEndsWithAKilledProcess(t *testing.T) {
+	t.Setenv("SEMEL_PG_BIN", installedPrograms(t))
+	serve := filepath.Join(t.TempDir(), "serve")
+	out, err := exec.Command("go", "build", "-o", serve, "./internal/serve").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	cmd := exec.CommandContext(t.Context(), serve)
+	_, inErr := cmd.StdinPipe()
+	stdout, outErr := cmd.StdoutPipe()
+	require.NoError(t, errors.Join(inErr, outErr, cmd.Start()))
+	url, err := bufio.NewReader(stdout).ReadString('\n')
+	require.NoError(t, err)
+	conn, err := pgx.Connect(t.Context(), strings.TrimSpace(url))
+	require.NoError(t, err)
+	var data string
+	require.NoError(t, conn.QueryRow(t.Context(), `SHOW data_directory`).Scan(&data))
+
+	require.NoError(t, cmd.Process.Kill())
+	require.Error(t, cmd.Wait())
+
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Dir(data))
+		return errors.Is(err, os.ErrNotExist)
+	}, time.Minute, 10*time.Millisecond)
+	require.Error(t, conn.Ping(t.Context()))
 }
 
 // installedPrograms returns the folder of initdb. Without one, it skips or fails the test.
