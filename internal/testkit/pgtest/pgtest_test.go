@@ -1,6 +1,7 @@
 package pgtest_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -42,6 +44,7 @@ func TestNew(t *testing.T) {
 
 func TestNew_DropsItsSchema(t *testing.T) {
 	// Not parallel: the last running test drops the schemas.
+	t.Setenv(pgtest.ShelfVariable, "")
 	var name string
 
 	tb := run(t, func(tb testing.TB) {
@@ -59,8 +62,37 @@ func TestNew_DropsItsSchema(t *testing.T) {
 	require.Zero(t, left)
 }
 
+// The last running test gives up its schema, as at the end of a process.
+func TestNew_TakesASchemaFromTheShelf(t *testing.T) {
+	// Not parallel: it changes the environment. Its server is private, because other packages use the shelf too.
+	t.Setenv(services.PostgresVariable, pgserver.New(t, "").URL())
+	t.Setenv(pgtest.ShelfVariable, "1")
+	use := func(sql string) (name string) {
+		require.Empty(t, run(t, func(tb testing.TB) {
+			db := pgtest.New(tb)
+			name = db.Schema
+			require.Zero(t, count(t, db.Pool, "consumers"))
+			_, err := db.Pool.Exec(tb.Context(), sql)
+			require.NoError(tb, err)
+		}).errors)
+		return name
+	}
+
+	first := use(`INSERT INTO consumers VALUES (1, 'c')`)
+	require.Equal(t, first, use(`CREATE INDEX ON consumers (created_at)`))
+	second := use(`SELECT`)
+	require.NotEqual(t, first, second, "a changed schema is dropped")
+
+	conn, err := pgx.Connect(t.Context(), services.Postgres(t))
+	require.NoError(t, err)
+	_, err = conn.Exec(t.Context(), `UPDATE pgtest.shelf SET migrations = 'those of another build'`)
+	require.NoError(t, errors.Join(err, conn.Close(t.Context())))
+	require.NotEqual(t, second, use(`SELECT`))
+}
+
 func TestNew_ReusesOnlyUnchangedSchemas(t *testing.T) {
 	// Not parallel: another test would take the spare schema.
+	t.Setenv(pgtest.ShelfVariable, "")
 	pgtest.New(t) // spares are kept while a test runs
 	for sql, reused := range map[string]bool{
 		`CREATE TABLE effects (n serial); INSERT INTO consumers VALUES (1, 'c'); DELETE FROM relay_leases`: true,

@@ -9,8 +9,6 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/schema"
 )
 
 //go:embed shape.sql
@@ -41,23 +39,27 @@ func (sp *schemaPool) take() (s *testSchema) {
 	return s
 }
 
-// release keeps or drops a schema. The last running test drops all of them.
+// release keeps or drops a schema. The last running test gives up all of them, because
+// the process may end then.
 func (sp *schemaPool) release(s *testSchema) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	unused := []*testSchema{s}
 	reusable := s.shape != "" && s.empty(ctx) == nil
+	if !reusable {
+		err = s.drop(ctx)
+	}
+	var unused []*testSchema
 	sp.mu.Lock()
 	if reusable {
-		sp.free, unused = append(sp.free, s), nil
+		sp.free = append(sp.free, s)
 	}
 	sp.inUse--
 	if sp.inUse == 0 {
-		sp.free, unused = nil, append(unused, sp.free...)
+		sp.free, unused = nil, sp.free
 	}
 	sp.mu.Unlock()
 	for _, s := range unused {
-		err = errors.Join(err, s.drop(ctx))
+		err = errors.Join(err, s.shelveOrDrop(ctx))
 	}
 	return err
 }
@@ -69,20 +71,21 @@ type testSchema struct {
 	shape string // the result of shape.sql when the test began
 }
 
-// prepare migrates the schema if it is new, and records its shape.
+// prepare makes the schema if it is new to this process, and records its shape.
 func (s *testSchema) prepare(ctx context.Context, url string) (err error) {
 	if s.conn == nil {
 		s.conn, err = pgx.Connect(ctx, url)
 		if err != nil {
 			return err
 		}
-		if _, err := s.conn.Exec(ctx, `SET synchronous_commit = off; SET jit = off; SET search_path = `+s.name); err != nil {
+		if _, err := s.conn.Exec(ctx, `SET synchronous_commit = off; SET jit = off`); err != nil {
 			return err
 		}
-		if _, err := schema.Up(ctx, s.conn, s.name, 0); err != nil {
+		if err := s.adoptOrMigrate(ctx); err != nil {
 			return err
 		}
-		if _, err := s.conn.Exec(ctx, `CREATE TEMP TABLE first_leases AS SELECT lo, hi FROM relay_leases;`+useIndexes); err != nil {
+		const keepLeases = `; CREATE TEMP TABLE first_leases AS SELECT lo, hi FROM relay_leases;`
+		if _, err := s.conn.Exec(ctx, `SET search_path = `+s.name+keepLeases+useIndexes); err != nil {
 			return err
 		}
 	}

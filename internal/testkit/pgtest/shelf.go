@@ -1,0 +1,66 @@
+package pgtest
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/schema"
+)
+
+// ShelfVariable is "1" if the database was started only for tests. Emptied schemas then stay
+// in it, and serve the tests of later processes. A contributor's own database is left clean.
+const ShelfVariable = "SEMEL_TEST_SHELF"
+
+// createShelf makes the list of those schemas. IF NOT EXISTS alone fails if two processes create it.
+const createShelf = `
+SELECT pg_advisory_xact_lock(hashtext('pgtest shelf'));
+CREATE SCHEMA IF NOT EXISTS pgtest;
+CREATE TABLE IF NOT EXISTS pgtest.shelf (name text PRIMARY KEY, migrations text NOT NULL)`
+
+const takeFromShelf = `
+DELETE FROM pgtest.shelf
+WHERE name = (SELECT name FROM pgtest.shelf WHERE migrations = $1 LIMIT 1 FOR UPDATE SKIP LOCKED)
+RETURNING name`
+
+// migrationsHash keeps a schema from a process with other migrations: an edited one, or a plant.
+var migrationsHash = sync.OnceValue(func() string {
+	hash := sha256.New()
+	names, _ := fs.Glob(schema.Migrations(), "*.sql") // the pattern is valid
+	for _, name := range names {
+		text, _ := fs.ReadFile(schema.Migrations(), name) // the files are embedded
+		hash.Write(text)
+	}
+	return fmt.Sprintf("%d files, %x", len(names), hash.Sum(nil))
+})
+
+func usesShelf() bool { return os.Getenv(ShelfVariable) == "1" }
+
+// adoptOrMigrate makes s a schema from the shelf, or else creates it.
+func (s *testSchema) adoptOrMigrate(ctx context.Context) error {
+	if usesShelf() {
+		if _, err := s.conn.Exec(ctx, createShelf); err != nil {
+			return err
+		}
+		if err := s.conn.QueryRow(ctx, takeFromShelf, migrationsHash()).Scan(&s.name); !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
+	}
+	_, err := schema.Up(ctx, s.conn, s.name, 0)
+	return err
+}
+
+// shelveOrDrop gives up an emptied schema.
+func (s *testSchema) shelveOrDrop(ctx context.Context) error {
+	if !usesShelf() {
+		return s.drop(ctx)
+	}
+	_, err := s.conn.Exec(ctx, `INSERT INTO pgtest.shelf (name, migrations) VALUES ($1, $2)`, s.name, migrationsHash())
+	return errors.Join(err, s.conn.Close(ctx))
+}
