@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -29,12 +32,29 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	binary = filepath.Join(dir, "semel")
-	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-race="+raceSetting(), "-ldflags=-s -w", "-o", binary, ".").CombinedOutput(); err != nil {
 		panic(string(out))
 	}
+	// Many tests kill the program or expect it to fail, so its exit code would hide a race.
+	races := filepath.Join(dir, "race")
+	if err := os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0 log_path="+races); err != nil {
+		panic(err)
+	}
 	code := m.Run()
+	reports, _ := filepath.Glob(races + ".*")
+	for _, path := range reports {
+		report, _ := os.ReadFile(path)
+		fmt.Printf("the program has a data race:\n%s", report)
+		code = 1
+	}
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// raceSetting returns "true" if the tests were built with -race, so that the program is too.
+func raceSetting() string {
+	info, _ := debug.ReadBuildInfo()
+	return strconv.FormatBool(slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}))
 }
 
 // result is the output and exit code of a run.
