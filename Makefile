@@ -12,16 +12,19 @@ PARALLEL ?= 8
 # For make test-suites: 2 tests examples and bench beside the suites, and 1 after them.
 MODULES ?= 2
 
-# The time limit of one package in make test and test-suites, and in make test-all.
+# The time limit of one package in make test-full and test-suites, and in make test-all.
 TIMEOUT     ?= 20m
 TIMEOUT_ALL ?= 1h
 
-# PKG and RUN narrow make test: make test PKG=./inbox/... RUN=TestRun_Drain
-# PKG may name any packages of the root module, also those of make test-suites.
+# PKG and RUN narrow make test and test-full: make test PKG=./inbox/... RUN=TestRun_Drain
+# For make test-full, PKG may also name the packages of make test-suites.
 PKG ?=
 RUN ?=
 
-# make test has every package of the root module that make test-suites does not have.
+# With COVER=1, make test prints its statement coverage.
+COVER ?=
+
+# make test-full has every package of the root module that make test-suites does not have.
 # The slowest packages come first, so that none of them runs alone at the end.
 SUITES  = ./internal/suite/systemtest ./internal/suite/... ./internal/testkit/...
 SHIPPED = ./transports/rabbitmq ./inbox ./transports/kafka ./outbox ./cmd/semel \
@@ -45,7 +48,7 @@ PLANT  ?=
 # The engine of the relays in make chaos: polling or replication.
 ENGINE ?=
 
-# The MaxBatch of consumers in make test, test-suites, test-all, plants and chaos. Empty means 1,
+# The MaxBatch of consumers in make test, test-full, test-suites, test-all, plants and chaos. Empty means 1,
 # and both 1 and 10 in TestModel, TestCut_Run and TestChaos.
 BATCH ?=
 export SEMEL_TEST_BATCH := $(BATCH)
@@ -106,8 +109,13 @@ RACE_FLAGS = -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARAL
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# Without cgo, a C compiler that lacks its headers does no harm.
 .PHONY: test
-test: test-setup ## test the shipped packages against real services, with -race (PKG= RUN=)
+test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs only Go (PKG= RUN= PLANT= COVER=1)
+	@CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
+
+.PHONY: test-full
+test-full: test-setup ## run all short tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)
 	@$(with_services) scripts/gotest.sh '$(or $(PKG),$(SHIPPED))' $(RACE_FLAGS) -run '$(RUN)'
 	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
 	@$(if $(PKG)$(RUN),,$(with_services) bash -c 'cd $(EMBEDDED) && ../../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)')
@@ -134,9 +142,9 @@ test-setup: services-up
 
 # Long tests start servers and processes of their own, so fewer run at once.
 .PHONY: test-all
-test-all: ## run make test and test-suites with the long tests, and test every other module
+test-all: ## run make test-full and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) -k test test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
+	@SEMEL_TEST_ALL=1 $(MAKE) -k test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
 		test-migrators tidy-migrators test-install test-release \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
@@ -181,7 +189,7 @@ test-debezium: services-up ## publish 10,000 events with Debezium, configured fr
 	@classpath=$$(scripts/debezium.sh) && $(with_services) SEMEL_TEST_DEBEZIUM="$$classpath" RERUN=0 \
 		env -C examples ../scripts/gotest.sh ./orders -run '^TestDebezium$$' -count=1 -timeout $(TIMEOUT)
 
-# Not in make test or make lint: it would download Prometheus and compile two vendors' clients.
+# Not in make test-full or make lint: it would download Prometheus and compile two vendors' clients.
 .PHONY: test-telemetry
 test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry, and test the alerts
 	@scripts/prometheus.sh
@@ -211,7 +219,7 @@ test-install: services-up ## install all public modules outside the checkout, an
 test-release: services-up ## make the next release in a temporary clone, and install it (PLATFORMS=linux/amd64)
 	@$(with_services) PLATFORMS='$(PLATFORMS)' scripts/rehearse.sh
 
-# Not in make test: it would install Chromium and compile its driver.
+# Not in make test-full: it would install Chromium and compile its driver.
 .PHONY: test-console
 test-console: services-up tools ## test the console in Chromium (CONSOLE_FLAGS=-update rewrites the pictures in docs)
 	@scripts/browser.sh
@@ -221,7 +229,7 @@ test-console: services-up tools ## test the console in Chromium (CONSOLE_FLAGS=-
 	@go -C console/browsertest mod tidy -diff
 
 .PHONY: test-budget
-test-budget: services-up ## run make test and check its time and memory (UNDER="busy slow-disk")
+test-budget: services-up ## run make test-full and check its time and memory (UNDER="busy slow-disk")
 	@scripts/budget.sh $(UNDER)
 
 .PHONY: examples

@@ -1,9 +1,9 @@
-# The services of "make test", for machines that cannot start them, such as a Mac.
+# The services of "make test-full", for machines that cannot start them, such as a Mac.
 # Their passwords are public, so they listen only on loopback.
 #
 #   docker compose up --wait
 #   . scripts/compose.env
-#   make test
+#   make test-full
 #   docker compose down --volumes
 #
 # The files in scripts/services have the same settings, with their reasons.

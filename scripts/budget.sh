@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs "make test" and checks its budget: time, slowest package, peak memory.
+# Runs "make test-full" and checks its budget: time, slowest package, peak memory.
 #
 #   scripts/budget.sh             on a quiet machine
 #   scripts/budget.sh busy        beside two busy loops
@@ -65,7 +65,7 @@ done
 while megabytes; do sleep 1; done >"$work/memory" &
 background+=($!)
 SECONDS=0
-SEMEL_TEST_EVENTS=$work/events make -o services-up test SERVICES_ENV="$work/env"
+SEMEL_TEST_EVENTS=$work/events make -o services-up test-full SERVICES_ENV="$work/env"
 seconds=$SECONDS
 
 peak=$(sort -n "$work/memory" | tail -n 1)

@@ -6,7 +6,7 @@
 #   scripts/gotest.sh "./..." -race -count=1
 #   RERUN=0 scripts/gotest.sh ./inbox -run TestRun_Drain    without the rerun
 #
-# The run also fails if an alternative of its -run pattern matches no test.
+# The run also fails if all its tests are skipped, or if an alternative of its -run pattern matches no test.
 # Its last lines say which prerequisites were missing, and for how many tests.
 set -euo pipefail
 
@@ -59,7 +59,7 @@ check_first_run() {
 }
 
 check_pattern() {
-	[ -z "$pattern" ] || go -C "$root" run ./internal/testkit/runpattern/check "$pattern" <"$work/events"
+	go -C "$root" run ./internal/testkit/runpattern/check "${pattern:-.}" <"$work/events"
 }
 
 # list_skips prints the reasons that internal/testkit/services gave for skipping tests.

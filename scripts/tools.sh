@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the named tools into the ignored folder bin, once per version. The
-# default is the tools of "make lint" and "make test".
+# default is the tools of "make lint" and "make test-full".
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -43,7 +43,7 @@ func run(f func(tb testing.TB)) *fakeTB {
 	return tb
 }
 
-// Users cannot be created on an external broker. The test is skipped, so that make test
+// Users cannot be created on an external broker. The test is skipped, so that make test-full
 // passes on a contributor's own broker. In CI it fails.
 func TestRabbitMQUser_ForeignBroker(t *testing.T) { // changes the environment: not parallel
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -25,6 +25,11 @@ func Check(pattern, output string) error {
 	for _, match := range verdict.FindAllStringSubmatch(output, -1) {
 		ran = append(ran, match[1])
 	}
+	return CheckNames(pattern, ran)
+}
+
+// CheckNames is [Check] for the names of the tests and subtests that have run.
+func CheckNames(pattern string, ran []string) error {
 	var errs []error
 	for _, alternative := range alternatives(pattern) {
 		selects, err := compile(alternative)

@@ -78,7 +78,7 @@ func requireVariable(tb testing.TB, variable string) string {
 	if strings.TrimSpace(value) != "" {
 		return value
 	}
-	Missing(tb, variable+" is not set: run 'make services-up', then 'set -a; . ./.services/env', or use 'make test'")
+	Missing(tb, variable+" is not set: use 'make test-full', which starts that service")
 	return ""
 }
 

@@ -1,0 +1,6 @@
+// Package promise_test shows Semel's promise through its public API, one sentence in each test.
+// "make test" runs these tests first, and prints their names.
+//
+// Each test forces the order of its events, so it has one outcome. The effects are plain
+// inserts without a unique key, which could hide a second effect.
+package promise_test

@@ -1,0 +1,70 @@
+// Command quick is "make test". It starts PostgreSQL and an in-process Kafka, runs the
+// tests that tests.txt lists, and stops the servers again. It needs only Go.
+//
+//	go run ./internal/suite/quick [-pkg './inbox ./dlq'] [-run PATTERN] [-plant NAME] [-cover]
+//
+// It reruns nothing: a listed test has one outcome, however its goroutines are scheduled.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+)
+
+func main() {
+	signal.Ignore(syscall.SIGPIPE) // a closed output, as under head, must not prevent the cleanup
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	if err := run(ctx, os.Args[1:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "FAILED:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string, stdout io.Writer) error {
+	flags := flag.NewFlagSet("quick", flag.ContinueOnError)
+	patterns := flags.String("pkg", "", "test only these packages, separated by spaces")
+	pattern := flags.String("run", "", "run only the tests that match, as in go test")
+	plant := flags.String("plant", "", "plant this known bug, which should fail the run")
+	cover := flags.Bool("cover", false, "print the statement coverage of the shipped packages")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	began := time.Now()
+	packages, err := findPackages(ctx, strings.Fields(*patterns))
+	if err != nil {
+		return err
+	}
+	plan, err := choose(listText, packages, *pattern)
+	if err != nil {
+		return err
+	}
+	servers, err := startServers(ctx, stdout)
+	if err != nil {
+		return err
+	}
+	defer servers.stop()
+	r, err := newRunner(ctx, servers.env, *plant, *cover)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+
+	report := &report{out: stdout, plan: plan}
+	if err := r.runAll(ctx, plan, report); err != nil {
+		return err
+	}
+	if *cover {
+		if err := r.printCoverage(ctx, stdout); err != nil {
+			return err
+		}
+	}
+	return report.conclude(time.Since(began))
+}

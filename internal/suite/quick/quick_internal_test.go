@@ -1,0 +1,110 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Each shipped package that has tests has some in the list, and each listed test exists.
+func TestList(t *testing.T) {
+	t.Parallel()
+
+	packages, err := findPackages(t.Context(), nil)
+	require.NoError(t, err)
+	p, err := choose(listText, packages, "")
+	require.NoError(t, err)
+
+	var withTests, chosen []string
+	for _, pkg := range packages {
+		if len(pkg.tests) > 0 {
+			withTests = append(withTests, pkg.path)
+		}
+	}
+	for _, pkg := range p.packages {
+		chosen = append(chosen, pkg.path)
+	}
+	_, listed := parseList(listText)
+	require.ElementsMatch(t, withTests, chosen, "add the quick tests of a new package to %s", listPath)
+	require.ElementsMatch(t, withTests, listed, "remove a package that is gone from %s", listPath)
+}
+
+func TestChoose(t *testing.T) {
+	t.Parallel()
+
+	const list = "./b * -TestRace # a comment\n./a\n\tTestOne\n"
+	a, b := testPackage{"./a", []string{"TestOne", "TestTwo"}}, testPackage{"./b", []string{"TestTwo", "TestRace"}}
+	tests := []struct {
+		name, list, pattern string
+		want                plan
+		wantErr             string
+	}{
+		{name: "All", list: list, want: plan{unlisted: 2, packages: []testPackage{{"./b", []string{"TestTwo"}}, {"./a", []string{"TestOne"}}}}},
+		{name: "Narrowed", list: list, pattern: "Two/Sub", want: plan{pattern: "Two/Sub", unlisted: 1, packages: []testPackage{{"./b", []string{"TestTwo"}}}}},
+		{name: "OnlyUnlisted", list: list, pattern: "TestRace", wantErr: "make test-full"},
+		{name: "NoSuchTest", list: list, pattern: "TestThree", wantErr: "select no test"},
+		{name: "InvalidPattern", list: list, pattern: "Test(", wantErr: "missing closing )"},
+		{name: "RenamedTest", list: "./a TestUno", wantErr: "lists TestUno, but ./a has no such test"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			got, err := choose(tt.list, []testPackage{a, b}, tt.pattern)
+
+			if tt.wantErr != "" {
+				require.ErrorContains(t, err, tt.wantErr)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, tt.want, got)
+		})
+	}
+}
+
+func TestReport(t *testing.T) {
+	t.Parallel()
+
+	const (
+		passes = `{"Action":"run","Test":"TestA"} {"Action":"output","Test":"TestA","Output":"noise\n"} {"Action":"pass","Test":"TestA"}`
+		fails  = `{"Action":"run","Test":"TestB"} {"Action":"output","Test":"TestB","Output":"two effects\n"} {"Action":"fail","Test":"TestB"}`
+		skips  = `{"Action":"run","Test":"TestC"} {"Action":"run","Test":"TestC/Sub"}
+			{"Action":"output","Test":"TestC/Sub","Output":"    c_test.go:9: SKIPPED, PROVES NOTHING: no broker\n"}
+			{"Action":"skip","Test":"TestC/Sub"} {"Action":"pass","Test":"TestC"}`
+	)
+	tests := []struct {
+		name, events, pattern string
+		exitsWithError        bool
+		wantOutput, wantErr   string
+	}{
+		{name: "Passed", events: passes + skips, wantOutput: "SKIPPED 1: no broker\nPASSED: 1 tests in 3 s, 1 skipped."},
+		{name: "Failed", events: passes + fails, exitsWithError: true, wantOutput: "FAIL ./a\n=== TestB\ntwo effects\n", wantErr: "./a"},
+		{name: "FailedOutsideTheTests", events: passes + `{"Action":"output","Output":"a leak\n"}`, exitsWithError: true, wantOutput: "a leak", wantErr: "./a"},
+		{name: "AllSkipped", events: skips, wantErr: "make test-full"},
+		{name: "OneAlternativeSkipped", events: passes + skips, pattern: "TestA|TestC", wantErr: "make test-full"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			var out strings.Builder
+			r := &report{out: &out, plan: plan{pattern: tt.pattern}}
+			res := readEvents("./a", strings.NewReader(tt.events))
+			res.failed = tt.exitsWithError
+
+			r.add(res)
+			err := r.conclude(3 * time.Second)
+
+			require.Contains(t, out.String(), tt.wantOutput)
+			require.NotContains(t, out.String(), "noise")
+			if tt.wantErr == "" {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, tt.wantErr)
+			require.NotContains(t, out.String(), "PASSED")
+		})
+	}
+}
