@@ -56,24 +56,31 @@ func (d DirectoryArchive) Create(_ context.Context, name string, data []byte, _ 
 		return err
 	}
 	draft := path.Join(folder, draftName(name, data))
-	if err := writeDraft(root, draft, data); err != nil {
-		// The draft is removed because a full disk needs the room.
-		return errors.Join(err, removeDraft(root, draft))
+	err = writeDraft(root, draft, data)
+	if err == nil {
+		err = root.Link(draft, name)
 	}
-	err = root.Link(draft, name)
-
-	// A concurrent writer may have linked the file first, or removed the shared draft.
-	lostRace := errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist)
-	if lostRace {
-		exists, err = sameFile(root, name, data)
-		if err == nil && !exists {
-			err = errors.New("a concurrent write was aborted: try again")
-		}
+	if err != nil {
+		err = afterFailedWrite(root, name, data, err)
 	}
+	// The draft is also removed after a failure, because a full disk needs the room.
 	if err := errors.Join(err, removeDraft(root, draft)); err != nil {
 		return err
 	}
 	return syncFile(root, name)
+}
+
+// afterFailedWrite returns nil if a concurrent writer has created the same file. Such a writer
+// may have linked the file first, removed the shared draft, or made that draft read-only.
+func afterFailedWrite(root *os.Root, name string, data []byte, cause error) error {
+	exists, err := sameFile(root, name, data)
+	switch {
+	case exists || err != nil:
+		return err
+	case errors.Is(cause, fs.ErrNotExist):
+		return errors.New("a concurrent write was aborted: try again")
+	}
+	return cause
 }
 
 // Read returns the contents of a file.
