@@ -83,5 +83,5 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	require.Regexp(t, `(?m)^peers.gorm +\+0.5 ms per round trip +30 messages/s +30 +30 +3.00 `, out.String())
 	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (target >= 2.5: missed; ")
 	require.Contains(t, out.String(), "BENCH peers.river 8.000 (target >= 8: met; min 3.000, max 10.000 of 3 pairs; "+
-		"[semel.batch100 450/s, river 100/s]; only the peer stores the message; like-for-like with semel.stored 2.000)")
+		"[semel.batch100 450/s, river 100/s]; only the peer stores the message; with semel.stored in batches of 100: 2.000)")
 }

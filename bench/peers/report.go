@@ -19,7 +19,7 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
 	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
 	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. The BENCH lines judge %[1]s.\n", loopback, remote)
-	fmt.Fprintf(w, "Watermill, River and DBOS also store each message, and %s does not. Their like-for-like is %s.\n", reference, queueReference)
+	fmt.Fprintf(w, "Watermill, River and DBOS also store each message, and %s does not. %s stores too, in batches as only Watermill does.\n", reference, queueReference)
 	for _, s := range sides {
 		fmt.Fprintf(w, "\n%s\n", s.name)
 		for _, module := range s.modules {
@@ -96,7 +96,7 @@ func benchLine(peer side, results bySide) string {
 	if peer.stores {
 		line += "; only the peer stores the message"
 		if stored := results[queueReference]; stored != nil {
-			line += fmt.Sprintf("; like-for-like with %s %.3f", queueReference, median(ratios(stored, theirs)))
+			line += fmt.Sprintf("; with %s in batches of 100: %.3f", queueReference, median(ratios(stored, theirs)))
 		}
 	}
 	return line + ")"

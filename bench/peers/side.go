@@ -9,7 +9,7 @@ import (
 const (
 	// reference is the side that the judged ratios compare with a peer.
 	reference = "semel.batch100"
-	// queueReference is the side that does the same work as peers that store messages.
+	// queueReference is the side that stores its messages, as some peers do.
 	queueReference = "semel.stored"
 )
 
