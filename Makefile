@@ -112,6 +112,7 @@ help: ## list the targets
 # Without cgo, a C compiler that lacks its headers does no harm.
 .PHONY: test
 test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs only Go (PKG= RUN= PLANT= COVER=1)
+	@echo "Compiling. The first time, this takes a few minutes."
 	@CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
 
 .PHONY: test-full

@@ -15,13 +15,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/console/internal/consoletest"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 type testBundle struct {
 	*consoletest.Service
@@ -60,7 +60,10 @@ func visit(t *testing.T, base string) *visitor {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
 	require.NoError(t, err)
-	return &visitor{t: t, client: &http.Client{Jar: jar}, base: base}
+	// The end of another test's server closes the idle connections of the default transport, even
+	// one that is about to deliver a response.
+	transport := &http.Transport{DisableKeepAlives: true}
+	return &visitor{t: t, client: &http.Client{Jar: jar, Transport: transport}, base: base}
 }
 
 // page is a response.

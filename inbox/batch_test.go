@@ -73,10 +73,14 @@ func TestBatch_SameResultsAsSingleRuns(t *testing.T) {
 
 			b := setup(t)
 			b.Exec(t, `CREATE TABLE checked_late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)`)
+			newInbox := b.InboxOn
+			if name == "Slow" {
+				newInbox = b.Bundle.InboxOn // keeps the time limit of batches
+			}
 			history := func(maxBatch int) (facts []any, undone int64) {
 				consumer := "batch" + strconv.Itoa(maxBatch)
 				b.Exec(t, `DELETE FROM effects`)
-				in := b.InboxOn(t, b.Pool, consumer, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				in := newInbox(t, b.Pool, consumer, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 					if err := effect(ctx, tx, msg); err != nil || msg.ID != "m1" {
 						return err
 					}

@@ -13,10 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		child.Main(childMain)
 	}
 	services.SkipExamples()
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }
 
 // testBundle lets this package add methods of its own.
@@ -48,11 +48,13 @@ func (b *testBundle) InboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, 
 }
 
 // withoutTimers postpones the first purge and the next read of the operator's pause. Now and
-// then they would fall into a test that counts statements or keeps old records.
+// then they would fall into a test that counts statements or keeps old records. It also lifts the
+// time limit of batches, which a busy machine would exceed.
 func withoutTimers(in *inbox.Inbox) *inbox.Inbox {
 	const century = 100 * 365 * 24 * time.Hour
 	inbox.PurgeEvery(in, century, century)
 	inbox.ReadPauseEvery(in, century)
+	inbox.BatchTime(in, century)
 	return in
 }
 

@@ -284,7 +284,7 @@ func TestStatus_EditedAges(t *testing.T) {
 	const day, oldest = 24 * time.Hour, 9e9 * time.Second
 	b := setup(t)
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at, stored_at)
-		SELECT 7, message_id(id), now() - interval '1 day', now() - interval '1 day' FROM unnest('{odd,other}'::text[]) AS id`)
+		SELECT 7, message_id(id), now() - interval '24 hours', now() - interval '24 hours' FROM unnest('{odd,other}'::text[]) AS id`)
 	for _, tt := range []struct {
 		ready, stored         string
 		wantReady, wantStored time.Duration

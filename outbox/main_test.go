@@ -3,12 +3,11 @@ package outbox_test
 import (
 	"testing"
 
-	"go.uber.org/goleak"
-
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) {
 	services.SkipExamples()
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }

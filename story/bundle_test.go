@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/story"
@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	services.SkipExamples()
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }
 
 type testBundle struct {

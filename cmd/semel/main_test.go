@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	binary = filepath.Join(dir, "semel")
-	if out, err := exec.Command("go", "build", "-race="+raceSetting(), "-ldflags=-s -w", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-race="+raceSetting(), "-ldflags=-s -w", "-buildvcs=false", "-o", binary, ".").CombinedOutput(); err != nil {
 		panic(string(out))
 	}
 	// Many tests kill the program or expect it to fail, so its exit code would hide a race.

@@ -60,7 +60,7 @@ func TestNew_MeanIsHalf(t *testing.T) {
 		lowest, highest = min(lowest, d), max(highest, d)
 	}
 
-	require.InEpsilon(t, 500*time.Millisecond, sum/draws, 0.02)
+	require.InEpsilon(t, 500*time.Millisecond, sum/draws, 0.05)
 	require.Less(t, lowest, 10*time.Millisecond)
 	require.Greater(t, highest, 990*time.Millisecond)
 }

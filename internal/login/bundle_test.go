@@ -13,14 +13,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/internal/login"
 	"github.com/semel-go/semel/internal/site"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 // Apache's htpasswd -B made these hashes.
 const (

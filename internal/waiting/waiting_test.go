@@ -42,7 +42,7 @@ func (b *testBundle) delay(t *testing.T, consumer, prefix string, n int, errorFo
 	b.exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id($1), $1) ON CONFLICT DO NOTHING`, consumer)
 	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, message_text, message_type, key_hash, attempts, errors, first_failed_at, last_failed_at, ready_at)
 		SELECT consumer_id($1), md5($2::text || n)::uuid, $2 || n, 'order.paid', hashtextextended($2 || n, 0), 3, ARRAY[format($4, n), 'semel attempts by schedule: 3 of 8'],
-			now() - interval '1 hour', now(), now() + interval '1 day'
+			now() - interval '1 hour', now(), now() + interval '24 hours'
 		FROM generate_series(1, $3::int) AS n`, consumer, prefix, n, errorFormat)
 }
 

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"go.uber.org/goleak"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(withTemplates{m})
+	testkit.VerifyTestMain(withTemplates{m})
 }
 
 // withTemplates removes the templates after the tests.

@@ -4,12 +4,12 @@ import (
 	"os"
 	"testing"
 
-	"go.uber.org/goleak"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv(plantVariable) != "" {
 		os.Exit(m.Run()) // some plants leak
 	}
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }

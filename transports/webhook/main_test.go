@@ -3,7 +3,7 @@ package webhook_test
 import (
 	"testing"
 
-	"go.uber.org/goleak"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
 	"github.com/semel-go/semel/examples/internal/procs"
 )
 

@@ -84,6 +84,7 @@ func setup(t *testing.T) *testBundle {
 		Pool: primary.Watch(db.Pool), Schema: db.Schema, Consumer: "shipping", Handler: handle,
 		HandlerTimeout: time.Minute, LockTimeout: time.Minute, StatementTimeout: time.Minute,
 	}, stored.New(db.Schema, time.Minute).Of(dedup.ConsumerID("shipping")))
+	runner.BatchTime = time.Minute
 	require.NoError(t, runner.ReadSettings(t.Context(), db.Pool))
 	return &testBundle{DB: db, runner: runner}
 }

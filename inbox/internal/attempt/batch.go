@@ -67,7 +67,7 @@ type userCall struct {
 
 // runBatch handles several jobs in one transaction. The end of any job's context ends it.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
-	limit := min(maxBatchTime, r.cfg.HandlerTimeout)
+	limit := min(r.BatchTime, r.cfg.HandlerTimeout)
 	watched, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer time.AfterFunc(limit+r.cfg.HandlerTimeout, cancel).Stop() // the last handler starts within limit

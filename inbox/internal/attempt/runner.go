@@ -63,6 +63,9 @@ type Config struct {
 
 // Runner makes the attempts of one consumer. It is safe for concurrent use.
 type Runner struct {
+	// BatchTime is [maxBatchTime]. A test may raise it before the first attempt.
+	BatchTime time.Duration
+
 	cfg      Config
 	consumer int32
 	sql      sqlfiles.Set
@@ -97,6 +100,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
 	return &Runner{
+		BatchTime:   maxBatchTime,
 		cfg:         cfg,
 		consumer:    dedup.ConsumerID(cfg.Consumer),
 		sql:         sqlfiles.Load(queries, cfg.Schema),

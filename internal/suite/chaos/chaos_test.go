@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/internal/suite/chaos/campaign"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 // Consumers are killed twice at each point on each broker. CHAOS_KILLS,
 // CHAOS_POINT and CHAOS_BROKER narrow the run. CHAOS_PLANT injects a bug (see

@@ -4,8 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"go.uber.org/goleak"
-
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
@@ -14,7 +13,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(playerVariable) != "" {
 		child.Main(playAsChild)
 	}
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }
 
 // testBundle lets this package add methods of its own.

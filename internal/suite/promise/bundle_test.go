@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"go.uber.org/goleak"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -27,7 +26,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(haltVariable) != "" {
 		child.Main(handleUntilKilled)
 	}
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }
 
 // testBundle is a schema with Semel's tables, and the user's table of invoices.

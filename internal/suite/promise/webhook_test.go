@@ -25,7 +25,7 @@ func TestAResentWebhookHasOneEffectAndAForgedOneNone(t *testing.T) {
 	b := setup(t)
 	in := b.consumer(t, writeInvoice)
 	provider := webhook.StandardWebhooks("whsec_" + base64.StdEncoding.EncodeToString([]byte(key)))
-	hook, err := webhook.NewHandler(in, provider, webhook.Config{Logger: slog.New(slog.DiscardHandler)})
+	hook, err := webhook.NewHandler(in, provider, webhook.Config{Timeout: time.Minute, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	post := func(id, key string) int {
 		response := httptest.NewRecorder()

@@ -15,7 +15,6 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"time"
 )
 
 func main() {
@@ -37,7 +36,6 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	began := time.Now()
 	packages, err := findPackages(ctx, strings.Fields(*patterns))
 	if err != nil {
 		return err
@@ -66,5 +64,5 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 			return err
 		}
 	}
-	return report.conclude(time.Since(began))
+	return report.conclude()
 }

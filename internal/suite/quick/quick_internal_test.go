@@ -3,7 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -79,7 +78,7 @@ func TestReport(t *testing.T) {
 		exitsWithError        bool
 		wantOutput, wantErr   string
 	}{
-		{name: "Passed", events: passes + skips, wantOutput: "SKIPPED 1: no broker\nPASSED: 1 tests in 3 s, 1 skipped."},
+		{name: "Passed", events: passes + skips, wantOutput: "SKIPPED 1: no broker\nPASSED: 1 tests, 1 skipped."},
 		{name: "Failed", events: passes + fails, exitsWithError: true, wantOutput: "FAIL ./a\n=== TestB\ntwo effects\n", wantErr: "./a"},
 		{name: "FailedOutsideTheTests", events: passes + `{"Action":"output","Output":"a leak\n"}`, exitsWithError: true, wantOutput: "a leak", wantErr: "./a"},
 		{name: "AllSkipped", events: skips, wantErr: "make test-full"},
@@ -95,7 +94,7 @@ func TestReport(t *testing.T) {
 			res.failed = tt.exitsWithError
 
 			r.add(res)
-			err := r.conclude(3 * time.Second)
+			err := r.conclude()
 
 			require.Contains(t, out.String(), tt.wantOutput)
 			require.NotContains(t, out.String(), "noise")

@@ -90,10 +90,6 @@ type report struct {
 	results []result
 }
 
-func (r *report) begin() {
-	fmt.Fprintln(r.out, "Compiling and testing. The first run compiles all dependencies, and takes longer.")
-}
-
 // add prints one line for a package. For the promise it prints one for each test.
 func (r *report) add(res result) {
 	r.mu.Lock()
@@ -122,7 +118,7 @@ func sentence(test string) string {
 
 // conclude prints the skips and the last line. It returns an error instead of that line if
 // a package has failed, or if the selection has proved nothing.
-func (r *report) conclude(took time.Duration) error {
+func (r *report) conclude() error {
 	var failed, passed []string
 	tests, skipped, reasons := 0, 0, map[string]int{}
 	for _, res := range r.results {
@@ -144,7 +140,7 @@ func (r *report) conclude(took time.Duration) error {
 	if err := runpattern.CheckNames(cmp.Or(r.plan.pattern, "."), passed); err != nil {
 		return fmt.Errorf("%w: %w", err, errOnlyInFull)
 	}
-	fmt.Fprintf(r.out, "PASSED: %d tests in %.0f s, %d skipped. Only 'make test-full' checks the other %d, -race, real brokers, PgBouncer and the mixed test.\n",
-		tests, took.Seconds(), skipped, r.plan.unlisted)
+	fmt.Fprintf(r.out, "PASSED: %d tests, %d skipped. Only 'make test-full' checks the other %d, -race, real brokers, PgBouncer and the mixed test.\n",
+		tests, skipped, r.plan.unlisted)
 	return nil
 }

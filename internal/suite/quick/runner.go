@@ -71,7 +71,6 @@ func (r *runner) close() { _ = os.RemoveAll(r.dir) }
 // runAll tests the first package alone. That compiles the dependencies once, which concurrent
 // go commands would each compile for themselves.
 func (r *runner) runAll(ctx context.Context, p plan, report *report) error {
-	report.begin()
 	report.add(r.test(ctx, p.packages[0], p.pattern))
 	rest := p.packages[1:]
 	r.compile(ctx, rest)

@@ -4,8 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"go.uber.org/goleak"
-
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 )
 
@@ -16,5 +15,5 @@ func TestMain(m *testing.M) {
 	case os.Getenv(providerEnv) != "":
 		os.Exit(providerMain())
 	}
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }

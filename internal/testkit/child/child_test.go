@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 )
 
@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(modeEnv) != "" {
 		child.Main(run)
 	}
-	goleak.VerifyTestMain(m)
+	testkit.VerifyTestMain(m)
 }
 
 func run(ctx context.Context) error {

@@ -1,0 +1,26 @@
+package testkit
+
+import (
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+// leakPatience is how long goroutines may take to end after the last test.
+const leakPatience = 20 * time.Second
+
+// VerifyTestMain is [goleak.VerifyTestMain] for a busy machine. That function waits only half
+// a second, which a connection that is still closing can exceed.
+func VerifyTestMain(m goleak.TestingM) { goleak.VerifyTestMain(patient{m}) }
+
+type patient struct{ goleak.TestingM }
+
+func (m patient) Run() int {
+	status := m.TestingM.Run()
+	for end := time.Now().Add(leakPatience); status == 0 && time.Now().Before(end); {
+		if goleak.Find() == nil { // each call waits for a while
+			break
+		}
+	}
+	return status
+}
