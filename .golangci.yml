@@ -54,23 +54,23 @@ linters:
             - "**/handler/*.go"
             - "**/schema/*.go"
             - "**/breaker/*.go"
-            - "**/internal/durable/*.go"
-            - "**/internal/heapwalk/*.go"
+            - "**/internal/postgres/durable/*.go"
+            - "**/internal/postgres/heapwalk/*.go"
             - "**/internal/jitter/*.go"
-            - "**/internal/pgscan/*.go"
-            - "**/internal/preparation/*.go"
-            - "**/internal/primary/*.go"
-            - "**/internal/purging/*.go"
-            - "**/internal/replay/*.go"
+            - "**/internal/postgres/pgscan/*.go"
+            - "**/internal/provider/twopass/*.go"
+            - "**/internal/postgres/primary/*.go"
+            - "**/internal/postgres/purgeloop/*.go"
+            - "**/internal/provider/storedreply/*.go"
             - "!$test"
           allow:
             - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/pgscan
-            - github.com/semel-go/semel/internal/preparation
-            - github.com/semel-go/semel/internal/primary
-            - github.com/semel-go/semel/internal/replay
-            - github.com/semel-go/semel/internal/spring
-            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/internal/postgres/pgscan
+            - github.com/semel-go/semel/internal/provider/twopass
+            - github.com/semel-go/semel/internal/postgres/primary
+            - github.com/semel-go/semel/internal/provider/storedreply
+            - github.com/semel-go/semel/internal/brokers/producers
+            - github.com/semel-go/semel/internal/postgres/sqlstate
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the base layer imports no other public package of Semel"
@@ -90,28 +90,28 @@ linters:
           allow:
             - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/activity
-            - github.com/semel-go/semel/internal/brokertime
+            - github.com/semel-go/semel/internal/tables/activity
+            - github.com/semel-go/semel/internal/brokers/producers
             - github.com/semel-go/semel/internal/commitlog
-            - github.com/semel-go/semel/internal/destination
-            - github.com/semel-go/semel/internal/durable
-            - github.com/semel-go/semel/internal/primary
-            - github.com/semel-go/semel/internal/evidence
-            - github.com/semel-go/semel/internal/groupowner
-            - github.com/semel-go/semel/internal/heapwalk
+            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal/postgres/durable
+            - github.com/semel-go/semel/internal/postgres/primary
+            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal/brokers/kafkaowner
+            - github.com/semel-go/semel/internal/postgres/heapwalk
             - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/late
-            - github.com/semel-go/semel/internal/loss
-            - github.com/semel-go/semel/internal/pgscan
+            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal/tables/lostcommits
+            - github.com/semel-go/semel/internal/postgres/pgscan
             - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/nodelist
+            - github.com/semel-go/semel/internal/brokers/amqpnodes
             - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/plural
-            - github.com/semel-go/semel/internal/purgeable
-            - github.com/semel-go/semel/internal/purging
-            - github.com/semel-go/semel/internal/replay
-            - github.com/semel-go/semel/internal/sqlfiles
-            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/internal/display
+            - github.com/semel-go/semel/internal/postgres/heapwalk
+            - github.com/semel-go/semel/internal/postgres/purgeloop
+            - github.com/semel-go/semel/internal/provider/storedreply
+            - github.com/semel-go/semel/internal/postgres/sqlfiles
+            - github.com/semel-go/semel/internal/postgres/sqlstate
             - github.com/semel-go/semel/outbox/internal
             - github.com/semel-go/semel/schema
           deny:
@@ -125,10 +125,10 @@ linters:
           allow:
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/brokertime
+            - github.com/semel-go/semel/internal/brokers/producers
             - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/destination
-            - github.com/semel-go/semel/internal/evidence
+            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal/brokers/relayhint
           deny:
             - pkg: github.com/semel-go/semel
               desc: "an HTTP transport imports only the base layer and httpbreaker"
@@ -141,15 +141,15 @@ linters:
             - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/dedup$
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/durable
-            - github.com/semel-go/semel/internal/primary
+            - github.com/semel-go/semel/internal/postgres/durable
+            - github.com/semel-go/semel/internal/postgres/primary
             - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/pgscan
+            - github.com/semel-go/semel/internal/postgres/pgscan
             - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/preparation
-            - github.com/semel-go/semel/internal/replay
-            - github.com/semel-go/semel/internal/sqlfiles
-            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/internal/provider/twopass
+            - github.com/semel-go/semel/internal/provider/storedreply
+            - github.com/semel-go/semel/internal/postgres/sqlfiles
+            - github.com/semel-go/semel/internal/postgres/sqlstate
             - github.com/semel-go/semel/schema
             - net/http/httptrace # does not import net/http
           deny:
@@ -165,30 +165,30 @@ linters:
             - "!$test"
           allow:
             - github.com/semel-go/semel/inbox/internal
-            - github.com/semel-go/semel/internal/loss
-            - github.com/semel-go/semel/internal/blockedkeys
-            - github.com/semel-go/semel/internal/pausing
+            - github.com/semel-go/semel/internal/tables/lostcommits
+            - github.com/semel-go/semel/internal/tables/blockedkeys
+            - github.com/semel-go/semel/internal/tables/consumerpause
             - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/pooler
-            - github.com/semel-go/semel/internal/sequences
-            - github.com/semel-go/semel/internal/sqlfiles
-            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/internal/postgres/pooler
+            - github.com/semel-go/semel/internal/postgres/sequences
+            - github.com/semel-go/semel/internal/postgres/sqlfiles
+            - github.com/semel-go/semel/internal/postgres/sqlstate
             - github.com/semel-go/semel/audit
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/activity
-            - github.com/semel-go/semel/internal/brokertime
-            - github.com/semel-go/semel/internal/destination
-            - github.com/semel-go/semel/internal/durable
-            - github.com/semel-go/semel/internal/primary
+            - github.com/semel-go/semel/internal/tables/activity
+            - github.com/semel-go/semel/internal/brokers/producers
+            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal/postgres/durable
+            - github.com/semel-go/semel/internal/postgres/primary
             - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/pgscan
+            - github.com/semel-go/semel/internal/postgres/pgscan
             - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/preparation
-            - github.com/semel-go/semel/internal/purging
-            - github.com/semel-go/semel/internal/spring
+            - github.com/semel-go/semel/internal/provider/twopass
+            - github.com/semel-go/semel/internal/postgres/purgeloop
+            - github.com/semel-go/semel/internal/brokers/producers
             - github.com/semel-go/semel/outbox
             - github.com/semel-go/semel/schema
           deny:
@@ -204,8 +204,8 @@ linters:
             - github.com/semel-go/semel/inbox$
             - github.com/semel-go/semel/internal/control
             - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/primary
-            - github.com/semel-go/semel/internal/sqlstate
+            - github.com/semel-go/semel/internal/postgres/primary
+            - github.com/semel-go/semel/internal/postgres/sqlstate
             - github.com/semel-go/semel/outbox$
             - github.com/semel-go/semel/schema
           deny:
@@ -257,7 +257,7 @@ linters:
             - "**/outbox/internal/**.go"
             - "**/outbox/replication/*.go"
             - "**/story/*.go"
-            - "**/internal/concern/*.go"
+            - "**/internal/operator/health/*.go"
             - "**/inbox/*.go"
             - "**/inbox/internal/*/*.go"
             - "**/transports/kafka/*.go"
@@ -273,8 +273,8 @@ linters:
             - "$all"
             - "!$test"
             - "!**/transports/kafka/*.go"
-            - "!**/internal/doctor/**.go"
-            - "!**/internal/groupowner/*.go"
+            - "!**/internal/operator/doctor/**.go"
+            - "!**/internal/brokers/kafkaowner/*.go"
             - "!**/internal/suite/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 const (

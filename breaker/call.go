@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/internal/preparation"
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // Call is a call that a breaker admitted. The caller must end it with Done,
@@ -121,7 +121,7 @@ const (
 func (c *Call) classify(ctx context.Context, err error) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
-	case errors.Is(err, preparation.ErrPending): // as middleware, the breaker judges the handler's second pass
+	case errors.Is(err, twopass.ErrPending): // as middleware, the breaker judges the handler's second pass
 		return unknown
 	case err == nil:
 		return answered
@@ -132,12 +132,12 @@ func (c *Call) classify(ctx context.Context, err error) verdict {
 		return unknown
 	case ended != nil, errors.Is(err, ErrOpen): // ErrOpen of another breaker
 		return unknown
-	case replay.Marked(err):
+	case storedreply.Marked(err):
 		return answered
 	case isRefused(err):
 		return refused
 	case cfg.IsFailure == nil || cfg.IsFailure(err):
-		if replay.Suspected(ctx, err) && c.breaker.State() == Closed {
+		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed {
 			return unknown // one key must not open the breaker for all others
 		}
 		return failed

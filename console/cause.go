@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 )
 
 // restartWindow is how long after a restart a cause counts as beginning with it.
@@ -47,18 +47,18 @@ type restart struct {
 
 // Rate is the number of deaths a minute, rounded. It is 0 if they are too few for a rate.
 func (c *cause) Rate() int64 {
-	if !concern.HasRate(&c.Group) {
+	if !health.HasRate(&c.Group) {
 		return 0
 	}
 	return int64(math.Round(c.PerMinute))
 }
 
 // Growing reports whether messages still die of the cause.
-func (c *cause) Growing() bool { return concern.IsGrowing(&c.Group, c.Now) }
+func (c *cause) Growing() bool { return health.IsGrowing(&c.Group, c.Now) }
 
 // Rejected reports whether the letters died of rejected credentials.
 func (c *cause) Rejected() bool {
-	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && concern.IsRejection(headline(c.SampleErrors))
+	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && health.IsRejection(headline(c.SampleErrors))
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".
@@ -125,7 +125,7 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Grou
 	}
 	causes := make([]*cause, len(groups))
 	for i, g := range groups {
-		g.Consumer = concern.NameOf(g.Consumer, g.ConsumerID)
+		g.Consumer = health.NameOf(g.Consumer, g.ConsumerID)
 		c := &cause{Group: g, clock: s.clock, Began: g.First, State: s.Consumer(g.Consumer)}
 		for _, minute := range deaths[g.ID] {
 			c.Chart.add(s.Axis, minute.At, minute.Count)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/internal/site"
+	"github.com/semel-go/semel/internal/operator/web"
 )
 
 // The parameter chooses a range, and the cookie keeps it for all later pages.
@@ -77,7 +77,7 @@ func (h *Handler) chooseRange(r *request, segment string) error {
 	}
 	query.Del(rangeParameter)
 	http.SetCookie(r.w, h.public.Cookie(r.http, rangeCookie, id))
-	site.Redirect(r.w, "./"+segment+"?"+query.Encode())
+	web.Redirect(r.w, "./"+segment+"?"+query.Encode())
 	return nil
 }
 

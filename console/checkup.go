@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/internal/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
 // checkup is the result of those checks of semel doctor that need only the pool.

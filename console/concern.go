@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 )
 
 // row is a concern with the data for its wording in templates/concerns.html.
 type row struct {
 	clock
-	concern.Concern
+	health.Concern
 	Chart *series
 
 	// Cause is set if the row shows one cause of a consumer's dead letters.
@@ -22,32 +22,32 @@ type row struct {
 }
 
 // NeedsPerson reports whether a person must act.
-func (r *row) NeedsPerson() bool { return r.Severity == concern.NeedsPerson }
+func (r *row) NeedsPerson() bool { return r.Severity == health.NeedsPerson }
 
 func rowOf(c *cause) *row {
 	return &row{
 		clock: c.clock, Chart: &c.Chart, Cause: c,
-		Concern: concern.Concern{
-			Kind: concern.DeadLetters, Severity: concern.NeedsPerson, Consumer: c.Consumer,
-			Count: concern.Count{N: c.Count}, Unit: "dead", Since: c.Began, Growing: c.Growing(),
+		Concern: health.Concern{
+			Kind: health.DeadLetters, Severity: health.NeedsPerson, Consumer: c.Consumer,
+			Count: health.Count{N: c.Count}, Unit: "dead", Since: c.Began, Growing: c.Growing(),
 		},
 	}
 }
 
 // addRows sorts the concerns into the sections of the overview.
-func (s *snapshot) addRows(concerns []concern.Concern) {
+func (s *snapshot) addRows(concerns []health.Concern) {
 	var rows []*row
 	for _, c := range concerns {
 		rows = append(rows, s.rowsOf(c)...)
 	}
-	slices.SortStableFunc(rows, func(a, b *row) int { return concern.Compare(&a.Concern, &b.Concern) })
+	slices.SortStableFunc(rows, func(a, b *row) int { return health.Compare(&a.Concern, &b.Concern) })
 	for _, r := range rows {
 		switch {
 		case r.NeedsPerson():
 			s.Mine = append(s.Mine, r)
-		case r.Severity == concern.Unknown:
+		case r.Severity == health.Unknown:
 			s.Unknown = append(s.Unknown, r)
-		case r.Kind == concern.Paused:
+		case r.Kind == health.Paused:
 			s.Paused = append(s.Paused, r)
 		default:
 			s.Recovering = append(s.Recovering, r)
@@ -57,7 +57,7 @@ func (s *snapshot) addRows(concerns []concern.Concern) {
 }
 
 // rowsOf returns one row for a concern, except that dead letters are shown by their causes.
-func (s *snapshot) rowsOf(c concern.Concern) []*row {
+func (s *snapshot) rowsOf(c health.Concern) []*row {
 	r := &row{clock: s.clock, Concern: c}
 	switch {
 	case c.Unread != nil:
@@ -65,7 +65,7 @@ func (s *snapshot) rowsOf(c concern.Concern) []*row {
 		return []*row{r}
 	case c.Consumer == "":
 		r.Outbox = s.Outbox
-		if c.Kind != concern.Quarantine {
+		if c.Kind != health.Quarantine {
 			r.Chart = &s.Outbox.Chart
 		}
 		return []*row{r}
@@ -73,22 +73,22 @@ func (s *snapshot) rowsOf(c concern.Concern) []*row {
 	r.State = s.Consumer(c.Consumer)
 	ofCalls, others := s.causesOf(r.State)
 	switch c.Kind {
-	case concern.DeadLetters:
+	case health.DeadLetters:
 		if len(others) > 0 {
 			return others
 		}
-	case concern.UnknownCalls:
+	case health.UnknownCalls:
 		if len(ofCalls) > 0 {
 			r.Chart = ofCalls[0].Chart
 		}
-	case concern.Rejected:
+	case health.Rejected:
 		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) {
 			return nil // that row tells of the pause too
 		}
 		r.Chart = &r.State.BacklogChart
-	case concern.Duplicates:
+	case health.Duplicates:
 		r.Chart = &r.State.DuplicatesChart
-	case concern.LostCommits, concern.Resend, concern.GoingBack:
+	case health.LostCommits, health.Resend, health.GoingBack:
 	default:
 		r.Chart = &r.State.BacklogChart
 	}

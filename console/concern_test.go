@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 )
 
@@ -52,7 +52,7 @@ func TestOverview_WordsEachKind(t *testing.T) {
 	template, err := os.ReadFile("templates/concerns.html")
 	require.NoError(t, err)
 
-	for _, kind := range concern.Kinds() {
+	for _, kind := range health.Kinds() {
 		require.Contains(t, string(template), fmt.Sprintf("eq .Kind %q", kind))
 	}
 }

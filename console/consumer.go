@@ -8,17 +8,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/internal/concern"
-	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 // consumer is the state of one consumer, with its concerns and charts.
 type consumer struct {
-	*concern.Consumer
-	concerns []concern.Concern
+	*health.Consumer
+	concerns []health.Concern
 
 	// Backlog counts the waiting messages, and Handled those of the busier of the last two minutes.
-	Backlog, Handled concern.Count
+	Backlog, Handled health.Count
 
 	// StormMinute is the start of the recent minute with the most duplicates.
 	StormMinute time.Time
@@ -30,27 +30,27 @@ type consumer struct {
 }
 
 // Has reports whether the consumer has a concern of one of the kinds.
-func (c *consumer) Has(kinds ...concern.Kind) bool {
-	return slices.ContainsFunc(c.concerns, func(found concern.Concern) bool { return slices.Contains(kinds, found.Kind) })
+func (c *consumer) Has(kinds ...health.Kind) bool {
+	return slices.ContainsFunc(c.concerns, func(found health.Concern) bool { return slices.Contains(kinds, found.Kind) })
 }
 
 // Fails reports whether the consumer's failures need a person.
 func (c *consumer) Fails() bool {
-	return slices.ContainsFunc(c.concerns, func(found concern.Concern) bool {
-		return found.Kind == concern.Failing && found.Severity == concern.NeedsPerson
+	return slices.ContainsFunc(c.concerns, func(found health.Concern) bool {
+		return found.Kind == health.Failing && found.Severity == health.NeedsPerson
 	})
 }
 
 // Stopped reports whether the consumer's stored messages have no worker.
 func (c *consumer) Stopped() bool {
-	return c.IsDown() || c.hasNoWorker && (c.IsRetired() || c.Has(concern.NoWorker))
+	return c.IsDown() || c.hasNoWorker && (c.IsRetired() || c.Has(health.NoWorker))
 }
 
 // Rejected reports whether a dependency rejects the consumer's credentials.
-func (c *consumer) Rejected() bool { return c.Has(concern.Rejected) }
+func (c *consumer) Rejected() bool { return c.Has(health.Rejected) }
 
 // readConsumers returns all consumers, those with the most dead letters first.
-func (h *Handler) readConsumers(ctx context.Context, s *snapshot, state *concern.State, concerns []concern.Concern) ([]*consumer, error) {
+func (h *Handler) readConsumers(ctx context.Context, s *snapshot, state *health.State, concerns []health.Concern) ([]*consumer, error) {
 	figures, err := h.stories.Figures(ctx, h.pool, s.Axis.start, time.Minute)
 	if err != nil {
 		return nil, err
@@ -92,9 +92,9 @@ func (h *Handler) retireConsumer(ctx context.Context, r *request) error {
 	}
 	err = h.concerns.Retire(ctx, h.pool, name, r.Access.Name)
 	switch {
-	case errors.Is(err, pausing.ErrNoConsumer):
+	case errors.Is(err, consumerpause.ErrNoConsumer):
 		return invalid("The form does not name a consumer.")
-	case errors.Is(err, concern.ErrRunning):
+	case errors.Is(err, health.ErrRunning):
 		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer runs", Text: "Only a stopped consumer can be retired.", Next: "./"}
 	case err != nil:
 		return err

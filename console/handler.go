@@ -19,12 +19,12 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/concern"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/pausing"
-	"github.com/semel-go/semel/internal/site"
-	"github.com/semel-go/semel/internal/sqlfiles"
-	"github.com/semel-go/semel/internal/waiting"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/operator/web"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
@@ -53,20 +53,20 @@ type Handler struct {
 	pages *template.Template
 
 	// public is the parsed Config.PublicURL, unless publicErr is set.
-	public    site.Address
+	public    web.Address
 	publicErr error
 
 	sql       sqlfiles.Set
 	letters   dlq.Store
 	inbox     inbox.Store
-	waiting   waiting.Store
+	waiting   retrying.Store
 	repair    repair.Store
 	outbox    outbox.Store
 	calls     calls.Store
 	stories   story.Store
 	decisions audit.Store
-	concerns  concern.Store
-	pauses    pausing.Store
+	concerns  health.Store
+	pauses    consumerpause.Store
 
 	barrier    *durable.Barrier
 	background background
@@ -95,16 +95,16 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		sql:       sqlfiles.Load(queries, cfg.Schema),
 		letters:   dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		inbox:     inbox.NewStore(cfg.Schema),
-		waiting:   waiting.NewStore(cfg.Schema),
+		waiting:   retrying.NewStore(cfg.Schema),
 		repair:    repair.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outbox.NewStore(cfg.Schema),
 		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		stories:   story.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
-		concerns:  concern.NewStore(cfg.Schema),
-		pauses:    pausing.NewStore(cfg.Schema),
+		concerns:  health.NewStore(cfg.Schema),
+		pauses:    consumerpause.NewStore(cfg.Schema),
 	}
-	h.public, h.publicErr = site.ParseAddress(cfg.PublicURL)
+	h.public, h.publicErr = web.ParseAddress(cfg.PublicURL)
 	h.figures = h.newFigureCaches()
 	h.checkups = cache[checkup]{read: h.readCheckup, start: h.background.start, maxAge: 5 * time.Minute}
 	return h
@@ -147,15 +147,15 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	site.Protect(w.Header())
-	segment := site.Segment(r)
+	web.Protect(w.Header())
+	segment := web.Segment(r)
 	if serveAsset(w, r, segment) {
 		return
 	}
 	if original, err := url.ParseRequestURI(r.RequestURI); err == nil && segment == "" && !strings.HasSuffix(original.Path, "/") {
 		// The prefix lacks its slash, so relative addresses would leave it.
 		path := original.EscapedPath()
-		site.Redirect(w, "./"+path[strings.LastIndexByte(path, '/')+1:]+"/")
+		web.Redirect(w, "./"+path[strings.LastIndexByte(path, '/')+1:]+"/")
 		return
 	}
 	req := &request{http: r, w: w, pages: h.pages, frame: &frame{clock: clock{time.Now()}, Access: h.authorize(r)}}
@@ -182,7 +182,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	if h.publicErr != nil {
 		return &problem{Status: http.StatusInternalServerError, Title: "The console is not set up correctly", Text: "Config.PublicURL: " + h.publicErr.Error() + "."}
 	}
-	r.Site, r.FormToken, r.SignOut = h.cfg.Title, h.issueToken(r), site.HasSignOut(r.http.Context())
+	r.Site, r.FormToken, r.SignOut = h.cfg.Title, h.issueToken(r), web.HasSignOut(r.http.Context())
 	serve, method, allowed := h.routes(segment, r.Access)
 	rightMethod := r.http.Method == method || r.http.Method == http.MethodHead && method == http.MethodGet
 	switch {

@@ -14,6 +14,6 @@ func TestImports_NoBrokerClient(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 
 	require.NoError(t, err)
-	require.Contains(t, string(out), "/internal/doctor\n")
+	require.Contains(t, string(out), "/internal/operator/doctor\n")
 	require.NotRegexp(t, `franz-go|amqp091`, string(out))
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )

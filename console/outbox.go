@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
@@ -33,10 +33,10 @@ type outboxState struct {
 	Charts map[string]*series
 
 	// Trouble is the most urgent reason why events wait, or nil. It ignores the quarantine.
-	Trouble *concern.Concern
+	Trouble *health.Concern
 
 	// Outage and Failing are the concerns about the broker and about failing events, or nil.
-	Outage, Failing *concern.Concern
+	Outage, Failing *health.Concern
 
 	// Needing counts the events that need a person.
 	Needing int64
@@ -49,29 +49,29 @@ type outboxState struct {
 func (o *outboxState) Unpublished() int64 { return o.Total.Pending + o.Total.Waiting }
 
 // Is reports whether the trouble is of a kind.
-func (o *outboxState) Is(kind concern.Kind) bool { return o.Trouble != nil && o.Trouble.Kind == kind }
+func (o *outboxState) Is(kind health.Kind) bool { return o.Trouble != nil && o.Trouble.Kind == kind }
 
-func (o *outboxState) addConcerns(concerns []concern.Concern) {
+func (o *outboxState) addConcerns(concerns []health.Concern) {
 	var waiting int64
 	for i, c := range concerns {
 		switch c.Kind {
-		case concern.NoBroker:
+		case health.NoBroker:
 			o.Outage = &concerns[i]
-		case concern.FailingEvents:
+		case health.FailingEvents:
 			o.Failing = &concerns[i]
-		case concern.NoRelay, concern.LateEvents:
+		case health.NoRelay, health.LateEvents:
 		default:
 			continue
 		}
 		o.Trouble = cmp.Or(o.Trouble, &concerns[i])
-		if c.Severity == concern.NeedsPerson {
+		if c.Severity == health.NeedsPerson {
 			waiting += c.Count.N
 		}
 	}
 	o.Needing = o.Total.Quarantined + min(waiting, o.Unpublished()) // two concerns may count one event
 }
 
-func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []concern.Concern) (*outboxState, error) {
+func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []health.Concern) (*outboxState, error) {
 	status, err := h.outbox.Status(ctx, h.pool)
 	if err != nil {
 		return nil, err

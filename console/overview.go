@@ -3,7 +3,7 @@ package console
 import (
 	"context"
 
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 )
 
 // overview answers the first questions: what is wrong, and since when.
@@ -16,7 +16,7 @@ type overview struct {
 	Share   int64
 
 	// Handled counts the messages that all consumers handle in a minute.
-	Handled concern.Count
+	Handled health.Count
 
 	// Others counts the problems of consumers that are no cause of dead letters.
 	Others int

@@ -9,24 +9,24 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 // pauseView is the operator's pause of one consumer, on its own page or in a row of the overview.
 type pauseView struct {
 	*frame
-	State pausing.State
+	State consumerpause.State
 }
 
 // Version tells one pause from the next, so that an old page cannot end a newer one.
 func (v pauseView) Version() string { return strconv.FormatInt(v.State.Since.UnixMicro(), 10) }
 
 // MaxReason is the limit of the form's field.
-func (pauseView) MaxReason() int { return pausing.MaxReason }
+func (pauseView) MaxReason() int { return consumerpause.MaxReason }
 
 // PauseOf returns the view for a row of the overview. It is nil for an unregistered
 // consumer, and if the pauses could not be read.
-func (f *frame) PauseOf(state pausing.State) *pauseView {
+func (f *frame) PauseOf(state consumerpause.State) *pauseView {
 	if state.Consumer == "" {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (h *Handler) loadPause(ctx context.Context, r *request) (pauseView, error) 
 		return pauseView{}, err
 	}
 	state, err := h.pauses.Load(ctx, h.pool, name)
-	if errors.Is(err, pausing.ErrNoConsumer) {
+	if errors.Is(err, consumerpause.ErrNoConsumer) {
 		err = &problem{Status: http.StatusNotFound, Title: "There is no such consumer", Text: "The overview lists all consumers.", Next: "./"}
 	}
 	return pauseView{frame: r.frame, State: state}, err
@@ -60,8 +60,8 @@ func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
 		return err
 	}
 	reason := strings.TrimSpace(r.value("why"))
-	if pausing.CheckReason(reason) != nil {
-		return invalid("A reason is text of at most " + number(pausing.MaxReason) + " characters.")
+	if consumerpause.CheckReason(reason) != nil {
+		return invalid("A reason is text of at most " + number(consumerpause.MaxReason) + " characters.")
 	}
 	state, changed, err := h.pauses.Pause(ctx, h.pool, v.State.Consumer, r.Access.Name, reason)
 	switch {
@@ -88,7 +88,7 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	return r.done(link("pause", "consumer", v.State.Consumer))
 }
 
-func pausedMeanwhile(r *request, state pausing.State) *problem {
+func pausedMeanwhile(r *request, state consumerpause.State) *problem {
 	return &problem{
 		Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(state.By, "an operator")) + " decided first",
 		Text: fmt.Sprintf("The consumer was paused at %s, after your page was sent.", r.Second(state.Since)),

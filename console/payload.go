@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/escape"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // Limits in bytes. A download has no limit.
@@ -40,7 +40,7 @@ type content struct {
 }
 
 func contentOf(payload []byte) content {
-	c := content{Size: len(payload), Binary: !escape.IsText(payload)}
+	c := content{Size: len(payload), Binary: !display.IsText(payload)}
 	if c.Binary {
 		c.Shown = min(c.Size, maxDumped)
 		c.Text = hex.Dump(payload[:c.Shown])
@@ -138,7 +138,7 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 // invisible characters, which only JSON reads back as the same text. A browser
 // sends one kind of line end.
 func isEditable(payload []byte) bool {
-	if len(payload) > maxEditable || !escape.IsText(payload) {
+	if len(payload) > maxEditable || !display.IsText(payload) {
 		return false
 	}
 	if crlf := bytes.Count(payload, []byte("\r\n")); crlf > 0 && crlf != bytes.Count(payload, []byte("\n")) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/console/internal/consoletest"
-	"github.com/semel-go/semel/internal/login"
+	"github.com/semel-go/semel/internal/operator/login"
 	"github.com/semel-go/semel/internal/testkit"
 )
 

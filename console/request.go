@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/semel-go/semel/internal/site"
+	"github.com/semel-go/semel/internal/operator/web"
 )
 
 // The seconds after which the script loads a page again.
@@ -147,6 +147,6 @@ func (r *request) done(address string) error {
 	if err := r.changed(); err != nil {
 		return err
 	}
-	site.Redirect(r.w, address)
+	web.Redirect(r.w, address)
 	return nil
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/literal"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 const (
@@ -27,8 +27,8 @@ const (
 // search returns the text to find in errors, or "".
 func (r *request) search() (string, error) {
 	text := strings.TrimSpace(r.value("search"))
-	if literal.Check(text) != nil {
-		return "", invalid(fmt.Sprintf("A search is text of at most %d characters.", literal.MaxLength))
+	if retrying.CheckSearch(text) != nil {
+		return "", invalid(fmt.Sprintf("A search is text of at most %d characters.", retrying.MaxSearch))
 	}
 	return text, nil
 }
@@ -43,7 +43,7 @@ func (h *Handler) searchLetters(ctx context.Context, v *deadList) error {
 		if err != nil {
 			return err
 		}
-		found, err := pgscan.All(ctx, h.pool, decodeMatch, h.sql("search_letters"), ids, literal.Pattern(v.Search), pageSize+1-len(v.Letters))
+		found, err := pgscan.All(ctx, h.pool, decodeMatch, h.sql("search_letters"), ids, retrying.SearchPattern(v.Search), pageSize+1-len(v.Letters))
 		if err != nil {
 			return err
 		}

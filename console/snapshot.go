@@ -7,13 +7,13 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )
 
 // maxCauses is the number of causes that one page lists.
-const maxCauses = concern.MaxCauses
+const maxCauses = health.MaxCauses
 
 // snapshot is the state of the whole installation. All requests share it, so
 // it never changes after it was read.
@@ -49,11 +49,11 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	}
 	state := h.concerns.Read(ctx, h.pool)
 	// The tables of the page need these parts. Any other is shown as a concern.
-	err := state.Err(concern.PartConsumers, concern.PartActivity, concern.PartLetters, concern.PartEvents, concern.PartMessages)
+	err := state.Err(health.PartConsumers, health.PartActivity, health.PartLetters, health.PartEvents, health.PartMessages)
 	if err != nil {
 		return nil, err
 	}
-	concerns, groups := concern.Judge(state), state.Causes
+	concerns, groups := health.Judge(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()
 	}
@@ -92,7 +92,7 @@ func (s *snapshot) Consumer(name string) *consumer {
 			return c
 		}
 	}
-	return &consumer{Consumer: &concern.Consumer{Name: name}}
+	return &consumer{Consumer: &health.Consumer{Name: name}}
 }
 
 // catchUp sorts the dead letters from before the migration into groups. After a

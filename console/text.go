@@ -5,7 +5,7 @@ import (
 	"html/template"
 	"strings"
 
-	"github.com/semel-go/semel/internal/escape"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // maxName is the number of characters that a name may take in a sentence.
@@ -15,7 +15,7 @@ const maxName = 120
 func visible(s string) string {
 	lines := strings.Split(s, "\r\n")
 	for i := range lines {
-		lines[i] = escape.Invisible(lines[i])
+		lines[i] = display.Escape(lines[i])
 	}
 	return strings.Join(lines, "\r\n")
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/semel-go/semel/internal/concern"
-	"github.com/semel-go/semel/internal/waiting"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
 const (
@@ -24,13 +24,13 @@ const (
 // waitingView is the page of the stored messages that wait for a retry.
 type waitingView struct {
 	*frame
-	Filter waiting.Filter
+	Filter retrying.Filter
 
 	// Group is the id of the only cause to show, or "".
 	Group string
 
 	// Survey is nil if the search gave up.
-	Survey *waiting.Survey
+	Survey *retrying.Survey
 	Causes []waitingCause
 
 	// Total and AllCauses also count the causes that the page has no room for.
@@ -40,21 +40,21 @@ type waitingView struct {
 	Consumers []string
 
 	// Ran is the result of the action that led to this page, or nil. With Running, it has no result yet.
-	Ran     *waiting.Result
+	Ran     *retrying.Result
 	Running bool
 }
 
 // waitingCause is a group of waiting messages with its first messages.
 type waitingCause struct {
-	*waiting.Group
-	Messages []waiting.Message
+	*retrying.Group
+	Messages []retrying.Message
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".
 func (c waitingCause) PanicsIn() string { return panicsIn(c.Pattern) }
 
 // MaxBehind is the number at which the count of messages behind another one stops.
-func (waitingCause) MaxBehind() int64 { return waiting.MaxBehind }
+func (waitingCause) MaxBehind() int64 { return retrying.MaxBehind }
 
 // Filtered reports whether the page may omit messages.
 func (v *waitingView) Filtered() bool { return v.Filter.Consumer+v.Filter.Search+v.Group != "" }
@@ -77,7 +77,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	}
 	v.Consumers = choices(consumers, v.Filter.Consumer)
 	v.Survey, err = h.waiting.Survey(ctx, h.pool, v.Filter)
-	if errors.Is(err, waiting.ErrGaveUp) {
+	if errors.Is(err, retrying.ErrGaveUp) {
 		return r.show("waiting", v)
 	} else if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 
 func waitingViewOf(r *request) (*waitingView, error) {
 	v := &waitingView{frame: r.frame, Running: r.value("running") != ""}
-	var ran waiting.Result
+	var ran retrying.Result
 	var errs [5]error
 	v.Filter.Consumer, errs[0] = r.text("consumer")
 	v.Filter.Search, errs[1] = r.search()
@@ -109,7 +109,7 @@ func waitingViewOf(r *request) (*waitingView, error) {
 func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
 	listed := messagesPerCause
 	if v.Group != "" {
-		listed = waiting.MaxListed
+		listed = retrying.MaxListed
 	}
 	for i := range v.Survey.Groups {
 		g := &v.Survey.Groups[i]
@@ -125,7 +125,7 @@ func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
 		if err != nil {
 			return err
 		}
-		g.Consumer = concern.NameOf(g.Consumer, g.ConsumerID)
+		g.Consumer = health.NameOf(g.Consumer, g.ConsumerID)
 		v.Causes = append(v.Causes, waitingCause{g, messages})
 	}
 	return nil
@@ -138,7 +138,7 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	var result waiting.Result
+	var result retrying.Result
 	by, ended := r.Access.Name, make(chan error, 1)
 	started := h.background.start(func(ctx context.Context) {
 		var err error
@@ -166,13 +166,13 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 	}
 }
 
-func waitingSelectionOf(r *request) (waiting.Selection, error) {
+func waitingSelectionOf(r *request) (retrying.Selection, error) {
 	consumer, consumerErr := strconv.ParseInt(r.value("consumer-id"), 10, 32)
 	at, atErr := time.Parse(time.RFC3339Nano, r.value("at"))
 	group, groupErr := r.text("cause")
 	search, searchErr := r.search()
 	if errors.Join(consumerErr, atErr, groupErr, searchErr) != nil || group == "" {
-		return waiting.Selection{}, invalid("The form does not name a set of messages.")
+		return retrying.Selection{}, invalid("The form does not name a set of messages.")
 	}
-	return waiting.Selection{ConsumerID: int32(consumer), Group: group, Search: search, At: at}, nil
+	return retrying.Selection{ConsumerID: int32(consumer), Group: group, Search: search, At: at}, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokertime"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 var (
@@ -100,7 +100,7 @@ func ByTime(msg *handler.Message) (version int64, ok bool) {
 	for _, name := range [...]string{handler.HeaderOccurredAt, "ce_time", "cloudEvents_time", "cloudEvents:time"} {
 		if at.IsZero() {
 			text, _ := msg.Headers.First(name)
-			at = brokertime.Parse(string(text))
+			at = producers.ParseTime(string(text))
 		}
 	}
 	return at.UnixMicro(), !at.IsZero()

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // ClaimMany claims messages of one consumer in tx and returns the newly claimed

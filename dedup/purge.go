@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/heapwalk"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // MinRetention is the shortest allowed retention. It covers copies that are

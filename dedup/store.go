@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/purgeable"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -43,7 +43,7 @@ func newQueries(schemaName string) *queries {
 	return &queries{
 		sql:    sql,
 		schema: schemaName,
-		purge:  schema.Qualify(purgeable.Expand(sql("purge"), "$3"), schemaName),
+		purge:  schema.Qualify(heapwalk.ExpandPurgeable(sql("purge"), "$3"), schemaName),
 	}
 }
 

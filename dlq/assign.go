@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // MaxOwnerBytes bounds the name of an owner.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // decode reads a row of queries/load.sql or queries/list.sql and reverses the

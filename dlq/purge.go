@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/heapwalk"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // defaultPurgeBatch is how many rows one transaction changes.

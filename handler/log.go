@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/preparation"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // Log returns a middleware that logs each run of a handler at debug level, with
@@ -26,7 +26,7 @@ func Log(logger *slog.Logger) Middleware {
 			}
 			start := time.Now()
 			err := next(ctx, tx, msg)
-			if preparation.Asked(ctx) {
+			if twopass.Asked(ctx) {
 				return err
 			}
 			l.LogAttrs(ctx, slog.LevelDebug, "handler ran",

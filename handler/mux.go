@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/spring"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // ErrUnknownType is returned by [Mux] for a message whose type has no route.
@@ -45,8 +45,8 @@ func Mux(routes map[string]Func, fallback Func) Func {
 
 func routeOf(routes map[string]Func, msg *Message) (h Func, ok bool) {
 	kind := msg.Type
-	if _, fromSpring := msg.Headers.First(spring.Marker); fromSpring {
-		kind = spring.Unquote(kind)
+	if _, fromSpring := msg.Headers.First(producers.SpringMarker); fromSpring {
+		kind = producers.UnquoteSpring(kind)
 		if h, ok := routes[`"`+kind+`"`]; ok { // a program may have adapted its routes to the quotes
 			return h, true
 		}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/preparation"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // ErrNotPrepared is returned by a [Prepared] handler to its middleware in the first
 // pass. It is no failure: middleware that counts or logs errors should ignore it.
-var ErrNotPrepared = preparation.ErrPending
+var ErrNotPrepared = twopass.ErrPending
 
 // Prepared is like [Validated], and first runs prepare, which holds no transaction and
 // no connection. Use prepare for calls to other services. h gets its result, and its errors
@@ -62,10 +62,10 @@ func Prepared[T Validator, R any](
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		return preparation.Ask(ctx, &step[T, R]{prepare: &prepare, value: value, msg: msg, limit: timeLimit(ctx)})
+		return twopass.Ask(ctx, &step[T, R]{prepare: &prepare, value: value, msg: msg, limit: timeLimit(ctx)})
 	})
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
-		if pass := preparation.Running(ctx); pass != nil {
+		if pass := twopass.Running(ctx); pass != nil {
 			s, ok := pass.Finished.(*step[T, R])
 			if ok && s.prepare == &prepare && !s.used.Swap(true) {
 				return h(ctx, tx, s.value, s.result, msg)
@@ -92,7 +92,7 @@ type step[T, R any] struct {
 	used atomic.Bool
 }
 
-// Run implements [preparation.Step].
+// Run implements [twopass.Step].
 func (s *step[T, R]) Run(ctx context.Context) error {
 	run := func(ctx context.Context, _ pgx.Tx, msg *Message) (err error) {
 		s.result, err = (*s.prepare)(ctx, s.value, msg)
@@ -107,7 +107,7 @@ func (s *step[T, R]) Run(ctx context.Context) error {
 // timeLimit returns the time that middleware has left to a handler. It returns 0 if
 // only the engine's own deadline applies.
 func timeLimit(ctx context.Context) time.Duration {
-	pass := preparation.Running(ctx)
+	pass := twopass.Running(ctx)
 	deadline, limited := ctx.Deadline()
 	if pass == nil || !limited {
 		return 0

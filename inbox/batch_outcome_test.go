@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // Case C4: middleware locks a row, and skips its message if the work is done. Two messages

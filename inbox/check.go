@@ -15,9 +15,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pooler"
-	"github.com/semel-go/semel/internal/sequences"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/pooler"
+	"github.com/semel-go/semel/internal/postgres/sequences"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/schema"
 )
 

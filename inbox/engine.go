@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/schedule"
 	"github.com/semel-go/semel/internal/control"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // This file is the outline of a message's way. A task (task.go) carries the message
@@ -22,11 +22,11 @@ import (
 //     comes from the worker (worker.go).
 //  2. Wait. The schedule (internal/schedule) gives the message a slot when it is the
 //     first of its key and a worker is free.
-//  3. Admit. task.admit finds its id (identify.go, suspect.go) and waits for its copies
+//  3. Admit. task.admit finds its id (identify.go, crash.go) and waits for its copies
 //     in this process (copies.go).
 //  4. Attempt. One transaction claims the id, runs the handler and commits: see
 //     transaction.handle in internal/attempt. The claim decides whether the message is a
-//     duplicate. call.go shields the engine from the handler.
+//     duplicate. shield.go shields the engine from the handler.
 //  5. Decide. policy.Decide (internal/policy) turns the result into an action, and
 //     report.go logs it. Unless the action is to acknowledge, task.follow waits (wait.go)
 //     and step 4 repeats.

@@ -212,7 +212,7 @@ func TestPlans_BlockedKeys(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	statement, err := os.ReadFile("../internal/blockedkeys/queries/list.sql")
+	statement, err := os.ReadFile("../internal/tables/blockedkeys/queries/list.sql")
 	require.NoError(t, err)
 	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
 		plan := db.Explain(t, mode, schema.Qualify(string(statement), db.Schema), `0, '5 min', 10000, 20`)

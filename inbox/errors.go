@@ -6,7 +6,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/pooler"
+	"github.com/semel-go/semel/internal/postgres/pooler"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
 )
 
 // ConfigOf returns an inbox's configuration with defaults applied.
@@ -13,7 +13,7 @@ func ConfigOf(in *Inbox) Config { return in.cfg }
 // PurgeEvery sets how often an inbox purges, and how often it checks whether a
 // purge is due.
 func PurgeEvery(in *Inbox, every, look time.Duration) {
-	in.purges = purging.Rhythm{Every: every, Look: look}
+	in.purges = purgeloop.Rhythm{Every: every, Look: look}
 }
 
 // ReadPauseEvery sets how long runs and callers rely on a read of the operator's pause.

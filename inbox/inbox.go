@@ -22,10 +22,10 @@ import (
 	"github.com/semel-go/semel/inbox/internal/schedule"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/inbox/internal/witness"
-	"github.com/semel-go/semel/internal/activity"
 	"github.com/semel-go/semel/internal/control"
-	"github.com/semel-go/semel/internal/primary"
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -54,7 +54,7 @@ type Inbox struct {
 	losses    knownLosses
 	resends   resends
 	retention retention
-	purges    purging.Rhythm
+	purges    purgeloop.Rhythm
 	pause     operatorPause
 
 	// handling and storing let one copy of a message run at a time. Store has its own
@@ -135,7 +135,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		crew:     newCrew(nil),
 		working:  make(chan struct{}, 1),
 		rowReady: make(chan struct{}, 1),
-		purges:   purging.Usual(),
+		purges:   purgeloop.Usual(),
 		pause:    operatorPause{watchEvery: watchPauseEvery, trustFor: trustPauseFor, reading: make(chan struct{}, 1)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}

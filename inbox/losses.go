@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
@@ -31,11 +31,11 @@ type knownLosses struct {
 	mu sync.Mutex // guards byTracker
 
 	// byTracker has the key nil for the losses of sources that cannot go back.
-	byTracker map[*tracker][]loss.Loss
+	byTracker map[*tracker][]lostcommits.Loss
 }
 
 // set replaces the losses of one tracker.
-func (k *knownLosses) set(of *tracker, losses []loss.Loss) {
+func (k *knownLosses) set(of *tracker, losses []lostcommits.Loss) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(losses) == 0 {
@@ -43,7 +43,7 @@ func (k *knownLosses) set(of *tracker, losses []loss.Loss) {
 		return
 	}
 	if k.byTracker == nil {
-		k.byTracker = make(map[*tracker][]loss.Loss)
+		k.byTracker = make(map[*tracker][]lostcommits.Loss)
 	}
 	k.byTracker[of] = losses
 }

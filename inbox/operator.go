@@ -12,14 +12,14 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/decision"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/blockedkeys"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pausing"
-	"github.com/semel-go/semel/internal/pgscan"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/blockedkeys"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -47,8 +47,8 @@ type tables struct {
 	rows      stored.Table
 	claims    dedup.Store
 	letters   dlq.Store
-	decisions decision.Store
-	pauses    pausing.Store
+	decisions deadletters.Store
+	pauses    consumerpause.Store
 	blocked   blockedkeys.Finder
 }
 
@@ -71,8 +71,8 @@ func newTables(schemaName string, timeout time.Duration) *tables {
 		rows:      stored.New(schemaName, timeout),
 		claims:    dedup.NewStore(schemaName),
 		letters:   dlq.NewStore(schemaName),
-		decisions: decision.NewStore(schemaName),
-		pauses:    pausing.NewStore(schemaName),
+		decisions: deadletters.NewStore(schemaName),
+		pauses:    consumerpause.NewStore(schemaName),
 		blocked:   blockedkeys.NewFinder(schemaName),
 	}
 }

@@ -13,10 +13,10 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/internal/decision"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/pgscan"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // DB begins the transactions of an operator's decisions. Pass a *pgxpool.Pool or a *pgx.Conn.
@@ -87,8 +87,8 @@ func (s Store) Discard(ctx context.Context, db DB, id int64, by string) error {
 			return fmt.Errorf("%w: it is %s", ErrNoDeadLetter, letter.State)
 		}
 		return inDecisionTx(ctx, db, func(tx pgx.Tx) error {
-			discard := decision.Discard{By: by, From: undecided, Limits: decisionLimits}
-			discarded, err := s.tables().decisions.Discard(ctx, tx, []decision.Letter{toDecide(letter)}, discard)
+			discard := deadletters.Discard{By: by, From: undecided, Limits: decisionLimits}
+			discarded, err := s.tables().decisions.Discard(ctx, tx, []deadletters.Letter{toDecide(letter)}, discard)
 			if err == nil && len(discarded) == 0 {
 				return fmt.Errorf("%w: a replay was faster", ErrNoDeadLetter)
 			}
@@ -112,7 +112,7 @@ func (s Store) Reopen(ctx context.Context, db DB, id int64, by string) error {
 		}
 		return inDecisionTx(ctx, db, func(tx pgx.Tx) error {
 			// Row makes the decision fail if a trigger drops the row.
-			replay := decision.Replay{By: by, From: []dlq.State{dlq.Discarded}, Row: new(stored.Row)}
+			replay := deadletters.Replay{By: by, From: []dlq.State{dlq.Discarded}, Row: new(stored.Row)}
 			return s.tables().decisions.Reopen(ctx, tx, toDecide(letter), replay)
 		})
 	})
@@ -144,8 +144,8 @@ func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string
 		return ErrRedacted
 	}
 	return inDecisionTx(ctx, db, func(tx pgx.Tx) error {
-		replay := decision.Replay{By: by, From: undecided, Lease: stored.Lease{Owner: row.Owner, For: leaseFor}, Row: row}
-		return s.tables().decisions.Replay(ctx, tx, []decision.Letter{toDecide(letter)}, replay)
+		replay := deadletters.Replay{By: by, From: undecided, Lease: stored.Lease{Owner: row.Owner, For: leaseFor}, Row: row}
+		return s.tables().decisions.Replay(ctx, tx, []deadletters.Letter{toDecide(letter)}, replay)
 	})
 }
 
@@ -187,7 +187,7 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 		return r.DeadLetterID, s.Discard(ctx, db, r.DeadLetterID, by)
 	}
 	claim := entryOf(&dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message})
-	waiting := decision.Waiting{Claim: claim, Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
+	waiting := deadletters.Waiting{Claim: claim, Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {
 		letterID, err = s.tables().decisions.Remove(ctx, tx, waiting, by, decisionLimits)
 		return err
@@ -198,21 +198,21 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 	return letterID, err
 }
 
-func toDecide(letter *dlq.Letter) decision.Letter {
-	return decision.Letter{ID: letter.ID, Claim: entryOf(letter), ReusedID: reusedID(letter), Key: letter.Message.Key}
+func toDecide(letter *dlq.Letter) deadletters.Letter {
+	return deadletters.Letter{ID: letter.ID, Claim: entryOf(letter), ReusedID: reusedID(letter), Key: letter.Message.Key}
 }
 
 // inDecisionTx runs f in a transaction, and translates the errors of package decision for
 // an operator. READ COMMITTED lets f see the messages that were stored while it waited for a lock.
 func inDecisionTx(ctx context.Context, db DB, f func(pgx.Tx) error) error {
 	err := pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, f)
-	if errors.Is(err, decision.ErrChanged) {
+	if errors.Is(err, deadletters.ErrChanged) {
 		return fmt.Errorf("%w: a concurrent replay or decision changed it", ErrNoDeadLetter)
 	}
-	if errors.Is(err, decision.ErrHandled) {
+	if errors.Is(err, deadletters.ErrHandled) {
 		return fmt.Errorf("%w: its message is already handled", ErrNoDeadLetter)
 	}
-	if claim, ok := errors.AsType[*decision.ClaimError](err); ok && sqlstate.Is(claim.Err, sqlstate.LockTimeout) {
+	if claim, ok := errors.AsType[*deadletters.ClaimError](err); ok && sqlstate.Is(claim.Err, sqlstate.LockTimeout) {
 		return fmt.Errorf("its message is being handled; try again later: %w", claim.Err)
 	}
 	return err

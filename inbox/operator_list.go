@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // ErrNotFound is returned by [Store.Load] and [Store.LoadSeq] when the message is not in

@@ -3,12 +3,12 @@ package inbox
 import (
 	"context"
 
-	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 // ErrNoConsumer is returned by [Store.Pause] and [Store.Resume] for a consumer that has
 // never started on this schema.
-var ErrNoConsumer = pausing.ErrNoConsumer
+var ErrNoConsumer = consumerpause.ErrNoConsumer
 
 // Pause pauses a consumer in all its processes until [Store.Resume], also across restarts.
 // By names the operator, and reason has at most 1,000 characters. Both may be empty. They

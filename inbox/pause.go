@@ -8,188 +8,172 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/availability"
-	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/activity"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
-// pauses is the state of the pauses that concern one source only.
-type pauses struct {
-	// tooOld counts the expired messages that the source has delivered in a row.
-	tooOld atomic.Int64
+// This file makes a process obey [Store.Pause]. The process reads the pause by the clock,
+// and never for each message. The monitor then holds the messages of sources, as in an
+// outage. It holds no caller, so callers ask [Inbox.checkPause].
 
-	// halted reports that too many of them have paused the source until the run ends.
-	halted atomic.Bool
+const (
+	// watchPauseEvery is the time between two reads of a run.
+	watchPauseEvery = time.Second
 
-	// byStall reports that the source is paused for a common fault, or was a moment ago.
-	byStall  atomic.Bool
-	stallLog throttle
+	// trustPauseFor is how long callers rely on a read. It outlasts the interval of the
+	// runs, so a caller reads only in a process without a run.
+	trustPauseFor = 3 * time.Second
+
+	// showPauseFor is how long [Stats] rely on a read. An idle process without a run
+	// reads nothing, and must not report for ever a pause that has ended.
+	showPauseFor = time.Minute
+
+	// readPauseTimeout is short, because callers wait for the read.
+	readPauseTimeout = 2 * time.Second
+
+	// catchUpFor is the time after a resume in which messages of the pause may still wait.
+	catchUpFor = 6 * time.Hour
+
+	// tolerableMisses reads in a row may fail without a warning, because the pool may be busy.
+	tolerableMisses = 5
+)
+
+// errPaused is the cause of an operator's pause.
+var errPaused error = pausedError{}
+
+// pausedError is an [ErrOutage] whose text does not blame the database.
+type pausedError struct{}
+
+func (pausedError) Error() string        { return "paused by an operator" }
+func (pausedError) Is(target error) bool { return target == ErrOutage }
+
+// operatorPause is the last known state of the consumer's pause.
+type operatorPause struct {
+	// watchEvery and trustFor are the constants above, except in tests.
+	watchEvery, trustFor time.Duration
+
+	// inForce is set after the monitor has begun to hold the messages.
+	inForce atomic.Bool
+
+	// hasBacklog is set during a pause, and for catchUpFor after it.
+	hasBacklog atomic.Bool
+
+	// readAt is the end of the last read, even of a failed one. The start checks make the first.
+	readAt atomic.Pointer[time.Time]
+
+	// reading has capacity 1. The reader holds it, so an older state never replaces a newer one.
+	// It guards the fields below.
+	reading chan struct{}
+	lift    func()
+	misses  int
+	logged  throttle
 }
 
-// probe decides whether the database is available.
-func (in *Inbox) probe(ctx context.Context) error {
-	_, err := in.probeServer(ctx)
-	return err
+func (p *operatorPause) readEvery(d time.Duration) { p.watchEvery, p.trustFor = d, d }
+
+func (p *operatorPause) wasReadWithin(d time.Duration) bool {
+	at := p.readAt.Load()
+	return at != nil && time.Since(*at) < d
 }
 
-// probeServer is probe, and also returns the server that has answered.
-func (in *Inbox) probeServer(ctx context.Context) (durable.Server, error) {
-	server, err := in.runner.Probe(ctx)
-	in.probeFailed.Store(err != nil)
-	if err == nil {
-		in.outage.Store(nil)
-		in.journal.CatchUp(ctx)
-		return server, nil
-	}
-	err = fmt.Errorf("probe the database: %w", err)
-	if ctx.Err() == nil {
-		in.outage.Store(&err)
-	}
-	return server, err
-}
+// isShown reports whether [Stats] name the pause.
+func (p *operatorPause) isShown() bool { return p.inForce.Load() && p.wasReadWithin(showPauseFor) }
 
-// noticeOutage begins an outage if a probe fails. An idle consumer has no message that would do so.
-func (in *Inbox) noticeOutage(ctx context.Context) {
-	probed := time.Now()
-	if err := in.probe(ctx); err != nil && ctx.Err() == nil {
-		in.monitor.Unavailable(err, probed)
-	}
-}
-
-// outageMeanwhile returns [ErrOutage] if a probe has failed while the task's caller waited.
-// Otherwise the waiting messages would run into the same timeouts, one after another.
-// A new call always tries, because without a source nothing else detects the recovery.
-func (t *task) outageMeanwhile() error {
-	outage := t.in.outage.Load()
-	if t.caller == policy.Source || outage == nil || outage == t.earlierOutage {
-		return nil
-	}
-	return result.Outage(*outage, nil)
-}
-
-// mayStart returns an error if a task that has got its slot must go back to its caller.
-func (t *task) mayStart(ctx context.Context) error {
-	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
-		return err
-	}
-	return t.in.checkPause(ctx)
-}
-
-// checkGates returns an error while a gate must not be tried. After that a caller may
-// pass, because a process without a source has no other message to try it with.
-func (in *Inbox) checkGates() error {
-	for _, gate := range in.cfg.Gates {
-		if gate.State() != breaker.Closed && gate.RetryIn() > 0 {
-			return gateError(gate)
-		}
+// checkPause returns [errPaused] if a caller must start no handler. The caller must hold no connection.
+func (in *Inbox) checkPause(ctx context.Context) error {
+	in.refreshPause(ctx, in.pause.trustFor, readPauseTimeout)
+	if in.pause.inForce.Load() {
+		return errPaused
 	}
 	return nil
 }
 
-func gateError(gate *breaker.Breaker) error {
-	return withDependency(gate, &breaker.OpenError{Breaker: gate, RetryIn: gate.RetryIn()})
+// followsBacklog reports whether a webhook could overtake one that a pause has stored.
+// Only PerKey needs this: the other orderings check with every claim.
+func (in *Inbox) followsBacklog(ctx context.Context, t *task) bool {
+	if t.Ordered || len(t.Message.Key) == 0 {
+		return false
+	}
+	in.refreshPause(ctx, in.pause.trustFor, readPauseTimeout)
+	if !in.pause.hasBacklog.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	waits, err := in.rows.HasKey(ctx, in.watched, t.Message.Key)
+	return waits || err != nil
 }
 
-// reportOutage is [availability.Config.Report].
-func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
-	log, began := in.log(), time.Now()
-	endPause := in.recordOutage(o)
-	resumed := func(bool) {}
-	if o.Breaker != nil {
-		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
+// watchPause follows the pause until the run drains.
+func (r *run) watchPause(ctx context.Context) {
+	every := r.in.pause.watchEvery
+	for sleep(every, r.drain.begun) {
+		r.in.refreshPause(ctx, every, readPauseTimeout)
 	}
+}
+
+// refreshPause reads the pause, unless the last read is younger than maxAge. After a
+// failure the last known state stays.
+func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration) {
+	p := &in.pause
+	if p.wasReadWithin(maxAge) {
+		return
+	}
+	select {
+	case p.reading <- struct{}{}:
+		defer func() { <-p.reading }()
+	case <-ctx.Done():
+		return
+	}
+	if p.wasReadWithin(maxAge) {
+		return
+	}
+	timed, cancel := context.WithTimeout(ctx, min(timeout, in.cfg.StatementTimeout))
+	defer cancel()
+	err := in.readPause(timed, in.watched)
+	if err == nil || ctx.Err() != nil { // after an impatient caller, the next one reads again
+		return
+	}
+	p.readAt.Store(new(time.Now()))
+	p.misses++
+	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.due() { // an outage has its own log line
+		in.log().WarnContext(ctx, "operator's pause not read: the last known state stays",
+			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.explainPooler(err)))
+	}
+}
+
+// readPause reads the pause and obeys it. The caller holds reading, or runs the start checks.
+func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
+	state, err := in.store.t.pauses.Load(ctx, db, in.consumer)
+	if err != nil && !errors.Is(err, consumerpause.ErrNoConsumer) { // a restore may have removed the name
+		return fmt.Errorf("read the operator's pause: %w", err)
+	}
+	p := &in.pause
+	p.hasBacklog.Store(state.Paused() || time.Since(state.ResumedAt) < catchUpFor)
 	switch {
-	case o.Breaker == nil:
-		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
-		resumed = in.reportPause(ctx, o.Err, nil)
-	case o.Pauses:
-		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
-		resumed = in.reportPause(ctx, o.Err, o.Err)
-	default:
-		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
+	case state.Paused() && p.lift == nil:
+		p.lift = in.monitor.Suspend()
+		p.inForce.Store(true)
+		in.log().WarnContext(ctx, "paused by an operator: intake paused",
+			slog.String("by", state.By), slog.String("reason", state.Reason), slog.Time("since", state.Since))
+	case !state.Paused() && p.lift != nil:
+		p.inForce.Store(false)
+		p.lift()
+		p.lift = nil
+		in.log().InfoContext(ctx, "resumed by an operator: intake resumed")
 	}
-	return func(recovered bool) {
-		switch after := slog.Duration("after", time.Since(began)); {
-		case !recovered:
-		case o.Breaker == nil:
-			log.InfoContext(ctx, "database recovered: intake resumed", after)
-		case o.Pauses:
-			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
-		default:
-			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
-		}
-		endPause()
-		resumed(recovered)
-	}
+	p.misses = 0
+	p.readAt.Store(new(time.Now()))
+	return nil
 }
 
-// reportPause counts a pause and tells the observer. Dependency is the Err of its Resumed event.
-func (in *Inbox) reportPause(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
-	began := time.Now()
-	if !errors.Is(cause, ErrTooOld) {
-		in.counters.outages.Add(1)
+// reportSuspension is [availability.Config.ReportSuspension].
+func (in *Inbox) reportSuspension(ctx context.Context) func(lifted bool) {
+	endRecord := in.activity.Pause(activity.Operator, "", errPaused)
+	ended := in.reportPause(ctx, errPaused, nil)
+	return func(lifted bool) {
+		endRecord()
+		ended(lifted)
 	}
-	in.counters.paused.Add(1)
-	in.observe(ctx, Event{Kind: Paused, Err: cause})
-	return func(recovered bool) {
-		in.counters.paused.Add(-1)
-		if recovered {
-			in.observe(ctx, Event{Kind: Resumed, Err: dependency, Took: time.Since(began)})
-		}
-	}
-}
-
-// pauseForStalls pauses the source until a message is handled, at most for
-// [policy.MinStallAge]. The messages in this process keep trying.
-func (r *run) pauseForStalls(ctx context.Context, cause error) {
-	if r.pauses.byStall.Swap(true) {
-		return
-	}
-	in, began, handled := r.in, time.Now(), r.in.counters.handled()
-	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
-	r.helpers.Go(func() {
-		endPause := in.activity.Pause(activity.Stalled, "", cause)
-		ended := in.reportPause(ctx, cause, nil)
-		resume := in.monitor.Pause(&r.source)
-		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
-			if !sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
-				break
-			}
-		}
-		endPause()
-		ended(!isClosed(r.drain.ended))
-		resume()
-		sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
-		r.pauses.byStall.Store(false)
-	})
-}
-
-// halt pauses the source until the run ends.
-func (r *run) halt(ctx context.Context, cause error) {
-	in := r.in
-	in.schedule.Halt(r.intake)
-	if r.pauses.halted.Swap(true) {
-		return
-	}
-	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
-		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
-	r.helpers.Go(func() {
-		defer in.activity.Pause(activity.TooOld, "", cause)()
-		defer in.reportPause(ctx, cause, nil)(false)
-		defer in.monitor.Pause(&r.source)()
-		<-r.drain.begun
-		r.giveUp()
-		<-r.drain.ended
-	})
-}
-
-// keepsRevoked reports whether a started message stays although a pause has recalled it.
-// A gate needs such a message for its trial.
-func (r *run) keepsRevoked() bool {
-	p, ok := r.source.Pauser.(handler.RecallingPauser)
-	return ok && p.PauseRecalls() && r.in.monitor.PausedByGate()
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
 )
 
 // KeepForever is the [Config.Retention] of a consumer that purges nothing.
@@ -19,7 +19,7 @@ func (in *Inbox) purge(ctx context.Context) {
 	if !in.cfg.purgesRecords() && !in.cfg.purgesLetters() && !in.cfg.purgesDecisions() {
 		return
 	}
-	purging.Loop{
+	purgeloop.Loop{
 		Rhythm: in.purges,
 		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
 			return in.store.t.claims.TakePurgeTurn(ctx, in.pool, in.consumer, every)

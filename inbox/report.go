@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // report passes a decision on to the counters, the log, the observer and the worker.

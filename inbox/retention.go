@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 const (

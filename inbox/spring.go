@@ -7,15 +7,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokertime"
-	"github.com/semel-go/semel/internal/spring"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // withoutSpringQuotes passes next a message of Spring Kafka without the JSON quotes in
 // its fields. The engine keeps the quotes, because ids and fingerprints are made from them.
 func withoutSpringQuotes(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if _, fromSpring := msg.Headers.First(spring.Marker); !fromSpring {
+		if _, fromSpring := msg.Headers.First(producers.SpringMarker); !fromSpring {
 			return next(ctx, tx, msg)
 		}
 		msg = unquoted(msg)
@@ -30,18 +29,18 @@ func withoutSpringQuotes(next handler.Func) handler.Func {
 func unquoted(received *handler.Message) *handler.Message {
 	msg := *received
 	for _, field := range [...]*string{&msg.Type, &msg.CorrelationID, &msg.CausationID, &msg.Source, &msg.ContentType} {
-		*field = spring.Unquote(*field)
+		*field = producers.UnquoteSpring(*field)
 	}
 	header := func(name string) string {
 		value, _ := msg.Headers.First(name)
-		return spring.Unquote(string(value))
+		return producers.UnquoteSpring(string(value))
 	}
 	if version, err := strconv.ParseInt(header(handler.HeaderVersion), 10, 64); err == nil && msg.Version == 0 {
 		msg.Version = version
 	}
 	for _, name := range [...]string{handler.HeaderOccurredAt, "ce_time"} {
 		if msg.OccurredAt.IsZero() {
-			msg.OccurredAt = brokertime.Parse(header(name)).UTC()
+			msg.OccurredAt = producers.ParseTime(header(name)).UTC()
 		}
 	}
 	return &msg

@@ -6,7 +6,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // Stats holds the counts since [New], and the current activity.

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/schedule"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // unpurgedAge is the age below which no purge can have deleted a message's record. It
@@ -112,7 +112,7 @@ func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 // mayBePurged reports whether a message is old enough that its record may be purged.
 // Only such a message pays for the check against the last purge.
 func mayBePurged(brokerTime time.Time) bool {
-	return brokertime.Plausible(brokerTime) && time.Since(brokerTime) > unpurgedAge
+	return producers.PlausibleTime(brokerTime) && time.Since(brokerTime) > unpurgedAge
 }
 
 // storedTask is the task of a leased row. Letter is nil unless the row replays it.

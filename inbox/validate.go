@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/route"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // rest frees the task's slot until timer or wake fires, then waits for a slot again.

@@ -21,7 +21,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 const (

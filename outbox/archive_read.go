@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/outbox/internal/archive"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
 )
 
 // WithMaxCounted limits the events that Status counts.
@@ -24,7 +24,7 @@ func (s Store) WithMaxObject(n int64) Store {
 // PurgeEvery sets a relay's purge interval and how often it checks for its
 // turn.
 func PurgeEvery(r *Relay, every, look time.Duration) {
-	r.purges = purging.Rhythm{Every: every, Look: look}
+	r.purges = purgeloop.Rhythm{Every: every, Look: look}
 }
 
 // Purges runs only the relay's purge loop.

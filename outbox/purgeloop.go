@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
 )
 
 // KeepForever is the [RelayConfig.Retention] of a relay that purges nothing.
@@ -21,7 +21,7 @@ func (r *Relay) purge(ctx context.Context) {
 	rhythm := r.purges
 	rhythm.Every = min(rhythm.Every, r.cfg.Retention)
 	rhythm.Look = min(rhythm.Look, rhythm.Every)
-	purging.Loop{
+	purgeloop.Loop{
 		Rhythm: rhythm,
 		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
 			return r.takePurgeTurn(ctx, store, every)

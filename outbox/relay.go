@@ -9,7 +9,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
-	"github.com/semel-go/semel/internal/purging"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
 
@@ -31,7 +31,7 @@ type Relay struct {
 	cfg  RelayConfig
 
 	// purges is the rhythm of the purge loop. It is a field so that tests can shorten it.
-	purges purging.Rhythm
+	purges purgeloop.Rhythm
 	purged purgeCounter
 }
 
@@ -54,7 +54,7 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	if err := cfg.validate(pool.Config().MaxConns); err != nil {
 		return nil, fmt.Errorf("make relay: %w", err)
 	}
-	r := &Relay{pool: pool, cfg: cfg, purges: purging.Usual()}
+	r := &Relay{pool: pool, cfg: cfg, purges: purgeloop.Usual()}
 	r.inner = relay.New(pool, publisher, cfg.forInner(r.purge))
 	r.controlled = control.NewHandle(control.Relay{EndAttempts: r.inner.EndAttempts})
 	return r, nil

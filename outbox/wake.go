@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 var (

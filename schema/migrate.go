@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // DB begins transactions. *pgxpool.Pool and *pgx.Conn implement it.

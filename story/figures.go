@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // MaxWaiting is the highest backlog that a sample counts.

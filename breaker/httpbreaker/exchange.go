@@ -12,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
 // exchange is one request and its response. Its breaker call ends with the
@@ -163,7 +163,7 @@ func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !statusErr.replayed {
 		x.breaker.HoldUntil(time.Now().Add(delay))
 	}
-	stored := statusErr.replayed || replay.Suspected(ctx, statusErr)
+	stored := statusErr.replayed || storedreply.Suspected(ctx, statusErr)
 	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored
 }
 

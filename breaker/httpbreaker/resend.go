@@ -4,7 +4,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
 // sendOnce keeps net/http from resending a request with a non-idempotent
@@ -34,6 +34,6 @@ func sendOnce(req *http.Request) {
 // noteRedirect tells the ledger of calls if a client made req to follow a redirect.
 func noteRedirect(req *http.Request) {
 	if req != nil && req.Response != nil {
-		replay.NoteRedirect(req.Context())
+		storedreply.NoteRedirect(req.Context())
 	}
 }

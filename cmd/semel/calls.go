@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 func callsCommands() []command {

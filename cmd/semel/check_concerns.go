@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 )
 
 const checkNote = "Without a limit, it judges all concerns, as the console and the alerts do: failing and stopped consumers, " +
@@ -21,7 +21,7 @@ const concernsTimeout = time.Minute
 var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
 
 // readConcerns uses a pool, because a part that times out loses its connection.
-func (c *invocation) readConcerns(ctx context.Context) ([]concern.Concern, error) {
+func (c *invocation) readConcerns(ctx context.Context) ([]health.Concern, error) {
 	ctx, cancel := context.WithTimeout(ctx, concernsTimeout)
 	defer cancel()
 	pool, err := c.openPool(ctx)
@@ -29,7 +29,7 @@ func (c *invocation) readConcerns(ctx context.Context) ([]concern.Concern, error
 		return nil, err
 	}
 	defer pool.Close()
-	return concern.Judge(concern.NewStore(c.schema).Read(ctx, pool)), nil
+	return health.Judge(health.NewStore(c.schema).Read(ctx, pool)), nil
 }
 
 // checkConcerns returns errProblem if a concern needs a person.
@@ -54,22 +54,22 @@ func (c *invocation) checkConcerns(ctx context.Context, asJSON bool) error {
 	return verdict
 }
 
-func verdictOn(concerns []concern.Concern) error {
-	has := func(s concern.Severity) bool {
-		return slices.ContainsFunc(concerns, func(c concern.Concern) bool { return c.Severity == s })
+func verdictOn(concerns []health.Concern) error {
+	has := func(s health.Severity) bool {
+		return slices.ContainsFunc(concerns, func(c health.Concern) bool { return c.Severity == s })
 	}
 	switch {
-	case has(concern.NeedsPerson):
+	case has(health.NeedsPerson):
 		return errProblem
-	case has(concern.Unknown):
+	case has(health.Unknown):
 		return errUnjudged
 	}
 	return nil
 }
 
-func (c *invocation) printConcern(found *concern.Concern) {
+func (c *invocation) printConcern(found *health.Concern) {
 	const indent = len("NEEDS A PERSON  ")
-	label := map[concern.Severity]string{concern.NeedsPerson: "NEEDS A PERSON", concern.Unknown: "unknown", concern.Recovering: "can wait"}
+	label := map[health.Severity]string{health.NeedsPerson: "NEEDS A PERSON", health.Unknown: "unknown", health.Recovering: "can wait"}
 	detail := func(name, text string) {
 		fmt.Fprint(c.stdout, wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
 	}
@@ -87,7 +87,7 @@ func (c *invocation) printConcern(found *concern.Concern) {
 }
 
 // concernObject has the count null if it is unknown.
-func concernObject(c concern.Concern) object {
+func concernObject(c health.Concern) object {
 	o := object{"kind": c.Kind, "severity": c.Severity, "count": nil}
 	if !c.Count.Unknown {
 		o["count"], o["at_least"] = c.Count.N, c.Count.AtLeast

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
@@ -51,20 +51,20 @@ func TestCheck_Scenes(t *testing.T) {
 
 func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-func neededKinds(t *testing.T, output string) (kinds []concern.Kind) {
+func neededKinds(t *testing.T, output string) (kinds []health.Kind) {
 	t.Helper()
 	var report struct {
 		OK       bool
 		Concerns []struct {
-			Kind     concern.Kind
-			Severity concern.Severity
+			Kind     health.Kind
+			Severity health.Severity
 			Count    *int64
 		}
 	}
 	require.NoError(t, json.Unmarshal([]byte(output), &report))
 	for _, c := range report.Concerns {
-		require.Equal(t, c.Kind == concern.Stopped, c.Count == nil, "only the backlog of a stopped consumer is unknown")
-		if c.Severity == concern.NeedsPerson {
+		require.Equal(t, c.Kind == health.Stopped, c.Count == nil, "only the backlog of a stopped consumer is unknown")
+		if c.Severity == health.NeedsPerson {
 			kinds = append(kinds, c.Kind)
 		}
 	}

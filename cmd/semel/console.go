@@ -7,7 +7,7 @@ import (
 	"net"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/internal/loopback"
+	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -67,5 +67,5 @@ func serveConsole(ctx context.Context, c *invocation) error {
 		address = fmt.Sprintf("%s (your proxy for %s)", public, address)
 	}
 	fmt.Fprintf(c.stdout, "open %s in a browser; Ctrl-C stops the console\n", address)
-	return loopback.Serve(ctx, listener, entrance.wrap(page))
+	return web.Serve(ctx, listener, entrance.wrap(page))
 }

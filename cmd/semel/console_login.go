@@ -8,9 +8,8 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/internal/login"
-	"github.com/semel-go/semel/internal/loopback"
-	"github.com/semel-go/semel/internal/site"
+	"github.com/semel-go/semel/internal/operator/login"
+	"github.com/semel-go/semel/internal/operator/web"
 )
 
 // entranceFlags are the flags that decide who reaches the console, and under which name.
@@ -52,7 +51,7 @@ type entrance struct {
 	// address is the address to listen on.
 	address string
 
-	public site.Address
+	public web.Address
 
 	// wrap puts the login, or the check of the Host header, before the console.
 	wrap func(http.Handler) http.Handler
@@ -65,13 +64,13 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 	if err := f.checkCombination(c); err != nil {
 		return nil, err
 	}
-	public, err := site.ParseAddress(f.publicURL)
+	public, err := web.ParseAddress(f.publicURL)
 	if err != nil {
 		return nil, c.usage("-public-url: %s", err)
 	}
-	address, isLocal := loopback.Address(f.listen)
+	address, isLocal := web.LoopbackAddress(f.listen)
 	if !isLocal && !f.hasLogin() {
-		return nil, c.usage("-listen %q: %s; other addresses need a login, -users or -user-header", masked(f.listen), loopback.ErrAddress)
+		return nil, c.usage("-listen %q: %s; other addresses need a login, -users or -user-header", masked(f.listen), web.ErrNotLoopback)
 	}
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, c.usage("-listen %q: not an address with a port, such as :8642", masked(f.listen))
@@ -98,7 +97,7 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 			return nil, err
 		}
 		identify = func(*http.Request) console.Access { return access }
-		e.wrap = func(page http.Handler) http.Handler { return loopback.Guard(page, public.Host()) }
+		e.wrap = func(page http.Handler) http.Handler { return web.GuardHost(page, public.Host()) }
 	}
 	e.authorize = func(r *http.Request) console.Access { return f.capped(identify(r)) }
 
@@ -132,7 +131,7 @@ func (f *entranceFlags) checkCombination(c *invocation) error {
 	return nil
 }
 
-func (f *entranceFlags) headerLogin(c *invocation, public site.Address, logger *slog.Logger) (*login.Header, error) {
+func (f *entranceFlags) headerLogin(c *invocation, public web.Address, logger *slog.Logger) (*login.Header, error) {
 	if err := login.CheckHeaderName(f.header); err != nil {
 		return nil, c.usage("-user-header: %s", err)
 	}

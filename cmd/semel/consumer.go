@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 func consumerCommands() []command {
@@ -38,7 +38,7 @@ func consumerList(ctx context.Context, c *invocation) error {
 		return err
 	}
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		states, err := pausing.NewStore(c.schema).List(ctx, conn)
+		states, err := consumerpause.NewStore(c.schema).List(ctx, conn)
 		switch {
 		case err != nil:
 			return err
@@ -59,7 +59,7 @@ func consumerList(ctx context.Context, c *invocation) error {
 	})
 }
 
-func consumerObject(s pausing.State) object {
+func consumerObject(s consumerpause.State) object {
 	o := object{"consumer": s.Consumer, "paused": s.Paused()}
 	o.putTime("paused_at", s.Since)
 	o.putText("paused_by", s.By)

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/pausing"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempt is spent, " +
@@ -26,7 +26,7 @@ type pauseChange struct {
 }
 
 // applyPause changes the state of the consumer, and reports whether it was different before.
-type applyPause func(*pgx.Conn, pausing.Store) (_ pausing.State, changed bool, _ error)
+type applyPause func(*pgx.Conn, consumerpause.Store) (_ consumerpause.State, changed bool, _ error)
 
 func consumerPause(ctx context.Context, c *invocation) error {
 	p := &pauseChange{invocation: c, verb: "pause", wantPaused: true}
@@ -34,10 +34,10 @@ func consumerPause(ctx context.Context, c *invocation) error {
 	if err := p.parseConsumer(); err != nil {
 		return err
 	}
-	if err := pausing.CheckReason(*why); err != nil {
+	if err := consumerpause.CheckReason(*why); err != nil {
 		return c.usage("-why: %s", err)
 	}
-	return p.run(ctx, func(conn *pgx.Conn, store pausing.Store) (pausing.State, bool, error) {
+	return p.run(ctx, func(conn *pgx.Conn, store consumerpause.Store) (consumerpause.State, bool, error) {
 		return store.Pause(ctx, conn, p.consumer, p.by, *why)
 	})
 }
@@ -47,7 +47,7 @@ func consumerResume(ctx context.Context, c *invocation) error {
 	if err := p.parseConsumer(); err != nil {
 		return err
 	}
-	return p.run(ctx, func(conn *pgx.Conn, store pausing.Store) (pausing.State, bool, error) {
+	return p.run(ctx, func(conn *pgx.Conn, store consumerpause.Store) (consumerpause.State, bool, error) {
 		return store.Resume(ctx, conn, p.consumer, p.by)
 	})
 }
@@ -74,7 +74,7 @@ func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
 		if err := p.checkConsumer(ctx, conn, dlq.NewStore(p.schema), p.consumer); err != nil {
 			return err
 		}
-		store := pausing.NewStore(p.schema)
+		store := consumerpause.NewStore(p.schema)
 		if !p.confirmed.yes {
 			return p.preview(ctx, conn, store)
 		}
@@ -92,7 +92,7 @@ func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
 	})
 }
 
-func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store pausing.Store) error {
+func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consumerpause.Store) error {
 	state, err := store.Load(ctx, conn, p.consumer)
 	if err != nil {
 		return fmt.Errorf("read the pause of consumer %q: %w", p.consumer, err)
@@ -113,7 +113,7 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store pausing
 	return errNotConfirmed
 }
 
-func (p *pauseChange) result(state pausing.State, changed bool) string {
+func (p *pauseChange) result(state consumerpause.State, changed bool) string {
 	name := printable(p.consumer)
 	switch {
 	case !changed:
@@ -125,7 +125,7 @@ func (p *pauseChange) result(state pausing.State, changed bool) string {
 }
 
 // pauseText completes the sentence "The consumer is ...".
-func pauseText(s pausing.State) string {
+func pauseText(s consumerpause.State) string {
 	if !s.Paused() {
 		return "not paused"
 	}
@@ -142,7 +142,7 @@ func pauseText(s pausing.State) string {
 // notePauses explains why replays may wait. An empty name means all consumers.
 // It ignores errors, because the replay does not depend on it.
 func (c *invocation) notePauses(ctx context.Context, conn *pgx.Conn, consumer string) {
-	states, _ := pausing.NewStore(c.schema).List(ctx, conn)
+	states, _ := consumerpause.NewStore(c.schema).List(ctx, conn)
 	for _, s := range states {
 		if s.Paused() && (consumer == "" || consumer == s.Consumer) {
 			fmt.Fprintf(c.stderr, "replays for %s wait, because it is %s\n", printable(s.Consumer), pauseText(s))

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/concern"
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/health"
 )
 
 const retireNote = "A stopped consumer needs a person until it runs again or is retired. Retire one that was removed or renamed, " +
@@ -39,18 +39,18 @@ func (c *invocation) retire(ctx context.Context, conn *pgx.Conn, name, by string
 	if err := c.checkConsumer(ctx, conn, dlq.NewStore(c.schema), name); err != nil {
 		return err
 	}
-	store := concern.NewStore(c.schema)
+	store := health.NewStore(c.schema)
 	state := store.Read(ctx, conn)
-	if err := state.Err(concern.PartConsumers, concern.PartActivity, concern.PartMessages); err != nil {
+	if err := state.Err(health.PartConsumers, health.PartActivity, health.PartMessages); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(state.Consumers, func(known *concern.Consumer) bool { return known.Name == name })
+	i := slices.IndexFunc(state.Consumers, func(known *health.Consumer) bool { return known.Name == name })
 	if i < 0 {
 		return fmt.Errorf("consumer %q was just deleted", name)
 	}
 	consumer := state.Consumers[i]
 	if consumer.Running {
-		return fmt.Errorf("retire consumer %q: %w", name, concern.ErrRunning)
+		return fmt.Errorf("retire consumer %q: %w", name, health.ErrRunning)
 	}
 	verb, result := "would retire", errNotConfirmed
 	if confirmed.yes {
@@ -70,7 +70,7 @@ func (c *invocation) retire(ctx context.Context, conn *pgx.Conn, name, by string
 	}
 	fmt.Fprintf(c.stdout, "%s %s: it need not run, and is watched again if it does\n", verb, printable(name))
 	if stored > 0 {
-		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", plural.Count(stored, "stored message"))
+		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
 	}
 	return result
 }

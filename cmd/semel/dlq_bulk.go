@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // bulkExamined is the maximum number of rows that a preview in text reads.
@@ -124,7 +124,7 @@ func (c *invocation) previewBulk(ctx context.Context, conn *pgx.Conn, store dlq.
 	if b.Action == repair.Discard {
 		how = " without handling"
 	}
-	fmt.Fprintf(c.stdout, "%s %s %s%s:\n", will, b.Action, plural.Count(n, "dead letter"), how)
+	fmt.Fprintf(c.stdout, "%s %s %s%s:\n", will, b.Action, display.Count(n, "dead letter"), how)
 	err = c.printLetters(first)
 	if more := n - int64(len(first)); more > 0 {
 		fmt.Fprintf(c.stdout, "and %d more\n", more)

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/concern"
-	"github.com/semel-go/semel/internal/plural"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // chartSpan is the age of the oldest minute in the description of a group.
@@ -103,7 +103,7 @@ func (c *invocation) printGroups(groups *dlq.Groups) {
 		fmt.Fprintln(c.stdout, "no dead letters")
 		return
 	}
-	fmt.Fprintf(c.stdout, "%s in %s\n", plural.Count(groups.Letters, "open dead letter"), plural.Count(groups.Total, "group"))
+	fmt.Fprintf(c.stdout, "%s in %s\n", display.Count(groups.Letters, "open dead letter"), display.Count(groups.Total, "group"))
 	for i := range groups.List {
 		fmt.Fprintln(c.stdout)
 		c.printGroup(&groups.List[i])
@@ -117,7 +117,7 @@ func (c *invocation) printGroups(groups *dlq.Groups) {
 func (c *invocation) printGroup(g *dlq.Group) {
 	trend := "ended"
 	switch {
-	case concern.HasRate(g):
+	case health.HasRate(g):
 		trend = fmt.Sprintf("%.1f more a minute", g.PerMinute)
 	case g.PerMinute > 0:
 		trend = "recent"
@@ -149,11 +149,11 @@ func (c *invocation) describeGroup(ctx context.Context, conn *pgx.Conn, store dl
 		if f.BehindIsPartial {
 			atLeast = "at least "
 		}
-		c.printLine("  behind  %s%s", atLeast, plural.Count(f.Behind, "waiting message"))
+		c.printLine("  behind  %s%s", atLeast, display.Count(f.Behind, "waiting message"))
 		fmt.Fprintf(c.stdout, "\nthe newest %d have\n", f.Examined)
-		c.printLine("  %d to %d attempts, %s, identical errors: %t", f.MinAttempts, f.MaxAttempts, plural.Count(f.Keys, "key"), f.SameError)
+		c.printLine("  %d to %d attempts, %s, identical errors: %t", f.MinAttempts, f.MaxAttempts, display.Count(f.Keys, "key"), f.SameError)
 		if len(f.Topics) > 0 {
-			c.printLine("  %s of %s", plural.Count(f.Partitions, "partition"), strings.Join(f.Topics, ", "))
+			c.printLine("  %s of %s", display.Count(f.Partitions, "partition"), strings.Join(f.Topics, ", "))
 		}
 		return nil
 	}

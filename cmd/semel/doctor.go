@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/internal/doctor"
-	"github.com/semel-go/semel/internal/doctor/brokers"
-	"github.com/semel-go/semel/internal/nodelist"
+	"github.com/semel-go/semel/internal/brokers/amqpnodes"
+	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor/brokers"
 )
 
 // managementVariable is the alternative to -amqp-management. Other users of the
@@ -132,7 +132,7 @@ func (d *doctorCommand) run(ctx context.Context) error {
 
 // newManagement checks a URL and returns a client for its nodes.
 func newManagement(url string) (*brokers.Management, error) {
-	nodes, err := nodelist.Split(url)
+	nodes, err := amqpnodes.Split(url)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/semel-go/semel/internal/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
 // report prints the findings and returns the error that sets the exit code.

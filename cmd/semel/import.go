@@ -9,7 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/idimport"
+	"github.com/semel-go/semel/internal/operator/idimport"
 )
 
 const importNote = `An id must equal the message's id, or the result of Config.ID, byte for byte.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 func inboxCommands() []command {

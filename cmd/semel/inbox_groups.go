@@ -8,23 +8,22 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/literal"
-	"github.com/semel-go/semel/internal/plural"
-	"github.com/semel-go/semel/internal/waiting"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
 const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"
 
-func (c *invocation) searchFlag(f *waiting.Filter) {
+func (c *invocation) searchFlag(f *retrying.Filter) {
 	c.flags.Func("search", "only messages with this `text` in an error, in upper or lower case", func(text string) error {
 		f.Search = text
-		return literal.Check(text)
+		return retrying.CheckSearch(text)
 	})
 }
 
 func inboxGroups(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	var f waiting.Filter
+	var f retrying.Filter
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	c.searchFlag(&f)
 	limit := c.flags.Int("limit", 20, "maximum number of groups")
@@ -36,7 +35,7 @@ func inboxGroups(ctx context.Context, c *invocation) error {
 		return c.usage("-limit must be at least 1")
 	}
 	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
-		survey, err := waiting.NewStore(c.schema).Survey(ctx, conn, f)
+		survey, err := retrying.NewStore(c.schema).Survey(ctx, conn, f)
 		if err != nil {
 			return err
 		}
@@ -64,20 +63,20 @@ func inboxGroups(ctx context.Context, c *invocation) error {
 	})
 }
 
-func (c *invocation) printWaitingGroup(g *waiting.Group) {
+func (c *invocation) printWaitingGroup(g *retrying.Group) {
 	atLeast := ""
 	if g.Partial {
 		atLeast = "at least "
 	}
 	c.printLine("%s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Type)
-	c.printLine("  %s%s, %d delayed, since %s", atLeast, plural.Count(g.Count, "message"), g.Delayed, formatTime(g.Oldest))
+	c.printLine("  %s%s, %d delayed, since %s", atLeast, display.Count(g.Count, "message"), g.Delayed, formatTime(g.Oldest))
 	c.printLine("  error  %s", cmp.Or(g.Pattern, "none: the messages were postponed"))
 	if !g.Next.IsZero() {
 		c.printLine("  next   %s", formatTime(g.Next))
 	}
 }
 
-func waitingObject(g waiting.Group) object {
+func waitingObject(g retrying.Group) object {
 	o := object{
 		"id": g.ID, "consumer": nameOr(g.Consumer, g.ConsumerID), "message_type": g.Type, "pattern": g.Pattern,
 		"count": g.Count, "delayed": g.Delayed, "at_least": g.Partial,
@@ -88,8 +87,8 @@ func waitingObject(g waiting.Group) object {
 }
 
 // runGroupNow previews a group and, with -yes, makes its delayed messages ready.
-func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f waiting.Filter, id, by string, confirmed *confirmation) error {
-	store := waiting.NewStore(c.schema)
+func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f retrying.Filter, id, by string, confirmed *confirmation) error {
+	store := retrying.NewStore(c.schema)
 	survey, err := store.Survey(ctx, conn, f)
 	if err != nil {
 		return err
@@ -110,11 +109,11 @@ func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f waiting.
 		return errNotConfirmed
 	}
 	line := newProgressLine(c.stderr)
-	selection := waiting.Selection{ConsumerID: g.ConsumerID, Group: g.ID, Search: f.Search, At: survey.At}
-	result, err := store.RunNow(ctx, conn, selection, by, func(r waiting.Result) { line.print(fmt.Sprintf("%d made ready", r.Ready)) })
+	selection := retrying.Selection{ConsumerID: g.ConsumerID, Group: g.ID, Search: f.Search, At: survey.At}
+	result, err := store.RunNow(ctx, conn, selection, by, func(r retrying.Result) { line.print(fmt.Sprintf("%d made ready", r.Ready)) })
 	line.clear()
 	if err == nil && result.Busy > 0 {
-		err = fmt.Errorf("%s stayed unchanged, because of another transaction: run this command again", plural.Count(result.Busy, "message"))
+		err = fmt.Errorf("%s stayed unchanged, because of another transaction: run this command again", display.Count(result.Busy, "message"))
 	}
 	if confirmed.asJSON {
 		return cmp.Or(writeJSON(c.stdout, object{"group": g.ID, "changed": result.Ready, "busy": result.Busy}), err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
 func inboxPurge(ctx context.Context, c *invocation) error {

@@ -10,12 +10,12 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/waiting"
+	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
 func inboxRunNow(ctx context.Context, c *invocation) error {
 	c.needsDatabase()
-	var f waiting.Filter
+	var f retrying.Filter
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
 	group := c.flags.String("group", "", "all delayed messages of this `group`, see \"semel inbox groups\"")
 	c.searchFlag(&f)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/schema"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/semel-go/semel/internal/figures"
+	"github.com/semel-go/semel/internal/operator/metrics"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -41,7 +41,7 @@ const (
 type monitor struct {
 	address string
 	logger  *slog.Logger
-	process figures.Process
+	process metrics.Process
 
 	// pool has the one connection of all scrapes, so they take none from the command's work.
 	pool *pgxpool.Pool
@@ -57,7 +57,7 @@ type monitor struct {
 // watched is the part of a command that a monitor reports on.
 type watched struct {
 	ready   func(context.Context) error
-	backlog *figures.Backlog
+	backlog *metrics.Backlog
 }
 
 // monitorFlag adds the -metrics-listen flag.
@@ -121,14 +121,14 @@ func scrapePool(ctx context.Context, c *invocation) (*pgxpool.Pool, error) {
 // watchRelay reports on r, and on the tables that its role is meant to read.
 func (m *monitor) watchRelay(r *outbox.Relay, schemaName string) {
 	m.process.AddRelay(r)
-	m.watched.Store(&watched{ready: r.Ready, backlog: figures.RelayBacklog(m.pool, schemaName, backlogTimeout, m.logger)})
+	m.watched.Store(&watched{ready: r.Ready, backlog: metrics.RelayBacklog(m.pool, schemaName, backlogTimeout, m.logger)})
 }
 
 // watchConsole reports on all tables. The console is ready while it can use the schema.
 func (m *monitor) watchConsole(pool *pgxpool.Pool, schemaName string) {
 	m.watched.Store(&watched{
 		ready:   func(ctx context.Context) error { return schema.Check(ctx, pool, schemaName) },
-		backlog: figures.OperatorBacklog(m.pool, schemaName, backlogTimeout, m.logger),
+		backlog: metrics.OperatorBacklog(m.pool, schemaName, backlogTimeout, m.logger),
 	})
 }
 
@@ -138,7 +138,7 @@ func (m *monitor) routes(running, serving context.Context) http.Handler {
 	registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newFigureCollector(func(s *figures.Snapshot) { m.read(serving, s) }),
+		newFigureCollector(func(s *metrics.Snapshot) { m.read(serving, s) }),
 	)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
@@ -153,7 +153,7 @@ func (m *monitor) routes(running, serving context.Context) http.Handler {
 	return mux
 }
 
-func (m *monitor) read(ctx context.Context, s *figures.Snapshot) {
+func (m *monitor) read(ctx context.Context, s *metrics.Snapshot) {
 	m.process.Read(s)
 	if w := m.watched.Load(); w != nil {
 		w.backlog.Read(ctx, s)

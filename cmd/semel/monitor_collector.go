@@ -5,15 +5,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/semel-go/semel/internal/figures"
+	"github.com/semel-go/semel/internal/operator/metrics"
 )
 
 // figureCollector exports figures under the names of the module telemetry/prometheus.
 // The command cannot import that module, because the module requires the library.
 type figureCollector struct {
-	read func(*figures.Snapshot)
+	read func(*metrics.Snapshot)
 
-	// families is indexed by figures.Metric.
+	// families is indexed by metrics.Metric.
 	families []family
 }
 
@@ -23,14 +23,14 @@ type family struct {
 	labels    int
 }
 
-func newFigureCollector(read func(*figures.Snapshot)) *figureCollector {
+func newFigureCollector(read func(*metrics.Snapshot)) *figureCollector {
 	c := &figureCollector{read: read}
-	for _, d := range figures.Catalogue() {
+	for _, d := range metrics.Catalogue() {
 		name, valueType := strings.ReplaceAll(d.Name, ".", "_"), prometheus.GaugeValue
 		switch d.Kind {
-		case figures.Counter:
+		case metrics.Counter:
 			name, valueType = name+"_total", prometheus.CounterValue
-		case figures.Age:
+		case metrics.Age:
 			name += "_seconds"
 		}
 		c.families = append(c.families, family{desc: prometheus.NewDesc(name, d.Help, d.Labels, nil), valueType: valueType, labels: len(d.Labels)})
@@ -47,7 +47,7 @@ func (c *figureCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements [prometheus.Collector].
 func (c *figureCollector) Collect(ch chan<- prometheus.Metric) {
-	s := figures.NewSnapshot()
+	s := metrics.NewSnapshot()
 	c.read(s)
 	for series, value := range s.Values {
 		f := c.families[series.Metric]

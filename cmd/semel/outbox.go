@@ -9,8 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/bytesize"
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -177,9 +176,9 @@ func (c *invocation) printStatus(st *outbox.Status, slots []outbox.SlotStatus) e
 	}
 	rows := ""
 	if st.Rows >= 0 {
-		rows = plural.Count(st.Rows, "event") + " in total, "
+		rows = display.Count(st.Rows, "event") + " in total, "
 	}
-	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, bytesize.Text(st.Bytes))
+	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, display.Bytes(st.Bytes))
 	return nil
 }
 

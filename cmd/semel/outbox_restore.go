@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -69,7 +69,7 @@ func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []re
 }
 
 func showFiles(line *progressLine, done, total int, verb string) {
-	line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, plural.Count(total, "file"), verb))
+	line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, display.Count(total, "file"), verb))
 }
 
 // readArchived reads and verifies all files, so that a damaged file prevents
@@ -118,7 +118,7 @@ func (c *invocation) printRestored(files []restoredFile, asJSON bool) error {
 		objects[i].putTime("archived_at", m.ArchivedAt)
 		objects[i].putTime("retain_until", m.RetainUntil)
 		if !asJSON {
-			fmt.Fprintf(c.stdout, "%s: %s, %d restored, %d already present\n", printable(f.name), plural.Count(m.Events, "event"), f.restored, f.skipped)
+			fmt.Fprintf(c.stdout, "%s: %s, %d restored, %d already present\n", printable(f.name), display.Count(m.Events, "event"), f.restored, f.skipped)
 		}
 	}
 	if asJSON {

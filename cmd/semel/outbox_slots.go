@@ -10,8 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/bytesize"
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -57,7 +56,7 @@ func (c *invocation) checkPublisher(f *publisherFlags) (err error) {
 func (c *invocation) markPublished(ctx context.Context, conn *pgx.Conn, f *publisherFlags) (marked int64, err error) {
 	result, err := outbox.NewStore(c.schema).MarkPublished(ctx, conn, f.slot, f.cfg)
 	if result.Older > 0 {
-		fmt.Fprintf(c.stderr, "not marked: %s from before the slot's start time; see -trust-slot, or docs/outbox.md to publish them in order\n", plural.Count(result.Older, "event"))
+		fmt.Fprintf(c.stderr, "not marked: %s from before the slot's start time; see -trust-slot, or docs/outbox.md to publish them in order\n", display.Count(result.Older, "event"))
 	}
 	return result.Marked, err
 }
@@ -74,9 +73,9 @@ func (c *invocation) printSlots(slots []outbox.SlotStatus) error {
 			lag = ageText(s.Lag)
 		}
 		if s.SafeBytes >= 0 {
-			safe = bytesize.Text(s.SafeBytes)
+			safe = display.Bytes(s.SafeBytes)
 		}
-		t.row(s.Name, slotState(s), bytesize.Text(s.LagBytes), lag, bytesize.Text(s.HeldBytes), safe)
+		t.row(s.Name, slotState(s), display.Bytes(s.LagBytes), lag, display.Bytes(s.HeldBytes), safe)
 	}
 	return t.flush()
 }

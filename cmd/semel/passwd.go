@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/semel-go/semel/internal/login"
+	"github.com/semel-go/semel/internal/operator/login"
 )
 
 const passwdNote = `In a terminal, the command asks twice for the password. Otherwise it reads the first

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 const recoverNote = `Consumers notice a loss when they run on the new or restored database. Start them first.
@@ -56,7 +56,7 @@ func recoverLosses(ctx context.Context, c *invocation) (err error) {
 }
 
 func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
-	open, err := loss.NewStore(r.schema).List(ctx, conn, loss.Filter{Consumer: r.consumer})
+	open, err := lostcommits.NewStore(r.schema).List(ctx, conn, lostcommits.Filter{Consumer: r.consumer})
 	if err != nil {
 		return err
 	}
@@ -80,52 +80,52 @@ func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // choose returns the losses to which the flags apply.
-func (r *recoverCommand) choose(open []loss.Loss) []loss.Loss {
+func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
 	switch {
 	case r.yes:
-		return inState(open, loss.Paused)
+		return inState(open, lostcommits.Paused)
 	case !r.accept:
 		return nil
 	}
 	// An operator who closes the span of resent webhooks must not skip a gap by accident.
-	undecided := inState(open, loss.Paused, loss.Resend)
+	undecided := inState(open, lostcommits.Paused, lostcommits.Resend)
 	if len(undecided) == 0 && r.consumer != "" {
 		return open
 	}
-	spans := inState(open, loss.Resend)
-	return slices.DeleteFunc(undecided, func(l loss.Loss) bool {
-		return l.State() == loss.Paused && slices.ContainsFunc(spans, func(span loss.Loss) bool { return span.Consumer == l.Consumer })
+	spans := inState(open, lostcommits.Resend)
+	return slices.DeleteFunc(undecided, func(l lostcommits.Loss) bool {
+		return l.State() == lostcommits.Paused && slices.ContainsFunc(spans, func(span lostcommits.Loss) bool { return span.Consumer == l.Consumer })
 	})
 }
 
-func inState(losses []loss.Loss, states ...loss.State) []loss.Loss {
-	return slices.DeleteFunc(slices.Clone(losses), func(l loss.Loss) bool { return !slices.Contains(states, l.State()) })
+func inState(losses []lostcommits.Loss, states ...lostcommits.State) []lostcommits.Loss {
+	return slices.DeleteFunc(slices.Clone(losses), func(l lostcommits.Loss) bool { return !slices.Contains(states, l.State()) })
 }
 
 // decision returns the answer that the flags give, and its name in the audit.
-func (r *recoverCommand) decision() (loss.Decision, audit.Action) {
+func (r *recoverCommand) decision() (lostcommits.Decision, audit.Action) {
 	if r.accept {
-		return loss.Accept, audit.AcceptLoss
+		return lostcommits.Accept, audit.AcceptLoss
 	}
-	return loss.GoBack, audit.GoBack
+	return lostcommits.GoBack, audit.GoBack
 }
 
 // decide returns the losses that it has changed, also after an error.
-func (r *recoverCommand) decide(ctx context.Context, conn *pgx.Conn, chosen []loss.Loss) ([]loss.Loss, error) {
-	store := loss.NewStore(r.schema)
+func (r *recoverCommand) decide(ctx context.Context, conn *pgx.Conn, chosen []lostcommits.Loss) ([]lostcommits.Loss, error) {
+	store := lostcommits.NewStore(r.schema)
 	answer, action := r.decision()
-	return recordEach(ctx, r.invocation, conn, chosen, func(tx pgx.Tx, l loss.Loss) (audit.Decision, bool, error) {
+	return recordEach(ctx, r.invocation, conn, chosen, func(tx pgx.Tx, l lostcommits.Loss) (audit.Decision, bool, error) {
 		applied, err := store.Decide(ctx, tx, l.ID, answer, r.by)
 		return audit.Decision{Action: action, By: r.by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}, applied, err
 	})
 }
 
 // explainUnchanged returns an error if a run without a change leaves the operator something to do.
-func (r *recoverCommand) explainUnchanged(open []loss.Loss) error {
+func (r *recoverCommand) explainUnchanged(open []lostcommits.Loss) error {
 	switch {
-	case len(inState(open, loss.Paused)) > 0:
+	case len(inState(open, lostcommits.Paused)) > 0:
 		return errors.New("nothing was done: add -yes to go back, or -accept to continue without the lost messages")
-	case len(inState(open, loss.Resend)) > 0:
+	case len(inState(open, lostcommits.Resend)) > 0:
 		return errors.New("nothing was done: these sources cannot go back; use -accept when their messages have been sent again")
 	case r.accept && len(open) > 0:
 		return errors.New("nothing was done: the consumers already go back; to close a loss that cannot be read to its end, name its consumer with -consumer")

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
 )
@@ -103,6 +103,6 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 		return kafka.NewPublisher(client).To(f.topic)
 	}
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
-	destination.Of(publisher).Name.Target = f.prefix + "*"
+	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	return publisher
 }

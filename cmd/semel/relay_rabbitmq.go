@@ -8,8 +8,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
-	"github.com/semel-go/semel/internal/nodelist"
+	"github.com/semel-go/semel/internal/brokers/amqpnodes"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -69,7 +69,7 @@ func (c *invocation) rabbitMQTarget(f *rabbitMQFlags, cfg outbox.RelayConfig) (*
 		config.ExchangeOf = func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) }
 	}
 	publisher := rabbitmq.NewPublisher(config)
-	name := &destination.Of(publisher).Name
+	name := &relayhint.DestinationOf(publisher).Name
 	switch {
 	case byType:
 		name.Target = f.prefix + "*"
@@ -81,7 +81,7 @@ func (c *invocation) rabbitMQTarget(f *rabbitMQFlags, cfg outbox.RelayConfig) (*
 
 // amqpHosts checks a URL and returns the host of each of its nodes.
 func amqpHosts(url string) (hosts []string, err error) {
-	nodes, err := nodelist.Split(url)
+	nodes, err := amqpnodes.Split(url)
 	if err != nil {
 		return nil, err
 	}

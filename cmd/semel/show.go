@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/activity"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/story"
 )
 
@@ -83,7 +83,7 @@ func eventState(e *story.Event) string {
 	case "pending":
 		return "not published yet"
 	case "waiting":
-		return fmt.Sprintf("waits for a retry at %s after %s: %s", formatTime(e.NextAttemptAt), plural.Count(int64(e.Attempts), "failed attempt"), e.Error)
+		return fmt.Sprintf("waits for a retry at %s after %s: %s", formatTime(e.NextAttemptAt), display.Count(int64(e.Attempts), "failed attempt"), e.Error)
 	case "quarantined":
 		return "quarantined, waits for an operator"
 	}

@@ -9,12 +9,12 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/semel-go/semel/internal/escape"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // printable escapes control and invisible characters, because message content
 // is untrusted. It keeps newlines and tabs.
-func printable(s string) string { return escape.Invisible(s) }
+func printable(s string) string { return display.Escape(s) }
 
 // oneLine is printable on one line of at most width characters.
 func oneLine(s string, width int) string {
@@ -34,7 +34,7 @@ const (
 // body formats the beginning of bytes as text or, if they are binary, as a hex dump.
 // jsonPath says where the output of -json has them.
 func body(bytes []byte, jsonPath string) string {
-	if escape.IsText(bytes) {
+	if display.IsText(bytes) {
 		return textBody(bytes, jsonPath)
 	}
 	if len(bytes) <= dumpBytes {

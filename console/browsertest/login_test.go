@@ -14,7 +14,7 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/console/internal/consoletest"
-	"github.com/semel-go/semel/internal/login"
+	"github.com/semel-go/semel/internal/operator/login"
 )
 
 func TestLogin(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
 // statusConflict answers a repeat if the work is in progress, but also if it already exists.
@@ -39,11 +39,11 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
 		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
-	case replay.Marked(err):
+	case storedreply.Marked(err):
 		// A No is not final here: Stripe may complete a request later that it answered with 500.
 		reason := fmt.Errorf("the provider replays a stored error: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
-	case replay.Status(err) == statusConflict && t.isRepeat() && t.opts.WasItDone != nil:
+	case storedreply.Status(err) == statusConflict && t.isRepeat() && t.opts.WasItDone != nil:
 		// After a No the key stays, because the provider may still be working.
 		reason := fmt.Errorf("the provider answered the repeat with a conflict: %w", err)
 		l.clarify(ctx, t, reason, t.inconclusive(callCtx, err))
@@ -70,7 +70,9 @@ func (t *try) resent() bool { return t.requests.Load() > 1 }
 func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }
 
 // redirected reports whether the provider answered this attempt with a redirect.
-func (t *try) redirected(err error) bool { return replay.Status(err)/100 == 3 || t.followed.Load() }
+func (t *try) redirected(err error) bool {
+	return storedreply.Status(err)/100 == 3 || t.followed.Load()
+}
 
 // inconclusive is the outcome of an attempt that may have had an effect.
 func (t *try) inconclusive(callCtx context.Context, err error) outcome {

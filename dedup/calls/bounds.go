@@ -8,7 +8,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
 // The bounds of free repeats, which cost the message no attempt. They are measured in
@@ -34,7 +34,7 @@ func (t *try) boundRepeats(callCtx context.Context) {
 		return
 	}
 	limit := maxFailing
-	if handler.IsInFlight(err) || replay.Suspected(callCtx, err) {
+	if handler.IsInFlight(err) || storedreply.Suspected(callCtx, err) {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {

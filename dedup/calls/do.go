@@ -12,9 +12,9 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/preparation"
-	"github.com/semel-go/semel/internal/replay"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // Do makes the call for one step of a message, stores the result and returns
@@ -53,7 +53,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 
 // warnInTransaction warns once for each consumer. Steps are no key, because a program may make up any number.
 func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
-	if preparation.Running(ctx) == nil {
+	if twopass.Running(ctx) == nil {
 		return
 	}
 	if _, warned := l.warned.LoadOrStore(c.Consumer, true); !warned {
@@ -258,9 +258,9 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		return
 	}
 	if t.unresolved() {
-		callCtx = replay.WithRepeat(callCtx)
+		callCtx = storedreply.WithRepeat(callCtx)
 	}
-	callCtx = replay.WatchRedirects(callCtx, &t.followed)
+	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
 	result, err := call(countRequests(callCtx, t.call.Key, &t.requests), t.call.Key)
 	l.trace(ctx, AfterAnswer, t.call)
 	if err == nil {

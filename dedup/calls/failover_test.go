@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"

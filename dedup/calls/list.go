@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // ErrNotFound is returned by [Store.Load] when there is no such call.

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // maxError bounds the text of an error in the ledger, in bytes.

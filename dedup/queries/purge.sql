@@ -1,7 +1,7 @@
 -- Deletes up to $4 records older than $3 in the TID range [$1, $2), for
 -- consumer $5 (NULL: all). Also deletes their calls and advances the watermark.
 -- Returns how many records it found and how many it deleted.
--- The relation purgeable is internal/purgeable/purgeable.sql, with the cutoff $3.
+-- The relation purgeable is internal/postgres/heapwalk/purgeable.sql, with the cutoff $3.
 -- Locks: the rows it deletes, in the order of the table, then those of their
 -- consumers, which no claim takes.
 -- Index: none, a TID range scan; calls_pkey.

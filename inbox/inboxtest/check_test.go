@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 

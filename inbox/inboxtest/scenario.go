@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/preparation"
+	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -79,7 +79,7 @@ func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 		return withShortDelay(s.handler(ctx, watchedTx{Tx: tx, setBased: &s.setBased}, msg))
 	})
 	// The first pass of a Prepared handler never commits, so the hook waits for the second.
-	awaitsSecondPass := preparation.Asked(ctx) && !a.injected
+	awaitsSecondPass := twopass.Asked(ctx) && !a.injected
 	if h.after != nil && !awaitsSecondPass {
 		return h.after(ctx, a, err)
 	}

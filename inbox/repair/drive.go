@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/internal/decision"
-	"github.com/semel-go/semel/internal/pgscan"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 const (
@@ -202,7 +202,7 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		}
 		return err
 	})
-	if errors.Is(err, decision.ErrChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
+	if errors.Is(err, deadletters.ErrChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
 		d.conflicts++
 		if d.conflicts == maxConflicts {
 			return 0, false, fmt.Errorf("its next letter stays unchanged after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
@@ -236,6 +236,6 @@ func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int
 	if err != nil {
 		return err
 	}
-	_, err = tx.Exec(ctx, s.sql("pass"), d.id, ids, decision.IDs(changed), decision.MessageIDs(changed))
+	_, err = tx.Exec(ctx, s.sql("pass"), d.id, ids, deadletters.IDs(changed), deadletters.MessageIDs(changed))
 	return err
 }

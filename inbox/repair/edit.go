@@ -13,9 +13,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/internal/decision"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // editWait bounds the wait of an edit for a running handler.
@@ -55,7 +55,7 @@ func (s Store) Edit(ctx context.Context, db inbox.DB, id int64, payload []byte, 
 	if err == nil {
 		err = inTx(ctx, db, func(tx pgx.Tx) error { return s.edit(ctx, tx, id, encoded, by) })
 	}
-	if errors.Is(err, decision.ErrChanged) {
+	if errors.Is(err, deadletters.ErrChanged) {
 		err = s.whyNotOpen(ctx, db, id)
 	}
 	if err != nil {
@@ -67,12 +67,12 @@ func (s Store) Edit(ctx context.Context, db inbox.DB, id int64, payload []byte, 
 func (s Store) edit(ctx context.Context, tx pgx.Tx, id int64, payload msgrow.Payload, by string) error {
 	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), []int64{id}, true)
 	if err != nil || len(letters) == 0 {
-		return cmp.Or(err, decision.ErrChanged)
+		return cmp.Or(err, deadletters.ErrChanged)
 	}
 	if _, err := tx.Exec(ctx, s.sql("yield"), editWait.Milliseconds()); err != nil {
 		return err
 	}
-	return s.tables().decisions.Replay(ctx, tx, letters, decision.Replay{
+	return s.tables().decisions.Replay(ctx, tx, letters, deadletters.Replay{
 		By:   by,
 		From: onlyOpen,
 		Edit: func() error { return s.replacePayload(ctx, tx, id, payload, by) },
@@ -88,7 +88,7 @@ func (s Store) replacePayload(ctx context.Context, tx pgx.Tx, id int64, payload 
 	)
 	err := tx.QueryRow(ctx, s.sql("lock_headers"), id).Scan((*msgrow.Names)(&names), pgscan.BytesArray(&values), &tags)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return decision.ErrChanged
+		return deadletters.ErrChanged
 	}
 	if err != nil {
 		return err

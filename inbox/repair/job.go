@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 const (

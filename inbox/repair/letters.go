@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/attempt"
-	"github.com/semel-go/semel/inbox/internal/decision"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // lockWait is shorter than the server's default deadlock_timeout, so that a job
@@ -25,26 +25,26 @@ var claimLimits = dedup.NewLimits(lockWait, time.Minute)
 var onlyOpen = []dlq.State{dlq.Open}
 
 // apply runs the action of a job on open letters, and returns the letters that it changed.
-// The error is [decision.ErrChanged] if another decision came first.
-func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []decision.Letter, by string) ([]decision.Letter, error) {
+// The error is [deadletters.ErrChanged] if another decision came first.
+func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadletters.Letter, by string) ([]deadletters.Letter, error) {
 	decisions := s.tables().decisions
 	switch job.Action {
 	case Replay:
-		return letters, decisions.Replay(ctx, tx, letters, decision.Replay{By: by, From: onlyOpen})
+		return letters, decisions.Replay(ctx, tx, letters, deadletters.Replay{By: by, From: onlyOpen})
 	case Discard:
-		return decisions.Discard(ctx, tx, letters, decision.Discard{By: by, From: onlyOpen, Limits: claimLimits})
+		return decisions.Discard(ctx, tx, letters, deadletters.Discard{By: by, From: onlyOpen, Limits: claimLimits})
 	case Assign:
 		b := &pgx.Batch{}
-		b.Queue(s.sql("assign"), decision.IDs(letters), by, job.Owner).Exec(decision.ChangesAll(letters))
+		b.Queue(s.sql("assign"), deadletters.IDs(letters), by, job.Owner).Exec(deadletters.ChangesAll(letters))
 		return letters, tx.SendBatch(ctx, b).Close()
 	}
 	return letters, nil
 }
 
 // decodeLetter reads a row of queries/open_letters.sql.
-func decodeLetter(row pgx.CollectableRow) (decision.Letter, error) {
+func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
 	var (
-		l        decision.Letter
+		l        deadletters.Letter
 		id       pgtype.UUID
 		text     string
 		mismatch bool

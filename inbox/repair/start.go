@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/pgscan"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/internal/decision"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/inbox/internal/deadletters"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -31,7 +31,7 @@ type Store struct {
 // tables has the statements of one schema.
 type tables struct {
 	sql       sqlfiles.Set
-	decisions decision.Store
+	decisions deadletters.Store
 	letters   dlq.Store
 }
 
@@ -41,7 +41,7 @@ var defaultTables = NewStore(schema.Default).t
 func NewStore(schemaName string) Store {
 	return Store{t: &tables{
 		sql:       sqlfiles.Load(queries, schemaName),
-		decisions: decision.NewStore(schemaName),
+		decisions: deadletters.NewStore(schemaName),
 		letters:   dlq.NewStore(schemaName),
 	}}
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/jitter"
-	"github.com/semel-go/semel/internal/primary"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/outbox"
 )
 

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/internal/commitlog"
-	"github.com/semel-go/semel/internal/primary"
-	"github.com/semel-go/semel/internal/sqlfiles"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // session is one replication connection with its temporary slot. No position

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/jitter"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // Bounds of the delay before a returned or refused record is redelivered.
@@ -366,7 +366,7 @@ func (d *delivery) settled() {
 
 func (d *delivery) returned(cause error) {
 	d.finish(func(a *assignment) {
-		if errors.Is(cause, loss.ErrUnchecked) {
+		if errors.Is(cause, lostcommits.ErrUnchecked) {
 			a.interrupt()
 		}
 		a.requeue(d.entry)

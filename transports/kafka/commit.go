@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/semel-go/semel/internal/groupowner"
+	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/internal/jitter"
 )
 
@@ -179,7 +179,7 @@ func setMetadata(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consum
 		topic := &req.Topics[i]
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
-			owner := groupowner.Format(marks[partition{topic.Topic, p.Partition}].owner, consumer)
+			owner := kafkaowner.Format(marks[partition{topic.Topic, p.Partition}].owner, consumer)
 			p.Metadata = &owner
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/semel-go/semel/internal/groupowner"
+	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
 // checkGroup warns once for each other consumer that reads one of the source's
@@ -22,7 +22,7 @@ func (m *member) checkGroup(ctx context.Context) {
 		return // the group is new, or joining it reports the same error
 	}
 	for _, topic := range m.source.config.Topics {
-		for _, other := range groupowner.Consumers(commits[topic]) {
+		for _, other := range kafkaowner.Consumers(commits[topic]) {
 			if other == m.consumer || m.otherConsumers[other] {
 				continue
 			}

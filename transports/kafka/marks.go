@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 const (
@@ -48,7 +48,7 @@ type marks struct {
 
 // load returns the ids of the available topics, and the marks that belong to them and to
 // the database with the given identity.
-func (k *marks) load(ctx context.Context, identity string, topics []string) (map[string]string, map[partition]loss.Mark, error) {
+func (k *marks) load(ctx context.Context, identity string, topics []string) (map[string]string, map[partition]lostcommits.Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	k.identity = identity
@@ -63,7 +63,7 @@ func (k *marks) load(ctx context.Context, identity string, topics []string) (map
 	if err != nil {
 		return nil, nil, fmt.Errorf("fetch the offsets of group %q: %w", k.group, err)
 	}
-	found := make(map[partition]loss.Mark)
+	found := make(map[partition]lostcommits.Mark)
 	for topic, id := range topicIDs {
 		for number, commit := range commits[topic] {
 			if commit.Err != nil {
@@ -76,12 +76,12 @@ func (k *marks) load(ctx context.Context, identity string, topics []string) (map
 }
 
 // parse returns the zero mark unless the metadata is a mark of this database and topic.
-func (k *marks) parse(metadata, topicID string) loss.Mark {
+func (k *marks) parse(metadata, topicID string) lostcommits.Mark {
 	var ofDatabase, ofTopic string
-	var m loss.Mark
+	var m lostcommits.Mark
 	_, err := fmt.Sscanf(metadata, markFormat, &ofDatabase, &ofTopic, &m.First, &m.Offset)
 	if err != nil || ofDatabase != k.identity || ofTopic != topicID {
-		return loss.Mark{}
+		return lostcommits.Mark{}
 	}
 	return m
 }
@@ -110,7 +110,7 @@ func (k *marks) topicIDs(ctx context.Context, topics []string) (map[string]strin
 }
 
 // save commits the marks of durable rows. A failure leaves older marks, which are still true.
-func (k *marks) save(ctx context.Context, rows map[loss.Partition]loss.Mark) {
+func (k *marks) save(ctx context.Context, rows map[lostcommits.Partition]lostcommits.Mark) {
 	if k.refused || len(rows) == 0 {
 		return
 	}

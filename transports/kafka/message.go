@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // topicID distinguishes a topic from a later one with the same name.
@@ -36,7 +36,7 @@ func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 	}
 	// Microseconds and nanoseconds overflow in the client and give an arbitrary date.
 	// A fraction of a millisecond reveals the overflow.
-	if brokertime.Plausible(r.Timestamp) && r.Timestamp.Nanosecond()%1e6 == 0 {
+	if producers.PlausibleTime(r.Timestamp) && r.Timestamp.Nanosecond()%1e6 == 0 {
 		m.Origin.Time = r.Timestamp
 	}
 	m.ReadHeaders()

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/semel-go/semel/internal/groupowner"
+	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -76,7 +76,7 @@ func TestSource_StartPositionIsNoCrash(t *testing.T) {
 	ownerState := func() string {
 		offsets, err := b.admin.FetchOffsets(t.Context(), b.group)
 		require.NoError(t, err)
-		state, _ := groupowner.Parse(offsets[b.topic][0].Metadata)
+		state, _ := kafkaowner.Parse(offsets[b.topic][0].Metadata)
 		return state
 	}
 	r := start(t, b.source(startAtEnd()), transporttest.SinkConfig{})

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/loss"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // This file notices commits that the sink's database has lost (ADR 20).
@@ -26,7 +26,7 @@ const idleProofInterval = 2 * time.Second
 // its own goroutine, so an unavailable database delays no commit of earlier offsets.
 type prover struct {
 	member  *member
-	tracker loss.Tracker
+	tracker lostcommits.Tracker
 	marks   marks
 
 	// off is set if the sink keeps no offsets, or if its role may not write them.
@@ -51,7 +51,7 @@ type proof struct {
 	topicID string
 
 	// known is the latest content of the partition's row.
-	known loss.Mark
+	known lostcommits.Mark
 
 	// server is zero until the assignment is checked.
 	server durable.Server
@@ -77,8 +77,8 @@ func newProver(m *member) *prover {
 		flushes: make(chan chan struct{}),
 		done:    make(chan struct{}),
 	}
-	if sink, ok := m.sink.(loss.Sink); ok {
-		p.tracker = sink.Track(loss.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover})
+	if sink, ok := m.sink.(lostcommits.Sink); ok {
+		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover})
 	}
 	p.off.Store(p.tracker == nil)
 	return p
@@ -195,7 +195,7 @@ func (p *prover) load(ctx context.Context) error {
 // sync writes the settled offsets and their marks, and applies the verdicts.
 func (p *prover) sync(ctx context.Context) error {
 	var assignments []*assignment
-	var partitions []loss.Progress
+	var partitions []lostcommits.Progress
 	var positions []mark
 	isDue := time.Since(p.syncedAt) >= idleProofInterval
 	for _, a := range p.member.all() {
@@ -213,9 +213,9 @@ func (p *prover) sync(ctx context.Context) error {
 	}
 	p.syncedAt = time.Now()
 
-	written := make(map[loss.Partition]loss.Mark)
+	written := make(map[lostcommits.Partition]lostcommits.Mark)
 	for i, v := range verdicts {
-		if v.Step == loss.Continue && (partitions[i].IsNew() || p.marks.behind) {
+		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || p.marks.behind) {
 			written[partitions[i].Partition] = v.Mark
 		}
 	}
@@ -229,11 +229,11 @@ func (p *prover) sync(ctx context.Context) error {
 
 // progress returns the assignment's state for the database, and the position that a proof
 // makes committable. It returns false if the assignment has no start yet, or awaits its restart.
-func (a *assignment) progress() (p loss.Progress, position mark, ok bool) {
+func (a *assignment) progress() (p lostcommits.Progress, position mark, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	p = loss.Progress{
-		Partition: loss.Partition{Topic: a.partition.topic, TopicID: a.proof.topicID, Number: a.partition.id},
+	p = lostcommits.Progress{
+		Partition: lostcommits.Partition{Topic: a.partition.topic, TopicID: a.proof.topicID, Number: a.partition.id},
 		Known:     a.proof.known,
 		Server:    a.proof.server,
 		Offset:    a.proof.offset,
@@ -246,7 +246,7 @@ func (a *assignment) progress() (p loss.Progress, position mark, ok bool) {
 
 // loaded records the partition's mark. A mark counts only up to the assignment's start,
 // because the later records are read again in any case.
-func (a *assignment) loaded(topicID string, found loss.Mark) {
+func (a *assignment) loaded(topicID string, found lostcommits.Mark) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.proof.topicID = topicID
@@ -258,19 +258,19 @@ func (a *assignment) loaded(topicID string, found loss.Mark) {
 }
 
 // follow applies a verdict. Position is the one that [assignment.progress] returned.
-func (a *assignment) follow(v loss.Verdict, position mark) {
+func (a *assignment) follow(v lostcommits.Verdict, position mark) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch v.Step {
-	case loss.Continue:
+	case lostcommits.Continue:
 		a.proof.known, a.proof.offset, a.proof.server = v.Mark, v.Offset, v.Server
 		if position.passed.records > 0 {
 			a.proof.committable = position
 		}
 		a.signal()
-	case loss.Restart:
+	case lostcommits.Restart:
 		a.proof.offset = v.Offset
 		a.interrupt()
-	case loss.Wait:
+	case lostcommits.Wait:
 	}
 }

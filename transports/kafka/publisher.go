@@ -10,9 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
-	"github.com/semel-go/semel/internal/evidence"
-	"github.com/semel-go/semel/internal/late"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 var _ handler.OrderedPublisher = (*Publisher)(nil)
@@ -56,7 +54,7 @@ type Publisher struct {
 
 	// All publishers that stem from one NewPublisher share these fields.
 	locks      *topicLocks
-	late       *late.Messages
+	late       *relayhint.Unconfirmed
 	producerID *producerID
 	refusals   *refusals
 }
@@ -66,7 +64,7 @@ type Publisher struct {
 const usualTopicLimit = 1_000_012
 
 // described tells a relay the publisher's destination.
-type described = destination.Description
+type described = relayhint.Description
 
 // NewPublisher returns a publisher to the client's kgo.DefaultProduceTopic. Use
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
@@ -78,7 +76,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	limit, _ := client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	p := &Publisher{
 		client: client, unsafe: unsafe, safeSize: min(int(limit), usualTopicLimit),
-		locks: &topicLocks{}, late: &late.Messages{}, producerID: &producerID{client: client}, refusals: &refusals{},
+		locks: &topicLocks{}, late: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
 	}
 	return p.To(topic)
 }
@@ -99,8 +97,8 @@ func (p *Publisher) routed(topic string, route func(*handler.Message) string) *P
 	seeds, _ := p.client.OptValue(kgo.SeedBrokers).([]string)
 	routed := *p
 	routed.route = route
-	routed.described = destination.Describe(destination.Known{
-		Name: destination.Name{System: "kafka", Addresses: seeds, Target: topic}, Place: route, OnePlace: topic != "",
+	routed.described = relayhint.Describe(relayhint.Known{
+		Name: relayhint.Destination{System: "kafka", Addresses: seeds, Target: topic}, Place: route, OnePlace: topic != "",
 	})
 	return &routed
 }
@@ -129,7 +127,7 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // for that record's confirmation, and writes no copy.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	c := &publishing{Publisher: p, msgs: msgs, errs: make([]error, len(msgs)), failed: make(map[orderKey]bool)}
-	c.topics, c.earlier = make([]string, len(msgs)), make([]*late.Message, len(msgs))
+	c.topics, c.earlier = make([]string, len(msgs)), make([]*relayhint.Sent, len(msgs))
 	for i, msg := range msgs {
 		if msg != nil {
 			c.topics[i] = p.route(msg)
@@ -159,7 +157,7 @@ type publishing struct {
 	// These slices have one element for each of msgs.
 	topics  []string
 	errs    []error
-	earlier []*late.Message // earlier has the records that earlier calls left behind, or nil.
+	earlier []*relayhint.Sent // earlier has the records that earlier calls left behind, or nil.
 
 	// noProducerID is the reason why this call can send nothing, or nil.
 	noProducerID error
@@ -284,7 +282,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	case ctx.Err() != nil: // the client would also fail other callers' records
 		err = publishError(msg, context.Cause(ctx))
 	case !c.hasProducerID(ctx):
-		err = handler.Unavailable(evidence.Outage(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, c.noProducerID)))
+		err = handler.Unavailable(relayhint.Outage(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, c.noProducerID)))
 	default:
 		return r
 	}
@@ -330,7 +328,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 
 // abandon fails the unanswered messages, and keeps their answers for a retry.
 func (c *publishing) abandon(ctx context.Context, answers <-chan answer) {
-	unanswered := map[int]*late.Message{}
+	unanswered := map[int]*relayhint.Sent{}
 	for i, err := range c.errs {
 		if err == errUnanswered { //nolint:errorlint // never wrapped
 			c.errs[i] = publishError(c.msgs[i], context.Cause(ctx))
@@ -419,7 +417,7 @@ func publishError(msg *handler.Message, err error) error {
 	}
 	// A partition without a leader is an outage, even while other partitions
 	// work.
-	return handler.Unavailable(evidence.Outage(err))
+	return handler.Unavailable(relayhint.Outage(err))
 }
 
 // isBatchError reports whether another record in the batch may have caused err.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/semel-go/semel/internal/groupowner"
+	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
 // The client calls the methods below sequentially, from the goroutine that
@@ -43,7 +43,7 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 				}
 				ownerState := ""
 				if p.Metadata != nil {
-					ownerState, _ = groupowner.Parse(*p.Metadata)
+					ownerState, _ = kafkaowner.Parse(*p.Metadata)
 				}
 				if a.startAt(p.Offset, ownerState) {
 					suspected++

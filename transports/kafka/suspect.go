@@ -3,7 +3,7 @@ package kafka
 import (
 	"math"
 
-	"github.com/semel-go/semel/internal/groupowner"
+	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
 // Owner states, stored in the metadata of a commit.
@@ -15,7 +15,7 @@ import (
 // ownerRunning before its first delivery.
 const (
 	// ownerRunning means that records from the offset on may be in flight.
-	ownerRunning = groupowner.Running
+	ownerRunning = kafkaowner.Running
 
 	// ownerDrained means that no record is in flight, and no suspect remains.
 	ownerDrained = "semel drained"

@@ -6,7 +6,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // message converts a delivery from queue. AMQP properties take precedence over
@@ -35,12 +35,12 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 	msg.ReadHeaders()
 	if d.MessageId != "" && msg.ID != d.MessageId { // the headers may be copied from another message
 		msg.ID, msg.AliasID = d.MessageId, msg.ID
-		if brokertime.Plausible(d.Timestamp) && d.Timestamp.Unix() != msg.OccurredAt.Unix() {
+		if producers.PlausibleTime(d.Timestamp) && d.Timestamp.Unix() != msg.OccurredAt.Unix() {
 			msg.OccurredAt = d.Timestamp.UTC()
 		}
 	}
 	for m := msg; m != nil; m = m.Envelope {
-		if m.OccurredAt.IsZero() && brokertime.Plausible(d.Timestamp) {
+		if m.OccurredAt.IsZero() && producers.PlausibleTime(d.Timestamp) {
 			m.OccurredAt = d.Timestamp.UTC() // a fallback, because the property has only whole seconds
 		}
 	}

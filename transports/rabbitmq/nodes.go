@@ -9,7 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/semel-go/semel/internal/nodelist"
+	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 )
 
 // node is one address of the broker.
@@ -27,7 +27,7 @@ func parseNodes(list, vhost string) ([]node, error) {
 	if list == "" {
 		return nil, required("URL", list)
 	}
-	urls, err := nodelist.Split(list)
+	urls, err := amqpnodes.Split(list)
 	if err != nil {
 		return nil, fmt.Errorf("URL is not an AMQP URL or a list of nodes: %w", err)
 	}

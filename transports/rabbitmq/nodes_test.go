@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -211,8 +211,8 @@ func TestNodes_DialAndServerName(t *testing.T) {
 func TestNodes_Destination(t *testing.T) {
 	t.Parallel()
 
-	of := func(url string) *destination.Known {
-		return destination.Of(rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: url}))
+	of := func(url string) *relayhint.Known {
+		return relayhint.DestinationOf(rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: url}))
 	}
 	single, list := of("amqp://u:p@b/shop"), of("amqp://u:p@a,b/shop")
 

@@ -11,9 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
-	"github.com/semel-go/semel/internal/evidence"
-	"github.com/semel-go/semel/internal/late"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 var _ handler.Publisher = (*Publisher)(nil)
@@ -33,7 +31,7 @@ type Publisher struct {
 
 	status status
 	flight flight
-	late   late.Messages
+	late   relayhint.Unconfirmed
 
 	// offers passes messages to the publishing goroutine. It is unbuffered, so a
 	// cancelled offer is known to be unsent.
@@ -62,7 +60,7 @@ type Publisher struct {
 }
 
 // described tells a relay the publisher's destination.
-type described = destination.Description
+type described = relayhint.Description
 
 // outgoing is a message to publish.
 type outgoing struct {
@@ -100,8 +98,8 @@ func describe(config PublisherConfig) described {
 	for _, n := range config.link().nodes {
 		addresses = append(addresses, n.name)
 	}
-	return destination.Describe(destination.Known{
-		Name:     destination.Name{System: "rabbitmq", Addresses: addresses, Target: config.Exchange},
+	return relayhint.Describe(relayhint.Known{
+		Name:     relayhint.Destination{System: "rabbitmq", Addresses: addresses, Target: config.Exchange},
 		Place:    func(msg *handler.Message) string { return cmp.Or(config.ExchangeOf(msg), config.RoutingKey(msg)) },
 		OnePlace: config.Exchange != "",
 	})
@@ -190,7 +188,7 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 		case <-p.closing:
 			err = ErrPublisherClosed
 		case <-ctx.Done():
-			err = handler.Unavailable(evidence.Outage(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx))))
+			err = handler.Unavailable(relayhint.Outage(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx))))
 		}
 	}
 	switch {

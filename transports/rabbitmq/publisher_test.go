@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/evidence"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -141,7 +141,7 @@ func TestPublisher_Blocked(t *testing.T) {
 	err := publishOne(ctx, p, &handler.Message{ID: "b"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "it blocks publishers")
-	require.True(t, evidence.IsOutage(err), "a relay must not blame an unsent event")
+	require.True(t, relayhint.IsOutage(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 
 	result := make(chan error, 1)
@@ -180,7 +180,7 @@ func TestPublisher_BrokerUnavailable(t *testing.T) {
 	err := publishOne(ctx, p, &handler.Message{ID: "a"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, errNetworkDown.Error(), "the error includes the cause of the outage")
-	require.True(t, evidence.IsOutage(err), "a relay must not blame an unsent event")
+	require.True(t, relayhint.IsOutage(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 
 	l.restore()

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 const cloudEventsJSON = "application/cloudevents+json"
@@ -31,7 +31,7 @@ func (e *event) readCloudEvent(h http.Header) {
 	}
 	e.id, e.kind = source+" "+id, cmp.Or(e.kind, kind)
 	if e.occurred.IsZero() {
-		e.occurred = brokertime.Parse(attribute("time"))
+		e.occurred = producers.ParseTime(attribute("time"))
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // text is a JSON string or the literal text of a number. Other values decode as
@@ -77,7 +77,7 @@ func eventTime(text string) time.Time {
 	if at, err := unix(text, time.Second); err == nil {
 		return at
 	}
-	return brokertime.Parse(text)
+	return producers.ParseTime(text)
 }
 
 // timeOf is [eventTime] for any kind of text.

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 var _ handler.LimitedPublisher = (*Publisher)(nil)
@@ -41,7 +41,7 @@ type Publisher struct {
 }
 
 // described tells a relay the publisher's destination.
-type described = destination.Description
+type described = relayhint.Description
 
 // NewPublisher returns a publisher that posts to url. The URL must use https,
 // unless its host is loopback or [PublisherConfig.AllowPlain] is set. secret is
@@ -73,8 +73,8 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 // describe names the endpoint by a digest of its path, because a path may be a secret.
 func describe(to address) described {
 	digest := sha256.Sum256([]byte(cmp.Or(to.url.Path, "/")))
-	name := destination.Name{System: "http", Addresses: []string{to.url.Host}, Target: fmt.Sprintf("path#%x", digest[:4])}
-	return destination.Describe(destination.Known{
+	name := relayhint.Destination{System: "http", Addresses: []string{to.url.Host}, Target: fmt.Sprintf("path#%x", digest[:4])}
+	return relayhint.Describe(relayhint.Known{
 		Name: name, Place: func(*handler.Message) string { return name.String() }, OnePlace: true,
 	})
 }

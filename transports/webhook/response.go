@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/evidence"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 // longestDelay caps the Retry-After of one message, because later messages of
@@ -72,7 +72,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		return unsent(fmt.Errorf("%w (%w): check that the secret matches the endpoint's", err, open.Breaker.Cause()))
 	}
 	if lost, ok := asRequestError(err); ok {
-		err = evidence.WithSymptom(evidence.NoAnswer, withoutContextError(lost))
+		err = relayhint.WithSymptom(relayhint.NoAnswer, withoutContextError(lost))
 		unavailable := p.health.failed(msg.ID, 0, time.Now())
 		switch {
 		case lost.NotSent():
@@ -98,7 +98,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	} else {
 		unavailable = p.health.failed(msg.ID, delay, time.Now())
 	}
-	err = evidence.WithSymptom(statusErr.StatusCode, statusErr)
+	err = relayhint.WithSymptom(statusErr.StatusCode, statusErr)
 	if asked {
 		err = handler.RetryAfter(delay, err)
 	}
@@ -109,7 +109,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 }
 
 // unsent marks the error of a message that never reached the endpoint.
-func unsent(err error) error { return handler.Unavailable(evidence.Outage(err)) }
+func unsent(err error) error { return handler.Unavailable(relayhint.Outage(err)) }
 
 // asRequestError finds the error of a request that got no response.
 func asRequestError(err error) (lost *httpbreaker.RequestError, ok bool) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/internal/brokertime"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // The headers of Standard Webhooks and their Svix equivalents.
@@ -204,7 +204,7 @@ func (s *standard) read(h http.Header, body []byte) event {
 	}
 	decode(body, &e)
 	found.kind, found.key = string(e.Type), string(e.Data.ID)
-	found.occurred = brokertime.Parse(string(e.Timestamp))
+	found.occurred = producers.ParseTime(string(e.Timestamp))
 	return found
 }
 

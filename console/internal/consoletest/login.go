@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/login"
-	"github.com/semel-go/semel/internal/site"
+	"github.com/semel-go/semel/internal/operator/login"
+	"github.com/semel-go/semel/internal/operator/web"
 )
 
 // Password is that of both users of [Login].
@@ -21,7 +21,7 @@ func Login(t *testing.T, publicURL string) *login.Form {
 	const hash = "$2y$04$UNNUxngBkOJPn7g154jysuLJDUtgrrNI0GaBYdnicQ0CsfITb32T."
 	path := filepath.Join(t.TempDir(), "users")
 	require.NoError(t, os.WriteFile(path, []byte("ann:"+hash+":act\nvera:"+hash+":view\n"), 0o600))
-	public, err := site.ParseAddress(publicURL)
+	public, err := web.ParseAddress(publicURL)
 	require.NoError(t, err)
 	form, err := login.NewForm(t.Context(), path, public, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // StoreAll stores messages without aliases in one transaction. If the result is

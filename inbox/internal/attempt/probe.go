@@ -9,8 +9,8 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // Probe claims a random id, writes to the engine's other tables and

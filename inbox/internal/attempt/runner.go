@@ -19,10 +19,10 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/primary"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
 //go:embed queries

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // A visible row may be missing on the synchronous standby, see package durable. So the

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/preparation"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // A connection of pgx allows one user at a time, and a second one can crash the process.
@@ -26,7 +26,7 @@ type txState struct {
 	causes []*handler.Cause
 
 	// pass is the handler's context. It has its own lock.
-	pass preparation.Pass
+	pass twopass.Pass
 
 	// batched reports that other handlers share the transaction, and inherited that an
 	// earlier one has executed SAVEPOINT.

@@ -2,7 +2,7 @@ package attempt
 
 import (
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // isBound reports whether the job may take effect only on one server.
@@ -14,5 +14,5 @@ func (j *Job) checkServer() result.Result {
 	if !j.isBound() || j.server.Is(j.OnlyOn) {
 		return result.Result{}
 	}
-	return result.Result{Kind: result.EngineFailed, Err: loss.ErrUnchecked, Stopped: loss.ErrUnchecked}
+	return result.Result{Kind: result.EngineFailed, Err: lostcommits.ErrUnchecked, Stopped: lostcommits.ErrUnchecked}
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/pooler"
-	"github.com/semel-go/semel/internal/primary"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pooler"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // This file is the error table of docs/design.md: one function for each column.

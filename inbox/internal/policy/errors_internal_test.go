@@ -13,9 +13,9 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/pooler"
-	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pooler"
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 // Each line of the error table in docs/design.md has a row here, and the policy decides as its cells say.

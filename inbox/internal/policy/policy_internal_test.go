@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/pooler"
+	"github.com/semel-go/semel/internal/postgres/pooler"
 )
 
 // verdict is the part of an action and its history that the table compares.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // Kind says what happened. The zero value means that a step passed and the next one follows.

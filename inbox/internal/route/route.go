@@ -17,9 +17,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -45,7 +45,7 @@ type Route struct {
 // No content can block the letter: the event omits unusable parts and reports that in a
 // header.
 func (r Route) Write(ctx context.Context, tx pgx.Tx, received *handler.Message, letter *dlq.Letter, refused error) error {
-	if r.Name == "" || destination.IsDeadLetter(received) {
+	if r.Name == "" || relayhint.IsDeadLetter(received) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout) // the caller of Process is not the cause

@@ -13,9 +13,9 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // Delay records the failed attempts of a message and the time of its next one.

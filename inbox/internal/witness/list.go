@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 // Witness is a message whose record this process has committed.

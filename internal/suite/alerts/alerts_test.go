@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
@@ -74,9 +74,9 @@ func TestAlerts_EachKindFiresOne(t *testing.T) {
 	rules, err := filepath.Abs(rulesFile)
 	require.NoError(t, err)
 	// These never need a person. They stand for the kinds of a newer library.
-	others := []concern.Kind{concern.GoingBack, concern.Duplicates, concern.Unreadable}
+	others := []health.Kind{health.GoingBack, health.Duplicates, health.Unreadable}
 	cases := fmt.Sprintf("rule_files: [%q]\ntests:\n", rules)
-	for _, kind := range concern.Kinds() {
+	for _, kind := range health.Kinds() {
 		operator := "!="
 		if slices.Contains(others, kind) {
 			operator = "="

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/loss"
 	"github.com/semel-go/semel/internal/suite/clusters"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -138,7 +138,7 @@ func (r *rig) runRecover(semel string, flags ...string) (output string, err erro
 func (r *rig) finishRecovery() {
 	r.t.Helper()
 	r.awaitResume(time.Now())
-	r.await("the end of the loss", func() bool { return !slices.ContainsFunc(r.losses(), loss.Loss.IsOpen) })
+	r.await("the end of the loss", func() bool { return !slices.ContainsFunc(r.losses(), lostcommits.Loss.IsOpen) })
 	require.Zero(r.t, r.count(), "PROMISE BROKEN")
 	require.NotEmpty(r.t, r.losses(), "the loss is not on record")
 }
@@ -184,16 +184,16 @@ func TestLostCommits_RabbitMQ(t *testing.T) {
 // unreported returns the changes without an effect that no span of r.resend covers.
 func (r *rig) unreported(tables clusters.Tables) []clusters.Change {
 	return slices.DeleteFunc(tables.Lost(), func(c clusters.Change) bool {
-		return slices.ContainsFunc(r.resend, func(l loss.Loss) bool { return !c.Written.Before(l.Since) && !c.Written.After(l.Until) })
+		return slices.ContainsFunc(r.resend, func(l lostcommits.Loss) bool { return !c.Written.Before(l.Since) && !c.Written.After(l.Until) })
 	})
 }
 
 // losses returns all losses on record, also the closed ones.
-func (r *rig) losses() []loss.Loss {
+func (r *rig) losses() []lostcommits.Loss {
 	r.t.Helper()
 	pool := connect(r.t, r.consumerDB.primary().LocalURL())
 	defer pool.Close()
-	losses, err := loss.NewStore("").List(r.t.Context(), pool, loss.Filter{Closed: true})
+	losses, err := lostcommits.NewStore("").List(r.t.Context(), pool, lostcommits.Filter{Closed: true})
 	require.NoError(r.t, err)
 	return losses
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/loss"
 	"github.com/semel-go/semel/internal/suite/clusters"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 )
@@ -76,7 +76,7 @@ type rig struct {
 	running   map[*process]bool
 
 	// resend holds the spans in which a source that cannot go back may lack messages.
-	resend []loss.Loss
+	resend []lostcommits.Loss
 
 	// resume and continued are the longest so far.
 	resume, continued time.Duration

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/idimport"
+	"github.com/semel-go/semel/internal/operator/idimport"
 )
 
 const (

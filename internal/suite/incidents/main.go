@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/internal/loopback"
+	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/internal/suite/incidents/shop"
 	"github.com/semel-go/semel/schema"
 )
@@ -51,7 +51,7 @@ func run(ctx context.Context, address string) (err error) {
 	if err != nil || os.Getenv("DATABASE_URL") == "" {
 		return errors.New("set $DATABASE_URL to a database in which this program may create a schema")
 	}
-	listener, err := loopback.Listen(ctx, address)
+	listener, err := web.ListenLoopback(ctx, address)
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", address, err)
 	}
@@ -86,7 +86,7 @@ func run(ctx context.Context, address string) (err error) {
 	fmt.Printf("the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\n", listener.Addr())
 
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return loopback.Serve(ctx, listener, loopback.Guard(mux, "")) })
+	group.Go(func() error { return web.Serve(ctx, listener, web.GuardHost(mux, "")) })
 	group.Go(func() error { return trade(ctx, s) })
 	return group.Wait()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
@@ -172,7 +172,7 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 	r, _ := b.loseRound(t)
 
 	b.awaitPause(t, lossRound, 2*lossRound, r)
-	b.decide(t, loss.GoBack)
+	b.decide(t, lostcommits.GoBack)
 	b.requireRecovered(t, r)
 	require.Len(t, b.log.Lines("Kafka refuses the group of marks"), 1)
 }

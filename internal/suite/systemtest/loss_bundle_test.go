@@ -15,7 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -149,12 +149,12 @@ func (b *lossBundle) backUp(t *testing.T) (restore func()) {
 	return func() { b.exec(t, load) }
 }
 
-func (b *lossBundle) losses(t *testing.T, filter loss.Filter) []loss.Loss {
+func (b *lossBundle) losses(t *testing.T, filter lostcommits.Filter) []lostcommits.Loss {
 	t.Helper()
-	var all []loss.Loss
+	var all []lostcommits.Loss
 	testkit.Await(t, "the list of losses", func() bool {
 		var err error
-		all, err = loss.NewStore(b.Schema).List(t.Context(), b.Pool, filter)
+		all, err = lostcommits.NewStore(b.Schema).List(t.Context(), b.Pool, filter)
 		return err == nil
 	})
 	return all
@@ -179,13 +179,13 @@ func (b *lossBundle) awaitPause(t *testing.T, from, to int64, consumers ...*runn
 }
 
 // decide does what semel recover does.
-func (b *lossBundle) decide(t *testing.T, d loss.Decision) {
+func (b *lossBundle) decide(t *testing.T, d lostcommits.Decision) {
 	t.Helper()
-	open := b.losses(t, loss.Filter{})
+	open := b.losses(t, lostcommits.Filter{})
 	testkit.Await(t, "the decision", func() bool {
 		return pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 			for _, l := range open {
-				if _, err := loss.NewStore(b.Schema).Decide(t.Context(), tx, l.ID, d, "ann"); err != nil {
+				if _, err := lostcommits.NewStore(b.Schema).Decide(t.Context(), tx, l.ID, d, "ann"); err != nil {
 					return err
 				}
 			}
@@ -216,5 +216,5 @@ func (b *lossBundle) requireRecovered(t *testing.T, consumers ...*running) {
 func (b *lossBundle) requireNoAlarm(t *testing.T) {
 	t.Helper()
 	b.handleRound(t)
-	require.Empty(t, b.losses(t, loss.Filter{Closed: true}))
+	require.Empty(t, b.losses(t, lostcommits.Filter{Closed: true}))
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
@@ -61,7 +61,7 @@ func TestLoss_LaggingReplica(t *testing.T) {
 			b.awaitPause(t, lossRound, 2*lossRound, consumers...)
 			require.Equal(t, runs, b.runs.Load(), "a handler ran behind the gap")
 			b.await(t, `NOT EXISTS (SELECT FROM inbox_messages)`)
-			b.decide(t, loss.GoBack)
+			b.decide(t, lostcommits.GoBack)
 			b.requireRecovered(t, consumers...)
 		})
 	}
@@ -94,7 +94,7 @@ func TestLoss_Snapshot(t *testing.T) {
 
 	b.awaitPause(t, lossRound, 2*lossRound, r)
 	b.sendRound(t)
-	b.decide(t, loss.GoBack)
+	b.decide(t, lostcommits.GoBack)
 	b.requireRecovered(t, r)
 }
 
@@ -159,7 +159,7 @@ func TestLoss_Afresh(t *testing.T) {
 			}
 
 			require.Equal(t, runs, b.runs.Load(), "a handler ran behind the gap")
-			b.decide(t, loss.GoBack)
+			b.decide(t, lostcommits.GoBack)
 			b.requireRecovered(t, b.consume(t))
 		})
 	}
@@ -183,7 +183,7 @@ func TestLoss_Accept(t *testing.T) {
 	r, _ := b.loseRound(t)
 	b.awaitPause(t, lossRound, 2*lossRound, r)
 
-	b.decide(t, loss.Accept)
+	b.decide(t, lostcommits.Accept)
 	b.handleRound(t)
 
 	const round = lossPartitions * lossRound
@@ -204,7 +204,7 @@ func TestLoss_AutoRecover(t *testing.T) {
 	restoreAgain()
 
 	b.requireRecovered(t, r)
-	require.Equal(t, "AutoRecover", b.losses(t, loss.Filter{Closed: true})[0].DecidedBy)
+	require.Equal(t, "AutoRecover", b.losses(t, lostcommits.Filter{Closed: true})[0].DecidedBy)
 	require.False(t, b.log.Has("lost commits: intake paused"))
 }
 
@@ -224,7 +224,7 @@ func TestLoss_PartlyDeleted(t *testing.T) {
 	_, err := b.topic.admin.DeleteRecords(t.Context(), oldest)
 	require.NoError(t, err)
 
-	b.decide(t, loss.GoBack)
+	b.decide(t, lostcommits.GoBack)
 
 	const round = lossPartitions * lossRound
 	b.sent = append(b.sent[:round], b.sent[round+lossPartitions*deleted:]...)

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/durable"
-	"github.com/semel-go/semel/internal/loss"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // rowHeader names a test message whose id is unusable.
@@ -105,9 +105,9 @@ func (s tappedSink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	return s.tap.pass(d, func(tapped *handler.Delivery) error { return s.sink.Deliver(ctx, tapped) })
 }
 
-// Track implements [loss.Sink].
-func (s tappedSink) Track(group loss.Group) loss.Tracker {
-	tracker := s.sink.(loss.Sink).Track(group)
+// Track implements [lostcommits.Sink].
+func (s tappedSink) Track(group lostcommits.Group) lostcommits.Tracker {
+	tracker := s.sink.(lostcommits.Sink).Track(group)
 	if tracker == nil {
 		return nil
 	}
@@ -115,11 +115,11 @@ func (s tappedSink) Track(group loss.Group) loss.Tracker {
 }
 
 type tappedTracker struct {
-	loss.Tracker
+	lostcommits.Tracker
 	tap *tap
 }
 
-// Deliver implements [loss.Tracker].
+// Deliver implements [lostcommits.Tracker].
 func (k tappedTracker) Deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
 	return k.tap.pass(d, func(tapped *handler.Delivery) error { return k.Tracker.Deliver(ctx, tapped, server) })
 }

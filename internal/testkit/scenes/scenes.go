@@ -16,7 +16,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/concern"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
@@ -34,7 +34,7 @@ type Scene struct {
 	Stage func(*testing.T, *pgtest.DB)
 
 	// Kinds lists the concerns that need a person, the most urgent first.
-	Kinds []concern.Kind
+	Kinds []health.Kind
 
 	// Shows lists texts that an operator must see, such as errors.
 	Shows []string
@@ -43,10 +43,10 @@ type Scene struct {
 // All returns four incidents and a healthy service.
 func All() []Scene {
 	return []Scene{
-		{"EveryMessageFails", EveryMessageFails, []concern.Kind{concern.Failing}, []string{noCarrier}},
-		{"StoppedSinceYesterday", StoppedSinceYesterday, []concern.Kind{concern.Stopped}, []string{"unknown", "740"}},
-		{"FailingEvents", FailingEvents, []concern.Kind{concern.FailingEvents, concern.Quarantine}, []string{noTopic, tooLarge}},
-		{"OneBlockingKey", OneBlockingKey, []concern.Kind{concern.BlockedKeys, concern.DeadLetters}, []string{BlockingKey, "50 messages"}},
+		{"EveryMessageFails", EveryMessageFails, []health.Kind{health.Failing}, []string{noCarrier}},
+		{"StoppedSinceYesterday", StoppedSinceYesterday, []health.Kind{health.Stopped}, []string{"unknown", "740"}},
+		{"FailingEvents", FailingEvents, []health.Kind{health.FailingEvents, health.Quarantine}, []string{noTopic, tooLarge}},
+		{"OneBlockingKey", OneBlockingKey, []health.Kind{health.BlockedKeys, health.DeadLetters}, []string{BlockingKey, "50 messages"}},
 		{"Healthy", Healthy, nil, nil},
 	}
 }

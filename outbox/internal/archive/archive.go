@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/heapwalk"
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
 // Package outbox exports and documents these errors.

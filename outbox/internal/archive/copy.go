@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/plural"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // rowVersion identifies the version of a row that was read. Updating the row,
@@ -45,7 +45,7 @@ type archiveCopy struct {
 func (s Table) copyRows(ctx context.Context, db querier, ids []pgtype.UUID, before pgtype.Timestamptz) (c *archiveCopy, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("read %s to be archived: %w", plural.Count(len(ids), "event"), err)
+			err = fmt.Errorf("read %s to be archived: %w", display.Count(len(ids), "event"), err)
 		}
 	}()
 	rows, err := db.Query(ctx, s.sql("archive_load"), ids, before)

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
 )
 
 // archiving is one purge with an archive. It scans the table and writes an

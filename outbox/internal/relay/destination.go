@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 // This file warns of two mistakes that let events reach the wrong readers without any error.
@@ -16,7 +16,7 @@ import (
 // events, so each of two destinations would get only a part. Only the keeper uses it.
 type peers struct {
 	*env
-	own *destination.Known // own is nil if it is unknown.
+	own *relayhint.Known // own is nil if it is unknown.
 
 	// compared has the relays whose destination was read. It is reset while this relay is alone.
 	compared map[[16]byte]bool
@@ -42,7 +42,7 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 	var id [16]byte
 	var name, recorded string
 	err := p.db.each(ctx, []any{&id, &name, &recorded}, func() {
-		var other destination.Name
+		var other relayhint.Destination
 		readable := json.Unmarshal([]byte(recorded), &other) == nil
 		if readable && !compared[id] && other.Differs(p.own.Name) {
 			p.log.WarnContext(ctx, "another relay publishes this outbox to another destination: each gets only a part of the events",
@@ -60,7 +60,7 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 // concurrent use.
 type letterWatch struct {
 	log *slog.Logger
-	own *destination.Known // own is nil if it is unknown.
+	own *relayhint.Known // own is nil if it is unknown.
 
 	mu     sync.Mutex // mu guards the fields below.
 	seen   map[sample]bool
@@ -73,7 +73,7 @@ type sample struct {
 	isLetter bool
 }
 
-func newLetterWatch(log *slog.Logger, own *destination.Known) *letterWatch {
+func newLetterWatch(log *slog.Logger, own *relayhint.Known) *letterWatch {
 	return &letterWatch{log: log, own: own, seen: map[sample]bool{}, places: map[string]sample{}}
 }
 
@@ -82,7 +82,7 @@ func (w *letterWatch) observe(e *event) {
 	if w.own == nil {
 		return
 	}
-	s := sample{kind: e.aggregate.Kind, isLetter: destination.IsDeadLetter(e.msg)}
+	s := sample{kind: e.aggregate.Kind, isLetter: relayhint.IsDeadLetter(e.msg)}
 	if !w.isFirst(s) {
 		return
 	}

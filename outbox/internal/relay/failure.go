@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/evidence"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/outbox/internal/blame"
 	"github.com/semel-go/semel/outbox/internal/blocked"
@@ -46,7 +46,7 @@ func (o *outcome) noteOutage(err error) {
 // fail handles a failed event. Afterwards either its aggregate is blocked, or the reader
 // returns to the event. Both keep the later events of the aggregate back.
 func (s *sender) fail(o *outcome, e *event, err error) {
-	certainOutage := claimsOutage(err) && evidence.IsOutage(err)
+	certainOutage := claimsOutage(err) && relayhint.IsOutage(err)
 	switch {
 	case o.failed[e.aggregate] || errors.Is(err, errHeldBack):
 		s.dropSuccessor(e)
@@ -148,7 +148,7 @@ func claimsOutage(err error) bool {
 
 // symptomOf is equal for failures of one kind.
 func symptomOf(err error) int {
-	symptom := evidence.Symptom(err)
+	symptom := relayhint.Symptom(err)
 	if symptom == 0 && claimsOutage(err) {
 		return -1
 	}

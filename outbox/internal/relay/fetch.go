@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/durable"
+	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/outbox/internal/blocked"
 	"github.com/semel-go/semel/outbox/internal/lease"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // flushPoll is the pause between two reads of [Relay.Flush].

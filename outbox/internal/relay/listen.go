@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/jitter"
-	"github.com/semel-go/semel/internal/primary"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/schema"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/plural"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // lockedError reports that results were not recorded because another
@@ -19,7 +19,7 @@ import (
 type lockedError struct{ events int }
 
 func (e *lockedError) Error() string {
-	return fmt.Sprintf("an open transaction has locked %s: commit it or roll it back", plural.Count(e.events, "event"))
+	return fmt.Sprintf("an open transaction has locked %s: commit it or roll it back", display.Count(e.events, "event"))
 }
 
 // isRefusal reports whether the database rejected a particular row. Other

@@ -8,7 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/pgscan"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/outbox/internal/blocked"
 	"github.com/semel-go/semel/outbox/internal/lease"
 )

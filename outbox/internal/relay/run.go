@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/semel-go/semel/internal/activity"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // member is a relay as other relays and operators know it.
@@ -26,7 +26,7 @@ func (r *Relay) newMember() member {
 	env, id := r.env, uuid.Must(uuid.NewV7())
 	return member{id: id, activity: activity.New(activity.Config{
 		Pool: env.db.pool.Pool, Schema: env.cfg.Schema, Name: env.cfg.Name, Retention: activity.DefaultRetention, Logger: env.log,
-		ID: id, Destination: destination.Of(r.publisher).Record(),
+		ID: id, Destination: relayhint.DestinationOf(r.publisher).Record(),
 	})}
 }
 
@@ -48,7 +48,7 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	sender := newSender(env, shared, r.publisher, results, self.activity)
 	return &run{
 		env:      env,
-		keeper:   &keeper{env: env, state: shared, owner: self.id, peers: peers{env: env, own: destination.Of(r.publisher)}},
+		keeper:   &keeper{env: env, state: shared, owner: self.id, peers: peers{env: env, own: relayhint.DestinationOf(r.publisher)}},
 		listener: listener{env: env, written: r.written},
 		reader:   newReader(env, shared, outbox, sender, r.written),
 		sender:   sender,

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/activity"
-	"github.com/semel-go/semel/internal/destination"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox/internal/blame"
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
@@ -50,7 +50,7 @@ func newSender(env *env, shared *state, publisher handler.Publisher, results *re
 		results:   results,
 		activity:  history,
 		retries:   blame.Retries{Delay: env.cfg.RetryDelay, MaxDelay: env.cfg.RetryMaxDelay, MaxAge: env.cfg.MaxAge},
-		letters:   newLetterWatch(env.log, destination.Of(publisher)),
+		letters:   newLetterWatch(env.log, relayhint.DestinationOf(publisher)),
 		publisher: publisher,
 		ordered:   keepsOrder(publisher),
 		atOnce:    atOnce,

@@ -1,4 +1,4 @@
-// Package figures gives the telemetry modules the names of package internal/figures.
+// Package figures gives the telemetry modules the names of package internal/operator/metrics.
 //
 // A program may update the library without those modules, so these names must stay.
 // A new metric needs no name here: the modules find it in [Catalogue].
@@ -10,96 +10,96 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/internal/figures"
+	"github.com/semel-go/semel/internal/operator/metrics"
 )
 
 type (
-	// Backlog is [figures.Backlog].
-	Backlog = figures.Backlog
+	// Backlog is [metrics.Backlog].
+	Backlog = metrics.Backlog
 
-	// Definition is [figures.Definition].
-	Definition = figures.Definition
+	// Definition is [metrics.Definition].
+	Definition = metrics.Definition
 
-	// Kind is [figures.Kind].
-	Kind = figures.Kind
+	// Kind is [metrics.Kind].
+	Kind = metrics.Kind
 
-	// Labels is [figures.Labels].
-	Labels = figures.Labels
+	// Labels is [metrics.Labels].
+	Labels = metrics.Labels
 
-	// Metric is [figures.Metric].
-	Metric = figures.Metric
+	// Metric is [metrics.Metric].
+	Metric = metrics.Metric
 
-	// Process is [figures.Process].
-	Process = figures.Process
+	// Process is [metrics.Process].
+	Process = metrics.Process
 
-	// Series is [figures.Series].
-	Series = figures.Series
+	// Series is [metrics.Series].
+	Series = metrics.Series
 
-	// Snapshot is [figures.Snapshot].
-	Snapshot = figures.Snapshot
+	// Snapshot is [metrics.Snapshot].
+	Snapshot = metrics.Snapshot
 )
 
 // The kinds.
 const (
-	Counter = figures.Counter
-	Gauge   = figures.Gauge
-	Maximum = figures.Maximum
-	Age     = figures.Age
+	Counter = metrics.Counter
+	Gauge   = metrics.Gauge
+	Maximum = metrics.Maximum
+	Age     = metrics.Age
 )
 
 // The bounds of [Labels].
 const (
-	MaxLabels = figures.MaxLabels
-	Others    = figures.Others
+	MaxLabels = metrics.MaxLabels
+	Others    = metrics.Others
 )
 
 // The metrics.
 const (
-	Messages          = figures.Messages
-	FailedAttempts    = figures.FailedAttempts
-	DeadLetters       = figures.DeadLetters
-	Reruns            = figures.Reruns
-	Running           = figures.Running
-	Waiting           = figures.Waiting
-	Stuck             = figures.Stuck
-	Paused            = figures.Paused
-	BlockedKeys       = figures.BlockedKeys
-	Batches           = figures.Batches
-	Batched           = figures.Batched
-	BatchesUndone     = figures.BatchesUndone
-	RelaySent         = figures.RelaySent
-	RelayFailed       = figures.RelayFailed
-	RelayQuarantined  = figures.RelayQuarantined
-	RelayOutages      = figures.RelayOutages
-	RelayLeasesLost   = figures.RelayLeasesLost
-	RelayPurgeFailing = figures.RelayPurgeFailing
-	BreakerState      = figures.BreakerState
-	BreakerCalls      = figures.BreakerCalls
-	BreakerFailures   = figures.BreakerFailures
-	BreakerRejected   = figures.BreakerRejected
-	BreakerOpened     = figures.BreakerOpened
-	BacklogUp         = figures.BacklogUp
-	BacklogTruncated  = figures.BacklogTruncated
-	OpenLetters       = figures.OpenLetters
-	StoredMessages    = figures.StoredMessages
-	StoredAge         = figures.StoredAge
-	ReadyAge          = figures.ReadyAge
-	Events            = figures.Events
-	EventAge          = figures.EventAge
-	UnknownCalls      = figures.UnknownCalls
-	Losses            = figures.Losses
+	Messages          = metrics.Messages
+	FailedAttempts    = metrics.FailedAttempts
+	DeadLetters       = metrics.DeadLetters
+	Reruns            = metrics.Reruns
+	Running           = metrics.Running
+	Waiting           = metrics.Waiting
+	Stuck             = metrics.Stuck
+	Paused            = metrics.Paused
+	BlockedKeys       = metrics.BlockedKeys
+	Batches           = metrics.Batches
+	Batched           = metrics.Batched
+	BatchesUndone     = metrics.BatchesUndone
+	RelaySent         = metrics.RelaySent
+	RelayFailed       = metrics.RelayFailed
+	RelayQuarantined  = metrics.RelayQuarantined
+	RelayOutages      = metrics.RelayOutages
+	RelayLeasesLost   = metrics.RelayLeasesLost
+	RelayPurgeFailing = metrics.RelayPurgeFailing
+	BreakerState      = metrics.BreakerState
+	BreakerCalls      = metrics.BreakerCalls
+	BreakerFailures   = metrics.BreakerFailures
+	BreakerRejected   = metrics.BreakerRejected
+	BreakerOpened     = metrics.BreakerOpened
+	BacklogUp         = metrics.BacklogUp
+	BacklogTruncated  = metrics.BacklogTruncated
+	OpenLetters       = metrics.OpenLetters
+	StoredMessages    = metrics.StoredMessages
+	StoredAge         = metrics.StoredAge
+	ReadyAge          = metrics.ReadyAge
+	Events            = metrics.Events
+	EventAge          = metrics.EventAge
+	UnknownCalls      = metrics.UnknownCalls
+	Losses            = metrics.Losses
 )
 
-// Catalogue is [figures.Catalogue].
-func Catalogue() []Definition { return figures.Catalogue() }
+// Catalogue is [metrics.Catalogue].
+func Catalogue() []Definition { return metrics.Catalogue() }
 
-// NewBacklog is [figures.NewBacklog].
+// NewBacklog is [metrics.NewBacklog].
 func NewBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, logger *slog.Logger) (*Backlog, error) {
-	return figures.NewBacklog(pool, schemaName, timeout, logger)
+	return metrics.NewBacklog(pool, schemaName, timeout, logger)
 }
 
-// NewSnapshot is [figures.NewSnapshot].
-func NewSnapshot() *Snapshot { return figures.NewSnapshot() }
+// NewSnapshot is [metrics.NewSnapshot].
+func NewSnapshot() *Snapshot { return metrics.NewSnapshot() }
 
-// Text is [figures.Text].
-func Text(value string) string { return figures.Text(value) }
+// Text is [metrics.Text].
+func Text(value string) string { return metrics.Text(value) }

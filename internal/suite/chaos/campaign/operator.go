@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/internal/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
 

@@ -48,7 +48,7 @@ func plants() map[string]Plant {
 		"shadow-under-random-id":  {{"inbox/shadow.go", "errors.Is(action.Err, result.ErrAmbiguousID)", "false"}},
 		"purge-forgets-mismatch": {
 			{"inbox/internal/stored/queries/keep_reused.sql", "= clock_timestamp()", "= processed_at"},
-			{"internal/purgeable/purgeable.sql", "SELECT m.processed_at >= :cutoff", "SELECT false"},
+			{"internal/postgres/heapwalk/purgeable.sql", "SELECT m.processed_at >= :cutoff", "SELECT false"},
 		},
 
 		"ack-high-water": {{"transports/kafka/tracker.go", "e.settled, e.record = true, nil", `e.settled, e.record = true, nil

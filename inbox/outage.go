@@ -1,0 +1,195 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// pauses is the state of the pauses that concern one source only.
+type pauses struct {
+	// tooOld counts the expired messages that the source has delivered in a row.
+	tooOld atomic.Int64
+
+	// halted reports that too many of them have paused the source until the run ends.
+	halted atomic.Bool
+
+	// byStall reports that the source is paused for a common fault, or was a moment ago.
+	byStall  atomic.Bool
+	stallLog throttle
+}
+
+// probe decides whether the database is available.
+func (in *Inbox) probe(ctx context.Context) error {
+	_, err := in.probeServer(ctx)
+	return err
+}
+
+// probeServer is probe, and also returns the server that has answered.
+func (in *Inbox) probeServer(ctx context.Context) (durable.Server, error) {
+	server, err := in.runner.Probe(ctx)
+	in.probeFailed.Store(err != nil)
+	if err == nil {
+		in.outage.Store(nil)
+		in.journal.CatchUp(ctx)
+		return server, nil
+	}
+	err = fmt.Errorf("probe the database: %w", err)
+	if ctx.Err() == nil {
+		in.outage.Store(&err)
+	}
+	return server, err
+}
+
+// noticeOutage begins an outage if a probe fails. An idle consumer has no message that would do so.
+func (in *Inbox) noticeOutage(ctx context.Context) {
+	probed := time.Now()
+	if err := in.probe(ctx); err != nil && ctx.Err() == nil {
+		in.monitor.Unavailable(err, probed)
+	}
+}
+
+// outageMeanwhile returns [ErrOutage] if a probe has failed while the task's caller waited.
+// Otherwise the waiting messages would run into the same timeouts, one after another.
+// A new call always tries, because without a source nothing else detects the recovery.
+func (t *task) outageMeanwhile() error {
+	outage := t.in.outage.Load()
+	if t.caller == policy.Source || outage == nil || outage == t.earlierOutage {
+		return nil
+	}
+	return result.Outage(*outage, nil)
+}
+
+// mayStart returns an error if a task that has got its slot must go back to its caller.
+func (t *task) mayStart(ctx context.Context) error {
+	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
+		return err
+	}
+	return t.in.checkPause(ctx)
+}
+
+// checkGates returns an error while a gate must not be tried. After that a caller may
+// pass, because a process without a source has no other message to try it with.
+func (in *Inbox) checkGates() error {
+	for _, gate := range in.cfg.Gates {
+		if gate.State() != breaker.Closed && gate.RetryIn() > 0 {
+			return gateError(gate)
+		}
+	}
+	return nil
+}
+
+func gateError(gate *breaker.Breaker) error {
+	return withDependency(gate, &breaker.OpenError{Breaker: gate, RetryIn: gate.RetryIn()})
+}
+
+// reportOutage is [availability.Config.Report].
+func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
+	log, began := in.log(), time.Now()
+	endPause := in.recordOutage(o)
+	resumed := func(bool) {}
+	if o.Breaker != nil {
+		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
+	}
+	switch {
+	case o.Breaker == nil:
+		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
+		resumed = in.reportPause(ctx, o.Err, nil)
+	case o.Pauses:
+		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
+		resumed = in.reportPause(ctx, o.Err, o.Err)
+	default:
+		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
+	}
+	return func(recovered bool) {
+		switch after := slog.Duration("after", time.Since(began)); {
+		case !recovered:
+		case o.Breaker == nil:
+			log.InfoContext(ctx, "database recovered: intake resumed", after)
+		case o.Pauses:
+			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
+		default:
+			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
+		}
+		endPause()
+		resumed(recovered)
+	}
+}
+
+// reportPause counts a pause and tells the observer. Dependency is the Err of its Resumed event.
+func (in *Inbox) reportPause(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
+	began := time.Now()
+	if !errors.Is(cause, ErrTooOld) {
+		in.counters.outages.Add(1)
+	}
+	in.counters.paused.Add(1)
+	in.observe(ctx, Event{Kind: Paused, Err: cause})
+	return func(recovered bool) {
+		in.counters.paused.Add(-1)
+		if recovered {
+			in.observe(ctx, Event{Kind: Resumed, Err: dependency, Took: time.Since(began)})
+		}
+	}
+}
+
+// pauseForStalls pauses the source until a message is handled, at most for
+// [policy.MinStallAge]. The messages in this process keep trying.
+func (r *run) pauseForStalls(ctx context.Context, cause error) {
+	if r.pauses.byStall.Swap(true) {
+		return
+	}
+	in, began, handled := r.in, time.Now(), r.in.counters.handled()
+	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+	r.helpers.Go(func() {
+		endPause := in.activity.Pause(activity.Stalled, "", cause)
+		ended := in.reportPause(ctx, cause, nil)
+		resume := in.monitor.Pause(&r.source)
+		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
+			if !sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
+				break
+			}
+		}
+		endPause()
+		ended(!isClosed(r.drain.ended))
+		resume()
+		sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
+		r.pauses.byStall.Store(false)
+	})
+}
+
+// halt pauses the source until the run ends.
+func (r *run) halt(ctx context.Context, cause error) {
+	in := r.in
+	in.schedule.Halt(r.intake)
+	if r.pauses.halted.Swap(true) {
+		return
+	}
+	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
+		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+	r.helpers.Go(func() {
+		defer in.activity.Pause(activity.TooOld, "", cause)()
+		defer in.reportPause(ctx, cause, nil)(false)
+		defer in.monitor.Pause(&r.source)()
+		<-r.drain.begun
+		r.giveUp()
+		<-r.drain.ended
+	})
+}
+
+// keepsRevoked reports whether a started message stays although a pause has recalled it.
+// A gate needs such a message for its trial.
+func (r *run) keepsRevoked() bool {
+	p, ok := r.source.Pauser.(handler.RecallingPauser)
+	return ok && p.PauseRecalls() && r.in.monitor.PausedByGate()
+}

@@ -1,0 +1,45 @@
+// Package kafkaowner writes and reads the consumer's name in the metadata of a Kafka
+// offset commit. The name is kept in Kafka because the consumers that share a group
+// by mistake may have different databases.
+package kafkaowner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// Running is the state of an owner that has not drained its partition.
+const Running = "semel running"
+
+const namePrefix = Running + " consumer="
+
+// Format returns the metadata of a commit. Only a running owner is named, so a
+// consumer that has left the group causes no warning.
+func Format(state, consumer string) string {
+	if state != Running || consumer == "" {
+		return state
+	}
+	return namePrefix + consumer
+}
+
+// Parse reverses [Format]. It returns any other metadata as the state.
+func Parse(metadata string) (state, consumer string) {
+	if name, ok := strings.CutPrefix(metadata, namePrefix); ok {
+		return Running, name
+	}
+	return metadata, ""
+}
+
+// Consumers returns the distinct names in the commits of one topic, sorted.
+func Consumers(commits map[int32]kadm.OffsetResponse) []string {
+	var names []string
+	for _, commit := range commits {
+		if _, name := Parse(commit.Metadata); name != "" {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

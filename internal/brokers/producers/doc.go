@@ -1,0 +1,2 @@
+// Package producers reads the times and headers that other producers write.
+package producers

@@ -1,0 +1,126 @@
+package relayhint
+
+import (
+	"context"
+	"crypto/sha256"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// This file lets a publisher use a confirmation that arrives after its caller has left.
+//
+// A client cannot take back a message that it has sent. A quota or a slow network can delay
+// the confirmation far beyond the caller's timeout. A retry would then queue a copy behind
+// the message and time out as well, without end. Instead the retry waits for the first answer.
+
+// keepConfirmed is how long a confirmation waits for the retry of its message. The retry
+// may never come, for example if another relay has taken over.
+const keepConfirmed = 10 * time.Minute
+
+// Unconfirmed remembers the messages that were unanswered when their call of Publish ended.
+// Its zero value is empty. It is safe for concurrent use.
+type Unconfirmed struct {
+	// mu guards the fields below.
+	mu    sync.Mutex
+	byKey map[identity]*Sent
+	swept time.Time
+}
+
+// identity is equal for a message and its retry. It omits the headers, because a relay
+// numbers its attempts there.
+type identity struct {
+	place, id, key, typ string
+	payload             [sha256.Size]byte
+	tombstone           bool
+}
+
+func identify(msg *handler.Message, place string) identity {
+	return identity{place, msg.ID, string(msg.Key), msg.Type, sha256.Sum256(msg.Payload), msg.Payload == nil}
+}
+
+// Sent is a message that is unanswered, or was confirmed after its call had ended.
+type Sent struct {
+	identity identity
+	answered chan struct{}
+
+	// confirmedAt is zero until the message is confirmed. Messages.mu guards it.
+	confirmedAt time.Time
+}
+
+// Add notes an unanswered message to place, such as a topic. The caller must pass the result
+// to Answer. A message without an id is not remembered, because its retry looks like a new message.
+func (l *Unconfirmed) Add(msg *handler.Message, place string) *Sent {
+	m := &Sent{identity: identify(msg, place), answered: make(chan struct{})}
+	if msg.ID == "" {
+		return m
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byKey == nil {
+		l.byKey = map[identity]*Sent{}
+	}
+	l.byKey[m.identity] = m
+	return m
+}
+
+// Answer records the broker's result. After an error, the retry sends the message again.
+func (l *Unconfirmed) Answer(m *Sent, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err == nil {
+		m.confirmedAt = time.Now()
+	} else if l.byKey[m.identity] == m {
+		delete(l.byKey, m.identity)
+	}
+	close(m.answered)
+}
+
+// Find returns the earlier message of which msg is a retry, or nil.
+func (l *Unconfirmed) Find(msg *handler.Message, place string) *Sent {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.byKey) == 0 {
+		return nil
+	}
+	l.sweep()
+	return l.byKey[identify(msg, place)]
+}
+
+// sweep forgets the confirmations that no retry has taken. The caller holds mu.
+func (l *Unconfirmed) sweep() {
+	if time.Since(l.swept) < time.Minute {
+		return
+	}
+	l.swept = time.Now()
+	maps.DeleteFunc(l.byKey, func(_ identity, m *Sent) bool {
+		return !m.confirmedAt.IsZero() && time.Since(m.confirmedAt) > keepConfirmed
+	})
+}
+
+// TakeConfirmation reports whether m was confirmed, and then forgets it. m may be nil.
+func (l *Unconfirmed) TakeConfirmation(m *Sent) bool {
+	if m == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if m.confirmedAt.IsZero() {
+		return false
+	}
+	delete(l.byKey, m.identity)
+	return true
+}
+
+// Await waits for the broker's answer or the end of ctx. m may be nil.
+func (m *Sent) Await(ctx context.Context) {
+	if m == nil {
+		return
+	}
+	select {
+	case <-m.answered:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,17 @@
+package display
+
+import "fmt"
+
+// This file formats sizes for operators.
+
+// Bytes formats a number of bytes, truncated to kB, MB or GB.
+func Bytes(bytes int64) string {
+	const kB, MB, GB = 1 << 10, 1 << 20, 1 << 30
+	switch {
+	case bytes >= 10*GB:
+		return fmt.Sprintf("%d GB", bytes/GB)
+	case bytes >= 10*MB:
+		return fmt.Sprintf("%d MB", bytes/MB)
+	}
+	return fmt.Sprintf("%d kB", bytes/kB)
+}

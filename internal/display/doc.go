@@ -1,0 +1,2 @@
+// Package display formats counts, sizes and untrusted texts for operators.
+package display

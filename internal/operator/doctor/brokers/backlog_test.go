@@ -1,0 +1,52 @@
+package brokers_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+)
+
+// backlog is a Kafka group and a RabbitMQ queue.
+type backlog struct{ waiting, consumers int64 }
+
+func (b backlog) Lag(context.Context, ...string) (kadm.DescribedGroupLags, error) {
+	return kadm.DescribedGroupLags{"shipping": {
+		Members: make([]kadm.DescribedGroupMember, b.consumers), Lag: kadm.GroupLag{"orders": {0: {Lag: b.waiting}}},
+	}}, nil
+}
+
+func (b backlog) Queue(_ context.Context, _, name string) (brokers.Queue, error) {
+	return brokers.Queue{Name: name, TTL: day, DeadLetters: true, DeliveryLimit: -1, Ready: b.waiting, Consumers: b.consumers}, nil
+}
+
+func TestBrokerBacklogs(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name           string
+		broker         backlog
+		maxBatch, want int
+	}{
+		{name: "ManyWait", broker: backlog{1000, 1}, maxBatch: 1, want: 1},
+		{name: "FewWait", broker: backlog{999, 1}, maxBatch: 1},
+		{name: "Stopped", broker: backlog{1000, 0}, maxBatch: 1},
+		{name: "HasBatches", broker: backlog{1000, 1}, maxBatch: 10},
+		{name: "CannotBatch", broker: backlog{1000, 1}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			consumers := []doctor.Consumer{shipping()}
+			consumers[0].Settings.MaxBatch = tt.maxBatch
+
+			require.Len(t, brokers.GroupBacklogs(t.Context(), tt.broker, "", consumers), tt.want)
+			require.Equal(t, tt.want, doctor.Count(brokers.Queues(t.Context(), tt.broker, "/", []string{"orders"}, consumers), doctor.Warning))
+		})
+	}
+}

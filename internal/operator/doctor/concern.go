@@ -1,0 +1,45 @@
+package doctor
+
+import (
+	"time"
+
+	"github.com/semel-go/semel/internal/operator/health"
+)
+
+const concernCheck = "concern"
+
+// Concerns reports the concerns of the outbox and of the named consumer, or of all if the name
+// is empty. Those that need a person are warnings: a problem would stop the deploy that mends them.
+// It leaves lost commits to [Losses].
+func Concerns(concerns []health.Concern, consumer string) []Finding {
+	var findings []Finding
+	for i := range concerns {
+		c := &concerns[i]
+		isOthers := consumer != "" && c.Consumer != "" && c.Consumer != consumer
+		if !isOthers && c.Loss == nil {
+			findings = append(findings, concernFinding(c))
+		}
+	}
+	if len(concerns) == 0 {
+		findings = append(findings, Finding{Check: concernCheck, Level: OK, Found: "nothing needs a person"})
+	}
+	return findings
+}
+
+func concernFinding(c *health.Concern) Finding {
+	f := Finding{Check: concernCheck, Object: string(c.Kind), Consumer: c.Consumer, Level: OK, Found: c.Summary}
+	if !c.Since.IsZero() {
+		f.Found += " (since " + c.Since.UTC().Format(time.RFC3339) + ")"
+	}
+	if c.Error != "" {
+		f.Found += ": " + c.Error
+	}
+	switch c.Severity {
+	case health.NeedsPerson:
+		f.Level, f.Why, f.Do = Warning, "this needs a person, so semel check fails", c.Action
+	case health.Unknown:
+		f.Level, f.Why, f.Do = NotChecked, "semel check cannot pass", c.Action
+		f.Failed = !c.Unread.IsForbidden() // as in QueryFailed
+	}
+	return f
+}

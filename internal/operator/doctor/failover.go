@@ -1,0 +1,86 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+)
+
+const failoverCheck = "failover"
+
+// Replication holds the facts that decide whether a failover can lose commits.
+type Replication struct {
+	InRecovery bool
+	ReadOnly   bool
+
+	// Synchronous is set if synchronous_standby_names is not empty, and Connected if such a standby may be connected.
+	Synchronous bool
+	Connected   bool
+
+	SynchronousCommit string
+
+	// WeakCommit lists the ALTER commands that set synchronous_commit to local or
+	// remote_write for roles that may run a consumer.
+	WeakCommit []string
+
+	// MayWait is set if the role may run the statement that waits for the standby.
+	MayWait bool
+}
+
+// ReadReplication reads the facts for the consumers of a schema.
+func ReadReplication(ctx context.Context, db DB, schemaName string) (Replication, error) {
+	sql := sqlfiles.Load(queryFiles, schemaName)
+	var r Replication
+	err := db.QueryRow(ctx, sql("failover")).Scan(&r.InRecovery, &r.ReadOnly, &r.Synchronous, &r.Connected, &r.SynchronousCommit, &r.MayWait)
+	if err == nil {
+		r.WeakCommit, err = texts(ctx, db, sql("commit_settings"), schemaName, []string{"local", "remote_write"})
+	}
+	if err != nil {
+		return Replication{}, fmt.Errorf("read the settings of replication: %w", err)
+	}
+	return r, nil
+}
+
+// Failover reports what a failover could lose. A server without a synchronous standby has
+// a finding only if a failover is expected; see [ExpectsFailover].
+func (r Replication) Failover(expected bool) []Finding {
+	var findings []Finding
+	add := func(level Level, found, why, do string) {
+		findings = append(findings, Finding{Check: failoverCheck, Level: level, Found: found, Why: why, Do: do})
+	}
+	const toPrimary = "connect to the primary, for example with all hosts and target_session_attrs=read-write"
+	switch {
+	case r.InRecovery: // its own settings say nothing about the primary's
+		add(Warning, "this server is a standby", "consumers and relays cannot work on it, and the other findings describe it, not the primary", toPrimary)
+		return findings
+	case r.ReadOnly:
+		add(Warning, "this connection is read-only", "consumers and relays cannot work with it; the server may be a former primary", toPrimary)
+	}
+	if !r.Synchronous {
+		if expected {
+			add(Warning, "synchronous_standby_names is empty", "a failover loses the latest commits, whose messages are already acknowledged",
+				"name the standbys that may be promoted in synchronous_standby_names")
+		}
+		return findings
+	}
+	const weak = "a failover can lose a commit with local, and with remote_write if the standby's machine also fails"
+	if r.SynchronousCommit == "local" || r.SynchronousCommit == "remote_write" {
+		add(Warning, "synchronous_commit is "+r.SynchronousCommit+" on this connection", weak, "set it to on for the server, the role and the connection string")
+	}
+	for _, command := range r.WeakCommit {
+		add(Warning, command+" has set synchronous_commit to local or remote_write", weak, command+" RESET synchronous_commit")
+	}
+	if !r.MayWait {
+		add(Problem, "this role may not execute pg_logical_emit_message", "Semel waits for the standby with it, so consumers, relays and calls stop",
+			"GRANT EXECUTE on that function, in its form with two texts, to each role that uses Semel")
+	}
+	if !r.Connected {
+		add(Warning, "no synchronous standby is connected", "every commit waits, so consumers and relays pause",
+			"start the standby, and check that its application_name is in synchronous_standby_names")
+	}
+	if len(findings) == 0 && r.SynchronousCommit != "off" { // the durability check reports off
+		add(OK, "commits wait for a synchronous standby", "", "")
+	}
+	return findings
+}

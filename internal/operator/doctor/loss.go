@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+const lossCheck = "lost commits"
+
+// Losses reports the open losses of the named consumer, or of all if the name is empty.
+func Losses(ctx context.Context, db lostcommits.DB, schemaName, consumer string) []Finding {
+	open, err := lostcommits.NewStore(schemaName).List(ctx, db, lostcommits.Filter{Consumer: consumer})
+	if err != nil {
+		return []Finding{QueryFailed(lossCheck, "", err)}
+	}
+	if len(open) == 0 {
+		return []Finding{{Check: lossCheck, Consumer: consumer, Level: OK, Found: "no loss that a consumer has noticed is open"}}
+	}
+	var findings []Finding
+	for _, s := range lostcommits.Summarize(open) {
+		findings = append(findings, lossFinding(s))
+	}
+	return findings
+}
+
+func lossFinding(s lostcommits.Summary) Finding {
+	f := Finding{Check: lossCheck, Consumer: s.Consumer, Level: Problem}
+	since, until := s.Since.UTC().Format(time.RFC3339), s.Until.UTC().Format(time.RFC3339)
+	records := display.Count(s.Left, "Kafka record")
+	switch s.State {
+	case lostcommits.Paused:
+		f.Found = fmt.Sprintf("the database has lost the effects of up to %s, handled since %s", records, since)
+		f.Why = "the consumer is paused until an operator decides"
+		f.Do = "read the output of semel recover, then add -yes to read the records again"
+	case lostcommits.GoingBack:
+		f.Level = Warning
+		f.Found = fmt.Sprintf("up to %s, lost since %s, must still be read again", records, since)
+		f.Why = "their effects are missing until then"
+		f.Do = "start the consumer if it does not run; semel recover shows its progress"
+	case lostcommits.Resend:
+		f.Found = fmt.Sprintf("the database has lost acknowledged messages between %s and %s", since, until)
+		f.Why = "their source cannot go back, so their effects are missing"
+		f.Do = "have the messages of that time sent again, then run semel recover -accept with this -consumer"
+	}
+	return f
+}

@@ -1,0 +1,56 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/schema"
+)
+
+const purgeCheck = "purge"
+
+// Purges reports consumers whose purge is overdue.
+func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
+	sql := sqlfiles.Load(queryFiles, schemaName)
+	overdue := schema.Qualify(heapwalk.ExpandPurgeable(sql("purge_overdue"), "now() - $2::interval - interval '1 day'"), schemaName)
+	var findings []Finding
+	for _, c := range consumers {
+		if c.Retention == 0 {
+			continue // Settings reports this consumer
+		}
+		f := Finding{Check: purgeCheck, Consumer: c.Name, Level: OK, Found: "purging is off: ids are kept forever"}
+		if c.Retention < 0 {
+			findings = append(findings, f)
+			continue
+		}
+		var recently, old bool
+		if err := db.QueryRow(ctx, overdue, dedup.ConsumerID(c.Name), c.Retention).Scan(&recently, &old); err != nil {
+			findings = append(findings, QueryFailed(purgeCheck, "consumer "+c.Name, fmt.Errorf("find overdue records: %w", err)))
+			continue
+		}
+		f.Found = "no record is overdue for purging"
+		if recently {
+			f.Found = "it has purged in the last day"
+		}
+		if old && !recently {
+			f.Level = Warning
+			f.Found = fmt.Sprintf("it has not purged for a day, and has records older than %s", Span(c.Retention+day))
+			f.Why = "the table grows without limit; Process and dedup.Claim do not purge, nor does a role without the DELETE privilege"
+			f.Do = fmt.Sprintf("apply the output of semel migrate grants and run a consumer with Run or Work, or run nightly: semel inbox purge -older %s -yes", older(c.Retention))
+		}
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+// older formats d for the -older flag.
+func older(d time.Duration) string {
+	if d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return d.String()
+}

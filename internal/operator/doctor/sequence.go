@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/postgres/sequences"
+)
+
+const (
+	sequenceCheck = "sequence"
+
+	// sequenceTimeout is the default of a consumer's StatementTimeout, which bounds the same check.
+	sequenceTimeout = 10 * time.Second
+)
+
+// Sequences reports the sequences that are behind their tables, and those that the role
+// may not read. Otherwise it returns no finding.
+func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
+	var all []sequences.Sequence
+	err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) (err error) {
+		all, err = sequences.Read(ctx, tx, schemaName, sequenceTimeout)
+		return err
+	})
+	if err != nil {
+		return []Finding{QueryFailed(sequenceCheck, "", err)}
+	}
+	var findings []Finding
+	var unreadable []string
+	for _, s := range all {
+		switch {
+		case s.Behind():
+			findings = append(findings, Finding{
+				Check: sequenceCheck, Object: s.Table, Level: Problem, Found: s.String(),
+				Why: "new rows would overtake the old ones or collide with them, so consumers do not start",
+				Do:  "stop all writers, and run " + s.Repair,
+			})
+		case !s.Drawn.Valid && s.Highest > 0:
+			unreadable = append(unreadable, s.Table)
+		}
+	}
+	if len(unreadable) > 0 {
+		findings = append(findings, Finding{
+			Check: sequenceCheck, Level: NotChecked, Found: "this role may not read the sequences of " + strings.Join(unreadable, ", "),
+			Why: "after a restore or a move, a sequence may be behind its table",
+			Do:  "apply the output of semel migrate grants",
+		})
+	}
+	return findings
+}

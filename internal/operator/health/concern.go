@@ -1,0 +1,161 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// Kind says what is wrong. Its text is a label of metrics and a value in JSON, so it never changes.
+type Kind string
+
+// The kinds that concern one consumer.
+const (
+	LostCommits  Kind = "lost_commits"  // it has paused after a loss, and waits for a decision
+	Resend       Kind = "resend"        // it has lost messages that their source must send again
+	GoingBack    Kind = "going_back"    // it reads lost records again
+	BlockedKeys  Kind = "blocked_keys"  // later messages wait behind a failing or parked one
+	DeadLetters  Kind = "dead_letters"  // it has open dead letters
+	UnknownCalls Kind = "unknown_calls" // it has calls with an unknown outcome
+	Failing      Kind = "failing"       // its messages fail and are tried again
+	NoWorker     Kind = "no_worker"     // its stored messages are ready, and no worker takes them
+	Lagging      Kind = "lagging"       // it runs, and falls behind its broker
+	Stopped      Kind = "stopped"       // it ran, and no longer does
+	Paused       Kind = "paused"        // an operator has paused it
+	Outage       Kind = "outage"        // it waits for the database, its broker or a dependency
+	Rejected     Kind = "rejected"      // a dependency rejects its credentials
+	Stalled      Kind = "stalled"       // it has paused, because its transactions do not complete
+	TooOld       Kind = "too_old"       // it has paused, because it receives expired messages
+	Duplicates   Kind = "duplicates"    // it receives a storm of duplicates
+)
+
+// The kinds without a consumer.
+const (
+	NoRelay       Kind = "no_relay"       // events wait, and no relay runs
+	NoBroker      Kind = "no_broker"      // a relay cannot reach its broker
+	FailingEvents Kind = "failing_events" // events fail and are tried again
+	LateEvents    Kind = "late_events"    // events wait without a known reason
+	Quarantine    Kind = "quarantine"     // a relay has given up on events
+	Unreadable    Kind = "unreadable"     // a part of the state cannot be read
+)
+
+// Kinds returns all kinds.
+func Kinds() []Kind {
+	return []Kind{
+		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
+		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
+	}
+}
+
+// Severity says whether a person must act. Its text never changes, like that of a [Kind].
+type Severity string
+
+// The severities.
+const (
+	// NeedsPerson means that a person must act.
+	NeedsPerson Severity = "needs_person"
+
+	// Unknown belongs to the kind [Unreadable]: an unseen problem may need a person.
+	Unknown Severity = "unknown"
+
+	// Recovering means that no person must act yet.
+	Recovering Severity = "recovering"
+)
+
+// Severities returns all severities, the worst first.
+func Severities() []Severity { return []Severity{NeedsPerson, Unknown, Recovering} }
+
+// Concern is one thing that is unusual. Its texts contain users' names and errors, so a
+// caller escapes them for its medium.
+type Concern struct {
+	Kind     Kind
+	Severity Severity
+
+	// Consumer is empty for the outbox, and for the kind [Unreadable].
+	Consumer string
+
+	// Since is zero if the start is unknown.
+	Since time.Time
+
+	// Count is the size of the concern, in the Unit that follows the number in a sentence.
+	Count Count
+	Unit  string
+
+	// Summary says what is wrong, and Action what to do. Each is a sentence without its full stop.
+	Summary, Action string
+
+	// Error is the text of a typical error, or empty.
+	Error string
+
+	// Growing is set if the concern gets worse with time.
+	Growing bool
+
+	// Loss is set for the kinds of lost commits, if the losses could be read.
+	Loss *lostcommits.Summary
+
+	// Unread is set for the kind [Unreadable].
+	Unread *Unread
+}
+
+// IsLoss reports whether effects of acknowledged messages are missing, and a person must act.
+func (c *Concern) IsLoss() bool { return c.Kind == LostCommits || c.Kind == Resend }
+
+// Compare orders concerns by urgency. Within a severity, lost commits come first. Blocked keys
+// follow, because a single decision frees their messages. Then come growing and large concerns.
+func Compare(a, b *Concern) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(Severities(), a.Severity), slices.Index(Severities(), b.Severity)),
+		trueFirst(a.IsLoss(), b.IsLoss()),
+		trueFirst(a.Kind == BlockedKeys, b.Kind == BlockedKeys),
+		trueFirst(a.Growing, b.Growing),
+		cmp.Compare(b.Count.N, a.Count.N),
+	)
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// Count is a number that may be unknown.
+type Count struct {
+	N int64
+
+	// AtLeast is set if N is only a lower bound.
+	AtLeast bool
+
+	// Unknown is set if N has no meaning.
+	Unknown bool
+}
+
+// atLeast returns a lower bound. A bound of 0 says nothing.
+func atLeast(n int64) Count { return Count{N: n, AtLeast: n > 0, Unknown: n == 0} }
+
+// String returns a text such as "12", "at least 12" or "unknown".
+func (c Count) String() string {
+	switch {
+	case c.Unknown:
+		return "unknown"
+	case c.AtLeast:
+		return "at least " + strconv.FormatInt(c.N, 10)
+	}
+	return strconv.FormatInt(c.N, 10)
+}
+
+// of returns the count with a regular noun, such as "at least 12 events".
+func (c Count) of(noun string) string { return c.String() + " " + c.unit(noun) }
+
+func (c Count) unit(noun string) string {
+	if c.N == 1 {
+		return noun
+	}
+	return noun + "s"
+}

@@ -1,0 +1,435 @@
+package health
+
+import (
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/story"
+)
+
+// All thresholds. The runbook lists them for operators.
+const (
+	// failingAfter is how long messages or events may fail. It leaves an alert 2 of its 5 minutes.
+	failingAfter = 3 * time.Minute
+
+	// A failure has repeated after so many attempts, or so long after the first one. The
+	// default quick attempts reach neither, because one short fault can fail them all.
+	repeatedAttempts = 4
+	repeatedAfter    = time.Minute
+
+	// Failures that have not repeated count if they hit one message in failingShare, with
+	// failingAttempts in all. That finds a bad deploy whose retries have long delays.
+	failingShare    = 20
+	failingAttempts = 3
+
+	// A minute fails if it has more than streakRatio failed attempts for each handled message.
+	// A streak of such minutes finds failures that are never stored.
+	streakRatio    = 4
+	streakMinutes  = 3
+	streakAttempts = 10
+
+	// stoppedAfter is how long a consumer may be absent, as in a deploy.
+	stoppedAfter = 2 * time.Minute
+
+	// lateAfter is how long a ready message or an event may wait while its process runs.
+	lateAfter = 5 * time.Minute
+
+	// A consumer lags if lagAtLeast messages have waited in its broker for lagAfter, and the backlog
+	// has not shrunk. A smaller count may consist of Kafka's transaction markers.
+	lagAfter   = 15 * time.Minute
+	lagAtLeast = 1000
+
+	// relayGrace is how long an event may wait without a relay.
+	relayGrace = 30 * time.Second
+
+	// outageAfter is how long an outage may last. Pauses with at most outageGap between them are one outage.
+	outageAfter = 5 * time.Minute
+	outageGap   = time.Minute
+
+	// forgottenAfter is how long an operator's pause may last.
+	forgottenAfter = time.Hour
+
+	// A consumer receives a storm of duplicates at this many a minute, if they are also a
+	// fifth of its messages.
+	stormPerMinute = 60
+	stormShare     = 5
+
+	// currentFor is how long the figures of a minute, counted from its start, describe the present.
+	currentFor = 2 * time.Minute
+
+	// history is how far back the figures and pauses are read.
+	history = time.Hour
+)
+
+// rejection matches the status line of rejected credentials. Stored errors are only text.
+var rejection = regexp.MustCompile(`(?i)\b(401 Unauthorized|403 Forbidden|status( code)?:? 40[13])\b`)
+
+// IsRejection reports whether the text of an error says that credentials were rejected.
+func IsRejection(text string) bool { return rejection.MatchString(text) }
+
+// Judge returns the concerns of a state, in the order of [Compare]. A consumer has at most
+// one concern of each kind, and so has the outbox. Only [Unreadable] repeats, for each part.
+func Judge(s *State) []Concern {
+	j := judge{State: s}
+	for _, c := range s.Consumers {
+		j.losses(c)
+		j.decisions(c)
+		j.progress(c)
+		j.duplicates(c)
+	}
+	if s.Knows(PartEvents) {
+		j.events(&s.Outbox)
+	}
+	for i := range s.Unread {
+		j.add(Unknown, unreadable(&s.Unread[i]))
+	}
+	slices.SortStableFunc(j.found, func(a, b Concern) int { return Compare(&a, &b) })
+	return j.found
+}
+
+// judge collects the concerns of a state. wording.go has their sentences.
+type judge struct {
+	*State
+	found []Concern
+}
+
+func (j *judge) add(severity Severity, c Concern) {
+	c.Severity = severity
+	j.found = append(j.found, c)
+}
+
+func personIf(needed bool) Severity {
+	if needed {
+		return NeedsPerson
+	}
+	return Recovering
+}
+
+// hasLasted reports whether since is known, and at least d ago.
+func (s *State) hasLasted(since time.Time, d time.Duration) bool {
+	return !since.IsZero() && s.At.Sub(since) >= d
+}
+
+func (j *judge) losses(c *Consumer) {
+	for i, l := range c.Losses {
+		j.add(personIf(l.State != lostcommits.GoingBack), lost(c, &c.Losses[i]))
+	}
+	// The pause shows a loss also to a role that may not read the losses.
+	if p := c.Pause(); p != nil && p.Cause == activity.LostCommits && len(c.Losses) == 0 {
+		j.add(NeedsPerson, j.pausedByLoss(c, p))
+	}
+}
+
+// decisions finds what only a person can end.
+func (j *judge) decisions(c *Consumer) {
+	dead := c.Dead
+	if c.UnknownCalls.N > 0 {
+		j.add(NeedsPerson, j.unknownCalls(c))
+		dead -= c.DeadOfCalls // the decision on a call replays its letter
+	}
+	if dead > 0 {
+		j.add(NeedsPerson, j.deadLetters(c, dead))
+	}
+}
+
+// progress finds why the messages of a consumer wait. A consumer that handles nothing has
+// an old backlog too, so only the reason for that is reported.
+func (j *judge) progress(c *Consumer) {
+	isStopped := c.IsDown() && j.hasLasted(c.RanUntil, stoppedAfter)
+	if isStopped {
+		j.add(NeedsPerson, j.stopped(c))
+	}
+	isPaused := c.Operator.Paused() && !c.IsRetired()
+	if isPaused {
+		j.add(personIf(j.hasLasted(c.Operator.Since, forgottenAfter)), j.paused(c))
+	}
+	intakeWaits := j.outage(c)
+	isAbandoned := c.IsRetired() && !c.LastStored.After(c.RetiredAt)
+	if isStopped || isPaused || intakeWaits || isAbandoned {
+		return
+	}
+	if c.Blocked.Behind > 0 {
+		j.add(NeedsPerson, j.blockedKeys(c))
+	}
+	j.failures(c)
+	j.workers(c)
+	j.lag(c)
+}
+
+// outage judges the pause of a consumer's processes, and reports whether it stops all messages.
+func (j *judge) outage(c *Consumer) (stopsIntake bool) {
+	p := c.Pause()
+	switch {
+	case p == nil:
+		return false
+	case p.Cause == activity.LostCommits: // see losses
+	case p.Cause == story.PauseStalled:
+		j.add(NeedsPerson, j.stalled(c, p))
+	case p.Cause == story.PauseTooOld:
+		j.add(NeedsPerson, j.tooOld(c, p))
+	case IsRejection(p.Error):
+		j.add(NeedsPerson, j.rejected(c, p))
+	default:
+		since := outageStart(c.Pauses, p)
+		j.add(personIf(j.hasLasted(since, outageAfter)), j.waiting(c, p, since))
+	}
+	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
+}
+
+// Pause returns the gravest open pause of the consumer's processes, or nil. Among equals it
+// returns the oldest. It ignores the operator's pause.
+func (c *Consumer) Pause() *story.Pause { return gravest(c.Pauses) }
+
+func gravest(pauses []story.Pause) *story.Pause {
+	var worst *story.Pause
+	for i := range pauses {
+		p := &pauses[i]
+		if !p.EndedAt.IsZero() || gravity(p) == 0 {
+			continue
+		}
+		if worst == nil || gravity(p) > gravity(worst) || gravity(p) == gravity(worst) && p.BeganAt.Before(worst.BeganAt) {
+			worst = p
+		}
+	}
+	return worst
+}
+
+// gravity ranks the pauses that need a person at once above those that may end. It is 0 for other causes.
+func gravity(p *story.Pause) int {
+	switch p.Cause {
+	case activity.LostCommits:
+		return 4
+	case story.PauseStalled, story.PauseTooOld:
+		return 3
+	case story.PauseDatabase, story.PauseGate, story.PauseDependency, story.PauseBroker:
+		if IsRejection(p.Error) {
+			return 2
+		}
+		return 1
+	}
+	return 0
+}
+
+// outageStart follows an open pause back through earlier ones with its cause. Otherwise a
+// breaker that flaps, or a process that restarts, would keep an outage young for ever.
+func outageStart(pauses []story.Pause, open *story.Pause) time.Time {
+	newestFirst := slices.SortedFunc(slices.Values(pauses), func(a, b story.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
+	start := open.BeganAt
+	for _, p := range newestFirst {
+		isSame := p.Cause == open.Cause && p.Dependency == open.Dependency
+		if isSame && (p.EndedAt.IsZero() || start.Sub(p.EndedAt) <= outageGap) {
+			start = earliest(start, p.BeganAt)
+		}
+	}
+	return start
+}
+
+func (j *judge) failures(c *Consumer) {
+	f := c.Failures
+	repeats := j.hasLasted(f.RepeatedSince, failingAfter)
+	isWidespread := j.hasLasted(f.Since, failingAfter) && f.Attempts >= failingAttempts &&
+		f.Messages.N*failingShare >= f.Messages.N+c.handledSince(f.Since)
+	streak := j.failingStreak(c)
+	switch {
+	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
+		j.add(NeedsPerson, failing(c, streak))
+	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
+		j.add(NeedsPerson, failing(c, f.Since))
+	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hasPausedWithin(c, failingAfter):
+		j.add(NeedsPerson, failing(c, f.PostponedSince))
+	case f.Messages.N > 0 && c.Pause() == nil: // otherwise they may only wait for a dependency
+		j.add(Recovering, retrying(c))
+	}
+}
+
+// hasRecovered reports whether the failures ended in time, and messages were handled in a later
+// minute. The last messages of a short outage may still wait for minutes.
+func (c *Consumer) hasRecovered() bool {
+	f := c.Failures
+	return !f.Last.IsZero() && f.Last.Sub(f.Since) < failingAfter && c.handledSince(f.Last.Add(time.Minute)) > 0
+}
+
+// hasPausedWithin reports whether a recent pause explains postponed messages.
+func (j *judge) hasPausedWithin(c *Consumer, d time.Duration) bool {
+	return slices.ContainsFunc(c.Pauses, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) })
+}
+
+func (c *Consumer) handledSince(t time.Time) (n int64) {
+	for _, m := range c.Minutes {
+		if !m.At.Before(t.Truncate(time.Minute)) {
+			n += m.Handled
+		}
+	}
+	return n
+}
+
+// failingStreak returns the start of the current streak of failing minutes, or zero.
+// Idle minutes do not end a streak.
+func (s *State) failingStreak(c *Consumer) time.Time {
+	var first, last time.Time
+	var minutes, attempts int64
+	for _, m := range slices.Backward(c.Minutes) {
+		if m.FailedAttempts == 0 && m.Handled == 0 {
+			continue
+		}
+		if m.FailedAttempts <= streakRatio*m.Handled {
+			break
+		}
+		first, last = m.At, latest(last, m.At)
+		minutes, attempts = minutes+1, attempts+m.FailedAttempts
+	}
+	// The failures that led to a pause are explained by it.
+	isCurrent := !s.hasLasted(last, currentFor) && last.After(c.resumedAt())
+	isLong := s.hasLasted(first, failingAfter+time.Minute) // the failures may have begun at that minute's end
+	if minutes < streakMinutes || attempts < streakAttempts || !isCurrent || !isLong {
+		return time.Time{}
+	}
+	return first
+}
+
+// resumedAt returns the end of the last pause of the whole consumer, or zero.
+func (c *Consumer) resumedAt() time.Time {
+	at := c.Operator.ResumedAt
+	for _, p := range c.Pauses {
+		if p.Cause != story.PauseDependency {
+			at = latest(at, p.EndedAt)
+		}
+	}
+	return at
+}
+
+func (j *judge) workers(c *Consumer) {
+	if c.Stored.OldestReady == 0 {
+		return
+	}
+	since := j.At.Add(-c.Stored.OldestReady)
+	limit := lateAfter
+	if j.HasNoWorker(c) {
+		limit = stoppedAfter
+	}
+	// After a pause, the workers need time for the messages that it held up.
+	if j.hasLasted(latest(since, c.resumedAt()), limit) {
+		j.add(NeedsPerson, j.noWorker(c, since))
+	}
+}
+
+// lag compares the broker's backlog with that of lagAfter ago. A consumer that catches up
+// needs no person, and after a pause it gets the whole time to begin with that.
+func (j *judge) lag(c *Consumer) {
+	now := j.InBroker(c)
+	var settled int64
+	for _, m := range slices.Backward(c.Minutes) {
+		settled += m.Handled + m.Duplicates + m.Dead
+		if m.InBroker < 0 || !j.hasLasted(m.At, lagAfter) {
+			continue
+		}
+		isComparable := !now.Unknown && !j.hasLasted(m.At, lagAfter+currentFor) && m.At.After(c.resumedAt())
+		if isComparable && m.InBroker-settled >= lagAtLeast && now.N >= m.InBroker {
+			j.add(NeedsPerson, lagging(c, now))
+		}
+		return
+	}
+}
+
+// InBroker counts the messages of a consumer in its broker. Only a running process counts them.
+func (s *State) InBroker(c *Consumer) Count {
+	if !c.Running || !c.Sample.HasBroker || s.hasLasted(c.Sample.At, currentFor) {
+		return Count{Unknown: true}
+	}
+	return Count{N: c.Sample.InBroker}
+}
+
+// HasNoWorker reports whether nothing shows that a worker of the consumer runs, or did just now.
+func (s *State) HasNoWorker(c *Consumer) bool {
+	isBetweenProcesses := c.IsDown() && !s.hasLasted(c.RanUntil, stoppedAfter)
+	return !c.Running && !isBetweenProcesses && s.Knows(PartActivity)
+}
+
+// Backlog counts the messages of a consumer in the inbox and the broker. Parked messages count
+// as dead. Only a running process counts the broker; see [Consumer.Sample] for its last count.
+func (s *State) Backlog(c *Consumer) Count {
+	stored := c.Stored.Total() - c.Stored.Parked
+	switch {
+	case !s.Knows(PartMessages) || c.IsDown():
+		return Count{Unknown: true}
+	case !c.Running && (!c.OnDemand || c.Sample.HasBroker), !s.Knows(PartActivity):
+		return atLeast(stored)
+	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor), c.lacksBroker():
+		return atLeast(stored)
+	}
+	return Count{N: stored + c.Sample.InBroker, AtLeast: c.StoredAtLeast}
+}
+
+func (c *Consumer) lacksBroker() bool {
+	return slices.ContainsFunc(c.Pauses, func(p story.Pause) bool { return p.Cause == story.PauseBroker && p.EndedAt.IsZero() })
+}
+
+// Current returns the highest figures of the current and the previous minute. At is the
+// minute with the most duplicates.
+func (s *State) Current(c *Consumer) story.Figure {
+	var peak story.Figure
+	for _, m := range c.Minutes {
+		if s.hasLasted(m.At, currentFor) {
+			continue
+		}
+		peak.Handled = max(peak.Handled, m.Handled)
+		if m.Duplicates >= peak.Duplicates {
+			peak.Duplicates, peak.At = m.Duplicates, m.At
+		}
+	}
+	return peak
+}
+
+// Handled counts the messages that a consumer handles in a minute. It is unknown for a consumer
+// that has never reported, which may run with its activity switched off.
+func (s *State) Handled(c *Consumer) Count {
+	hasReported := c.OnDemand || !c.RanUntil.IsZero() && !c.IsRetired() || len(c.Minutes) > 0
+	return Count{N: s.Current(c).Handled, Unknown: !hasReported}
+}
+
+func (j *judge) duplicates(c *Consumer) {
+	now := j.Current(c)
+	n := now.Duplicates
+	if n < stormPerMinute || n*stormShare < n+now.Handled {
+		return
+	}
+	since := now.At
+	for _, m := range slices.Backward(c.Minutes) {
+		if m.At.Equal(since.Add(-time.Minute)) && m.Duplicates >= max(stormPerMinute, n/stormShare) {
+			since = m.At
+		}
+	}
+	if j.hasLasted(since, history) { // the storm began before the figures that were read
+		since = time.Time{}
+	}
+	j.add(Recovering, storm(c, n, since))
+}
+
+// events judges each state of events on its own, so that one problem cannot hide another.
+func (j *judge) events(o *Outbox) {
+	if o.Quarantined.Count.N > 0 {
+		j.add(NeedsPerson, quarantine(o))
+	}
+	if o.Failing.Count.N > 0 {
+		lasts := j.hasLasted(o.Failing.Since, failingAfter) || j.hasLasted(o.Failing.Oldest, lateAfter)
+		j.add(personIf(lasts), failingEvents(o))
+	}
+	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
+	isLate := j.hasLasted(o.Free.Oldest, lateAfter)
+	switch {
+	case o.Unpublished().N == 0:
+	case o.Relays == 0 && j.hasLasted(oldest, relayGrace):
+		j.add(NeedsPerson, noRelay(o, oldest))
+	case outage != nil:
+		since := outageStart(o.Pauses, outage)
+		j.add(personIf(isLate || j.hasLasted(since, outageAfter)), noBroker(o, outage, since))
+	case isLate:
+		j.add(NeedsPerson, lateEvents(o))
+	}
+}
+
+// Outage returns the open pause of a relay that cannot reach its broker, or nil.
+func (o *Outbox) Outage() *story.Pause { return gravest(o.Pauses) }

@@ -1,0 +1,201 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/blockedkeys"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/story"
+)
+
+// State describes an installation at one moment.
+type State struct {
+	// At is the database's time. It is the local time if the database does not answer.
+	At time.Time
+
+	// Consumers is sorted by name.
+	Consumers []*Consumer
+
+	// Causes holds the most urgent groups of open dead letters.
+	Causes dlq.Groups
+
+	Outbox Outbox
+
+	// Unread lists the parts whose fields are incomplete.
+	Unread []Unread
+}
+
+// Part is a part of the state that is read on its own. Its text is a noun for a sentence.
+type Part string
+
+// The parts.
+const (
+	PartConsumers Part = "consumers"
+	PartLetters   Part = "dead letters"
+	PartCalls     Part = "calls"
+	PartLosses    Part = "losses of commits"
+	PartActivity  Part = "records of activity"
+	PartEvents    Part = "events"
+	PartMessages  Part = "stored messages"
+)
+
+// Unread is a part that could not be read.
+type Unread struct {
+	Part Part
+	Err  error
+}
+
+// Err returns the error of the first of the parts that could not be read, or nil.
+func (s *State) Err(parts ...Part) error {
+	for _, u := range s.Unread {
+		if slices.Contains(parts, u.Part) {
+			return u.Err
+		}
+	}
+	return nil
+}
+
+// Knows reports whether a part was read.
+func (s *State) Knows(part Part) bool { return s.Err(part) == nil }
+
+// Consumer is the state of one consumer, over all its processes.
+type Consumer struct {
+	// Name is "consumer" and the id if the consumer is not registered.
+	Name string
+
+	// Running is set if a process is in Run or Work. RanUntil is the last sign of life of
+	// such a process, or zero.
+	Running  bool
+	RanUntil time.Time
+
+	// OnDemand is set if a process without Run and Work has reported. Its silence is no failure.
+	OnDemand bool
+
+	// RetiredAt is when an operator last retired the consumer, or zero. See [Consumer.IsRetired].
+	RetiredAt time.Time
+
+	// Operator is the state of the operator's pause.
+	Operator consumerpause.State
+
+	// Pauses holds the pauses of its processes that are open or have ended recently.
+	Pauses []story.Pause
+
+	// Minutes holds the recent figures, oldest first. It omits minutes without a report.
+	Minutes []story.Figure
+
+	// Sample is the last count of its backlog. A count that includes the broker is preferred.
+	Sample Sample
+
+	Stored inbox.ConsumerStatus
+
+	// StoredAtLeast is set if counting stopped for this consumer or another.
+	StoredAtLeast bool
+
+	// LastStored is when its latest ready or delayed message was stored, or zero.
+	LastStored time.Time
+
+	// LastError is that of the latest failed attempt. It is read only while nearly all attempts fail.
+	LastError string
+
+	Failures Failures
+	Blocked  blockedkeys.Keys
+
+	// Dead counts the open dead letters, and DeadOfCalls those of them that wait for a call's outcome.
+	Dead, DeadOfCalls int64
+
+	UnknownCalls Count
+
+	// Losses holds the open losses of commits.
+	Losses []lostcommits.Summary
+}
+
+// IsRetired reports whether an operator has retired the consumer, and it has not run since.
+func (c *Consumer) IsRetired() bool { return c.RetiredAt.After(c.RanUntil) }
+
+// IsDown reports whether the consumer ran, is not retired, and does not run now.
+func (c *Consumer) IsDown() bool { return !c.Running && !c.RanUntil.IsZero() && !c.IsRetired() }
+
+// Sample is a count of a consumer's backlog by one of its processes.
+type Sample struct {
+	// At is zero if there is no sample.
+	At time.Time
+
+	// Backlog counts the messages in the inbox and the broker.
+	Backlog int64
+
+	// InBroker is the broker's part of Backlog. HasBroker is false if the broker was not counted.
+	InBroker  int64
+	HasBroker bool
+}
+
+// Failures describes the stored messages of a consumer that wait for another attempt.
+type Failures struct {
+	// Messages counts those that have failed, and Attempts their failed attempts.
+	Messages Count
+	Attempts int64
+
+	// Since is the earliest first failure. RepeatedSince considers only the messages that failed
+	// again after their quick attempts. Each is zero without such a message.
+	Since, RepeatedSince time.Time
+
+	// Last is the latest failure, or zero.
+	Last time.Time
+
+	// PostponedSince is when the oldest was stored that has an error but has spent no attempt, or
+	// zero. Such a message waits for a dependency, or for a process that knows its type.
+	PostponedSince time.Time
+
+	// Message is the id of the one that has failed longest, and Error its last error.
+	Message, Error string
+}
+
+// Outbox is the state of the unpublished events and their relays.
+type Outbox struct {
+	Relays int
+
+	// Pending counts the events without a failure. Free counts those of them that wait behind
+	// no failing or quarantined event.
+	Pending, Free Events
+
+	// Failing counts the events that wait for another attempt.
+	Failing, Quarantined Events
+
+	// Pauses holds the pauses of relays that are open or have ended recently.
+	Pauses []story.Pause
+}
+
+// Events describes the events of one state.
+type Events struct {
+	Count Count
+
+	// Oldest is the earliest time at which one was written.
+	Oldest time.Time
+
+	// Since is the earliest time at which one entered the state, and Error is that event's last error.
+	Since time.Time
+	Error string
+}
+
+// Unpublished counts the events that wait, without those in quarantine.
+func (o *Outbox) Unpublished() Count {
+	return Count{N: o.Pending.Count.N + o.Failing.Count.N, AtLeast: o.Pending.Count.AtLeast || o.Failing.Count.AtLeast}
+}
+
+// earliest returns the earliest time that is not zero, or zero.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,271 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/story"
+)
+
+// This file describes each concern for a terminal. judge.go decides which ones exist.
+
+func lost(c *Consumer, l *lostcommits.Summary) Concern {
+	found := Concern{Consumer: c.Name, Since: l.Since, Count: Count{N: l.Left}, Unit: "to read again", Loss: l}
+	switch l.State {
+	case lostcommits.Paused:
+		found.Kind = LostCommits
+		found.Summary = fmt.Sprintf("%s has paused: the database has lost the effects of up to %s", c.Name, display.Count(l.Left, "Kafka record"))
+		found.Action = recoverAction
+	case lostcommits.GoingBack:
+		found.Kind = GoingBack
+		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
+		found.Action = "keep the consumer running; semel recover shows its progress"
+	case lostcommits.Resend:
+		found.Kind, found.Count, found.Unit = Resend, Count{N: 1}, "span to resend"
+		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.Name, utc(l.Since), utc(l.Until))
+		found.Action = "have the messages of that time sent again, then run semel recover -accept with this -consumer"
+	}
+	return found
+}
+
+const recoverAction = "read the output of semel recover, then add -yes to read the records again"
+
+func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// heldUp returns a concern that holds up the whole backlog of a consumer.
+func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
+	return Concern{Kind: kind, Consumer: c.Name, Since: since, Count: s.Backlog(c), Unit: "waiting", Growing: true}
+}
+
+func (s *State) pausedByLoss(c *Consumer, p *story.Pause) Concern {
+	found := s.heldUp(LostCommits, c, p.BeganAt)
+	found.Summary, found.Action = c.Name+" has paused: the database has lost its commits", recoverAction
+	return found
+}
+
+func (s *State) stopped(c *Consumer) Concern {
+	found := s.heldUp(Stopped, c, c.RanUntil)
+	found.Summary = c.Name + " does not run, and its backlog is unknown"
+	if !c.Sample.At.IsZero() {
+		found.Summary += fmt.Sprintf("; the last count was %d, at %s", c.Sample.Backlog, utc(c.Sample.At))
+		if !c.Sample.HasBroker {
+			found.Summary += " (only stored messages)"
+		}
+	}
+	found.Action = "start it; if it was removed or renamed, or now runs with ActivityOff, run semel consumer retire with its name"
+	return found
+}
+
+func (s *State) paused(c *Consumer) Concern {
+	found := s.heldUp(Paused, c, c.Operator.Since)
+	found.Summary = fmt.Sprintf("%s was paused by %s", c.Name, cmp.Or(c.Operator.By, "an operator"))
+	if c.Operator.Reason != "" {
+		found.Summary += ": " + c.Operator.Reason
+	}
+	found.Action = "when the reason is gone, run semel consumer resume with its name"
+	return found
+}
+
+func (s *State) stalled(c *Consumer, p *story.Pause) Concern {
+	found := s.heldUp(Stalled, c, p.BeganAt)
+	found.Summary, found.Error = c.Name+" has paused: its messages make no progress", p.Error
+	found.Action = "read its log: the database answers, but transactions do not complete"
+	return found
+}
+
+func (s *State) tooOld(c *Consumer, p *story.Pause) Concern {
+	found := s.heldUp(TooOld, c, p.BeganAt)
+	found.Summary = c.Name + " has paused: it receives very old messages"
+	found.Action = "check whether its position in the broker was reset; restore the position, then restart the consumer"
+	return found
+}
+
+func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
+	found := s.heldUp(Rejected, c, p.BeganAt)
+	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.Name), p.Error
+	found.Action = "give the consumer valid credentials; the waiting messages then continue"
+	return found
+}
+
+func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
+	found := s.heldUp(Outage, c, since)
+	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.Name, dependency(p)), p.Error
+	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
+	return found
+}
+
+func dependency(p *story.Pause) string { return cmp.Or(p.Dependency, "the database") }
+
+func (s *State) noWorker(c *Consumer, since time.Time) Concern {
+	found := Concern{
+		Kind: NoWorker, Consumer: c.Name, Since: since, Count: Count{N: c.Stored.Ready, AtLeast: c.StoredAtLeast}, Unit: "ready", Growing: true,
+		Summary: "stored messages of " + c.Name + " wait for a worker",
+		Action:  "add workers or processes, or find what slows the handler; semel inbox status shows the progress",
+	}
+	if s.HasNoWorker(c) {
+		found.Action = "start a process that calls Run or Work; semel inbox status shows the progress"
+	}
+	return found
+}
+
+func lagging(c *Consumer, inBroker Count) Concern {
+	return Concern{
+		Kind: Lagging, Consumer: c.Name, Count: inBroker, Unit: "waiting", Growing: true,
+		Summary: c.Name + " falls behind: the broker holds " + inBroker.of("message") + " for it",
+		Action:  "add workers or processes, or find what slows the handler",
+	}
+}
+
+func (s *State) blockedKeys(c *Consumer) Concern {
+	worst, behind := c.Blocked.Worst[0], Count{N: c.Blocked.Behind, AtLeast: c.Blocked.IsPartial()}
+	found := Concern{
+		Kind: BlockedKeys, Consumer: c.Name, Since: s.At.Add(-worst.For), Count: behind, Unit: "held up",
+		Summary: fmt.Sprintf("key %.255q of %s holds up %s", worst.Key, c.Name, behind.of("message")),
+		Action:  fmt.Sprintf("read the error with semel inbox show -seq %d and fix the cause, then use semel inbox run-now", worst.Seq),
+	}
+	if c.Blocked.Holding > 1 {
+		found.Summary = fmt.Sprintf("%d keys of %s hold up %s; key %.255q holds up the most", c.Blocked.Holding, c.Name, behind.of("message"), worst.Key)
+	}
+	if worst.DeadLetterID != 0 {
+		found.Action = fmt.Sprintf("read the error with semel dlq show %d, then replay or discard that dead letter", worst.DeadLetterID)
+	}
+	return found
+}
+
+func failing(c *Consumer, since time.Time) Concern {
+	found := Concern{
+		Kind: Failing, Consumer: c.Name, Since: since, Count: c.Failures.Messages, Unit: "failing", Growing: true,
+		Error:   cmp.Or(c.LastError, c.Failures.Error),
+		Summary: "messages of " + c.Name + " keep failing",
+		Action:  "read the errors in semel inbox list; fix the cause or roll the deploy back, then use semel inbox run-now",
+	}
+	if found.Count.N == 0 { // no failed message is stored, as during quick attempts
+		found.Count, found.Action = Count{Unknown: true}, "fix the cause or roll the deploy back; the consumer's log has all errors"
+	}
+	return found
+}
+
+func retrying(c *Consumer) Concern {
+	return Concern{
+		Kind: Failing, Consumer: c.Name, Since: c.Failures.Since, Count: c.Failures.Messages, Unit: "waiting", Error: c.Failures.Error,
+		Summary: c.Name + " tries " + c.Failures.Messages.of("failed message") + " again",
+		Action:  "wait for the next attempt; semel inbox list shows the errors",
+	}
+}
+
+func storm(c *Consumer, perMinute int64, since time.Time) Concern {
+	return Concern{
+		Kind: Duplicates, Consumer: c.Name, Since: since, Count: Count{N: perMinute}, Unit: "a minute",
+		Summary: fmt.Sprintf("%s receives %d duplicates a minute, which have no effect", c.Name, perMinute),
+		Action:  "ask the producer why it sends old messages again",
+	}
+}
+
+func (s *State) deadLetters(c *Consumer, n int64) Concern {
+	found := Concern{
+		Kind: DeadLetters, Consumer: c.Name, Count: Count{N: n}, Unit: "dead",
+		Summary: c.Name + " has " + display.Count(n, "open dead letter"),
+		Action:  "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard",
+	}
+	for _, g := range s.causesOf(c) {
+		if g.Reason == dlq.CallUnknown && c.UnknownCalls.N > 0 {
+			continue
+		}
+		found.Since, found.Growing = earliest(found.Since, g.First), found.Growing || IsGrowing(&g, s.At)
+		if found.Error == "" && len(g.SampleErrors) > 0 {
+			found.Error = fmt.Sprintf("%.1000s", g.SampleErrors[0])
+		}
+	}
+	return found
+}
+
+// IsGrowing reports whether a message died of a cause in the last minute. The
+// rate of a group is an average, so it outlasts a fix by minutes.
+func IsGrowing(g *dlq.Group, now time.Time) bool { return now.Sub(g.Last) < time.Minute }
+
+// HasRate reports whether a group's rate is worth showing. A single death already counts
+// as up to one a minute, which would suggest that more will follow.
+func HasRate(g *dlq.Group) bool { return g.PerMinute > 1 }
+
+func (s *State) causesOf(c *Consumer) []dlq.Group {
+	var own []dlq.Group
+	for _, g := range s.Causes.List {
+		if NameOf(g.Consumer, g.ConsumerID) == c.Name {
+			own = append(own, g)
+		}
+	}
+	return own
+}
+
+func (s *State) unknownCalls(c *Consumer) Concern {
+	found := Concern{
+		Kind: UnknownCalls, Consumer: c.Name, Count: c.UnknownCalls, Unit: c.UnknownCalls.unit("call"),
+		Summary: c.Name + " has " + c.UnknownCalls.of("call") + " with an unknown outcome",
+		Action:  "search the provider for each key in semel calls list, then use semel calls resolve",
+	}
+	for _, g := range s.causesOf(c) {
+		if g.Reason == dlq.CallUnknown {
+			found.Since = earliest(found.Since, g.First)
+		}
+	}
+	return found
+}
+
+func ofEvents(kind Kind, n Count, since time.Time) Concern {
+	return Concern{Kind: kind, Since: since, Count: n, Unit: n.unit("event"), Growing: kind != Quarantine}
+}
+
+func quarantine(o *Outbox) Concern {
+	found := ofEvents(Quarantine, o.Quarantined.Count, o.Quarantined.Since)
+	found.Summary, found.Error = "the relay has given up on "+found.Count.of("event"), o.Quarantined.Error
+	found.Action = "read the errors in semel outbox list -quarantined, then use semel outbox retry or semel outbox discard"
+	return found
+}
+
+func failingEvents(o *Outbox) Concern {
+	found := ofEvents(FailingEvents, o.Failing.Count, o.Failing.Since)
+	found.Summary, found.Error = "the relay fails to publish "+found.Count.of("event"), o.Failing.Error
+	found.Action = "read the errors in semel outbox list -state waiting and fix the cause; the relay keeps trying"
+	return found
+}
+
+func noRelay(o *Outbox, since time.Time) Concern {
+	found := ofEvents(NoRelay, o.Unpublished(), since)
+	found.Summary = "no Semel relay runs to publish " + found.Count.of("event")
+	found.Action = "start a relay; if Debezium publishes this outbox, start none, and mark its events as published"
+	return found
+}
+
+func noBroker(o *Outbox, p *story.Pause, since time.Time) Concern {
+	found := ofEvents(NoBroker, o.Unpublished(), since)
+	found.Summary, found.Error = "the relay cannot reach its broker to publish "+found.Count.of("event"), p.Error
+	found.Action = "check the broker; when it is back, the relay publishes the pending events in order"
+	return found
+}
+
+func lateEvents(o *Outbox) Concern {
+	found := ofEvents(LateEvents, o.Free.Count, o.Free.Oldest)
+	found.Summary = "a relay runs, but it is late with " + found.Count.of("event")
+	found.Action = "read the relay's log, and look for shards without an owner in semel outbox status"
+	return found
+}
+
+func unreadable(u *Unread) Concern {
+	found := Concern{
+		Kind: Unreadable, Count: Count{Unknown: true}, Error: u.Err.Error(), Unread: u,
+		Summary: fmt.Sprintf("the %s cannot be read, so a problem may go undetected", u.Part),
+		Action:  "check that the database answers, and that no transaction locks its tables",
+	}
+	if u.IsForbidden() {
+		found.Action = "give this role the operator's privileges from semel migrate grants"
+	}
+	return found
+}
+
+// IsForbidden reports whether the role lacks a privilege.
+func (u *Unread) IsForbidden() bool { return sqlstate.Is(u.Err, sqlstate.Forbidden) }

@@ -1,0 +1,216 @@
+package login
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"math"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/semel-go/semel/internal/operator/web"
+)
+
+const (
+	sessionCookie = "semel_session"
+
+	// browserCookie marks a browser in which a user has signed in before. It
+	// grants only a separate limit of wrong passwords, which strangers cannot use up.
+	browserCookie = "semel_browser"
+	browserLife   = 365 * 24 * time.Hour
+
+	maxForm = 32 << 10
+)
+
+// Form is a login with names and passwords from a file. It is safe for
+// concurrent use. Sessions and limits belong to one process.
+type Form struct {
+	public   web.Address
+	logger   *slog.Logger
+	file     *file
+	sessions *sessions
+
+	newBrowsers, knownBrowsers *throttle
+}
+
+// NewForm reads the file of users. Its error names the line and the cause.
+func NewForm(ctx context.Context, path string, public web.Address, logger *slog.Logger) (*Form, error) {
+	f := &Form{
+		public: public, logger: logger, sessions: &sessions{open: map[digest]session{}},
+		newBrowsers: newThrottle(), knownBrowsers: newThrottle(),
+	}
+	f.file = &file{path: path, logger: logger, changed: f.sessions.keepOnly}
+	if err := f.file.load(ctx); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// Wrap passes the requests of signed-in users to next, and answers all others with the form.
+func (f *Form) Wrap(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		web.Protect(w.Header())
+		if needsNoLogin(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		all, ok := f.file.current(r.Context())
+		if !ok {
+			page{Title: "The sign-in is unavailable", Text: "The file of users cannot be used. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
+			return
+		}
+		u, signedIn := f.userOf(r, all)
+		segment := web.Segment(r)
+		switch {
+		case segment == "sign-in" && r.Method == http.MethodPost:
+			f.signIn(w, r, all)
+		case segment == "sign-out" && r.Method == http.MethodPost:
+			f.signOut(w, r)
+		case !signedIn:
+			f.invite(w, r)
+		case segment == "sign-in", segment == "sign-out":
+			web.Redirect(w, "./")
+		default:
+			next.ServeHTTP(w, r.WithContext(web.WithSignOut(withOperator(r.Context(), u.name, u.mayAct))))
+		}
+	})
+}
+
+// userOf returns the sender with her current role. A browser sends several
+// cookies of one name if one console's prefix contains another's.
+func (f *Form) userOf(r *http.Request, all users) (user, bool) {
+	for _, cookie := range r.CookiesNamed(sessionCookie) {
+		u, ok := f.sessions.find(cookie.Value)
+		if ok && all[u.name].hash == u.hash {
+			return all[u.name], true
+		}
+	}
+	return user{}, false
+}
+
+// invite shows the form in place of the requested page.
+func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
+	if f.public.AddSlash(w, r) {
+		return
+	}
+	if r.Method == http.MethodPost {
+		f.ask(w, http.StatusUnauthorized, "Nothing changed: you are not signed in. Sign in, then repeat the action.", fields{})
+		return
+	}
+	text := ""
+	if len(r.CookiesNamed(sessionCookie)) > 0 {
+		text = "Your session has ended. If this happens right after a sign-in, the proxy may alternate between several consoles."
+	}
+	f.ask(w, http.StatusUnauthorized, text, fields{Next: web.Segment(r) + "?" + r.URL.RawQuery})
+}
+
+func (f *Form) ask(w http.ResponseWriter, status int, text string, form fields) {
+	if f.public.Secure() {
+		form.Address = f.public.String()
+	}
+	page{Title: "Sign in", Text: text, Form: &form}.show(w, status)
+}
+
+func (f *Form) signIn(w http.ResponseWriter, r *http.Request, all users) {
+	if f.refuseForeign(w, r) {
+		return
+	}
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	if r.ParseForm() != nil {
+		f.ask(w, http.StatusBadRequest, "The form cannot be read.", fields{})
+		return
+	}
+	form := fields{Name: strings.TrimSpace(r.PostForm.Get("name")), Next: r.PostForm.Get("next")}
+	u := all[form.Name]
+	right, wait := f.throttleOf(r, u).try(r.Context(), form.Name, peer(r), func() bool {
+		return all.check(form.Name, r.PostForm.Get("password"), bcrypt.CompareHashAndPassword)
+	})
+	// The log has only names from the file: an unknown one may be a password in the wrong field.
+	logger := f.logger.With(slog.String("user", u.name), slog.String("peer", peer(r).String()))
+	switch {
+	case wait > 0:
+		seconds := int(math.Ceil(wait.Seconds()))
+		w.Header().Set("Retry-After", strconv.Itoa(seconds))
+		f.ask(w, http.StatusTooManyRequests, fmt.Sprintf("There were too many wrong passwords. Try again in %d s.", seconds), form)
+	case !right:
+		logger.WarnContext(r.Context(), "sign-in refused: wrong name or password")
+		f.ask(w, http.StatusUnauthorized, "The name or the password is wrong.", form)
+	default:
+		logger.InfoContext(r.Context(), "operator signed in")
+		f.endSessions(r)
+		f.setCookie(w, r, sessionCookie, f.sessions.start(u), sessionLife)
+		f.setCookie(w, r, browserCookie, browserMark(u), browserLife)
+		web.Redirect(w, pageAddress(form.Next))
+	}
+}
+
+func (f *Form) signOut(w http.ResponseWriter, r *http.Request) {
+	if f.refuseForeign(w, r) {
+		return
+	}
+	f.endSessions(r)
+	f.setCookie(w, r, sessionCookie, "", -time.Second)
+	web.Redirect(w, "./")
+}
+
+// refuseForeign answers a form from another origin, and reports whether it did.
+func (f *Form) refuseForeign(w http.ResponseWriter, r *http.Request) bool {
+	refusal := f.public.Refusal(r, f.logger)
+	if refusal != "" {
+		page{Title: "Nothing changed: the form is not valid", Text: refusal}.show(w, http.StatusForbidden)
+	}
+	return refusal != ""
+}
+
+func (f *Form) endSessions(r *http.Request) {
+	for _, cookie := range r.CookiesNamed(sessionCookie) {
+		f.sessions.end(cookie.Value)
+	}
+}
+
+func (f *Form) setCookie(w http.ResponseWriter, r *http.Request, name, value string, life time.Duration) {
+	cookie := f.public.Cookie(r, name, value)
+	cookie.MaxAge = int(life.Seconds())
+	http.SetCookie(w, cookie)
+}
+
+// throttleOf tells the user's own browsers from all others. Behind a proxy,
+// their addresses are the same.
+func (f *Form) throttleOf(r *http.Request, u user) *throttle {
+	mark := browserMark(u)
+	for _, cookie := range r.CookiesNamed(browserCookie) {
+		if hmac.Equal([]byte(cookie.Value), []byte(mark)) && u.hash != "" {
+			return f.knownBrowsers
+		}
+	}
+	return f.newBrowsers
+}
+
+// browserMark outlives a restart, but not a new password. It is useless for
+// guessing the password, because the hash's salt stays secret.
+func browserMark(u user) string {
+	mac := hmac.New(sha256.New, []byte(u.hash))
+	mac.Write([]byte(u.name))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+var pageName = regexp.MustCompile(`^[a-z-]*$`)
+
+// pageAddress turns the form's field next into an address that cannot leave the console.
+func pageAddress(next string) string {
+	name, query, _ := strings.Cut(next, "?")
+	if !pageName.MatchString(name) {
+		return "./"
+	}
+	values, _ := url.ParseQuery(query) // it keeps the valid parameters
+	return strings.TrimSuffix("./"+name+"?"+values.Encode(), "?")
+}

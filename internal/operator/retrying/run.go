@@ -1,0 +1,76 @@
+package retrying
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// stepSize is the number of messages that one transaction examines.
+const stepSize = 2000
+
+// Selection is the delayed messages of a group, as a survey saw them.
+type Selection struct {
+	ConsumerID int32
+	Group      string
+
+	// Search is that of the survey's [Filter].
+	Search string
+
+	// At is the time of the survey. Messages that fail later are not selected, so that
+	// a repeated decision does not use up their attempts.
+	At time.Time
+}
+
+// Result counts the selected messages.
+type Result struct {
+	// Ready counts those that were made ready.
+	Ready int64
+
+	// Busy counts those that stayed unchanged, because another transaction was using them.
+	Busy int64
+}
+
+// RunNow makes the selected messages ready, also those that the survey did not examine.
+// It records the decision for each, under the operator's name by. Places and attempts stay.
+//
+// It reads all stored messages of the consumer, in short transactions that wait for no row.
+// Progress, if set, is called after each. The result is valid also with an error.
+func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string, progress func(Result)) (total Result, err error) {
+	var after pgtype.UUID
+	for {
+		var step Result
+		after, step, err = s.step(ctx, db, sel, by, after)
+		if err != nil {
+			return total, fmt.Errorf("run group %.64q now (%d made ready): %w", sel.Group, total.Ready, err)
+		}
+		if !after.Valid {
+			return total, nil
+		}
+		total.Ready += step.Ready
+		total.Busy += step.Busy
+		if progress != nil {
+			progress(total)
+		}
+	}
+}
+
+// step returns the last id that it has examined, which is not valid at the end.
+func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
+	var chosen int64
+	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		if _, err := s.configure(ctx, tx, 0); err != nil {
+			return err
+		}
+		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready}, s.completed(s.sql("run_now")),
+			sel.ConsumerID, SearchPattern(sel.Search), after, stepSize, sel.Group, sel.At, by)
+	})
+	r.Busy = chosen - r.Ready
+	return last, r, err
+}

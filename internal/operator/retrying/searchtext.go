@@ -1,0 +1,44 @@
+package retrying
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// This file turns an operator's search text into a regular expression for PostgreSQL.
+
+// MaxSearch is the number of characters that a search text may have.
+const MaxSearch = 200
+
+// CheckSearch returns an error if PostgreSQL cannot take the text, or if it is too long.
+func CheckSearch(text string) error {
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) || utf8.RuneCountInString(text) > MaxSearch {
+		return fmt.Errorf("a search is text of at most %d characters", MaxSearch)
+	}
+	return nil
+}
+
+// SearchPattern returns an expression that finds the text in upper or lower case. It spells out
+// the cases, because ILIKE and lower know only ASCII in a database with the locale C.
+func SearchPattern(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		cases := []string{string(r)}
+		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+			if r >= utf8.RuneSelf || other < utf8.RuneSelf { // k also folds to the Kelvin sign, which some encodings lack
+				cases = append(cases, string(other))
+			}
+		}
+		switch {
+		case len(cases) > 1:
+			b.WriteString("(?:" + strings.Join(cases, "|") + ")")
+		case r < utf8.RuneSelf && !unicode.IsDigit(r):
+			b.WriteString(`\` + cases[0])
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}

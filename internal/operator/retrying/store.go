@@ -1,0 +1,48 @@
+// Package retrying groups the stored messages that wait for a retry by their cause, and makes
+// a group ready at once. The console and the command share it.
+//
+// The engine keeps no index of causes, so that a failure costs it nothing more. The groups
+// are computed from a bounded number of messages, with the rule of the dead letters' groups.
+package retrying
+
+import (
+	"context"
+	"embed"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+)
+
+//go:embed queries
+var queries embed.FS
+
+// Store is the inbox of one schema. It is safe for concurrent use.
+type Store struct {
+	sql   sqlfiles.Set
+	inbox inbox.Store
+}
+
+// NewStore returns the store of the named schema.
+func NewStore(schemaName string) Store {
+	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inbox.NewStore(schemaName)}
+}
+
+// completed inserts the parts that listing and running share, so that both select the same messages.
+func (s Store) completed(sql string) string {
+	return strings.NewReplacer("/* search.sql */", s.sql("search"), "/* cause.sql */", s.sql("cause")).Replace(sql)
+}
+
+// configure prepares a transaction for the statements of this package, and returns its start.
+// A timeout of 0 keeps the session's.
+func (s Store) configure(ctx context.Context, tx pgx.Tx, timeout time.Duration) (time.Time, error) {
+	var now pgtype.Timestamptz
+	err := tx.QueryRow(ctx, s.sql("settings"), timeout.Milliseconds()).Scan(pgscan.Time(&now), nil, nil)
+	return msgrow.UTC(now), err
+}

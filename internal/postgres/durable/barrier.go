@@ -1,0 +1,129 @@
+package durable
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/primary"
+)
+
+// ErrUnconfirmed is wrapped by every error of [Barrier.Wait].
+var ErrUnconfirmed = errors.New("wait for the synchronous standby")
+
+// ErrOtherServer is returned by [Barrier.Wait] if the pool no longer leads to the server
+// that was read, or if that server has become read-only.
+var ErrOtherServer = errors.New("the primary has changed since the read")
+
+// Barrier makes the commits that prove earlier ones. Callers that wait at the same time
+// share one. It is safe for concurrent use.
+type Barrier struct {
+	pool    *primary.Pool
+	timeout time.Duration
+
+	// mu guards line, which belongs to the server that was read last.
+	mu   sync.Mutex
+	line *line
+}
+
+// line is the queue of the callers that have read one server. Each server has its own,
+// so that a commit on a silent former primary holds up no reader of the new one.
+type line struct {
+	server Server
+
+	// turn is held by the one caller that may commit. It guards proven.
+	turn chan struct{}
+
+	// begun and proven are the numbers of the last commit that began, and that succeeded.
+	begun  atomic.Uint64
+	proven uint64
+}
+
+// NewBarrier returns a barrier whose Wait takes at most timeout.
+func NewBarrier(pool *pgxpool.Pool, timeout time.Duration) *Barrier {
+	return &Barrier{pool: primary.Watch(pool), timeout: timeout}
+}
+
+// Wait returns nil once the standby has everything that was visible on the server before
+// the call. Without a standby it returns at once. The caller must hold no connection of
+// the pool, because Wait needs one.
+//
+// After an error the rows may be gone: the caller must read again.
+func (b *Barrier) Wait(ctx context.Context, read Server) error {
+	if !read.Standby {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	defer cancel()
+	l := b.lineOf(read)
+	if err := l.await(ctx, func() error { return b.commit(ctx, read) }); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+	}
+	return nil
+}
+
+func (b *Barrier) lineOf(read Server) *line {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.line == nil || !b.line.server.Is(read) {
+		b.line = &line{server: read, turn: make(chan struct{}, 1)}
+	}
+	return b.line
+}
+
+// await returns nil after a commit that began later than the call. A commit in progress
+// does not count, because the caller's rows may come after it in the log.
+func (l *line) await(ctx context.Context, commit func() error) error {
+	earlier := l.begun.Load()
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if l.proven > earlier {
+		return nil
+	}
+	number := l.begun.Add(1)
+	if err := commit(); err != nil {
+		return err
+	}
+	l.proven = number
+	return nil
+}
+
+// commit commits a transaction that waits for the standby of the server that was read.
+func (b *Barrier) commit(ctx context.Context, read Server) error {
+	conn, err := b.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release() // the pool closes a connection whose transaction is still open
+	return Confirm(ctx, conn.Conn(), read)
+}
+
+// Confirm is one commit of a [Barrier], for a caller that has a connection and no pool.
+// After an error, the connection may have an open transaction.
+func Confirm(ctx context.Context, conn *pgx.Conn, read Server) error {
+	var now Server
+	var readOnly bool
+	batch := &pgx.Batch{}
+	batch.BeginTx(pgx.TxOptions{IsoLevel: pgx.ReadCommitted})
+	batch.Queue(`SELECT pg_catalog.current_setting('transaction_read_only') = 'on', ` + Columns).QueryRow(func(row pgx.Row) error {
+		return row.Scan(now.Targets(&readOnly)...)
+	})
+	batch.Queue(ForceWait)
+	if err := conn.SendBatch(ctx, batch).Close(); err != nil {
+		return err
+	}
+	if readOnly || !now.Is(read) {
+		return ErrOtherServer
+	}
+	return Commit(ctx, conn.PgConn())
+}

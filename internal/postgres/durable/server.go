@@ -1,0 +1,62 @@
+// Package durable waits until a synchronous standby has the rows that a caller has read.
+//
+// PostgreSQL commits locally first, and then waits for the standby. If that wait is
+// interrupted, the commit becomes visible although a failover would remove it. So a
+// visible row proves nothing. A later commit that has waited for the standby proves
+// all earlier ones, because the log is replicated in order.
+//
+// A caller reads its [Server] together with its rows, and passes it to [Barrier.Wait]
+// before it acknowledges or publishes. A caller that writes ends with [Commit] instead.
+package durable
+
+import (
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// hasStandby is the SQL condition under which commits wait for a standby.
+const hasStandby = `pg_catalog.current_setting('synchronous_standby_names') <> ''`
+
+// Columns is the SQL of the two columns that fill a [Server]. Scan them into [Server.Targets].
+// The time is sent in its binary form, because its text depends on the session's DateStyle.
+const Columns = `pg_catalog.timestamptz_send(pg_catalog.pg_postmaster_start_time()), ` + hasStandby
+
+// ForceWait is a statement that makes the COMMIT of its transaction wait for the standby,
+// if there is one. Otherwise only a transaction that has written to the log waits.
+//
+// A logical message needs no table and no grant. The exception rolls it back, because Debezium
+// would publish it, or stall for lack of its topic.
+const ForceWait = `DO $$ BEGIN
+	IF ` + hasStandby + ` THEN
+		PERFORM pg_catalog.pg_logical_emit_message(true, 'semel', '');
+		RAISE EXCEPTION 'undo the message';
+	END IF;
+EXCEPTION WHEN raise_exception THEN NULL;
+END $$`
+
+// Server describes the server that answered a read. It must come from the
+// transaction of that read, because a pooler can send the next one to another server.
+type Server struct {
+	// Started tells servers apart. It also changes with a restart.
+	Started time.Time
+
+	// Standby is set if synchronous_standby_names is not empty.
+	Standby bool
+}
+
+// Queue adds the statement that fills s to a batch.
+func Queue(b *pgx.Batch, s *Server) {
+	b.Queue(`SELECT ` + Columns).QueryRow(func(row pgx.Row) error { return row.Scan(s.Targets()...) })
+}
+
+// Targets returns the scan targets of a row that ends with [Columns]. Leading are those of
+// its other columns.
+func (s *Server) Targets(leading ...any) []any {
+	return append(leading, pgscan.FiniteTime(&s.Started), &s.Standby)
+}
+
+// Is reports whether both reads saw the same server, without a restart between them.
+func (s Server) Is(other Server) bool { return s.Started.Equal(other.Started) }

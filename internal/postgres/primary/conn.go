@@ -1,0 +1,70 @@
+package primary
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+)
+
+// acquired lets [Conn] embed its connection without hiding the method Conn.
+type acquired = pgxpool.Conn
+
+// Conn is a connection of a [Pool]. It is not safe for concurrent use.
+type Conn struct {
+	*acquired
+
+	// pool is nil if the connection is not watched.
+	pool *Pool
+
+	// silent reports that the server accepted no new connection while this one was held.
+	silent atomic.Bool
+}
+
+// Explain marks a statement's error with [ErrSilent] if the connection's server was found silent.
+func (c *Conn) Explain(err error) error {
+	if err == nil || !c.silent.Load() {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrSilent, err)
+}
+
+// Release is [pgxpool.Conn.Release], or [Release] for a watched connection.
+func (c *Conn) Release() {
+	if c.unwatch() {
+		Release(c.acquired)
+	} else {
+		c.acquired.Release()
+	}
+}
+
+// ReleaseAfter is Release, but closes the connection if err says that its server is read-only.
+// A former primary may keep its connections, and pgx checks target_session_attrs only when it connects.
+func (c *Conn) ReleaseAfter(ctx context.Context, err error) {
+	if sqlstate.Is(err, sqlstate.ReadOnly) {
+		_ = c.Conn().Close(ctx) // the pool drops it in any case
+	}
+	c.Release()
+}
+
+// Hijack is [pgxpool.Conn.Hijack].
+func (c *Conn) Hijack() *pgx.Conn {
+	c.unwatch()
+	return c.acquired.Hijack()
+}
+
+// unwatch reports whether the connection was watched until now.
+func (c *Conn) unwatch() bool {
+	if c.pool == nil {
+		return false
+	}
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	_, watched := c.pool.held[c]
+	delete(c.pool.held, c)
+	return watched
+}

@@ -1,0 +1,31 @@
+package primary_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+)
+
+// A read-only session stands for a former primary. The next connection is writable, as that to a new primary is.
+func TestPool_DropsAReadOnlyConnection(t *testing.T) {
+	t.Parallel()
+
+	pool := primary.Watch(pgtest.New(t).NewPool(t, 1))
+	demote := func() {
+		_, err := pool.Exec(t.Context(), `SET default_transaction_read_only = on`)
+		require.NoError(t, err)
+	}
+
+	demote()
+	require.ErrorIs(t, pool.RequireWritable(t.Context()), primary.ErrReadOnly)
+	require.NoError(t, pool.RequireWritable(t.Context()))
+
+	demote()
+	_, err := pool.Exec(t.Context(), `DELETE FROM consumers`)
+	require.True(t, sqlstate.Is(err, sqlstate.ReadOnly), err)
+	require.NoError(t, pool.RequireWritable(t.Context()))
+}

@@ -1,0 +1,102 @@
+// Package purgeloop periodically deletes old rows in long-running programs. A
+// process must take the turn, a lease in the database, before it purges. The
+// purge frequency therefore does not depend on the number of processes or
+// restarts.
+package purgeloop
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+)
+
+// Rhythm is a purge schedule.
+type Rhythm struct {
+	Every time.Duration // Every is the interval between purges.
+	Look  time.Duration // Look is the longest delay before each check whether a purge is due.
+}
+
+// Usual returns the production schedule. A purge reads a whole table, while a
+// delay of a few hours costs little space.
+func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Look: 20 * time.Minute} }
+
+// A turn expires after Rhythm.Every, so a running purge renews it more often.
+const renewalsPerTurn = 4
+
+// Loop purges one table periodically. All fields are required.
+type Loop struct {
+	Rhythm
+
+	// Turn reports whether the caller may purge. It returns true at most once
+	// per interval every, across all processes. An interval of 0 renews the
+	// caller's turn.
+	Turn func(ctx context.Context, every time.Duration) (bool, error)
+
+	// Purge deletes old rows. It must call progress regularly.
+	Purge func(ctx context.Context, progress func(int64, float64)) (deleted int64, err error)
+
+	Logger *slog.Logger
+}
+
+// Run purges periodically until ctx ends. It retries after errors, and logs
+// only the first of consecutive failures.
+func (l Loop) Run(ctx context.Context) {
+	pauses := jitter.New(l.Look, l.Look)
+	timer := time.NewTimer(pauses.NextBackOff())
+	defer timer.Stop()
+	failing := false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		began := time.Now()
+		acquired, deleted, err := l.once(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			if !failing {
+				l.logFailure(ctx, err)
+			}
+			failing = true
+		case acquired:
+			failing = false
+			if deleted > 0 {
+				l.Logger.InfoContext(ctx, "purged old rows", slog.Int64("deleted", deleted), slog.Duration("took", time.Since(began)))
+			}
+		}
+		timer.Reset(pauses.NextBackOff())
+	}
+}
+
+func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error) {
+	acquired, err = l.Turn(ctx, l.Every)
+	switch {
+	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the turn
+		return false, 0, nil
+	case err != nil || !acquired:
+		return false, 0, err
+	}
+	renewed := time.Now()
+	deleted, err = l.Purge(ctx, func(int64, float64) {
+		if time.Since(renewed) > l.Every/renewalsPerTurn {
+			renewed = time.Now()
+			_, _ = l.Turn(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
+		}
+	})
+	return true, deleted, err
+}
+
+func (l Loop) logFailure(ctx context.Context, err error) {
+	if sqlstate.Is(err, sqlstate.Forbidden) {
+		l.Logger.WarnContext(ctx, "purge not permitted: apply the output of `semel migrate grants`, or purge with another role and set Retention to KeepForever",
+			slog.Any("error", err))
+		return
+	}
+	l.Logger.WarnContext(ctx, "purge failed: retrying later", slog.Any("error", err))
+}

@@ -1,0 +1,143 @@
+// Package sequences finds the sequences of a schema that are behind their tables.
+//
+// Logical replication copies rows but no sequences, and so do some restores. New rows then
+// come before the old ones, or collide with them.
+package sequences
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/schema"
+)
+
+//go:embed queries
+var queries embed.FS
+
+// Inbox is the name of the table of stored messages.
+const Inbox = "inbox_messages"
+
+// column is a column whose values come from a sequence.
+type column struct {
+	table, name string
+
+	// rows is the clause that selects the rows to compare.
+	rows string
+}
+
+// columns lists all such columns of the schema.
+func columns() []column {
+	// Without an index on the column, a bound keeps the start quick. A sequence that was
+	// not copied is behind nearly all rows.
+	const sample = "LIMIT 200000"
+	return []column{
+		{table: Inbox, name: "seq", rows: sample},
+		{table: "dead_letters", name: "id"},
+		{table: "dead_letter_changes", name: "seq"},
+		{table: "dead_letter_edits", name: "id", rows: sample},
+		{table: "dead_letter_jobs", name: "id"},
+		{table: "decisions", name: "id"},
+		{table: "activity_messages", name: "id", rows: sample},
+		// As for the relay, only pending events count: an operator may restart this sequence.
+		{table: "outbox", name: "seq", rows: "WHERE published_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL AND discarded_at IS NULL"},
+	}
+}
+
+// Sequence is the state of one sequence.
+type Sequence struct {
+	Table string
+
+	// Name is qualified and quoted for SQL.
+	Name string
+
+	// Drawn is the last value that the sequence has given. It is NULL if the role may not read it.
+	Drawn pgtype.Int8
+
+	// Highest is the highest value found in the table, or 0.
+	Highest int64
+
+	// Repair is the statement that moves the sequence past all rows.
+	Repair string
+
+	// query selects Drawn and Highest.
+	query string
+}
+
+// Behind reports whether the sequence is known to be behind its table.
+func (s Sequence) Behind() bool { return s.Drawn.Valid && s.Drawn.Int64 < s.Highest }
+
+// String describes a sequence that is behind.
+func (s Sequence) String() string {
+	return fmt.Sprintf("the sequence of %s is at %d, but a row has %d", s.Table, s.Drawn.Int64, s.Highest)
+}
+
+// Read returns the sequences of the tables that the role may read. It limits the statements
+// of tx to timeout, and their waits for a lock to a second.
+func Read(ctx context.Context, tx pgx.Tx, schemaName string, timeout time.Duration) ([]Sequence, error) {
+	schemaName = cmp.Or(schemaName, schema.Default)
+	sql := sqlfiles.Load(queries, schemaName)
+	if _, err := tx.Exec(ctx, sql("limits"), pgx.QueryExecModeExec, strconv.FormatInt(timeout.Milliseconds(), 10)); err != nil {
+		return nil, fmt.Errorf("limit the check of sequences: %w", err)
+	}
+	found, err := find(ctx, tx, sql, schemaName)
+	if err != nil {
+		return nil, fmt.Errorf("find the sequences: %w", err)
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+
+	// One statement reads each sequence after its snapshot, so no concurrent row is ahead of it.
+	var selects []string
+	var targets []any
+	for i := range found {
+		selects = append(selects, found[i].query)
+		targets = append(targets, &found[i].Drawn, &found[i].Highest)
+	}
+	if err := tx.QueryRow(ctx, "SELECT "+strings.Join(selects, ", "), pgx.QueryExecModeExec).Scan(targets...); err != nil {
+		return nil, fmt.Errorf("compare the sequences with their tables: %w", err)
+	}
+	return found, nil
+}
+
+// find returns the sequences without their values.
+func find(ctx context.Context, tx pgx.Tx, sql sqlfiles.Set, schemaName string) ([]Sequence, error) {
+	all := columns()
+	var tables, names []string
+	for _, c := range all {
+		tables, names = append(tables, c.table), append(names, c.name)
+	}
+	rows, _ := tx.Query(ctx, sql("catalog"), pgx.QueryExecModeExec, schemaName, tables, names) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Sequence, error) {
+		var i int
+		var name string
+		var readable bool
+		if err := row.Scan(&i, &name, &readable); err != nil {
+			return Sequence{}, err
+		}
+		return all[i].sequence(schemaName, name, readable), nil
+	})
+}
+
+func (c column) sequence(schemaName, name string, readable bool) Sequence {
+	table := pgx.Identifier{schemaName, c.table}.Sanitize()
+	drawn := "NULL::bigint"
+	if readable {
+		drawn = fmt.Sprintf("(SELECT CASE WHEN is_called THEN last_value ELSE last_value - 1 END FROM %s)", name)
+	}
+	return Sequence{
+		Table:  c.table,
+		Name:   name,
+		Repair: fmt.Sprintf("SELECT setval('%s', (SELECT max(%s) FROM %s))", strings.ReplaceAll(name, "'", "''"), c.name, table),
+		query:  fmt.Sprintf("%s, (SELECT coalesce(max(%[2]s), 0) FROM (SELECT %[2]s FROM %s %s) AS compared)", drawn, c.name, table, c.rows),
+	}
+}

@@ -1,0 +1,21 @@
+package storedreply
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+type redirectKey struct{}
+
+// WatchRedirects returns a context under which [NoteRedirect] sets followed.
+func WatchRedirects(ctx context.Context, followed *atomic.Bool) context.Context {
+	return context.WithValue(ctx, redirectKey{}, followed)
+}
+
+// NoteRedirect records that an HTTP client has followed a redirect. The error of the
+// later request says nothing about the first, which the provider may have executed.
+func NoteRedirect(ctx context.Context) {
+	if followed, ok := ctx.Value(redirectKey{}).(*atomic.Bool); ok {
+		followed.Store(true)
+	}
+}

@@ -1,0 +1,191 @@
+// Package activity records the work of a consumer or a relay for operators: counts per
+// minute, starts, pauses and failed attempts. Package story reads the tables.
+//
+// The recording methods only change a bounded buffer. A timer writes the buffer, so no
+// goroutine exists between two writes, and an idle recorder needs no shutdown.
+package activity
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+)
+
+//go:embed queries/*.sql
+var queryFiles embed.FS
+
+// DefaultRetention is the default of [Config.Retention].
+const DefaultRetention = 7 * 24 * time.Hour
+
+// Config describes one consumer or relay.
+type Config struct {
+	Pool   *pgxpool.Pool
+	Schema string
+
+	// Consumer is NULL for a relay.
+	Consumer pgtype.Int4
+
+	// Name defaults to the host and the process id.
+	Name string
+
+	// ID is the id of the process. It defaults to a random one.
+	ID uuid.UUID
+
+	// Destination is a relay's destination.Name as JSON, or empty. It is recorded in the
+	// column in_broker, where a consumer describes its side of the broker.
+	Destination string
+
+	// Retention is how long this recorder's rows are kept.
+	Retention time.Duration
+
+	// Off makes the recorder write nothing.
+	Off bool
+
+	// Outcomes makes the recorder write a row for every outcome.
+	Outcomes bool
+
+	Logger *slog.Logger
+
+	// Unavailable, if set, reports a known outage. Then a shutdown does not try to write.
+	Unavailable func() bool
+}
+
+// Recorder buffers and writes activity. It is safe for concurrent use.
+type Recorder struct {
+	cfg Config
+
+	// interval is writeInterval, except in tests.
+	interval time.Duration
+
+	writer writer
+
+	// mu guards the fields below.
+	mu     sync.Mutex
+	buffer batch
+	pauses pauses
+
+	// startedAt is the time of the first use.
+	startedAt time.Time
+
+	runs   map[*run]bool
+	hasRun bool
+
+	// next is nil if the recorder is idle.
+	next *scheduledWrite
+
+	// failures counts the scheduled writes that have failed in a row.
+	failures int
+
+	// unreported is a failure that the next message must log: see
+	// [Recorder.writeScheduled].
+	unreported error
+}
+
+// New returns a recorder. It does no I/O and starts nothing.
+func New(cfg Config) *Recorder {
+	return &Recorder{
+		cfg: cfg, interval: writeInterval, runs: make(map[*run]bool),
+		writer: writer{cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()), turn: make(chan struct{}, 1)},
+	}
+}
+
+// Subject is the message that a record is about. The recorder keeps no reference to it.
+type Subject struct {
+	// ID is the id under which the message is claimed.
+	ID [16]byte
+
+	Message *handler.Message
+	Attempt int
+}
+
+// Settled records the outcome of a message.
+func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outcome) {
+	r.record(ctx, func(now time.Time, f *figures) {
+		switch outcome {
+		case handler.Processed, handler.Superseded, handler.Skipped:
+			f.Handled++
+		case handler.Duplicate:
+			f.Duplicates++
+		}
+		if r.cfg.Outcomes && outcome != handler.Dead {
+			r.addStep(now, f, s, outcome.String(), "")
+		}
+	})
+}
+
+// Failed records a failed attempt with its error.
+func (r *Recorder) Failed(ctx context.Context, s Subject, cause error) {
+	text := errorText(cause)
+	r.record(ctx, func(now time.Time, f *figures) {
+		f.Failed++
+		r.addStep(now, f, s, "failed", text)
+	})
+}
+
+// Died records a committed dead letter. A letter keeps the time of its first death, so
+// only a death after a replay needs a row.
+func (r *Recorder) Died(ctx context.Context, s Subject, cause error, afterReplay bool) {
+	text := errorText(cause)
+	r.record(ctx, func(now time.Time, f *figures) {
+		f.Dead++
+		if afterReplay {
+			r.addStep(now, f, s, handler.Dead.String(), text)
+		}
+	})
+}
+
+// record calls change with mu held and the figures of the current minute.
+func (r *Recorder) record(ctx context.Context, change func(now time.Time, f *figures)) {
+	if r.cfg.Off {
+		return
+	}
+	now := time.Now()
+	r.mu.Lock()
+	change(now, r.buffer.figuresAt(now))
+	r.schedule(r.interval)
+	failure := r.unreported
+	r.unreported = nil
+	r.mu.Unlock()
+	if failure != nil {
+		r.warn(ctx, failure)
+	}
+}
+
+// The buffer's limits. Without outcomes it is written only once per interval, which also
+// bounds the rows that a storm of failures adds: about 3,000 per write.
+const (
+	maxFailureBytes = 1 << 20
+	maxOutcomeBytes = 16 << 20
+	writeEarlyBytes = 1 << 20
+)
+
+// addStep is called with mu held.
+func (r *Recorder) addStep(now time.Time, f *figures, s Subject, outcome, cause string) {
+	limit := maxFailureBytes
+	if r.cfg.Outcomes {
+		limit = maxOutcomeBytes
+	}
+	if r.buffer.bytes >= limit {
+		f.Unrecorded++
+		return
+	}
+	r.buffer.add(newStep(now, s, outcome, cause))
+	if r.isFilling() {
+		r.schedule(0)
+	}
+}
+
+// isFilling reports whether a write should not wait for the interval. It is called with mu held.
+func (r *Recorder) isFilling() bool {
+	return r.cfg.Outcomes && r.failures == 0 && r.buffer.bytes >= writeEarlyBytes
+}

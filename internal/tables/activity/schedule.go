@@ -1,0 +1,206 @@
+package activity
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+)
+
+const (
+	writeInterval   = 10 * time.Second
+	shutdownTimeout = 2 * time.Second
+	backlogTimeout  = 2 * time.Second
+
+	// After so many failed writes the recorder warns. Without a run it then stops trying
+	// until the next message, because the pool may be closed.
+	maxFailures = 6
+
+	// ownBroker is the dependency in the pause of a consumer's source. Pages print it after "waits for".
+	ownBroker = "its broker"
+)
+
+// run is one call of [Recorder.Attend].
+type run struct{ source backlogSource }
+
+// backlogSource is a source that knows the number of messages in each of its queues or partitions.
+type backlogSource interface {
+	Backlog(ctx context.Context) (map[string]int64, error)
+}
+
+// scheduledWrite is a timer, and the write that it starts.
+type scheduledWrite struct {
+	timer  *time.Timer
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// Attend records a start, and keeps writing while the recorder is idle. The last call of
+// leave writes the rest and records the shutdown. No write is in progress afterwards.
+// The source may be nil.
+func (r *Recorder) Attend(source any) (leave func()) {
+	if r.cfg.Off {
+		return func() {}
+	}
+	this := &run{}
+	this.source, _ = source.(backlogSource)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.runs[this], r.hasRun = true, true
+	if len(r.runs) == 1 {
+		r.schedule(0) // a process that crashes soon must show up too
+	}
+	return func() { r.leave(this) }
+}
+
+func (r *Recorder) leave(this *run) {
+	r.mu.Lock()
+	delete(r.runs, this)
+	if len(r.runs) > 0 {
+		r.mu.Unlock()
+		return
+	}
+	pending := r.next
+	r.next = nil
+	for len(r.pauses.open) > 0 {
+		r.pauses.end(r.pauses.open[0], time.Now())
+	}
+	r.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	if r.cfg.Unavailable != nil && r.cfg.Unavailable() {
+		cancel()
+	}
+	if pending != nil && !pending.timer.Stop() {
+		defer context.AfterFunc(ctx, pending.cancel)()
+		<-pending.done
+	}
+	if err := r.write(ctx, last); err != nil {
+		r.cfg.Logger.DebugContext(ctx, "activity not recorded at shutdown", slog.Any("error", err))
+	}
+}
+
+// Flush writes the buffer and a new sample of the backlog.
+func (r *Recorder) Flush(ctx context.Context) error {
+	if r.cfg.Off {
+		return nil
+	}
+	return r.write(ctx, requested)
+}
+
+// schedule plans a write after delay, unless one is planned. A delay of 0 also advances
+// a planned write. It is called with mu held.
+func (r *Recorder) schedule(delay time.Duration) {
+	switch {
+	case r.cfg.Off:
+	case r.next == nil:
+		if r.startedAt.IsZero() {
+			r.startedAt = time.Now()
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		w := &scheduledWrite{cancel: cancel, done: make(chan struct{})}
+		w.timer = time.AfterFunc(delay, func() { r.writeScheduled(ctx, w) })
+		r.next = w
+	case delay == 0 && r.next.timer.Stop():
+		r.next.timer.Reset(0)
+	}
+}
+
+// writeScheduled writes, and plans the next write if there will be something to write.
+//
+// Without a run, the next message logs a failure. The program may have finished with the
+// recorder, and a logger that writes to a finished test would panic.
+func (r *Recorder) writeScheduled(ctx context.Context, w *scheduledWrite) {
+	defer close(w.done)
+	defer w.cancel()
+	err := r.write(ctx, periodic)
+
+	r.mu.Lock()
+	r.failures++
+	if err == nil {
+		r.failures, r.unreported = 0, nil
+	}
+	attended, report := len(r.runs) > 0, r.failures == maxFailures
+	if report && !attended {
+		r.unreported = err
+	}
+	r.mu.Unlock()
+	if report && attended {
+		r.warn(ctx, err)
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next != w { // the last run has left
+		return
+	}
+	r.next = nil
+	unwritten := err != nil || len(r.buffer.Figures)+len(r.pauses.open)+len(r.pauses.ended) > 0
+	switch {
+	case r.isFilling():
+		r.schedule(0)
+	case len(r.runs) > 0, unwritten && r.failures < maxFailures:
+		r.schedule(r.interval)
+	}
+}
+
+func (r *Recorder) warn(ctx context.Context, err error) {
+	if sqlstate.Is(err, sqlstate.Forbidden) {
+		r.cfg.Logger.WarnContext(ctx, "activity not recorded: apply the output of `semel migrate grants`", slog.Any("error", err))
+		return
+	}
+	r.cfg.Logger.WarnContext(ctx, "activity not recorded: retrying later", slog.Any("error", err))
+}
+
+// take empties the buffer, and returns it with the state of the process.
+func (r *Recorder) take() *report {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.startedAt.IsZero() {
+		r.startedAt = time.Now()
+	}
+	taken := &report{batch: r.buffer, startedAt: r.startedAt, onDemand: !r.hasRun, stopped: r.hasRun && len(r.runs) == 0}
+	taken.Pauses = r.pauses.take()
+	r.buffer = batch{}
+	return taken
+}
+
+// watchBroker returns the backlog in the broker, or nil if it is unknown. It records a
+// pause while a source is down.
+func (r *Recorder) watchBroker(ctx context.Context) map[string]int64 {
+	backlog, err := r.brokerBacklog(ctx)
+	if errors.As(err, new(*control.SourceDownError)) {
+		r.BrokerFailed(ownBroker, err)
+	} else {
+		r.BrokerConfirmed(ownBroker)
+	}
+	return backlog
+}
+
+// brokerBacklog asks the sources. It returns no incomplete answer.
+func (r *Recorder) brokerBacklog(ctx context.Context) (map[string]int64, error) {
+	r.mu.Lock()
+	runs := maps.Clone(r.runs)
+	r.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, backlogTimeout)
+	defer cancel()
+	all := make(map[string]int64)
+	for run := range runs {
+		if run.source == nil {
+			continue
+		}
+		backlog, err := run.source.Backlog(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for place, n := range backlog {
+			all[storable(place, maxNameBytes)] = n
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,209 @@
+package activity
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+)
+
+const (
+	// MaxWaiting bounds the cost of a sample of the backlog.
+	MaxWaiting = 100_000
+
+	writeTimeout = 10 * time.Second
+
+	// A report loses its steps after so many failed transactions, so that they cannot hold up the counts.
+	maxRefusals = 3
+
+	// A purge deletes so many rows of each table, and twice the steps of its write.
+	purgedAtOnce = 1000
+)
+
+// occasion is the reason for a write.
+type occasion int8
+
+const (
+	periodic occasion = iota
+	requested
+	last
+)
+
+// report is a batch with the state of its process. A failed write repeats it under the
+// same number, because the first one may have committed.
+type report struct {
+	batch
+	number    int64
+	startedAt time.Time
+	onDemand  bool
+	stopped   bool
+	refusals  int
+}
+
+// writer is the state of the writes.
+type writer struct {
+	cfg Config
+	sql sqlfiles.Set
+	id  uuid.UUID
+
+	// turn is a lock with capacity 1. Its holder may use the fields below.
+	turn chan struct{}
+
+	writes int64
+	unsent *report
+
+	// sampled is the minute of the last sample.
+	sampled time.Time
+
+	inBroker pgtype.Text
+}
+
+// write sends the report of a failed write, then the buffer. It also purges and samples.
+func (r *Recorder) write(ctx context.Context, why occasion) error {
+	w := &r.writer
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	select {
+	case w.turn <- struct{}{}:
+		defer func() { <-w.turn }()
+	case <-ctx.Done():
+		return fmt.Errorf("record activity: %w", ctx.Err())
+	}
+	minute := time.Now().Truncate(time.Minute)
+	w.inBroker = pgtype.Text{String: w.cfg.Destination, Valid: w.cfg.Destination != ""}
+	if why != last {
+		if backlog := r.watchBroker(ctx); len(backlog) > 0 {
+			text, err := json.Marshal(backlog)
+			w.inBroker = pgtype.Text{String: string(text), Valid: err == nil}
+		}
+	}
+	err := withConnection(ctx, w.cfg.Pool, func(ctx context.Context, conn *pgx.Conn) error {
+		if err := w.send(ctx, conn); err != nil {
+			return err
+		}
+		w.writes++
+		w.unsent = r.take()
+		w.unsent.number = w.writes
+		steps := len(w.unsent.Steps)
+		if err := w.send(ctx, conn); err != nil || why == last {
+			return err
+		}
+		err := w.purge(ctx, conn, purgedAtOnce+2*steps)
+		if why == requested || !minute.Equal(w.sampled) {
+			w.sampled = minute
+			err = errors.Join(err, w.sample(ctx, conn, why == requested))
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("record activity: %w", err)
+	}
+	return nil
+}
+
+// send writes the unsent report, if there is one.
+func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
+	r := w.unsent
+	if r == nil {
+		return nil
+	}
+	content, err := json.Marshal(&r.batch)
+	if err != nil {
+		return err
+	}
+	err = w.transact(ctx, conn, func(tx pgx.Tx) error {
+		var clock int64
+		err := tx.QueryRow(ctx, w.sql("announce"), pgx.QueryExecModeExec, w.id.String(), w.cfg.Consumer, w.name(), version(),
+			time.Since(r.startedAt).Microseconds(), r.onDemand, r.stopped, r.number, w.inBroker, w.cfg.Retention.Microseconds()).Scan(&clock)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		// The answer took time, so a corrected time is never later than the true one.
+		// A failed attempt therefore stays before its dead letter.
+		skew := clock - time.Now().UnixMicro()
+		args := []any{pgx.QueryExecModeExec, string(content), w.id.String(), skew, w.cfg.Retention.Microseconds()}
+		if len(r.Figures) > 0 {
+			_, err = tx.Exec(ctx, w.sql("record"), append(args, w.cfg.Consumer)...)
+		}
+		if len(r.Pauses) > 0 && err == nil {
+			_, err = tx.Exec(ctx, w.sql("record_pauses"), args...)
+		}
+		return err
+	})
+	if err == nil {
+		w.unsent = nil
+		return nil
+	}
+	r.refusals++
+	if r.refusals == maxRefusals {
+		r.dropSteps()
+	}
+	return err
+}
+
+func (w *writer) purge(ctx context.Context, conn *pgx.Conn, limit int) error {
+	own := w.sql("purge_outbox")
+	if w.cfg.Consumer.Valid {
+		own = w.sql("purge_consumers")
+	}
+	return w.transact(ctx, conn, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, own, pgx.QueryExecModeExec, limit)
+		if err == nil {
+			_, err = tx.Exec(ctx, w.sql("purge_processes"), pgx.QueryExecModeExec, limit)
+		}
+		return err
+	})
+}
+
+// sample counts the backlog. Unless again is set, one process does so in each minute.
+func (w *writer) sample(ctx context.Context, conn *pgx.Conn, again bool) error {
+	return w.transact(ctx, conn, func(tx pgx.Tx) (err error) {
+		if w.cfg.Consumer.Valid {
+			_, err = tx.Exec(ctx, w.sql("sample_consumer"), pgx.QueryExecModeExec, MaxWaiting, w.cfg.Retention.Microseconds(), again, w.cfg.Consumer)
+		} else {
+			_, err = tx.Exec(ctx, w.sql("sample_outbox"), pgx.QueryExecModeExec, MaxWaiting, w.cfg.Retention.Microseconds())
+		}
+		return err
+	})
+}
+
+func (w *writer) transact(ctx context.Context, conn *pgx.Conn, f func(pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: w.sql("begin")}, f)
+}
+
+func (w *writer) name() string {
+	if w.cfg.Name != "" {
+		return storable(w.cfg.Name, maxNameBytes)
+	}
+	host, _ := os.Hostname()
+	return storable(fmt.Sprintf("%s/%d", cmp.Or(host, "unknown"), os.Getpid()), maxNameBytes)
+}
+
+// version returns the program's revision, or else its module version. It may be empty.
+func version() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" {
+			return storable(s.Value, 12)
+		}
+	}
+	if info.Main.Version == "(devel)" {
+		return ""
+	}
+	return info.Main.Version
+}

@@ -1,0 +1,130 @@
+// Package consumerpause stores the pauses that operators put on consumers. Each process of a
+// consumer reads its pause, and starts no handler while it lasts.
+package consumerpause
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+)
+
+// MaxReason is the length of the longest reason, in characters. The audit keeps no more.
+const MaxReason = 1000
+
+// ErrNoConsumer is returned for a name that no process has registered.
+var ErrNoConsumer = errors.New("no such consumer")
+
+//go:embed queries
+var queries embed.FS
+
+// State says whether a consumer is paused.
+type State struct {
+	Consumer string
+
+	// Since, By and Reason are zero unless the consumer is paused. By and Reason may be empty.
+	Since      time.Time
+	By, Reason string
+
+	// ResumedAt is the end of the last pause, or zero.
+	ResumedAt time.Time
+}
+
+// Paused reports whether the consumer is paused.
+func (s State) Paused() bool { return !s.Since.IsZero() }
+
+// DB is a pool or a connection.
+type DB interface {
+	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
+}
+
+// Store reads and writes the pauses of one schema. It is safe for concurrent use.
+type Store struct {
+	sql       sqlfiles.Set
+	decisions audit.Store
+}
+
+// NewStore returns the store of a schema. An empty name means the default schema.
+func NewStore(schemaName string) Store {
+	return Store{sql: sqlfiles.Load(queries, schemaName), decisions: audit.NewStore(schemaName)}
+}
+
+// List returns the state of every registered consumer, paused or not, by name.
+func (s Store) List(ctx context.Context, q pgscan.Querier) ([]State, error) {
+	states, err := pgscan.All(ctx, q, decodeState, s.sql("list"), nil)
+	if err != nil {
+		return nil, fmt.Errorf("list the pauses of consumers: %w", err)
+	}
+	return states, nil
+}
+
+// Load returns the state of one consumer, or [ErrNoConsumer].
+func (s Store) Load(ctx context.Context, db dedup.DB, consumer string) (State, error) {
+	state, err := scanState(db.QueryRow(ctx, s.sql("list"), consumer))
+	if errors.Is(err, pgx.ErrNoRows) {
+		return State{}, ErrNoConsumer
+	}
+	return state, err
+}
+
+func decodeState(row pgx.CollectableRow) (State, error) { return scanState(row) }
+
+func scanState(row pgx.Row) (s State, err error) {
+	var since, resumed pgtype.Timestamptz
+	err = row.Scan(&s.Consumer, pgscan.Time(&since), &s.By, &s.Reason, pgscan.Time(&resumed))
+	s.Since, s.ResumedAt = since.Time.UTC(), resumed.Time.UTC()
+	return s, err
+}
+
+// CheckReason returns an error unless reason can be stored whole. An empty reason is valid.
+func CheckReason(reason string) error {
+	if utf8.RuneCountInString(reason) > MaxReason || !utf8.ValidString(reason) || strings.ContainsRune(reason, 0) {
+		return fmt.Errorf("the reason must be text of at most %d characters", MaxReason)
+	}
+	return nil
+}
+
+// Pause pauses a consumer, and returns its state. A paused consumer keeps its first pause.
+func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (_ State, changed bool, err error) {
+	d := audit.Decision{Action: audit.Pause, Consumer: consumer, By: by, Detail: reason}
+	return s.decide(ctx, db, &d, s.sql("pause"), consumer, by, reason)
+}
+
+// Resume ends the pause of a consumer, if it has one, and returns its state.
+func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (_ State, changed bool, err error) {
+	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
+	return s.decide(ctx, db, &d, s.sql("resume"), consumer)
+}
+
+// decide runs an update that returns the consumer's id if it applies. The decision commits with it.
+func (s Store) decide(ctx context.Context, db DB, d *audit.Decision, update string, args ...any) (state State, changed bool, err error) {
+	err = errors.Join(dedup.CheckConsumer(d.Consumer), dlq.CheckOwner(d.By), CheckReason(d.Detail))
+	if err == nil {
+		err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+			err := pgscan.Each(ctx, tx, []any{&d.ConsumerID}, func() { changed = true }, update, args...)
+			if err == nil && changed {
+				err = s.decisions.Record(ctx, tx, *d)
+			}
+			if err == nil {
+				state, err = s.Load(ctx, tx, d.Consumer)
+			}
+			return err
+		})
+	}
+	if err != nil {
+		return State{}, false, fmt.Errorf("%s consumer %.255q: %w", d.Action, d.Consumer, err)
+	}
+	return state, changed, nil
+}

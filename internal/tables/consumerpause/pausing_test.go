@@ -1,0 +1,112 @@
+package consumerpause_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+)
+
+type testBundle struct {
+	*pgtest.DB
+	store consumerpause.Store
+}
+
+func setup(t *testing.T) *testBundle {
+	t.Helper()
+	db := pgtest.New(t)
+	for _, name := range []string{"billing", "shipping"} {
+		require.NoError(t, dedup.NewStore(db.Schema).Register(t.Context(), db.Pool, name))
+	}
+	return &testBundle{DB: db, store: consumerpause.NewStore(db.Schema)}
+}
+
+// decisions returns action, consumer, operator and detail of each decision, newest first.
+func (b *testBundle) decisions(t *testing.T) (lines []string) {
+	t.Helper()
+	decisions, err := audit.NewStore(b.Schema).List(t.Context(), b.Pool, audit.Filter{})
+	require.NoError(t, err)
+	for _, d := range decisions {
+		lines = append(lines, strings.Join([]string{string(d.Action), d.Consumer, d.By, d.Detail}, "|"))
+	}
+	return lines
+}
+
+func TestStore_PauseAndResume(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	paused, changed, err := b.store.Pause(t.Context(), b.Pool, "shipping", "ann", "bad deploy")
+	require.NoError(t, err)
+	require.True(t, changed)
+	require.True(t, paused.Paused())
+	require.Equal(t, consumerpause.State{Consumer: "shipping", Since: paused.Since, By: "ann", Reason: "bad deploy"}, paused)
+
+	again, changed, err := b.store.Pause(t.Context(), b.Pool, "shipping", "ben", "me too")
+	require.NoError(t, err)
+	require.False(t, changed)
+	require.Equal(t, paused, again)
+	all, err := b.store.List(t.Context(), b.Pool)
+	require.NoError(t, err)
+	require.Equal(t, []consumerpause.State{{Consumer: "billing"}, paused}, all)
+
+	for _, wantChanged := range []bool{true, false} {
+		resumed, changed, err := b.store.Resume(t.Context(), b.Pool, "shipping", "ben")
+		require.NoError(t, err)
+		require.Equal(t, wantChanged, changed)
+		require.NotZero(t, resumed.ResumedAt)
+		require.Equal(t, consumerpause.State{Consumer: "shipping", ResumedAt: resumed.ResumedAt}, resumed)
+	}
+	require.Equal(t, []string{"resume|shipping|ben|", "pause|shipping|ann|bad deploy"}, b.decisions(t))
+}
+
+func TestStore_ConcurrentPausesMakeOneDecision(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var changes atomic.Int64
+	var operators errgroup.Group
+	for range 4 {
+		operators.Go(func() error {
+			_, changed, err := b.store.Pause(t.Context(), b.Pool, "shipping", "ann", "")
+			if changed {
+				changes.Add(1)
+			}
+			return err
+		})
+	}
+	require.NoError(t, operators.Wait())
+	require.EqualValues(t, 1, changes.Load())
+	require.Len(t, b.decisions(t), 1)
+}
+
+func TestStore_RefusedPauseChangesNothing(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := b.Pool.Exec(t.Context(), `ALTER TABLE decisions ADD CONSTRAINT unwritable CHECK (detail <> 'unwritable')`)
+	require.NoError(t, err)
+	for _, tt := range []struct{ consumer, by, reason, want string }{
+		{consumer: "shipment", want: `pause consumer "shipment": no such consumer`},
+		{consumer: "", want: "it is empty"},
+		{consumer: "shipping", by: "a\nb", want: "control characters"},
+		{consumer: "shipping", reason: "\x00", want: "the reason must be text"},
+		{consumer: "shipping", reason: strings.Repeat("ü", consumerpause.MaxReason+1), want: "at most 1000 characters"},
+		{consumer: "shipping", reason: "unwritable", want: "record a decision"},
+	} {
+		_, changed, err := b.store.Pause(t.Context(), b.Pool, tt.consumer, tt.by, tt.reason)
+		require.ErrorContains(t, err, tt.want)
+		require.False(t, changed)
+	}
+	state, err := b.store.Load(t.Context(), b.Pool, "shipping")
+	require.NoError(t, err)
+	require.False(t, state.Paused())
+	require.Empty(t, b.decisions(t))
+}

@@ -1,0 +1,82 @@
+// Package lostcommits keeps the record of commits that a failover or a restore has lost.
+//
+// A consumer notes a [Loss], an operator decides on it, and the consumers of a Kafka
+// group follow that decision. They learn of it only through the table, so it also holds
+// for a process that starts later.
+package lostcommits
+
+import (
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Loss is a stretch of acknowledged messages whose commits the database no longer has.
+type Loss struct {
+	ID       pgtype.UUID
+	Consumer string
+
+	// Source is the Kafka group. It is empty for the sources that cannot go back.
+	Source string
+
+	// Gap is nil if the source cannot go back.
+	Gap *Gap
+
+	// The lost commits were made after Since and before Until. Both are bounds, so the
+	// span may also hold commits that have survived.
+	Since, Until time.Time
+
+	NoticedAt time.Time
+
+	// DecidedBy and DecidedAt are zero while Decision is [Undecided].
+	Decision  Decision
+	DecidedBy string
+	DecidedAt time.Time
+}
+
+// Partition names a Kafka partition.
+type Partition struct {
+	Topic string
+
+	// TopicID tells a topic from a recreated one, and from its namesake in another cluster.
+	TopicID string
+
+	Number int32
+}
+
+// Gap holds the offsets of a partition that must be read again.
+type Gap struct {
+	Partition
+
+	// From is the first offset of the gap, and To the first one after it.
+	From, To int64
+
+	// Reached is the partition's offset in the database. It rises from From while the
+	// consumers read the gap again.
+	Reached int64
+}
+
+// Decision is an operator's answer to a loss.
+type Decision string
+
+// The decisions.
+const (
+	Undecided Decision = ""
+
+	// GoBack makes the consumers read the gap again, before any later record.
+	GoBack Decision = "go_back"
+
+	// Accept closes a loss without reading anything again.
+	Accept Decision = "accept"
+)
+
+// IsOpen reports whether l waits for a decision, or for the consumers to read its gap again.
+func (l Loss) IsOpen() bool {
+	if l.Gap == nil {
+		return l.Decision == Undecided
+	}
+	return l.Gap.Reached < l.Gap.To
+}
+
+// Pauses reports whether l keeps the consumers of its Kafka group paused.
+func (l Loss) Pauses() bool { return l.Gap != nil && l.IsOpen() && l.Decision == Undecided }

@@ -1,0 +1,196 @@
+package lostcommits
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/primary"
+)
+
+// errReadOnly keeps a standby, which may only be late, from looking like a loss.
+var errReadOnly = errors.New("the server is read-only")
+
+// Offsets keeps the rows of one consumer and group in partition_offsets. It is safe for
+// concurrent use.
+//
+// A row is written after the commits of all records before its offset. The log is in
+// order, so a row that survives a failover proves those commits. A row never decreases:
+// if it is below an offset that it once had, commits are lost.
+type Offsets struct {
+	Pool     *primary.Pool
+	Store    Store
+	Consumer string
+	Group    Group
+
+	// Timeout bounds each call.
+	Timeout time.Duration
+}
+
+// Group describes the source whose offsets are kept.
+type Group struct {
+	Name string
+
+	// AutoRecover decides each loss of the group with [GoBack].
+	AutoRecover bool
+}
+
+// Identity names the consumer and its table. It survives failovers and restores, and
+// differs in another database. A [Mark] says nothing about a table with another identity.
+func (o *Offsets) Identity(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	conn, err := o.Pool.Acquire(ctx)
+	if err != nil {
+		return "", fmt.Errorf("identify the database: %w", err)
+	}
+	defer conn.Release()
+	s, err := o.readState(ctx, conn)
+	if err != nil {
+		return "", fmt.Errorf("identify the database: %w", conn.Explain(err))
+	}
+	return fmt.Sprintf("%08x-%x", uint32(dedup.ConsumerID(o.Consumer)), s.created.UnixMicro()), nil //nolint:gosec // the id is a hash
+}
+
+// Sync compares the progress of partitions with their rows, and notes the losses that it
+// finds. It returns a verdict for each partition, and the group's open losses. The rows of
+// all partitions that may [Continue] are then durable. After an error nothing is proven.
+func (o *Offsets) Sync(ctx context.Context, partitions []Progress) ([]Verdict, []Loss, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	conn, err := o.Pool.Acquire(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("record the offsets: %w", err)
+	}
+	defer conn.Release() // the pool closes a connection whose transaction is still open
+	verdicts, losses, err := o.sync(ctx, conn, partitions)
+	if err != nil {
+		return nil, nil, fmt.Errorf("record the offsets: %w", conn.Explain(err))
+	}
+	return verdicts, losses, nil
+}
+
+// sync uses one transaction, so that all its statements reach one server.
+func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Progress) ([]Verdict, []Loss, error) {
+	// The server frees the rows of a frozen process, because the next owner must write them.
+	begin := fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`, max(o.Timeout.Milliseconds(), 1))
+	if _, err := conn.Exec(ctx, begin); err != nil {
+		return nil, nil, err
+	}
+	s, err := o.readState(ctx, conn)
+	if err != nil {
+		return nil, nil, err
+	}
+	// The losses come before the rows, because a loss that closes in between raises its row.
+	if err := o.readLosses(ctx, conn, &s); err != nil {
+		return nil, nil, err
+	}
+	if err := o.readRows(ctx, conn, &s); err != nil {
+		return nil, nil, err
+	}
+	if err := o.noteLosses(ctx, conn, &s, partitions); err != nil {
+		return nil, nil, err
+	}
+	if err := o.autoRecover(ctx, conn, &s); err != nil {
+		return nil, nil, err
+	}
+
+	verdicts := make([]Verdict, len(partitions))
+	var writes rowColumns
+	for i, p := range partitions {
+		verdicts[i] = s.judge(p)
+		if verdicts[i].Step == Continue && p.IsNew() {
+			writes.add(p.Partition, verdicts[i].Mark)
+		}
+	}
+	if err := o.write(ctx, conn, writes, s.now); err != nil {
+		return nil, nil, err
+	}
+	return verdicts, s.losses, durable.Commit(ctx, conn.Conn().PgConn())
+}
+
+func (o *Offsets) readState(ctx context.Context, db DB) (s state, err error) {
+	var readOnly bool
+	err = pgscan.Into(ctx, db, s.server.Targets(pgscan.FiniteTime(&s.now), pgscan.FiniteTime(&s.created), &readOnly), o.Store.sql("state"))
+	if err == nil && readOnly {
+		err = errReadOnly
+	}
+	return s, err
+}
+
+func (o *Offsets) readLosses(ctx context.Context, db DB, s *state) error {
+	losses, err := o.Store.List(ctx, db, Filter{Consumer: o.Consumer})
+	s.losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.Gap == nil || l.Source != o.Group.Name })
+	return err
+}
+
+func (o *Offsets) readRows(ctx context.Context, db DB, s *state) error {
+	var p Partition
+	var r row
+	s.rows = make(map[Partition]row)
+	targets := []any{&p.Topic, &p.TopicID, &p.Number, &r.First, &r.Offset, pgscan.FiniteTime(&r.writtenAt)}
+	return pgscan.Each(ctx, db, targets, func() { s.rows[p] = r }, o.Store.sql("offsets"), dedup.ConsumerID(o.Consumer), o.Group.Name)
+}
+
+// noteLosses records the losses that no process has noted yet.
+func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []Progress) error {
+	noted := false
+	for _, p := range partitions {
+		if !s.hasLost(p) || s.hasNoted(p) {
+			continue
+		}
+		r := s.rowOf(p)
+		gap := &Gap{Partition: p.Partition, From: r.Offset, To: p.Known.Offset}
+		if err := o.Store.Note(ctx, db, Loss{Consumer: o.Consumer, Source: o.Group.Name, Gap: gap, Since: r.writtenAt, Until: s.now}); err != nil {
+			return err
+		}
+		// A missing row must come back, because the next owner may not know where it began.
+		var restored rowColumns
+		restored.add(p.Partition, r.Mark)
+		if err := o.write(ctx, db, restored, r.writtenAt); err != nil {
+			return err
+		}
+		noted = true
+	}
+	if !noted {
+		return nil
+	}
+	return o.readLosses(ctx, db, s)
+}
+
+func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
+	if !o.Group.AutoRecover || !s.isPaused() {
+		return nil
+	}
+	for _, l := range s.losses {
+		if _, err := o.Store.Decide(ctx, db, l.ID, GoBack, "AutoRecover"); err != nil {
+			return err
+		}
+	}
+	return o.readLosses(ctx, db, s)
+}
+
+// rowColumns holds rows as the arrays that one statement writes.
+type rowColumns struct {
+	topics, topicIDs []string
+	numbers          []int32
+	firsts, offsets  []int64
+}
+
+func (c *rowColumns) add(p Partition, m Mark) {
+	c.topics, c.topicIDs, c.numbers = append(c.topics, p.Topic), append(c.topicIDs, p.TopicID), append(c.numbers, p.Number)
+	c.firsts, c.offsets = append(c.firsts, m.First), append(c.offsets, m.Offset)
+}
+
+func (o *Offsets) write(ctx context.Context, db DB, c rowColumns, at time.Time) error {
+	if len(c.topics) == 0 {
+		return nil
+	}
+	_, err := db.Exec(ctx, o.Store.sql("advance"), dedup.ConsumerID(o.Consumer), o.Group.Name, at, c.topics, c.topicIDs, c.numbers, c.firsts, c.offsets)
+	return err
+}

@@ -1,0 +1,212 @@
+package lostcommits_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
+)
+
+func newOffsets(pool *pgxpool.Pool, schemaName string) *lostcommits.Offsets {
+	return &lostcommits.Offsets{Pool: primary.Watch(pool), Store: lostcommits.NewStore(schemaName), Consumer: "billing", Group: lostcommits.Group{Name: "group"}, Timeout: testkit.Timeout}
+}
+
+// owner follows the verdicts on one partition, as a Kafka source does.
+type owner struct {
+	*lostcommits.Offsets
+	lostcommits.Progress
+	open []lostcommits.Loss
+}
+
+// newOwner returns an owner that starts at a marked offset.
+func newOwner(o *lostcommits.Offsets, marked int64) *owner {
+	return &owner{Offsets: o, Progress: lostcommits.Progress{
+		Partition: lostcommits.Partition{Topic: "orders", TopicID: "a"}, Known: lostcommits.Mark{Offset: marked}, Offset: marked,
+	}}
+}
+
+// sync proves the owner's progress up to offset, and returns the step that it has taken.
+func (o *owner) sync(t *testing.T, offset int64) lostcommits.Step {
+	t.Helper()
+	o.Offset = offset
+	verdicts, open, err := o.Sync(t.Context(), []lostcommits.Progress{o.Progress})
+	require.NoError(t, err)
+	v := verdicts[0]
+	if v.Step != lostcommits.Wait {
+		o.Known, o.Offset, o.Server = v.Mark, v.Offset, v.Server
+	}
+	o.open = open
+	return v.Step
+}
+
+func TestOffsets_FormerOwnerWritesLate(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	former, current := newOwner(newOffsets(db.Pool, db.Schema), 0), newOwner(newOffsets(db.Pool, db.Schema), 0)
+	former.sync(t, 0)
+	current.sync(t, 0)
+	current.sync(t, 100)
+
+	require.Equal(t, lostcommits.Continue, former.sync(t, 10))
+
+	require.Equal(t, lostcommits.Continue, current.sync(t, 110))
+	require.Empty(t, current.open)
+}
+
+// afterWrite is a tracer that calls its function after each write of offsets.
+type afterWrite func()
+
+type writeKey struct{}
+
+func (afterWrite) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	return context.WithValue(ctx, writeKey{}, strings.Contains(data.SQL, "INSERT INTO"))
+}
+
+func (f afterWrite) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryEndData) {
+	if ctx.Value(writeKey{}) == true {
+		f()
+	}
+}
+
+// A process froze between the write of its offsets and the commit. Its locks then kept the
+// partition's next owner from starting.
+func TestOffsets_FormerOwnerFreezes(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	current, froze := newOwner(newOffsets(db.Pool, db.Schema), 0), false
+	cfg := db.Pool.Config()
+	cfg.ConnConfig.Tracer = afterWrite(func() {
+		froze = true
+		require.Equal(t, lostcommits.Continue, current.sync(t, 0))
+	})
+	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	former := newOwner(newOffsets(pool, db.Schema), 0)
+	former.Timeout = time.Second
+
+	testkit.Await(t, "a write before the timeout", func() bool {
+		_, _, err := former.Sync(t.Context(), []lostcommits.Progress{former.Progress})
+		require.Error(t, err)
+		return froze
+	})
+}
+
+func TestOffsets_Namesakes(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	first, otherTopic, otherGroup := newOwner(newOffsets(db.Pool, db.Schema), 0), newOwner(newOffsets(db.Pool, db.Schema), 0), newOwner(newOffsets(db.Pool, db.Schema), 0)
+	otherTopic.TopicID, otherGroup.Group.Name = "b", "other"
+	for _, o := range []*owner{first, otherTopic, otherGroup} {
+		o.sync(t, 0)
+		o.sync(t, 100)
+	}
+
+	_, err := db.Pool.Exec(t.Context(), `UPDATE partition_offsets SET next_offset = 40 WHERE source = 'group' AND topic_id = 'a'`)
+	require.NoError(t, err)
+
+	require.Equal(t, lostcommits.Restart, first.sync(t, 100), "the rows of the others hide no loss")
+	require.Len(t, first.open, 1)
+	require.Equal(t, lostcommits.Continue, otherGroup.sync(t, 110))
+}
+
+// Owners change, and commits are lost again, while the gap is being read.
+func TestOffsets_DuringARecovery(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	offsets := newOffsets(db.Pool, db.Schema)
+	restore := func(offset int64) {
+		_, err := db.Pool.Exec(t.Context(), `UPDATE partition_offsets SET next_offset = $1`, offset)
+		require.NoError(t, err)
+	}
+	o := newOwner(offsets, 0)
+	o.sync(t, 0)
+	o.sync(t, 100)
+	restore(40)
+	require.Equal(t, lostcommits.Restart, o.sync(t, 105))
+	require.Equal(t, lostcommits.Wait, o.sync(t, 100))
+	_, err := offsets.Store.Decide(t.Context(), db.Pool, o.open[0].ID, lostcommits.GoBack, "ann")
+	require.NoError(t, err)
+	require.Equal(t, lostcommits.Restart, o.sync(t, 100))
+	require.Equal(t, lostcommits.Continue, o.sync(t, 40))
+	require.Equal(t, lostcommits.Continue, o.sync(t, 70))
+
+	next := newOwner(offsets, 100) // a late commit has moved the group's offset forward again
+	require.Equal(t, lostcommits.Restart, next.sync(t, 100))
+	require.EqualValues(t, 70, next.Offset)
+	require.Equal(t, lostcommits.Continue, next.sync(t, 70))
+
+	restore(50)
+	require.Equal(t, lostcommits.Restart, next.sync(t, 80))
+	require.Equal(t, lostcommits.Restart, next.sync(t, 70))
+	require.EqualValues(t, 50, next.Offset)
+	require.Len(t, next.open, 1, "the first decision covers the second loss")
+
+	next.sync(t, 50)
+	next.sync(t, 100)
+	next.sync(t, 100)
+	require.Empty(t, next.open)
+}
+
+// Case F6: a row that only the primary has must not be marked. A safe failover would
+// remove it, and that would look like a loss.
+func TestOffsets_Standby(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	pair := pgserver.StartPair(t, pgserver.PairConfig{})
+	connect := func(url string) *pgxpool.Pool {
+		pool, err := pgxpool.New(t.Context(), url)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		return pool
+	}
+	pool := connect(pair.URL())
+	_, err := schema.Up(t.Context(), pool, "", 0)
+	require.NoError(t, err)
+	pair.AwaitReplay(t)
+	o := newOwner(newOffsets(pool, ""), 0)
+
+	_, _, err = newOffsets(connect(pair.Standby.URL()), "").Sync(t.Context(), []lostcommits.Progress{o.Progress})
+	require.ErrorContains(t, err, "the server is read-only")
+
+	pair.Standby.Stop()
+	failed := make(chan error)
+	go func() {
+		_, _, err := o.Sync(t.Context(), []lostcommits.Progress{o.Progress})
+		failed <- err
+	}()
+	pair.Primary.AwaitWaiting(t, 1)
+	pair.Primary.CancelWaiting(t)
+	require.ErrorIs(t, <-failed, durable.ErrCancelled)
+}
+
+// A restore to before a consumer's first start also removed its name. The consumer kept
+// running, and commands showed a number for it.
+func TestOffsets_NameIsLostToo(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	o := newOwner(newOffsets(db.Pool, db.Schema), 100)
+
+	require.Equal(t, lostcommits.Wait, o.sync(t, 100))
+
+	require.Equal(t, "billing", o.open[0].Consumer)
+}

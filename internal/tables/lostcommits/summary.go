@@ -1,0 +1,75 @@
+package lostcommits
+
+import (
+	"slices"
+	"time"
+)
+
+// State says what an open loss waits for. Commands print the texts.
+type State string
+
+// The states.
+const (
+	// Paused is a gap without a decision. Its consumers take no messages.
+	Paused State = "paused"
+
+	// GoingBack is a gap that its consumers have not finished reading again.
+	GoingBack State = "going_back"
+
+	// Resend is the loss of a source that cannot go back. Its consumer continues.
+	Resend State = "resend"
+)
+
+// State returns the state of an open loss.
+func (l Loss) State() State {
+	switch {
+	case l.Gap == nil:
+		return Resend
+	case l.Decision == Undecided:
+		return Paused
+	}
+	return GoingBack
+}
+
+// Left returns the number of offsets that are not read again yet. It bounds the number of
+// lost messages, because some offsets hold duplicates or no record.
+func (g Gap) Left() int64 { return max(g.To-max(g.From, g.Reached), 0) }
+
+// Summary joins the open losses of one consumer that have the same state. Each partition
+// and each process notes a loss of its own, but an operator sees one incident.
+type Summary struct {
+	Consumer string
+	State    State
+
+	// Since and Until cover all the losses.
+	Since, Until time.Time
+
+	// Left is the sum of [Gap.Left].
+	Left int64
+}
+
+// Summarize joins open losses, in the order of their first appearance.
+func Summarize(losses []Loss) []Summary {
+	var all []Summary
+	for _, l := range losses {
+		i := slices.IndexFunc(all, func(s Summary) bool { return s.Consumer == l.Consumer && s.State == l.State() })
+		if i < 0 {
+			i = len(all)
+			all = append(all, Summary{Consumer: l.Consumer, State: l.State(), Since: l.Since, Until: l.Until})
+		}
+		all[i].add(l)
+	}
+	return all
+}
+
+func (s *Summary) add(l Loss) {
+	if l.Since.Before(s.Since) {
+		s.Since = l.Since
+	}
+	if l.Until.After(s.Until) {
+		s.Until = l.Until
+	}
+	if l.Gap != nil {
+		s.Left += l.Gap.Left()
+	}
+}

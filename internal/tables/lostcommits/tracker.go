@@ -1,0 +1,36 @@
+package lostcommits
+
+import (
+	"context"
+	"errors"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/durable"
+)
+
+// ErrUnchecked returns a message whose attempt met another server than the one that it was
+// read for. That server may lack the commits of earlier messages.
+var ErrUnchecked = errors.New("the database server has changed, and is not checked for lost commits yet")
+
+// Sink is a [handler.Sink] whose database keeps the offsets of a Kafka source.
+type Sink interface {
+	// Track returns nil if the sink keeps no offsets.
+	Track(group Group) Tracker
+}
+
+// Tracker serves one run of a source. Deliver is safe for concurrent use. The other methods
+// must be called one at a time.
+type Tracker interface {
+	// Identity is [Offsets.Identity].
+	Identity(ctx context.Context) (string, error)
+
+	// Sync is [Offsets.Sync]. The sink reports the losses.
+	Sync(ctx context.Context, partitions []Progress) ([]Verdict, error)
+
+	// Deliver is [handler.Sink.Deliver] for a message that may take effect only on server.
+	// On any other it is returned with [ErrUnchecked]. The zero server allows all.
+	Deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error
+
+	// Close ends the reports. It may be repeated.
+	Close()
+}

@@ -1,0 +1,115 @@
+package lostcommits
+
+import (
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/internal/postgres/durable"
+)
+
+// Mark is the content that a partition's row once had. The zero value proves nothing.
+type Mark struct {
+	// First is the offset at which the row began. A gap begins there if the row is gone.
+	First int64
+
+	Offset int64
+}
+
+// Progress is the state of a partition in the process that owns it.
+type Progress struct {
+	Partition
+
+	// Known is the latest mark of the row. Its offset is at most Offset.
+	Known Mark
+
+	// Server is the only server on which the owner has settled records. It is zero until the
+	// first [Continue], and the owner delivers nothing before that.
+	Server durable.Server
+
+	// Offset is the first unsettled offset.
+	Offset int64
+}
+
+func (p Progress) isChecked() bool { return !p.Server.Started.IsZero() }
+
+// IsNew reports whether p has an offset that its row may lack.
+func (p Progress) IsNew() bool { return !p.isChecked() || p.Offset > p.Known.Offset }
+
+// Step is the next action of a partition's owner.
+type Step int8
+
+// The steps.
+const (
+	// Wait means that the group is paused.
+	Wait Step = iota
+
+	// Continue means that the owner may commit the verdict's offset, and deliver on its server.
+	Continue
+
+	// Restart means that the owner must drop its records, and start unchecked at the verdict's offset.
+	Restart
+)
+
+// Verdict is the answer to a [Progress].
+type Verdict struct {
+	Step Step
+	Mark
+	Server durable.Server
+}
+
+// state is a group's part of the database, as one transaction has read it.
+type state struct {
+	server durable.Server
+
+	// created is when the table of offsets was made.
+	created, now time.Time
+
+	rows map[Partition]row
+
+	// losses holds the open losses, which all have a gap.
+	losses []Loss
+}
+
+type row struct {
+	Mark
+	writtenAt time.Time
+}
+
+// judge decides on one partition. A loss of p must be noted already.
+func (s *state) judge(p Progress) Verdict {
+	r := s.rowOf(p)
+	switch {
+	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
+		return Verdict{Step: Restart, Mark: p.Known} // nothing proves the later records
+	case s.isPaused():
+		return Verdict{Step: Wait}
+	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
+		return Verdict{Step: Restart, Mark: r.Mark}
+	}
+	return Verdict{Step: Continue, Mark: Mark{First: r.First, Offset: p.Offset}, Server: s.server}
+}
+
+// rowOf returns the row of p. It replaces a missing row with the one that was written first.
+func (s *state) rowOf(p Progress) row {
+	if r, ok := s.rows[p.Partition]; ok {
+		return r
+	}
+	first := p.Known.First
+	if p.Known == (Mark{}) {
+		first = p.Offset
+	}
+	return row{Mark: Mark{First: first, Offset: first}, writtenAt: s.created}
+}
+
+func (s *state) hasLost(p Progress) bool { return s.rowOf(p).Offset < p.Known.Offset }
+
+// hasNoted reports whether an open loss covers all that p has lost.
+func (s *state) hasNoted(p Progress) bool {
+	return slices.ContainsFunc(s.losses, func(l Loss) bool { return l.Gap.Partition == p.Partition && l.Gap.To >= p.Known.Offset })
+}
+
+func (s *state) hasGap(p Partition) bool {
+	return slices.ContainsFunc(s.losses, func(l Loss) bool { return l.Gap.Partition == p })
+}
+
+func (s *state) isPaused() bool { return slices.ContainsFunc(s.losses, Loss.Pauses) }
