@@ -7,12 +7,10 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // callList is the page of the calls with an unknown outcome.
@@ -83,38 +81,18 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	var call *calls.Record
-	err = pgx.BeginTxFunc(ctx, h.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		changed, err := h.calls.Resolve(ctx, tx, resolution, ref)
-		if err != nil {
-			return err
-		}
-		if len(changed) == 0 {
-			return errOvertaken
-		}
-		// The row is locked. Another count means a new request, which the operator has not looked up.
-		call, err = h.calls.Load(ctx, tx, ref)
-		if err != nil {
-			return err
-		}
-		if strconv.Itoa(call.Attempts) != r.value("seen") {
-			return errOvertaken
-		}
-		return h.decisions.Record(ctx, tx, audit.Decision{
-			Action: audit.ResolveCall, By: r.Access.Name, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID,
-			LetterID: call.LetterID, Detail: ref.Step + ": " + string(resolution.Decision),
-		})
-	})
-	if errors.Is(err, errOvertaken) {
+	attempts, err := strconv.ParseInt(r.value("seen"), 10, 64)
+	if err != nil {
+		return h.overtaken(ctx, callsOf(ref), "calls")
+	}
+	call, err := h.actions.ResolveCall(ctx, h.pool, ref, resolution, &actions.Seen{Attempts: attempts})
+	if errors.Is(err, actions.ErrUnchanged) {
 		return h.overtaken(ctx, callsOf(ref), "calls")
 	} else if err != nil {
 		return err
 	}
-	if call.LetterState == string(dlq.Open) {
-		err := h.inbox.Replay(ctx, h.pool, call.LetterID, r.Access.Name)
-		if err != nil && !errors.Is(err, inbox.ErrNoDeadLetter) && !errors.Is(err, inbox.ErrRedacted) {
-			return err
-		}
+	if err := h.actions.ReplayAfterCall(ctx, h.pool, call, r.Access.Name); err != nil {
+		return err
 	}
 	return r.done(link("calls", "consumer", ref.ConsumerID, "message", ref.MessageID))
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
@@ -90,11 +91,11 @@ func (h *Handler) retireConsumer(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	err = h.concerns.Retire(ctx, h.pool, name, r.Access.Name)
+	err = h.actions.Retire(ctx, h.pool, name, r.Access.Name)
 	switch {
 	case errors.Is(err, consumerpause.ErrNoConsumer):
 		return invalid("The form does not name a consumer.")
-	case errors.Is(err, health.ErrRunning):
+	case errors.Is(err, actions.ErrRunning):
 		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer runs", Text: "Only a stopped consumer can be retired.", Next: "./"}
 	case err != nil:
 		return err

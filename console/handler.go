@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/operator/web"
@@ -67,6 +68,7 @@ type Handler struct {
 	decisions audit.Store
 	concerns  health.Store
 	pauses    consumerpause.Store
+	actions   actions.Store
 
 	barrier    *durable.Barrier
 	background background
@@ -103,6 +105,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  health.NewStore(cfg.Schema),
 		pauses:    consumerpause.NewStore(cfg.Schema),
+		actions:   actions.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 	}
 	h.public, h.publicErr = web.ParseAddress(cfg.PublicURL)
 	h.figures = h.newFigureCaches()

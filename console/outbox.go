@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
@@ -158,9 +159,6 @@ func (h *Handler) countBehind(ctx context.Context, events []outbox.Record) (map[
 	return behind, nil
 }
 
-// errOvertaken rolls back a decision whose object has changed.
-var errOvertaken = errors.New("changed after the page was sent")
-
 func (h *Handler) decideEvent(ctx context.Context, r *request) error {
 	parsed, err := uuid.Parse(r.value("event"))
 	if err != nil {
@@ -170,26 +168,14 @@ func (h *Handler) decideEvent(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	id, change, action := parsed.String(), h.outbox.Retry, audit.RetryEvent
+	id, apply := parsed.String(), h.actions.RetryEvent
 	if do := r.value("do"); do == "discard" {
-		change, action = h.outbox.Discard, audit.DiscardEvent
+		apply = h.actions.DiscardEvent
 	} else if do != "retry" {
 		return invalid("The form names no action.")
 	}
-	err = pgx.BeginTxFunc(ctx, h.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		locked, err := tx.Exec(ctx, h.sql("lock_event"), id, attempts)
-		if err != nil {
-			return fmt.Errorf("lock event %s: %w", id, err)
-		}
-		if locked.RowsAffected() == 0 {
-			return errOvertaken
-		}
-		if _, err := change(ctx, tx, id); err != nil {
-			return err
-		}
-		return h.decisions.Record(ctx, tx, audit.Decision{Action: action, By: r.Access.Name, EventID: id})
-	})
-	if errors.Is(err, errOvertaken) {
+	err = apply(ctx, h.pool, id, r.Access.Name, &actions.Seen{Attempts: attempts})
+	if errors.Is(err, actions.ErrUnchanged) {
 		return h.overtaken(ctx, subject{event: id}, link("message", "q", id))
 	} else if err != nil {
 		return err

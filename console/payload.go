@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/display"
@@ -84,16 +83,21 @@ type edition struct {
 }
 
 // look loads a dead letter with its payload, and records the look first.
-func (h *Handler) look(ctx context.Context, r *request, detail string) (*dlq.Letter, error) {
+func (h *Handler) look(ctx context.Context, r *request, purpose string) (*dlq.Letter, error) {
 	l, err := h.letterOf(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.decisions.Record(ctx, h.pool, audit.Decision{Action: audit.Look, By: r.Access.Name, LetterID: l.ID, Detail: detail}); err != nil {
+	if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, purpose, r.Access.Name); err != nil {
 		return nil, err
 	}
-	page := link("message", "letter", l.ID)
-	l, err = h.letters.Load(ctx, h.pool, l.ID)
+	return h.loadPayload(ctx, r, l.ID)
+}
+
+// loadPayload loads a dead letter with its payload. A caller that shows the payload must record the look.
+func (h *Handler) loadPayload(ctx context.Context, r *request, id int64) (*dlq.Letter, error) {
+	page := link("message", "letter", id)
+	l, err := h.letters.Load(ctx, h.pool, id)
 	switch {
 	case errors.Is(err, handler.ErrCodec), err == nil && l.Encoded:
 		return nil, &problem{
@@ -160,9 +164,13 @@ func (h *Handler) download(ctx context.Context, r *request) error {
 }
 
 // edit replaces a payload and replays the message. After a mistake it shows the
-// form again with the operator's text.
+// payload again with the operator's text, and only that counts as a look.
 func (h *Handler) edit(ctx context.Context, r *request) error {
-	l, err := h.look(ctx, r, "to edit")
+	l, err := h.letterOf(ctx, r)
+	if err != nil {
+		return err
+	}
+	l, err = h.loadPayload(ctx, r, l.ID)
 	if err != nil {
 		return err
 	}
@@ -171,6 +179,9 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 		draft = strings.ReplaceAll(draft, "\r\n", "\n")
 	}
 	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
+		if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, "to edit", r.Access.Name); err != nil {
+			return err
+		}
 		v, err := h.readPayload(ctx, r, l)
 		if err != nil {
 			return err

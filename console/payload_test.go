@@ -85,6 +85,7 @@ func TestPayload_Edit(t *testing.T) {
 
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM effects`))
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM effects WHERE payload = $1`, []byte("{\n\"card\": \"corrected\"}")))
+	require.EqualValues(t, 2, b.Count(t, `SELECT count(*) FROM decisions WHERE detail = 'to edit'`), "each refused draft shows the payload again")
 	ann.get("decisions").says(http.StatusOK, "annedited the payload")
 	ann.payload().says(http.StatusOK, "Original, replaced by ann", "secret-1")
 }

@@ -1,0 +1,59 @@
+package actions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// ErrRunning is returned by [Store.Retire] for a consumer that runs.
+var ErrRunning = errors.New("it runs: stop its processes first")
+
+// Retire records that a consumer need not run. It deletes nothing. A consumer that runs again is
+// watched again. The error wraps [ErrRunning] or [consumerpause.ErrNoConsumer] if it changed
+// nothing for these reasons.
+func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) error {
+	d := audit.Decision{Action: audit.Retire, By: by, ConsumerID: dedup.ConsumerID(consumer)}
+	err := s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
+		var running bool
+		err := tx.QueryRow(ctx, s.sql("retire"), consumer).Scan(&running)
+		switch {
+		case errors.Is(err, pgx.ErrNoRows):
+			return false, consumerpause.ErrNoConsumer
+		case running:
+			return false, ErrRunning
+		}
+		return true, err
+	})
+	if err != nil {
+		return fmt.Errorf("retire consumer %.64q: %w", consumer, err)
+	}
+	return nil
+}
+
+// DecideLoss answers lost commits with [lostcommits.GoBack] or [lostcommits.Accept]. It returns
+// [ErrUnchanged] if the answer does not apply: see [lostcommits.Store.Decide].
+func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, answer lostcommits.Decision, by string) error {
+	d := audit.Decision{Action: audit.GoBack, By: by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}
+	if answer == lostcommits.Accept {
+		d.Action = audit.AcceptLoss
+	}
+	return s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) { return s.losses.Decide(ctx, tx, l.ID, answer, by) })
+}
+
+// lossDetail names the times of a loss, or the offsets that are not read again yet.
+func lossDetail(l lostcommits.Loss) string {
+	if g := l.Gap; g != nil {
+		return fmt.Sprintf("group %s, topic %s, partition %d, offsets %d-%d", l.Source, g.Topic, g.Number, g.To-g.Left(), g.To-1)
+	}
+	const layout = "2006-01-02 15:04:05Z"
+	return l.Since.UTC().Format(layout) + " to " + l.Until.UTC().Format(layout)
+}

@@ -1,0 +1,49 @@
+// Package actions is the set of changes that an operator can make. Each action is one function,
+// which also records its decision in the audit. The command and the console parse their input,
+// call that function, and show its result. So both write the same row.
+//
+// Some actions belong to another package, most of them because users call them too. They have no
+// second function here. The lists below name every action, wherever it is.
+//
+// # Dead letters
+//
+//   - Replay, discard or reopen one: [inbox.Store.Replay], [inbox.Store.Discard] and
+//     [inbox.Store.Reopen]. A trigger of the table records them.
+//   - Edit one: [github.com/semel-go/semel/inbox/repair.Store.Edit].
+//   - Assign one: [Store.Assign].
+//   - Replay, discard or assign many, as a job: Start, Drive, Stop and Resume of
+//     [github.com/semel-go/semel/inbox/repair.Store]. The audit gets a row for each letter.
+//
+// # Stored messages
+//
+//   - Run one now: [Store.RunNow].
+//   - Run a group now: [github.com/semel-go/semel/internal/operator/retrying.Store.RunNow].
+//   - Remove: [inbox.Store.Remove]. The audit shows the discard of a dead letter.
+//
+// # Calls and events
+//
+//   - Resolve a call: [Store.ResolveCall]. The console then calls [Store.ReplayAfterCall].
+//   - Retry or discard an event: [Store.RetryEvent] and [Store.DiscardEvent].
+//
+// # Consumers
+//
+//   - Pause or resume: [consumerpause.Store.Pause] and [consumerpause.Store.Resume].
+//   - Retire: [Store.Retire].
+//   - Go back after lost commits, or accept the loss: [Store.DecideLoss].
+//
+// # Looks at payloads
+//
+// A view records the look before it shows a payload: [Store.LookAtLetter], [Store.LookAtMessage],
+// [Store.LookAtEvent] and [Store.LookAtResult].
+//
+// # Maintenance
+//
+// Only the command offers these changes, and the audit does not record them.
+//
+//   - Purge: [dlq.Store.Purge], [dedup.Store.Purge], [dedup.Store.PurgeCalls], [outbox.Store.Purge]
+//     and [audit.Store.Purge].
+//   - Mark the events that Debezium has published: [outbox.Store.MarkPublished].
+//   - Restore archived events: [Store.RestoreEvents].
+//   - Import handled ids: [github.com/semel-go/semel/internal/operator/idimport.Run].
+//   - Migrate: [github.com/semel-go/semel/schema.Up] and [github.com/semel-go/semel/schema.Down].
+package actions

@@ -1,0 +1,34 @@
+package actions
+
+import (
+	"context"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/inbox"
+)
+
+// LookAtLetter records a look at the payload of a dead letter. The purpose is empty for a plain
+// look, or a word such as "download". Like all looks, it needs only the privileges to read.
+func (s Store) LookAtLetter(ctx context.Context, db inbox.DB, letter int64, purpose, by string) error {
+	return s.decisions.Record(ctx, db, audit.Decision{Action: audit.Look, By: by, LetterID: letter, Detail: purpose})
+}
+
+// LookAtMessage records a look at the payload of a stored message.
+func (s Store) LookAtMessage(ctx context.Context, db inbox.DB, message *inbox.Record, by string) error {
+	return s.decisions.Record(ctx, db, audit.Decision{
+		Action: audit.Look, By: by, ConsumerID: message.ConsumerID, MessageID: message.MessageID, LetterID: message.DeadLetterID,
+	})
+}
+
+// LookAtEvent records a look at the payload of an event.
+func (s Store) LookAtEvent(ctx context.Context, db inbox.DB, id, by string) error {
+	return s.decisions.Record(ctx, db, audit.Decision{Action: audit.Look, By: by, EventID: id})
+}
+
+// LookAtResult records a look at the result of a call.
+func (s Store) LookAtResult(ctx context.Context, db inbox.DB, call calls.Ref, by string) error {
+	return s.decisions.Record(ctx, db, audit.Decision{
+		Action: audit.Look, By: by, ConsumerID: call.ConsumerID, MessageID: call.MessageID, Detail: "result of " + call.Step,
+	})
+}

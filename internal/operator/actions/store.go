@@ -1,0 +1,75 @@
+package actions
+
+import (
+	"context"
+	"embed"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/outbox"
+)
+
+// ErrUnchanged is returned by an action that does not apply to the current state of its object,
+// for example because another operator was faster. The action has changed and recorded nothing.
+var ErrUnchanged = errors.New("the action does not apply to the current state")
+
+//go:embed queries
+var queries embed.FS
+
+// Store applies actions to the tables of one schema. The parameter by of its methods names the
+// operator. It is safe for concurrent use.
+type Store struct {
+	sql       sqlfiles.Set
+	letters   dlq.Store
+	inbox     inbox.Store
+	calls     calls.Store
+	outbox    outbox.Store
+	losses    lostcommits.Store
+	decisions audit.Store
+}
+
+// NewStore returns the store of a schema. An empty name means the default schema.
+func NewStore(schemaName string) Store {
+	return Store{
+		sql:       sqlfiles.Load(queries, schemaName),
+		letters:   dlq.NewStore(schemaName),
+		inbox:     inbox.NewStore(schemaName),
+		calls:     calls.NewStore(schemaName),
+		outbox:    outbox.NewStore(schemaName),
+		losses:    lostcommits.NewStore(schemaName),
+		decisions: audit.NewStore(schemaName),
+	}
+}
+
+// WithCodec returns a copy of the store that encodes the results which operators give to calls.
+func (s Store) WithCodec(codec handler.Codec) Store {
+	s.calls = s.calls.WithCodec(codec)
+	return s
+}
+
+// Seen is the version of a call or an event that a page showed to the operator. An action with
+// a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
+type Seen struct{ Attempts int64 }
+
+// decide commits a change together with the decision d. The change may add to d what it learns
+// under its locks. If it reports that it does not apply, decide rolls back and returns [ErrUnchanged].
+func (s Store) decide(ctx context.Context, db inbox.DB, d *audit.Decision, change func(pgx.Tx) (applies bool, err error)) error {
+	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		applies, err := change(tx)
+		switch {
+		case err != nil:
+			return err
+		case !applies:
+			return ErrUnchanged
+		}
+		return s.decisions.Record(ctx, tx, *d)
+	})
+}
