@@ -202,7 +202,7 @@ func toDecide(letter *dlq.Letter) deadletters.Letter {
 	return deadletters.Letter{ID: letter.ID, Claim: entryOf(letter), ReusedID: reusedID(letter), Key: letter.Message.Key}
 }
 
-// inDecisionTx runs f in a transaction, and translates the errors of package decision for
+// inDecisionTx runs f in a transaction, and translates the errors of package deadletters for
 // an operator. READ COMMITTED lets f see the messages that were stored while it waited for a lock.
 func inDecisionTx(ctx context.Context, db DB, f func(pgx.Tx) error) error {
 	err := pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, f)

@@ -7,10 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// This file makes the content of messages safe to show in a terminal or a page.
-
-// Escape replaces invalid bytes and invisible characters with escapes. These include
-// terminal codes, and the bidi controls, which could reorder words. It keeps newlines and tabs.
+// Escape makes the content of a message safe to show in a terminal or a page. It replaces
+// invalid bytes and invisible characters with escapes. These include terminal codes, and
+// the bidi controls, which could reorder words. It keeps newlines and tabs.
 func Escape(s string) string {
 	var b strings.Builder
 	b.Grow(len(s))

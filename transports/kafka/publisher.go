@@ -53,10 +53,10 @@ type Publisher struct {
 	safeSize int
 
 	// All publishers that stem from one NewPublisher share these fields.
-	locks      *topicLocks
-	late       *relayhint.Unconfirmed
-	producerID *producerID
-	refusals   *refusals
+	locks       *topicLocks
+	lateAnswers *relayhint.Unconfirmed
+	producerID  *producerID
+	refusals    *refusals
 }
 
 // usualTopicLimit is the client's default size of a batch, which fits a topic with Kafka's
@@ -76,7 +76,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	limit, _ := client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	p := &Publisher{
 		client: client, unsafe: unsafe, safeSize: min(int(limit), usualTopicLimit),
-		locks: &topicLocks{}, late: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
+		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
 	}
 	return p.To(topic)
 }
@@ -97,7 +97,7 @@ func (p *Publisher) routed(topic string, route func(*handler.Message) string) *P
 	seeds, _ := p.client.OptValue(kgo.SeedBrokers).([]string)
 	routed := *p
 	routed.route = route
-	routed.described = relayhint.Describe(relayhint.Known{
+	routed.described = relayhint.Describe(relayhint.KnownDestination{
 		Name: relayhint.Destination{System: "kafka", Addresses: seeds, Target: topic}, Place: route, OnePlace: topic != "",
 	})
 	return &routed
@@ -131,7 +131,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	for i, msg := range msgs {
 		if msg != nil {
 			c.topics[i] = p.route(msg)
-			c.earlier[i] = p.late.Find(msg, c.topics[i])
+			c.earlier[i] = p.lateAnswers.Find(msg, c.topics[i])
 		}
 	}
 
@@ -277,7 +277,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	case err != nil:
 	case len(r.Key) > 0 && c.failed[orderKeyOf(r)]:
 		err = publishError(msg, ErrBehindFailed)
-	case c.late.TakeConfirmation(c.earlier[i]):
+	case c.lateAnswers.TakeConfirmation(c.earlier[i]):
 		return nil
 	case ctx.Err() != nil: // the client would also fail other callers' records
 		err = publishError(msg, context.Cause(ctx))
@@ -332,10 +332,10 @@ func (c *publishing) abandon(ctx context.Context, answers <-chan answer) {
 	for i, err := range c.errs {
 		if err == errUnanswered { //nolint:errorlint // never wrapped
 			c.errs[i] = publishError(c.msgs[i], context.Cause(ctx))
-			unanswered[i] = c.late.Add(c.msgs[i], c.topics[i])
+			unanswered[i] = c.lateAnswers.Add(c.msgs[i], c.topics[i])
 		}
 	}
-	messages := c.late
+	messages := c.lateAnswers
 	go func() { // The client answers every record, at the latest when it is closed.
 		for range len(unanswered) {
 			got := <-answers

@@ -211,7 +211,7 @@ func TestNodes_DialAndServerName(t *testing.T) {
 func TestNodes_Destination(t *testing.T) {
 	t.Parallel()
 
-	of := func(url string) *relayhint.Known {
+	of := func(url string) *relayhint.KnownDestination {
 		return relayhint.DestinationOf(rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: url}))
 	}
 	single, list := of("amqp://u:p@b/shop"), of("amqp://u:p@a,b/shop")

@@ -29,9 +29,9 @@ type Publisher struct {
 	// each message.
 	invalid error
 
-	status status
-	flight flight
-	late   relayhint.Unconfirmed
+	status      status
+	flight      flight
+	lateAnswers relayhint.Unconfirmed
 
 	// offers passes messages to the publishing goroutine. It is unbuffered, so a
 	// cancelled offer is known to be unsent.
@@ -98,7 +98,7 @@ func describe(config PublisherConfig) described {
 	for _, n := range config.link().nodes {
 		addresses = append(addresses, n.name)
 	}
-	return relayhint.Describe(relayhint.Known{
+	return relayhint.Describe(relayhint.KnownDestination{
 		Name:     relayhint.Destination{System: "rabbitmq", Addresses: addresses, Target: config.Exchange},
 		Place:    func(msg *handler.Message) string { return cmp.Or(config.ExchangeOf(msg), config.RoutingKey(msg)) },
 		OnePlace: config.Exchange != "",
@@ -140,8 +140,8 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 			case errs[i] = <-out.result: // prefer the result if both are ready
 			default:
 				errs[i] = p.unconfirmed(ctx)
-				left := p.late.Add(msgs[i], out.place())
-				go func() { p.late.Answer(left, <-out.result) }() // Close ends this wait at the latest.
+				left := p.lateAnswers.Add(msgs[i], out.place())
+				go func() { p.lateAnswers.Answer(left, <-out.result) }() // Close ends this wait at the latest.
 			}
 		}
 		if errs[i] != nil {
@@ -158,10 +158,10 @@ func (p *Publisher) unconfirmed(ctx context.Context) error {
 // resumeEarlier waits for the confirm that an earlier call for msg has left behind. It
 // reports whether out has its result, and so must not be sent.
 func (p *Publisher) resumeEarlier(ctx context.Context, msg *handler.Message, out *outgoing) bool {
-	earlier := p.late.Find(msg, out.place())
+	earlier := p.lateAnswers.Find(msg, out.place())
 	earlier.Await(ctx)
 	switch {
-	case p.late.TakeConfirmation(earlier):
+	case p.lateAnswers.TakeConfirmation(earlier):
 		out.result <- nil
 	case earlier != nil && ctx.Err() != nil:
 		out.result <- p.unconfirmed(ctx)

@@ -74,7 +74,7 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 func describe(to address) described {
 	digest := sha256.Sum256([]byte(cmp.Or(to.url.Path, "/")))
 	name := relayhint.Destination{System: "http", Addresses: []string{to.url.Host}, Target: fmt.Sprintf("path#%x", digest[:4])}
-	return relayhint.Describe(relayhint.Known{
+	return relayhint.Describe(relayhint.KnownDestination{
 		Name: name, Place: func(*handler.Message) string { return name.String() }, OnePlace: true,
 	})
 }

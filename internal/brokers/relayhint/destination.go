@@ -8,11 +8,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// This file lets Semel's publishers tell a relay where they publish. The relay
-// and the doctor use that only to warn. The destination of any other publisher is unknown.
-
-// Destination identifies a destination for other processes. It holds no secret. Relays record it
-// as JSON, so the tags must not change.
+// Destination tells other processes where a publisher publishes. The relay and the doctor use
+// it only to warn. It holds no secret. Relays record it as JSON, so the tags must not change.
 type Destination struct {
 	// System is "kafka", "rabbitmq" or "http".
 	System string `json:"system"`
@@ -24,25 +21,25 @@ type Destination struct {
 	Target string `json:"target,omitempty"`
 }
 
-// String returns the name for a log.
-func (n Destination) String() string {
-	return strings.TrimSpace(n.System + " " + strings.Join(n.Addresses, ",") + " " + n.Target)
+// String returns the destination for a log.
+func (d Destination) String() string {
+	return strings.TrimSpace(d.System + " " + strings.Join(d.Addresses, ",") + " " + d.Target)
 }
 
-// Differs reports whether two names seem to mean different destinations. It cannot
+// Differs reports whether two destinations seem to be different. It cannot
 // recognise one cluster under two sets of addresses.
-func (n Destination) Differs(other Destination) bool {
-	sharesAddress := slices.ContainsFunc(n.Addresses, func(a string) bool { return slices.Contains(other.Addresses, a) })
-	targetsKnown := n.Target != "" && other.Target != ""
-	return n.System != other.System || !sharesAddress || targetsKnown && n.Target != other.Target
+func (d Destination) Differs(other Destination) bool {
+	sharesAddress := slices.ContainsFunc(d.Addresses, func(a string) bool { return slices.Contains(other.Addresses, a) })
+	targetsKnown := d.Target != "" && other.Target != ""
+	return d.System != other.System || !sharesAddress || targetsKnown && d.Target != other.Target
 }
 
 // Description describes a publisher's destination. The publisher embeds it under an
 // unexported alias, which adds nothing to its API.
-type Description struct{ known *Known }
+type Description struct{ known *KnownDestination }
 
-// Known is the content of a [Description].
-type Known struct {
+// KnownDestination is the content of a [Description].
+type KnownDestination struct {
 	Name Destination
 
 	// Place returns the topic, exchange, queue or endpoint that receives a message.
@@ -52,8 +49,8 @@ type Known struct {
 	OnePlace bool
 }
 
-// Record returns the name as JSON. If k is nil, it returns "".
-func (k *Known) Record() string {
+// Record returns k.Name as JSON. If k is nil, it returns "".
+func (k *KnownDestination) Record() string {
 	if k == nil {
 		return ""
 	}
@@ -65,14 +62,14 @@ func (k *Known) Record() string {
 }
 
 // Describe returns a description for a publisher to embed.
-func Describe(known Known) Description { return Description{&known} }
+func Describe(known KnownDestination) Description { return Description{&known} }
 
-func (d Description) destination() *Known { return d.known }
+func (d Description) destination() *KnownDestination { return d.known }
 
-// DestinationOf returns the destination of a publisher, or nil if it is unknown. The publisher's
-// creator may refine the result before its first use.
-func DestinationOf(publisher handler.Publisher) *Known {
-	if described, ok := publisher.(interface{ destination() *Known }); ok {
+// DestinationOf returns the destination of a publisher, or nil if it is not one of Semel's.
+// The publisher's creator may refine the result before its first use.
+func DestinationOf(publisher handler.Publisher) *KnownDestination {
+	if described, ok := publisher.(interface{ destination() *KnownDestination }); ok {
 		return described.destination()
 	}
 	return nil

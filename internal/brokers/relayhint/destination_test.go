@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
-func TestName_Differs(t *testing.T) {
+func TestDestination_Differs(t *testing.T) {
 	t.Parallel()
 
 	kafka := func(topic string, seeds ...string) relayhint.Destination {

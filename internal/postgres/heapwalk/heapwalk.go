@@ -1,6 +1,7 @@
 // Package heapwalk deletes old rows of a large table in short transactions. It
 // walks the table block by block: no index is needed, nothing is read twice,
-// and no lock is held for long.
+// and no lock is held for long. It also defines which records of messages a
+// purge may delete.
 package heapwalk
 
 import (

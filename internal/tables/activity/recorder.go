@@ -41,7 +41,7 @@ type Config struct {
 	// ID is the id of the process. It defaults to a random one.
 	ID uuid.UUID
 
-	// Destination is a relay's destination.Name as JSON, or empty. It is recorded in the
+	// Destination is a relay's relayhint.Destination as JSON, or empty. It is recorded in the
 	// column in_broker, where a consumer describes its side of the broker.
 	Destination string
 

@@ -16,7 +16,7 @@ import (
 // events, so each of two destinations would get only a part. Only the keeper uses it.
 type peers struct {
 	*env
-	own *relayhint.Known // own is nil if it is unknown.
+	own *relayhint.KnownDestination // own is nil if it is unknown.
 
 	// compared has the relays whose destination was read. It is reset while this relay is alone.
 	compared map[[16]byte]bool
@@ -60,7 +60,7 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 // concurrent use.
 type letterWatch struct {
 	log *slog.Logger
-	own *relayhint.Known // own is nil if it is unknown.
+	own *relayhint.KnownDestination // own is nil if it is unknown.
 
 	mu     sync.Mutex // mu guards the fields below.
 	seen   map[sample]bool
@@ -73,7 +73,7 @@ type sample struct {
 	isLetter bool
 }
 
-func newLetterWatch(log *slog.Logger, own *relayhint.Known) *letterWatch {
+func newLetterWatch(log *slog.Logger, own *relayhint.KnownDestination) *letterWatch {
 	return &letterWatch{log: log, own: own, seen: map[sample]bool{}, places: map[string]sample{}}
 }
 

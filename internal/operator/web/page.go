@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// This file holds the rules that the console and its login share: the public
-// address, cookies, protective headers and the origin of forms.
-
 // Segment returns the last segment of a request's path. It alone chooses the
 // page, so that the console works under any prefix.
 func Segment(r *http.Request) string {

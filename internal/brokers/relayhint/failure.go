@@ -2,14 +2,12 @@ package relayhint
 
 import "errors"
 
-// This file lets Semel's publishers tell a relay what a failure proves. An
-// unmarked error that reports an outage may still be caused by its message.
-
 // NoAnswer is the symptom of a request that was sent and not answered.
 const NoAnswer = 1
 
 // Outage marks err as a failure that the message cannot have caused, for example
-// because it was not sent. err must not be nil.
+// because it was not sent. Any other error that reports an outage may still be caused
+// by its message. err must not be nil.
 func Outage(err error) error { return &outageError{err} }
 
 // IsOutage reports whether err, or an error it wraps, was marked by [Outage].

@@ -5,14 +5,12 @@ import (
 	"strings"
 )
 
-// This file defines which records of messages a purge may delete.
-
 //go:embed purgeable.sql
 var purgeableSQL string
 
-// ExpandPurgeable replaces the relation "purgeable" in query with the records that a purge may delete.
-// Cutoff is an SQL expression for the time before which a record is old.
-// The purge and the doctor share this condition.
+// ExpandPurgeable replaces the relation "purgeable" in query with the records of messages
+// that a purge may delete. Cutoff is an SQL expression for the time before which a record
+// is old. The purge and the doctor share this condition.
 func ExpandPurgeable(query, cutoff string) string {
 	records := strings.ReplaceAll(purgeableSQL, ":cutoff", cutoff)
 	return strings.ReplaceAll(query, "FROM purgeable ", "FROM (\n"+records+") ")

@@ -2,7 +2,13 @@ package display
 
 import "fmt"
 
-// This file formats sizes for operators.
+// Count returns n with a regular noun: "1 event", "2 events".
+func Count[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
 
 // Bytes formats a number of bytes, truncated to kB, MB or GB.
 func Bytes(bytes int64) string {

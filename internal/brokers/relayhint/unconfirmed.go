@@ -10,18 +10,16 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// This file lets a publisher use a confirmation that arrives after its caller has left.
-//
-// A client cannot take back a message that it has sent. A quota or a slow network can delay
-// the confirmation far beyond the caller's timeout. A retry would then queue a copy behind
-// the message and time out as well, without end. Instead the retry waits for the first answer.
-
 // keepConfirmed is how long a confirmation waits for the retry of its message. The retry
 // may never come, for example if another relay has taken over.
 const keepConfirmed = 10 * time.Minute
 
 // Unconfirmed remembers the messages that were unanswered when their call of Publish ended.
 // Its zero value is empty. It is safe for concurrent use.
+//
+// A client cannot take back a message that it has sent. A quota or a slow network can delay
+// the confirmation far beyond the caller's timeout. A retry would then queue a copy behind
+// the message and time out as well, without end. Instead the retry waits for the first answer.
 type Unconfirmed struct {
 	// mu guards the fields below.
 	mu    sync.Mutex
@@ -46,71 +44,71 @@ type Sent struct {
 	identity identity
 	answered chan struct{}
 
-	// confirmedAt is zero until the message is confirmed. Messages.mu guards it.
+	// confirmedAt is zero until the message is confirmed. Unconfirmed.mu guards it.
 	confirmedAt time.Time
 }
 
 // Add notes an unanswered message to place, such as a topic. The caller must pass the result
 // to Answer. A message without an id is not remembered, because its retry looks like a new message.
-func (l *Unconfirmed) Add(msg *handler.Message, place string) *Sent {
+func (u *Unconfirmed) Add(msg *handler.Message, place string) *Sent {
 	m := &Sent{identity: identify(msg, place), answered: make(chan struct{})}
 	if msg.ID == "" {
 		return m
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.byKey == nil {
-		l.byKey = map[identity]*Sent{}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.byKey == nil {
+		u.byKey = map[identity]*Sent{}
 	}
-	l.byKey[m.identity] = m
+	u.byKey[m.identity] = m
 	return m
 }
 
 // Answer records the broker's result. After an error, the retry sends the message again.
-func (l *Unconfirmed) Answer(m *Sent, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (u *Unconfirmed) Answer(m *Sent, err error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	if err == nil {
 		m.confirmedAt = time.Now()
-	} else if l.byKey[m.identity] == m {
-		delete(l.byKey, m.identity)
+	} else if u.byKey[m.identity] == m {
+		delete(u.byKey, m.identity)
 	}
 	close(m.answered)
 }
 
 // Find returns the earlier message of which msg is a retry, or nil.
-func (l *Unconfirmed) Find(msg *handler.Message, place string) *Sent {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.byKey) == 0 {
+func (u *Unconfirmed) Find(msg *handler.Message, place string) *Sent {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.byKey) == 0 {
 		return nil
 	}
-	l.sweep()
-	return l.byKey[identify(msg, place)]
+	u.sweep()
+	return u.byKey[identify(msg, place)]
 }
 
 // sweep forgets the confirmations that no retry has taken. The caller holds mu.
-func (l *Unconfirmed) sweep() {
-	if time.Since(l.swept) < time.Minute {
+func (u *Unconfirmed) sweep() {
+	if time.Since(u.swept) < time.Minute {
 		return
 	}
-	l.swept = time.Now()
-	maps.DeleteFunc(l.byKey, func(_ identity, m *Sent) bool {
+	u.swept = time.Now()
+	maps.DeleteFunc(u.byKey, func(_ identity, m *Sent) bool {
 		return !m.confirmedAt.IsZero() && time.Since(m.confirmedAt) > keepConfirmed
 	})
 }
 
 // TakeConfirmation reports whether m was confirmed, and then forgets it. m may be nil.
-func (l *Unconfirmed) TakeConfirmation(m *Sent) bool {
+func (u *Unconfirmed) TakeConfirmation(m *Sent) bool {
 	if m == nil {
 		return false
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	if m.confirmedAt.IsZero() {
 		return false
 	}
-	delete(l.byKey, m.identity)
+	delete(u.byKey, m.identity)
 	return true
 }
 

@@ -11,8 +11,6 @@ import (
 	"time"
 )
 
-// This file serves HTTP, and confines a server without a login to the local machine.
-
 // ErrNotLoopback is returned by [ListenLoopback] for an address that other machines could
 // reach, or that is malformed.
 var ErrNotLoopback = errors.New("not a loopback address with a port, such as 127.0.0.1:8642")

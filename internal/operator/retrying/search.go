@@ -7,8 +7,6 @@ import (
 	"unicode/utf8"
 )
 
-// This file turns an operator's search text into a regular expression for PostgreSQL.
-
 // MaxSearch is the number of characters that a search text may have.
 const MaxSearch = 200
 
@@ -20,8 +18,9 @@ func CheckSearch(text string) error {
 	return nil
 }
 
-// SearchPattern returns an expression that finds the text in upper or lower case. It spells out
-// the cases, because ILIKE and lower know only ASCII in a database with the locale C.
+// SearchPattern returns a regular expression for PostgreSQL that finds an operator's search
+// text in upper or lower case. It spells out the cases, because ILIKE and lower know only
+// ASCII in a database with the locale C.
 func SearchPattern(text string) string {
 	var b strings.Builder
 	for _, r := range text {
