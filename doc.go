@@ -57,7 +57,9 @@
 //
 // # Terms
 //
-// Each term has one meaning in Go, SQL, logs and commands.
+// Each term has one meaning in Go, SQL, logs and commands. There are two
+// exceptions. "Paused" also describes intake that an outage or another fault has
+// stopped, and the logs call a checkpoint a "mark".
 //
 // Running:
 //
@@ -80,10 +82,11 @@
 //   - claim: the insert of a message id into processed_messages, in the
 //     handler's transaction; it detects duplicates
 //   - attempt: one run of the handler, in its own transaction
+//   - delay: the time between two attempts, polls or probes
 //   - lane: the queue of one key's messages in the inbox's schedule
 //   - stored message: a message that waits in the table inbox_messages
-//   - lease: a time-limited reservation of a stored message, a shard or a call
-//     by one process
+//   - lease: a time-limited reservation of a stored message, a shard, a call
+//     or a purge by one process
 //   - outcome: the result of a message: processed, duplicate, mismatch,
 //     superseded, skipped, stored or dead
 //   - fingerprint: a hash of the type and payload of a message
@@ -91,8 +94,8 @@
 //   - superseded: not run, because a newer version of its entity was already
 //     handled
 //   - retention: how long the record of a handled message is kept
-//   - activity: the recorded counts, starts, pauses and attempts of consumers
-//     and relays
+//   - activity: the recorded counts, starts, outages, pauses and attempts of
+//     consumers and relays
 //   - story: the history of one id or key at all consumers
 //   - purge: the deletion of rows that are older than their retention
 //
@@ -106,13 +109,25 @@
 //   - replay: handling a dead letter again
 //   - group: the open dead letters with one consumer, reason, type and error
 //     pattern
+//   - decision: an operator's act, such as a replay or a pause; the audit
+//     records it
 //   - job: one decision on a fixed list of dead letters, with stored progress
+//   - pause: an operator's decision that a consumer starts no handler until it
+//     is resumed
+//   - outage: a time in which the database, a dependency or a broker is
+//     unavailable; messages and events use no attempts
 //   - gate: a dependency in inbox Config.Gates; while it is unavailable, intake
 //     pauses
 //   - probe: a check whether the database accepts the engine's writes
 //   - trial: one message or call that tests an unavailable dependency
+//   - crash mark: the record that user code runs for a redelivered message; one
+//     that remains counts as a crash
+//   - checkpoint: the copy in Kafka of an offset that the database has; it
+//     reveals lost commits
 //   - call: a request to an external provider; one step of a message
 //   - ledger: the table that records each call before it is sent
+//   - stored reply: a provider's first answer to an idempotency key, which it
+//     sends again for each repeat
 //
 // Publishing:
 //
@@ -123,6 +138,7 @@
 //     in order
 //   - publisher: sends messages to a broker or an HTTP endpoint
 //   - relay: reads the outbox and passes the events to a publisher
+//   - published: the state of an event that the broker has confirmed
 //   - shard: one of 256 groups of aggregates that the relays divide among
 //     themselves
 //   - start time: the time since which a replication slot is known to exist

@@ -51,9 +51,9 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("make service: %w", err)
 	}
-	turns := semaphore.NewWeighted(int64(handlerConns(maxConns)))
+	permits := semaphore.NewWeighted(int64(handlerConns(maxConns)))
 	for _, in := range s.inboxes {
-		control.Of[control.Inbox](in).ShareTurns(turns)
+		control.Of[control.Inbox](in).SharePermits(permits)
 	}
 	return s, nil
 }

@@ -22,7 +22,7 @@ const (
 	// for a silent server without a word in the log.
 	reachTimeout = 10 * time.Second
 
-	// retryDelay and retryMaxDelay shape the pauses between two starts.
+	// retryDelay and retryMaxDelay shape the delays between two starts.
 	retryDelay, retryMaxDelay = 100 * time.Millisecond, 5 * time.Second
 
 	// logOutageEvery is the minimum interval between two logs of one outage.

@@ -24,7 +24,7 @@ const (
 	Look         Action = "look"
 )
 
-// RunNow ends the pause of a stored message before its next attempt.
+// RunNow ends the delay of a stored message before its next attempt.
 const RunNow Action = "run_now"
 
 // The answers of semel recover to lost commits. Their decisions name a consumer and no message.

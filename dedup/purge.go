@@ -50,7 +50,7 @@ type PurgeConfig struct {
 // distinguishes a very old message from a new one.
 //
 // Purge returns the number of deleted rows, even with an error. Each batch is a
-// short transaction, so db must be a pool or a connection. Purge pauses between
+// short transaction, so db must be a pool or a connection. Purge waits between
 // batches to limit the load on consumers.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
@@ -98,15 +98,15 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 	}, cfg.Progress)
 }
 
-// TakePurgeTurn reports whether it is the caller's turn to purge the records of
-// consumer. It serves the engine of package inbox. The database grants one turn
+// TakePurgeTurn reports whether the caller gets the lease to purge the records of
+// consumer. It serves the engine of package inbox. The database grants one lease
 // per interval every, so concurrent or restarting processes do not purge more
-// often. If every is 0, the turn is always granted; a long purge renews its
-// turn this way.
+// often. If every is 0, the lease is always granted; a long purge renews its
+// lease this way.
 //
-// [Store.Purge] does not check the turn.
+// [Store.Purge] does not check the lease.
 func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
-	tag, err := db.Exec(ctx, s.queries().sql("purge_turn"), ConsumerID(consumer), every)
+	tag, err := db.Exec(ctx, s.queries().sql("purge_lease"), ConsumerID(consumer), every)
 	if err != nil {
 		return false, fmt.Errorf("take purge turn for consumer %.64q: %w", consumer, err)
 	}

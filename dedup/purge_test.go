@@ -149,8 +149,7 @@ func TestPurge_Refused(t *testing.T) {
 	require.Error(t, err)
 }
 
-// One of many concurrent callers gets the turn, and each consumer has its own
-// turn.
+// One of many concurrent callers gets the lease, and each consumer has its own.
 func TestTakePurgeTurn(t *testing.T) {
 	t.Parallel()
 
@@ -183,7 +182,7 @@ func TestTakePurgeTurn(t *testing.T) {
 	require.Zero(t, ask("shipping"))
 	taken, err := b.store.TakePurgeTurn(t.Context(), b.Pool, "shipping", 0)
 	require.NoError(t, err)
-	require.True(t, taken, "an interval of 0 renews the turn")
+	require.True(t, taken, "an interval of 0 renews the lease")
 	b.exec(t, `UPDATE consumers SET purging_at = purging_at - interval '2 h'`)
 	require.Zero(t, ask("shipping"))
 	require.EqualValues(t, 1, ask("billing"))

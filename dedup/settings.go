@@ -37,7 +37,7 @@ type Settings struct {
 	RetryAttempts int           // total attempts before dead-lettering
 	RetryMaxAge   time.Duration // measured from the first failed attempt
 
-	// RetryShortest and RetryLongest bound the sum of the pauses between the attempts
+	// RetryShortest and RetryLongest bound the sum of the delays between the attempts
 	// of a message that always fails.
 	RetryShortest, RetryLongest time.Duration
 

@@ -24,7 +24,7 @@ const (
 	// shortestSpan is the least time over which any rate is measured.
 	shortestSpan = 5 * time.Second
 
-	// busyDelay is the pause of [Store.CatchUp] while another transaction writes the index.
+	// busyDelay is the delay of [Store.CatchUp] while another transaction writes the index.
 	busyDelay = 50 * time.Millisecond
 )
 
@@ -79,10 +79,10 @@ type Groups struct {
 	// beyond the limit.
 	Total, Letters int64
 
-	// Incomplete reports that old letters are missing from all figures. See [Store.CatchUp].
+	// Incomplete reports that old letters are missing from all counts. See [Store.CatchUp].
 	Incomplete bool
 
-	// At is the database's time of the figures.
+	// At is the database's time of the counts.
 	At time.Time
 }
 

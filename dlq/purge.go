@@ -57,7 +57,7 @@ type Purged struct {
 //
 // It returns the counts, even with an error. Each batch is its own short
 // transaction, so q must be a pool or a connection, not a transaction. The
-// purge pauses between batches to leave capacity for the consumers.
+// purge waits between batches to leave capacity for the consumers.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, q Querier, cfg PurgeConfig) (Purged, error) {

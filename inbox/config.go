@@ -61,7 +61,7 @@ type Config struct {
 	// 3, or to Retry.Attempts if that is less.
 	QuickAttempts int
 
-	// QuickDelay and QuickMaxDelay shape the pause between quick attempts: the
+	// QuickDelay and QuickMaxDelay shape the delay between quick attempts: the
 	// n-th is drawn evenly from 0 to min(QuickMaxDelay, QuickDelay·2ⁿ).
 	// Default to 50 ms and 1 s.
 	QuickDelay    time.Duration
@@ -98,7 +98,7 @@ type Config struct {
 	// Defaults to the largest of 16, 4·Workers and 2·Workers·MaxBatch.
 	WorkAhead int
 
-	// OutageMaxDelay is the longest pause between two probes of an unavailable database.
+	// OutageMaxDelay is the longest delay between two probes of an unavailable database.
 	// Defaults to 5 s.
 	OutageMaxDelay time.Duration
 
@@ -226,16 +226,16 @@ type Config struct {
 // Before each later one the message waits in the inbox, without blocking its source.
 //
 // With the defaults a failing message is retried for more than 1 hour, typically 2. Its
-// pauses add up to at most 4 h 9 min.
+// delays add up to at most 4 h 9 min.
 type Retry struct {
 	// Attempts is the total number of attempts, including the quick ones. Then the message
 	// becomes a dead letter. Defaults to QuickAttempts plus 57, which is 60.
 	Attempts int
 
-	// Delay and MaxDelay shape the pauses in the inbox: the n-th is drawn evenly from 0 to
-	// min(MaxDelay, Delay·2ⁿ). An error marked with [handler.RetryAfter] sets the pause
+	// Delay and MaxDelay shape the delays in the inbox: the n-th is drawn evenly from 0 to
+	// min(MaxDelay, Delay·2ⁿ). An error marked with [handler.RetryAfter] sets the delay
 	// itself, also beyond MaxDelay. If Attempts is not set, such an error can only lengthen
-	// the pause.
+	// the delay.
 	//
 	// Delay defaults to 1 s and MaxDelay to 5 min. MaxDelay defaults to 30 s if Attempts is
 	// set, or if MaxAge or [Config.Retention] leaves no room for 5 min.

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
-// flushPoll is the pause between two reads of [Inbox.flush].
+// flushPoll is the delay between two reads of [Inbox.flush].
 const flushPoll = 20 * time.Millisecond
 
 // controlled lets a semel.Service control the inbox.
@@ -21,10 +21,10 @@ type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
-		ShareTurns: in.shareTurns,
-		Consume:    in.consumeOnly,
-		Flush:      in.flush,
-		EndDrain:   sync.OnceFunc(func() { close(in.drainEnded) }),
+		SharePermits: in.sharePermits,
+		Consume:      in.consumeOnly,
+		Flush:        in.flush,
+		EndDrain:     sync.OnceFunc(func() { close(in.drainEnded) }),
 
 		AskRetention:   in.retention.ask,
 		ReadPauseEvery: in.pause.readEvery,
@@ -51,7 +51,7 @@ func (in *Inbox) flush(ctx context.Context) error {
 	}
 }
 
-func (in *Inbox) shareTurns(turns *semaphore.Weighted) {
-	in.sharesTurns = true
-	in.runner.ShareTurns(turns)
+func (in *Inbox) sharePermits(permits *semaphore.Weighted) {
+	in.sharesPermits = true
+	in.runner.SharePermits(permits)
 }

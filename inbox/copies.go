@@ -13,66 +13,66 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// turns lets one task at a time have an id. The zero value is ready to use.
-type turns struct {
+// idLocks lets one task at a time have an id. The zero value is ready to use.
+type idLocks struct {
 	mu   sync.Mutex // guards byID
-	byID map[dedup.ID]turn
+	byID map[dedup.ID]idLock
 }
 
-// turn is the time for which one task has an id.
-type turn struct {
+// idLock is the lock of one id, while a task holds it.
+type idLock struct {
 	holder *task
-	end    *turnEnd // end is nil while no other task waits.
+	end    *unlocking // end is nil while no other task waits.
 }
 
-// turnEnd tells the waiting copies how a turn ended. They may read it after done is closed.
-type turnEnd struct {
+// unlocking tells the waiting copies how the holder ended. They may read it after done is closed.
+type unlocking struct {
 	done        chan struct{}
 	outcome     handler.Outcome
 	fingerprint pgtype.Int8
 }
 
-// take gives t the turn and returns nil, or returns the end of the current turn.
-func (ts *turns) take(id dedup.ID, t *task) *turnEnd {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	if ts.byID == nil {
-		ts.byID = make(map[dedup.ID]turn)
+// take gives t the lock and returns nil. If another task holds it, take returns its unlocking.
+func (ls *idLocks) take(id dedup.ID, t *task) *unlocking {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.byID == nil {
+		ls.byID = make(map[dedup.ID]idLock)
 	}
-	current := ts.byID[id]
+	current := ls.byID[id]
 	switch {
 	case current.holder == nil:
 		current.holder = t
 	case current.end == nil:
-		current.end = &turnEnd{done: make(chan struct{})}
+		current.end = &unlocking{done: make(chan struct{})}
 	}
-	ts.byID[id] = current
+	ls.byID[id] = current
 	return current.end
 }
 
-// leave ends the turn. Only its holder may call it.
-func (ts *turns) leave(id dedup.ID, outcome handler.Outcome) {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	if current := ts.byID[id]; current.end != nil {
+// leave releases the lock. Only its holder may call it.
+func (ls *idLocks) leave(id dedup.ID, outcome handler.Outcome) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if current := ls.byID[id]; current.end != nil {
 		current.end.outcome, current.end.fingerprint = outcome, current.holder.Fingerprint
 		close(current.end.done)
 	}
-	delete(ts.byID, id)
+	delete(ls.byID, id)
 }
 
-// copies returns the turns of the task's id. Store has its own, so that it waits for no handler.
-func (t *task) copies() *turns {
+// copies returns the locks for the task's id. Store has its own, so that it waits for no handler.
+func (t *task) copies() *idLocks {
 	switch {
 	case t.CallersTx != nil: // a copy may wait for a lock of that transaction
-		return &turns{}
+		return &idLocks{}
 	case t.caller == policy.Store:
 		return &t.in.storing
 	}
 	return &t.in.handling
 }
 
-// awaitCopies waits for the turn of the message's id, without a worker or a connection.
+// awaitCopies waits for the lock of the message's id, without a worker or a connection.
 // If a copy with the same content commits meanwhile, the message is a duplicate.
 func (t *task) awaitCopies(ctx context.Context) result.Result {
 	for end := t.copies().take(t.ID, t); end != nil; end = t.copies().take(t.ID, t) {
@@ -86,9 +86,9 @@ func (t *task) awaitCopies(ctx context.Context) result.Result {
 	return result.Result{}
 }
 
-// duplicates reports whether the copy whose turn has ended proves that t is a duplicate.
+// duplicates reports whether the copy that has released the lock proves that t is a duplicate.
 // The task then needs no transaction of its own.
-func (t *task) duplicates(end *turnEnd) bool {
+func (t *task) duplicates(end *unlocking) bool {
 	// A row must still be removed, a message without an id may be no copy, and shadow
 	// mode runs duplicates.
 	needsTransaction := t.Row != nil || t.Surrogate || t.in.cfg.Shadow
@@ -104,12 +104,12 @@ func (t *task) duplicates(end *turnEnd) bool {
 	return false
 }
 
-// releaseCopies ends the task's turn. Outcome is 0 if the message is not settled.
+// releaseCopies releases the task's lock. Outcome is 0 if the message is not settled.
 func (t *task) releaseCopies(outcome handler.Outcome) {
 	if t.admitted {
 		t.admitted = false
 		t.in.histories.keep(t, outcome)
-		t.copies().leave(t.turn, outcome)
+		t.copies().leave(t.lockedID, outcome)
 	}
 }
 
@@ -122,7 +122,7 @@ func stopped(cause error) result.Result {
 const maxHistories = 100_000
 
 // histories keeps, for a message's next delivery to this process, the parts of its history
-// that the database does not have. Only the task that has the turn of an id uses its entry.
+// that the database does not have. Only the task that has the lock of an id uses its entry.
 type histories struct {
 	mu   sync.Mutex // guards byID
 	byID map[dedup.ID]keptHistory
@@ -154,7 +154,7 @@ func (hs *histories) keep(t *task, outcome handler.Outcome) {
 	case t.caller == policy.Store:
 		return
 	case outcome == 0 && (h.Stalls != policy.Stalls{} || h.Plan.Claim != nil || hasFailedCall):
-		id, kept = t.turn, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
+		id, kept = t.lockedID, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
 		if h.Relapses.Exceeded() {
 			kept.failures = h.Failures
 		}
@@ -177,7 +177,7 @@ func (hs *histories) keep(t *task, outcome handler.Outcome) {
 	hs.byID[id] = kept
 }
 
-// recall moves a kept history into the task that now has the turn of its id.
+// recall moves a kept history into the task that now has the lock of its id.
 func (hs *histories) recall(t *task) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()

@@ -11,22 +11,22 @@ import (
 )
 
 // A suspect is a message that may have been in progress when a process died. At first
-// suspects run concurrently, each with a mark in the journal: a Kafka consumer can leave
-// thousands. After a second death a marked one runs alone. After a third it is dead.
+// suspects run concurrently, each with a crash mark in the journal: a Kafka consumer can
+// leave thousands. After a second death one with a crash mark runs alone. After a third it is dead.
 
 // suspicion is the state of a suspect.
 type suspicion struct {
 	// id names the message in the journal. It is a surrogate if finding the real id needs user code.
 	id dedup.ID
 
-	// crashes counts the marks that other processes have left in the journal.
+	// crashes counts the crash marks that other processes have left in the journal.
 	crashes int
 
-	// marked reports that this task has a mark in the journal now.
-	marked bool
+	// hasCrashMark reports that this task has a crash mark in the journal now.
+	hasCrashMark bool
 }
 
-// isSuspect reports whether user code must run under a mark.
+// isSuspect reports whether user code must run under a crash mark.
 func (t *task) isSuspect() bool {
 	if t.Row != nil {
 		return t.Row.Abandoned
@@ -46,7 +46,7 @@ func (t *task) identify(ctx context.Context) (res result.Result) {
 			return res
 		}
 	}
-	if s := t.suspect; s != nil && s.crashes+1 >= policy.MaxCrashes { // the first death left no mark
+	if s := t.suspect; s != nil && s.crashes+1 >= policy.MaxCrashes { // the first death left no crash mark
 		t.Identity = t.identityWithoutUserCode()
 		t.Rejection = fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
 		return res
@@ -93,29 +93,30 @@ func (t *task) isolated(ctx context.Context, userCode bool, f func() result.Resu
 		}
 		defer alone.leave(dedup.ID{}, 0)
 	}
-	// With one connection, the mark must come before the claim takes it.
-	return t.marked(ctx, t.in.pool.Config().MaxConns < 2, f)
+	// With one connection, the crash mark must come before the claim takes it.
+	return t.underCrashMark(ctx, t.in.pool.Config().MaxConns < 2, f)
 }
 
-// marked runs f, under a mark if that is needed. A waiting message has no mark, because
-// it cannot have crashed the process.
-func (t *task) marked(ctx context.Context, needed bool, f func() result.Result) result.Result {
-	if !needed || t.suspect.marked {
+// underCrashMark runs f, under a crash mark if that is needed. A waiting message has none,
+// because it cannot have crashed the process.
+func (t *task) underCrashMark(ctx context.Context, needed bool, f func() result.Result) result.Result {
+	if !needed || t.suspect.hasCrashMark {
 		return f()
 	}
 	if err := t.in.journal.Begin(ctx, t.suspect.id); err != nil {
 		return result.Failure(ctx, result.EngineFailed, err)
 	}
-	t.suspect.marked = true
+	t.suspect.hasCrashMark = true
 	res := f()
-	t.suspect.marked = false
+	t.suspect.hasCrashMark = false
 	if err := t.in.journal.End(ctx, t.suspect.id); err != nil {
 		t.log().WarnContext(ctx, "end of an attempt is not journaled yet", slog.Any("error", err))
 	}
 	return res
 }
 
-// endSuspicion removes the marks of earlier deaths from a message that was admitted, and so had its chance.
+// endSuspicion removes the crash marks of earlier deaths from a message that was admitted,
+// and so had its chance.
 func (t *task) endSuspicion(ctx context.Context) {
 	if t.suspect != nil && t.suspect.crashes > 0 && t.admitted {
 		if err := t.in.journal.Forget(ctx, t.suspect.id); err != nil {

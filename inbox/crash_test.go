@@ -180,7 +180,7 @@ func redelivered(id string) *handler.Message {
 
 // Case A4: during outages the journal could not record that attempts had ended,
 // and the message became a dead letter "crashed". Only process crashes count.
-func TestMarks_OutageIsNotACrash(t *testing.T) {
+func TestCrashMarks_OutageIsNotACrash(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -206,7 +206,7 @@ func TestMarks_OutageIsNotACrash(t *testing.T) {
 
 // Case A4: copies still running in this process counted as crashes, and the
 // third copy became a dead letter. All copies but one are duplicates.
-func TestMarks_RunningCopyIsNotACrash(t *testing.T) {
+func TestCrashMarks_RunningCopyIsNotACrash(t *testing.T) {
 	t.Parallel()
 
 	const copies = 4
@@ -236,7 +236,7 @@ func TestMarks_RunningCopyIsNotACrash(t *testing.T) {
 
 // A replay calls Config.ID, which may be the code that crashes. After two crashes it runs
 // alone, or the third would make a dead letter of a healthy neighbour.
-func TestMarks_ReplayFindsItsIDAlone(t *testing.T) {
+func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

@@ -25,7 +25,7 @@
 //
 // # Attempts
 //
-// A failed message is retried in memory a few times, after pauses with full jitter
+// A failed message is retried in memory a few times, after delays with full jitter
 // that block only its key. Then it is stored in the inbox and acknowledged.
 // [Inbox.Run] or [Inbox.Work] makes the further attempts of [Config.Retry]. After the
 // last one it becomes a dead letter, which [Inbox.Replay] or [Store.Replay] can replay.

@@ -223,9 +223,9 @@ func (t *task) admit(ctx context.Context) result.Result {
 	return t.takeUp()
 }
 
-// takeUp completes the admission of a task that has the turn of its id.
+// takeUp completes the admission of a task that has the lock of its id.
 func (t *task) takeUp() result.Result {
-	t.admitted, t.turn = true, t.ID
+	t.admitted, t.lockedID = true, t.ID
 	t.in.histories.recall(t)
 	if t.Rejection != nil {
 		return result.Result{Kind: result.Rejected, Err: t.Rejection}

@@ -101,10 +101,10 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	require.Less(t, longest+time.Duration(s.Retry.Attempts)*slowestAttempt, 24*time.Hour)
 
 	random := rand.New(rand.NewPCG(1, 2))
-	ceilings := storedPauses(&s, 1) // 600,000 decisions would take seconds
+	ceilings := storedDelays(&s, 1) // 600,000 calls of Decide would take seconds
 	for _, share := range []float64{0, 0.25, random.Float64()} {
-		for i, pause := range storedPauses(&s, share) {
-			require.Equal(t, time.Duration(share*float64(ceilings[i])), pause, "a pause is a random share of its ceiling")
+		for i, delay := range storedDelays(&s, share) {
+			require.Equal(t, time.Duration(share*float64(ceilings[i])), delay, "a delay is a random share of its ceiling")
 		}
 	}
 	for range 10_000 {
@@ -117,17 +117,17 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	}
 }
 
-// storedPauses returns the pauses in the inbox of a message that always fails.
-func storedPauses(c *policy.Config, random float64) (pauses []time.Duration) {
+// storedDelays returns the delays in the inbox of a message that always fails.
+func storedDelays(c *policy.Config, random float64) (delays []time.Duration) {
 	failed, s := result.Result{Kind: result.HandlerFailed, Err: errors.New("no")}, policy.Situation{Random: random}
 	var h policy.History
 	for h.Plan.Work != result.DeadLetter {
 		_, h = policy.Decide(policy.History{Failures: h.Failures}, failed, s, c)
 		if h.Plan.Work == result.Store {
-			pauses, s.Now = append(pauses, h.Plan.Delay), s.Now.Add(h.Plan.Delay)
+			delays, s.Now = append(delays, h.Plan.Delay), s.Now.Add(h.Plan.Delay)
 		}
 	}
-	return pauses
+	return delays
 }
 
 func TestSchedule_WindowEndsAtMaxAge(t *testing.T) {

@@ -58,11 +58,11 @@ type Inbox struct {
 	pause     operatorPause
 
 	// handling and storing let one copy of a message run at a time. Store has its own
-	// turns, so that it waits for no handler.
-	handling, storing turns
+	// locks, so that it waits for no handler.
+	handling, storing idLocks
 
 	// alone lets one suspect with a crash in the journal run at a time. It uses only the zero id.
-	alone turns
+	alone idLocks
 
 	histories histories
 	stalled   stalledSet
@@ -86,8 +86,9 @@ type Inbox struct {
 	// crew runs the goroutines of tasks that belong to no run.
 	crew *crew
 
-	// sharesTurns is set before the first use, if a semel.Service limits the handlers of its consumers together.
-	sharesTurns bool
+	// sharesPermits is set before the first use, if a semel.Service limits the handlers of its
+	// consumers together.
+	sharesPermits bool
 
 	warnedOfMissingID sync.Once
 
@@ -154,7 +155,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		MaxDelay: cfg.OutageMaxDelay,
 		Patience: cfg.QuickMaxDelay,
 
-		ReportSuspension: in.reportSuspension,
+		ReportPause: in.reportPause,
 	})
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()

@@ -17,7 +17,7 @@ import (
 
 var _ lostcommits.Sink = (*run)(nil)
 
-// errLostCommits is the cause of the pause that waits for a decision on a loss.
+// errLostCommits is the cause of the interruption that waits for a decision on a loss.
 var errLostCommits = errors.New("the database has lost commits")
 
 // tracker keeps the offsets of a Kafka source in the database, and reports the losses of
@@ -29,8 +29,8 @@ type tracker struct {
 	// open holds the losses of the last Sync.
 	open []lostcommits.Loss
 
-	// endPause is nil unless a loss waits for a decision.
-	endPause func(recovered bool)
+	// endInterruption is nil unless a loss waits for a decision.
+	endInterruption func(recovered bool)
 }
 
 // Track implements [lostcommits.Sink]. Shadow mode keeps no offsets, because it would run every
@@ -58,7 +58,7 @@ func (k *tracker) Sync(ctx context.Context, partitions []lostcommits.Progress) (
 	k.logChanges(ctx, open)
 	k.open = open
 	k.run.in.losses.set(k, open)
-	k.reportPause(ctx)
+	k.reportInterruption(ctx)
 	return verdicts, nil
 }
 
@@ -90,29 +90,29 @@ func (k *tracker) logOf(l lostcommits.Loss) *slog.Logger {
 		slog.Int64("from_offset", l.Gap.From), slog.Int64("to_offset", l.Gap.To), slog.Time("since", l.Since))
 }
 
-// reportPause begins or ends the pause, to match the open losses.
-func (k *tracker) reportPause(ctx context.Context) {
+// reportInterruption begins or ends the interruption, to match the open losses.
+func (k *tracker) reportInterruption(ctx context.Context) {
 	in, group := k.run.in, slog.String("group", k.Group.Name)
 	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
-	case i >= 0 && k.endPause == nil:
+	case i >= 0 && k.endInterruption == nil:
 		in.log().ErrorContext(ctx, "lost commits: intake paused; run semel recover", group)
 		cause := fmt.Errorf("%w since %s", errLostCommits, k.open[i].Since.UTC().Format(time.RFC3339))
 		endRecord := in.activity.Pause(activity.LostCommits, "", cause)
-		ended := in.reportPause(context.WithoutCancel(ctx), cause, nil)
-		k.endPause = func(recovered bool) {
+		ended := in.reportInterruption(context.WithoutCancel(ctx), cause, nil)
+		k.endInterruption = func(recovered bool) {
 			endRecord()
 			ended(recovered)
 		}
-	case i < 0 && k.endPause != nil:
+	case i < 0 && k.endInterruption != nil:
 		in.log().InfoContext(ctx, "lost commits are decided: intake resumed", group)
 		k.resume(true)
 	}
 }
 
 func (k *tracker) resume(recovered bool) {
-	if k.endPause != nil {
-		k.endPause(recovered)
-		k.endPause = nil
+	if k.endInterruption != nil {
+		k.endInterruption(recovered)
+		k.endInterruption = nil
 	}
 }
 

@@ -92,7 +92,7 @@ func TestTracker_UncheckedServer(t *testing.T) {
 	}
 }
 
-// A purge during a long pause would make the messages of the gap too old to run.
+// A purge during a long interruption would make the messages of the gap too old to run.
 func TestTracker_PurgeWaitsForAGap(t *testing.T) {
 	t.Parallel()
 

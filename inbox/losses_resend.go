@@ -21,7 +21,7 @@ import (
 )
 
 // This file reports the lost commits of sources that cannot go back. Their messages must be
-// sent again, so a pause would gain nothing. Kafka's losses are in losses_kafka.go.
+// sent again, so pausing the source would gain nothing. Kafka's losses are in losses_kafka.go.
 
 // syncSpansEvery is how often a process with an open span asks whether an operator has closed it.
 const syncSpansEvery = 2 * time.Second
@@ -40,7 +40,7 @@ type resends struct {
 	logged    throttle
 }
 
-// watchForLosses follows each decision. It runs before the acknowledgement, so a new server
+// watchForLosses follows each action of the policy. It runs before the acknowledgement, so a new server
 // is searched with its first message.
 func (t *task) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
 	// The caller of StoreTx may still roll back, and may hold the whole pool.

@@ -17,8 +17,11 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// pauses is the state of the pauses that concern one source only.
-type pauses struct {
+// An interruption is a time in which intake is paused, for any cause. [Paused] and [Stats]
+// report each one alike. An operator's pause is in pause.go, and lost commits are in losses_kafka.go.
+
+// interruptions is the state of the interruptions that concern one source only.
+type interruptions struct {
 	// tooOld counts the expired messages that the source has delivered in a row.
 	tooOld atomic.Int64
 
@@ -97,7 +100,7 @@ func gateError(gate *breaker.Breaker) error {
 // reportOutage is [availability.Config.Report].
 func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
 	log, began := in.log(), time.Now()
-	endPause := in.recordOutage(o)
+	endRecord := in.recordOutage(o)
 	resumed := func(bool) {}
 	if o.Breaker != nil {
 		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
@@ -105,10 +108,10 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 	switch {
 	case o.Breaker == nil:
 		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
-		resumed = in.reportPause(ctx, o.Err, nil)
-	case o.Pauses:
+		resumed = in.reportInterruption(ctx, o.Err, nil)
+	case o.AffectsAll:
 		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
-		resumed = in.reportPause(ctx, o.Err, o.Err)
+		resumed = in.reportInterruption(ctx, o.Err, o.Err)
 	default:
 		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
 	}
@@ -117,18 +120,19 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 		case !recovered:
 		case o.Breaker == nil:
 			log.InfoContext(ctx, "database recovered: intake resumed", after)
-		case o.Pauses:
+		case o.AffectsAll:
 			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
 		default:
 			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
 		}
-		endPause()
+		endRecord()
 		resumed(recovered)
 	}
 }
 
-// reportPause counts a pause and tells the observer. Dependency is the Err of its Resumed event.
-func (in *Inbox) reportPause(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
+// reportInterruption counts an interruption and tells the observer. Dependency is the
+// Err of its Resumed event.
+func (in *Inbox) reportInterruption(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
 	began := time.Now()
 	if !errors.Is(cause, ErrTooOld) {
 		in.counters.outages.Add(1)
@@ -143,28 +147,28 @@ func (in *Inbox) reportPause(ctx context.Context, cause, dependency error) (ende
 	}
 }
 
-// pauseForStalls pauses the source until a message is handled, at most for
+// interruptForStalls pauses the source until a message is handled, at most for
 // [policy.MinStallAge]. The messages in this process keep trying.
-func (r *run) pauseForStalls(ctx context.Context, cause error) {
-	if r.pauses.byStall.Swap(true) {
+func (r *run) interruptForStalls(ctx context.Context, cause error) {
+	if r.interruptions.byStall.Swap(true) {
 		return
 	}
 	in, began, handled := r.in, time.Now(), r.in.counters.handled()
 	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
 	r.helpers.Go(func() {
-		endPause := in.activity.Pause(activity.Stalled, "", cause)
-		ended := in.reportPause(ctx, cause, nil)
-		resume := in.monitor.Pause(&r.source)
+		endRecord := in.activity.Pause(activity.Stalled, "", cause)
+		ended := in.reportInterruption(ctx, cause, nil)
+		resume := in.monitor.Interrupt(&r.source)
 		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
 			if !sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
 				break
 			}
 		}
-		endPause()
+		endRecord()
 		ended(!isClosed(r.drain.ended))
 		resume()
 		sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
-		r.pauses.byStall.Store(false)
+		r.interruptions.byStall.Store(false)
 	})
 }
 
@@ -172,24 +176,24 @@ func (r *run) pauseForStalls(ctx context.Context, cause error) {
 func (r *run) halt(ctx context.Context, cause error) {
 	in := r.in
 	in.schedule.Halt(r.intake)
-	if r.pauses.halted.Swap(true) {
+	if r.interruptions.halted.Swap(true) {
 		return
 	}
 	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
 		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
 	r.helpers.Go(func() {
 		defer in.activity.Pause(activity.TooOld, "", cause)()
-		defer in.reportPause(ctx, cause, nil)(false)
-		defer in.monitor.Pause(&r.source)()
+		defer in.reportInterruption(ctx, cause, nil)(false)
+		defer in.monitor.Interrupt(&r.source)()
 		<-r.drain.begun
 		r.giveUp()
 		<-r.drain.ended
 	})
 }
 
-// keepsRevoked reports whether a started message stays although a pause has recalled it.
+// keepsRevoked reports whether a started message stays although its paused source has recalled it.
 // A gate needs such a message for its trial.
 func (r *run) keepsRevoked() bool {
 	p, ok := r.source.Pauser.(handler.RecallingPauser)
-	return ok && p.PauseRecalls() && r.in.monitor.PausedByGate()
+	return ok && p.PauseRecalls() && r.in.monitor.InterruptedByGate()
 }

@@ -153,7 +153,7 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 	p.hasBacklog.Store(state.Paused() || time.Since(state.ResumedAt) < catchUpFor)
 	switch {
 	case state.Paused() && p.lift == nil:
-		p.lift = in.monitor.Suspend()
+		p.lift = in.monitor.Pause()
 		p.inForce.Store(true)
 		in.log().WarnContext(ctx, "paused by an operator: intake paused",
 			slog.String("by", state.By), slog.String("reason", state.Reason), slog.Time("since", state.Since))
@@ -168,10 +168,10 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 	return nil
 }
 
-// reportSuspension is [availability.Config.ReportSuspension].
-func (in *Inbox) reportSuspension(ctx context.Context) func(lifted bool) {
+// reportPause is [availability.Config.ReportPause].
+func (in *Inbox) reportPause(ctx context.Context) func(lifted bool) {
 	endRecord := in.activity.Pause(activity.Operator, "", errPaused)
-	ended := in.reportPause(ctx, errPaused, nil)
+	ended := in.reportInterruption(ctx, errPaused, nil)
 	return func(lifted bool) {
 		endRecord()
 		ended(lifted)

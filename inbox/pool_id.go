@@ -9,7 +9,7 @@ import (
 
 // poolID returns [dedup.Settings.PoolID]. The pool's address identifies it within this process.
 func (in *Inbox) poolID() string {
-	if in.sharesTurns {
+	if in.sharesPermits {
 		return ""
 	}
 	host, _ := os.Hostname() // without it, the process id and the address still differ almost always

@@ -21,7 +21,7 @@ func (in *Inbox) purge(ctx context.Context) {
 	}
 	purgeloop.Loop{
 		Rhythm: in.purges,
-		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
+		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {
 			return in.store.t.claims.TakePurgeTurn(ctx, in.pool, in.consumer, every)
 		},
 		Purge:  in.purgeOnce,

@@ -30,8 +30,8 @@ func (b *testBundle) due(t *testing.T) {
 		ON CONFLICT (id) DO UPDATE SET purging_at = excluded.purging_at`)
 }
 
-// turn returns the time of the latest purge turn of the consumer shipping.
-func (b *testBundle) turn(t *testing.T) (at time.Time) {
+// leasedAt returns the time of the latest purge lease of the consumer shipping.
+func (b *testBundle) leasedAt(t *testing.T) (at time.Time) {
 	t.Helper()
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT purging_at FROM consumers WHERE name = 'shipping'`).Scan(&at))
 	return at
@@ -84,9 +84,9 @@ func TestRun_Purges(t *testing.T) {
 	}
 
 	run(1)
-	turn := b.turn(t)
+	leased := b.leasedAt(t)
 	run(2)
-	require.Equal(t, turn, b.turn(t), "a restart does not purge again")
+	require.Equal(t, leased, b.leasedAt(t), "a restart does not purge again")
 	require.Len(t, log.Lines("purged old rows"), 1, "only one process purges")
 	require.Empty(t, log.Lines("level=WARN"))
 	require.Equal(t, 10, b.Count(t, `SELECT count(*) FROM processed WHERE consumer = 'shipping' AND message LIKE 'young-%'`))

@@ -21,10 +21,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// report passes a decision on to the counters, the log, the observer and the worker.
+// report passes an action on to the counters, the log, the observer and the worker.
 func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := t.in
-	t.recordDecision(ctx, a)
+	t.recordAction(ctx, a)
 	if a.Failed {
 		in.counters.failedAttempts.Add(1)
 	}
@@ -32,9 +32,9 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 		in.counters.failedAttempts.Add(-int64(a.Refunded))
 	}
 	if a.Stalled && t.caller != policy.Store {
-		// In shadow mode each delivery of a copy has a new ID, but the same turn.
-		in.stalled.count(in.counters.handled(), cmp.Or(t.turn, t.ID, surrogateID(t.Message)))
-		if t.run != nil && !handler.IsInFlight(res.Err) && t.run.pauses.stallLog.due() {
+		// In shadow mode each delivery of a copy has a new ID, but the same lockedID.
+		in.stalled.count(in.counters.handled(), cmp.Or(t.lockedID, t.ID, surrogateID(t.Message)))
+		if t.run != nil && !handler.IsInFlight(res.Err) && t.run.interruptions.stallLog.due() {
 			t.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
 		}
 	}
@@ -75,7 +75,7 @@ func (t *task) reportNote(ctx context.Context, a policy.Action) {
 		t.log().ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
 	case policy.CommonFault:
 		if t.run != nil {
-			t.run.pauseForStalls(ctx, a.Err)
+			t.run.interruptForStalls(ctx, a.Err)
 		} else {
 			t.log().ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
 		}
@@ -128,7 +128,7 @@ func (t *task) Reached(ctx context.Context, p attempt.Point, number int) {
 
 // resetTooOld ends a series of expired messages, unless that series has halted the source.
 func (t *task) resetTooOld() {
-	halted := t.run != nil && t.run.pauses.halted.Load()
+	halted := t.run != nil && t.run.interruptions.halted.Load()
 	if !halted && t.tooOld().Load() != 0 {
 		t.tooOld().Store(0)
 	}
@@ -189,7 +189,7 @@ func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	t.in.activity.Settled(ctx, t.subject(), outcome)
 }
 
-func (t *task) recordDecision(ctx context.Context, a policy.Action) {
+func (t *task) recordAction(ctx context.Context, a policy.Action) {
 	if a.Failed {
 		t.in.activity.Failed(ctx, t.subject(), a.Err)
 	}
@@ -202,7 +202,7 @@ func (in *Inbox) recordOutage(o availability.Outage) (end func()) {
 	switch {
 	case o.Breaker == nil:
 		return in.activity.Pause(activity.Database, "", o.Err)
-	case o.Pauses:
+	case o.AffectsAll:
 		return in.activity.Pause(activity.Gate, o.Breaker.Name(), o.Breaker.Cause())
 	}
 	return in.activity.Pause(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause())

@@ -300,7 +300,7 @@ func TestRetryOf(t *testing.T) {
 }
 
 // Case B2: a dependency that failed for two minutes turned messages into dead letters.
-// The default retries last over an hour, also if the error asks for a short pause.
+// The default retries last over an hour, also if the error asks for a short delay.
 func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 	t.Parallel()
 

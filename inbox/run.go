@@ -19,12 +19,12 @@ type run struct {
 	// handlers is the context of the run's messages, which outlive the call of Deliver.
 	handlers context.Context //nolint:containedctx // Deliver's context ends too early
 
-	intake *schedule.Intake
-	source availability.Source
-	crew   *crew
-	budget *budget
-	pauses pauses
-	drain  drain
+	intake        *schedule.Intake
+	source        availability.Source
+	crew          *crew
+	budget        *budget
+	interruptions interruptions
+	drain         drain
 
 	// storedKeys is the set of lane keys for which storeNearLimit has stored a message.
 	storedKeys sync.Map
@@ -277,8 +277,8 @@ func revokedBy(revoked <-chan struct{}) func(*schedule.Entry) bool {
 type budget struct {
 	maxMessages, maxBytes int
 
-	// turn has capacity 1. The first waiting caller holds it, so no later one can pass.
-	turn chan struct{}
+	// first has capacity 1. The first waiting caller holds it, so no later one can pass.
+	first chan struct{}
 
 	mu       sync.Mutex // guards the fields below
 	messages int
@@ -289,14 +289,14 @@ type budget struct {
 }
 
 func newBudget(maxMessages, maxBytes int) *budget {
-	return &budget{maxMessages: maxMessages, maxBytes: maxBytes, turn: make(chan struct{}, 1)}
+	return &budget{maxMessages: maxMessages, maxBytes: maxBytes, first: make(chan struct{}, 1)}
 }
 
 // take waits until there is room for a message of size bytes.
 func (b *budget) take(ctx context.Context, stopping <-chan struct{}, size int) error {
 	select {
-	case b.turn <- struct{}{}:
-		defer func() { <-b.turn }()
+	case b.first <- struct{}{}:
+		defer func() { <-b.first }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-stopping:

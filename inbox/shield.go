@@ -39,7 +39,7 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 			end(0, res.Err)
 		}()
 	}
-	res = t.marked(ctx, t.suspect != nil, func() result.Result {
+	res = t.underCrashMark(ctx, t.suspect != nil, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, t.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
 		c := t.newCall(timed)

@@ -64,7 +64,7 @@ type counters struct {
 	shadowDuplicates atomic.Int64
 	shadowRejected   atomic.Int64
 	stuck            atomic.Int64
-	paused           atomic.Int64 // paused counts the pauses in progress.
+	paused           atomic.Int64 // paused counts the interruptions in progress.
 }
 
 // handled is the number of committed handler transactions.

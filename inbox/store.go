@@ -186,7 +186,7 @@ func (t *task) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 			return 0, res.Err
 		}
 	}
-	if t.suspect != nil && t.suspect.crashes > 0 { // from the inbox, its first run would have no mark
+	if t.suspect != nil && t.suspect.crashes > 0 { // from the inbox, its first run would have no crash mark
 		return 0, errors.New("the message may have crashed a process and must run alone first")
 	}
 	return t.settle(ctx)

@@ -48,8 +48,8 @@ type task struct {
 	// admitted reports that the task has its id, and that its copies in this process wait for it.
 	admitted bool
 
-	// turn is the id under which those copies wait. Shadow mode replaces ID, but not turn.
-	turn dedup.ID
+	// lockedID is the id under which those copies wait. Shadow mode replaces ID, but not lockedID.
+	lockedID dedup.ID
 
 	// overruled reports that shadow mode has counted the message.
 	overruled bool
@@ -183,7 +183,7 @@ func (t *task) situation(res result.Result) policy.Situation {
 		s.Stored, s.StoredFor = true, t.Row.Age
 	}
 	if t.run != nil {
-		s.Draining, s.PausedByStall = isClosed(t.run.drain.begun), t.run.pauses.byStall.Load()
+		s.Draining, s.InterruptedByStall = isClosed(t.run.drain.begun), t.run.interruptions.byStall.Load()
 	}
 	if res.Kind == result.TooOld {
 		s.TooOldInARow = int(t.tooOld().Add(1))
@@ -216,7 +216,7 @@ func addBreaker(s *policy.Situation, b *breaker.Breaker) {
 // callers share one.
 func (t *task) tooOld() *atomic.Int64 {
 	if t.run != nil {
-		return &t.run.pauses.tooOld
+		return &t.run.interruptions.tooOld
 	}
 	return &t.in.tooOld
 }

@@ -167,7 +167,7 @@ func maxWorkers(maxConns int32) int {
 	return max(int(maxConns)-2, 1)
 }
 
-// With these values the pauses of a message add up to more than an hour.
+// With these values the delays of a message add up to more than an hour.
 const (
 	defaultStoredAttempts = 57
 	defaultMaxDelay       = 5 * time.Minute

@@ -32,7 +32,7 @@ func (t *task) yield(ctx context.Context, d time.Duration) error {
 
 // waitOut waits for the database or a dependency.
 func (t *task) waitOut(ctx context.Context, action policy.Action) error {
-	t.in.monitor.Hold(&t.entry, action.Breaker, action.Err, action.Probed)
+	t.in.monitor.WaitFor(&t.entry, action.Breaker, action.Err, action.Probed)
 	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
 		return t.await(ctx, nil, nil, t.run.drain.begun)
 	}

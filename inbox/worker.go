@@ -25,10 +25,10 @@ import (
 )
 
 const (
-	// pollAtRest is the pause after a poll that finds no row due sooner.
+	// pollAtRest is the delay after a poll that finds no row due sooner.
 	pollAtRest = time.Second
 
-	// lockedDelay is the shortest pause after a poll that was not full. A ready row that
+	// lockedDelay is the shortest delay after a poll that was not full. A ready row that
 	// it did not take is locked, so polling at once would be a busy loop.
 	lockedDelay = 20 * time.Millisecond
 

@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// searchEvery is the shortest pause after the search has reached the last key.
+	// searchEvery is the shortest delay after the search has reached the last key.
 	searchEvery = 2 * time.Second
 
-	// searchShare makes the pause after a step of the search so many times longer than that step.
+	// searchShare makes the delay after a step of the search so many times longer than that step.
 	searchShare = 50
 
 	// sweepEvery is the time between two sweeps.
@@ -46,11 +46,11 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	}
 	n, _ := in.rows.ResumeFirst(ctx, in.watched, &s.search)
 	if n == 0 {
-		pause := searchShare * time.Since(began)
+		delay := searchShare * time.Since(began)
 		if s.search.AtStart() {
-			pause = max(pause, searchEvery)
+			delay = max(delay, searchEvery)
 		}
-		s.nextSearch = time.Now().Add(pause)
+		s.nextSearch = time.Now().Add(delay)
 		return false
 	}
 	if s.logged.due() {

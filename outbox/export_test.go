@@ -22,7 +22,7 @@ func (s Store) WithMaxObject(n int64) Store {
 }
 
 // PurgeEvery sets a relay's purge interval and how often it checks for its
-// turn.
+// lease.
 func PurgeEvery(r *Relay, every, look time.Duration) {
 	r.purges = purgeloop.Rhythm{Every: every, Look: look}
 }
@@ -30,9 +30,9 @@ func PurgeEvery(r *Relay, every, look time.Duration) {
 // Purges runs only the relay's purge loop.
 func Purges(ctx context.Context, r *Relay) { r.purge(ctx) }
 
-// TakePurgeTurn asks whether a relay may purge.
-func TakePurgeTurn(ctx context.Context, r *Relay, every time.Duration) (bool, error) {
-	return r.takePurgeTurn(ctx, NewStore(r.cfg.Schema), every)
+// TakePurgeLease asks whether a relay may purge.
+func TakePurgeLease(ctx context.Context, r *Relay, every time.Duration) (bool, error) {
+	return r.takePurgeLease(ctx, NewStore(r.cfg.Schema), every)
 }
 
 // DraftName returns the temporary file name of an object.

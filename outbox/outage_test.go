@@ -94,7 +94,7 @@ func TestRelay_PartialOutage(t *testing.T) {
 }
 
 // A rotated secret or a missing topic must not fill the quarantine. After a few
-// events the topic pauses, and other topics continue.
+// events the topic backs off, and other topics continue.
 func TestRelay_ManyPermanents(t *testing.T) {
 	t.Parallel()
 

@@ -42,7 +42,7 @@ type PurgeConfig struct {
 // It returns the number of deleted events, even with an error.
 //
 // Each batch is its own short transaction, so db must be a pool or a
-// connection, not a transaction. The purge pauses between batches to leave
+// connection, not a transaction. The purge waits between batches to leave
 // capacity for writers and relays.
 //
 // With [PurgeConfig.Archive], each batch becomes an object of gzipped JSON

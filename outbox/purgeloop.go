@@ -12,7 +12,7 @@ import (
 // KeepForever is the [RelayConfig.Retention] of a relay that purges nothing.
 const KeepForever time.Duration = -1
 
-// purge deletes old events periodically until ctx ends. The relays take turns.
+// purge deletes old events periodically until ctx ends. One relay at a time has the lease for that.
 func (r *Relay) purge(ctx context.Context) {
 	if r.cfg.Retention < 0 {
 		return
@@ -23,8 +23,8 @@ func (r *Relay) purge(ctx context.Context) {
 	rhythm.Look = min(rhythm.Look, rhythm.Every)
 	purgeloop.Loop{
 		Rhythm: rhythm,
-		Turn: func(ctx context.Context, every time.Duration) (bool, error) {
-			return r.takePurgeTurn(ctx, store, every)
+		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {
+			return r.takePurgeLease(ctx, store, every)
 		},
 		Purge: func(ctx context.Context, progress func(int64, float64)) (int64, error) {
 			deleted, err := store.Purge(ctx, r.pool, r.cfg.Retention, PurgeConfig{
@@ -39,10 +39,10 @@ func (r *Relay) purge(ctx context.Context) {
 	}.Run(ctx)
 }
 
-// takePurgeTurn reports whether this relay may purge. It may if no relay took
-// the turn within the interval every. An interval of 0 always takes the turn.
-func (r *Relay) takePurgeTurn(ctx context.Context, store Store, every time.Duration) (taken bool, err error) {
-	tag, err := r.pool.Exec(ctx, store.q.sql("purge_turn"), every)
+// takePurgeLease reports whether this relay may purge. It may if no relay took
+// the lease within the interval every. An interval of 0 always takes the lease.
+func (r *Relay) takePurgeLease(ctx context.Context, store Store, every time.Duration) (taken bool, err error) {
+	tag, err := r.pool.Exec(ctx, store.q.sql("purge_lease"), every)
 	if err != nil {
 		return false, fmt.Errorf("take the turn to purge the outbox: %w", err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// purging runs a relay that checks frequently for its purge turn.
+// purging runs a relay that checks frequently for its purge lease.
 func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Duration, cfg outbox.RelayConfig, log *testkit.Log) (stop func()) {
 	t.Helper()
 	cfg.Schema, cfg.Logger = b.Schema, log.Logger(slog.LevelInfo)
@@ -46,8 +46,8 @@ func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Durati
 	return stop
 }
 
-// turn returns when a relay last took the purge turn.
-func (b *testBundle) turn(t *testing.T) time.Time {
+// leasedAt returns when a relay last took the purge lease.
+func (b *testBundle) leasedAt(t *testing.T) time.Time {
 	t.Helper()
 	return query[time.Time](t, b, `SELECT purging_at FROM semel.relay_leases WHERE lo = 0`)
 }
@@ -80,7 +80,7 @@ func TestRelay_Purges(t *testing.T) {
 	b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, created_at, published_at)
 		SELECT gen_random_uuid(), 'young', '1', 'OrderPaid', at, at FROM (SELECT clock_timestamp() - interval '6 days' AS at) AS o`)
 	b.due(t)
-	began := b.turn(t)
+	began := b.leasedAt(t)
 	log := &testkit.Log{}
 	pools := []*pgxpool.Pool{b.NewPool(t, 6), b.NewPool(t, 6), b.NewPool(t, 6)}
 	stops := []func(){}
@@ -92,8 +92,8 @@ func TestRelay_Purges(t *testing.T) {
 	require.Eventually(t, func() bool { return log.Has("purged old rows") }, deadline, tick)
 	b.awaitStates(t, "new", "published")
 	require.Equal(t, map[string]int{"published": 2, "quarantined": quarantined}, b.counts(t))
-	turn := b.turn(t)
-	require.True(t, turn.After(began))
+	leased := b.leasedAt(t)
+	require.True(t, leased.After(began))
 	require.Len(t, log.Lines("purged old rows"), 1, "only one relay purges")
 	require.Len(t, log.Lines("deleted=200"), 1)
 	for i, stop := range stops { // restart the relays
@@ -105,7 +105,7 @@ func TestRelay_Purges(t *testing.T) {
 	for _, stop := range stops {
 		stop()
 	}
-	require.Equal(t, turn, b.turn(t), "restarts purge nothing")
+	require.Equal(t, leased, b.leasedAt(t), "restarts purge nothing")
 }
 
 // A relay purges again after each interval.
@@ -147,8 +147,8 @@ func TestRelay_MayNotPurge(t *testing.T) {
 
 	require.Eventually(t, func() bool { return len(log.Lines("purge not permitted")) == 1 }, deadline, tick)
 	for range 3 { // retries are not logged
-		turn := b.turn(t)
-		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
+		leased := b.leasedAt(t)
+		require.Eventually(t, func() bool { return b.leasedAt(t).After(leased) }, deadline, tick)
 	}
 	require.Len(t, log.Lines("not permitted"), 1)
 	b.fill(t, 10)
@@ -172,8 +172,8 @@ func TestRelay_KeepsForever(t *testing.T) {
 	require.NoError(t, ctx.Err(), "there is no loop")
 }
 
-// Only one of many concurrent relays gets the purge turn.
-func TestRelay_TakesTurns(t *testing.T) {
+// Only one of many concurrent relays gets the purge lease.
+func TestRelay_OneTakesThePurgeLease(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -184,7 +184,7 @@ func TestRelay_TakesTurns(t *testing.T) {
 		var asking sync.WaitGroup
 		for range 16 {
 			asking.Go(func() {
-				taken, err := outbox.TakePurgeTurn(t.Context(), relay, 6*time.Hour)
+				taken, err := outbox.TakePurgeLease(t.Context(), relay, 6*time.Hour)
 				if err != nil {
 					t.Error(err)
 				}
@@ -201,8 +201,8 @@ func TestRelay_TakesTurns(t *testing.T) {
 	b.due(t)
 	require.EqualValues(t, 1, ask())
 	require.Zero(t, ask())
-	for range 2 { // a running purge renews its turn
-		taken, err := outbox.TakePurgeTurn(t.Context(), relay, 0)
+	for range 2 { // a running purge renews its lease
+		taken, err := outbox.TakePurgeLease(t.Context(), relay, 0)
 		require.NoError(t, err)
 		require.True(t, taken)
 	}
@@ -229,8 +229,8 @@ func TestRelay_Archives(t *testing.T) {
 	require.Eventually(t, func() bool { return relay.Stats().PurgeError != nil }, deadline, tick)
 	require.ErrorContains(t, relay.Stats().PurgeError, dir)
 	for range 3 { // retries are not logged
-		turn := b.turn(t)
-		require.Eventually(t, func() bool { return b.turn(t).After(turn) }, deadline, tick)
+		leased := b.leasedAt(t)
+		require.Eventually(t, func() bool { return b.leasedAt(t).After(leased) }, deadline, tick)
 	}
 	require.Len(t, log.Lines("purge failed: retrying later"), 1)
 	require.Equal(t, old, b.old(t))

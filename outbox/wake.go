@@ -49,11 +49,11 @@ func (n *Notifier) Run(ctx context.Context) error {
 		case <-n.wake:
 		}
 		_ = relay.Notify(ctx, n.pool, n.channel, "")
-		pause := time.NewTimer(relay.NotifyEvery)
+		delay := time.NewTimer(relay.NotifyEvery)
 		select {
 		case <-ctx.Done():
-		case <-pause.C:
+		case <-delay.C:
 		}
-		pause.Stop()
+		delay.Stop()
 	}
 }

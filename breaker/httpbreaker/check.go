@@ -25,7 +25,7 @@ import (
 //   - All others, including redirects, are marked by [handler.Permanent].
 //     The ledger of calls does not take a redirect for a refusal.
 //
-// A stored answer (see the package documentation) is neither a FailureError nor
+// A stored reply (see the package documentation) is neither a FailureError nor
 // marked as unavailable.
 func Check(resp *http.Response) error {
 	noteRedirect(resp.Request)
@@ -35,7 +35,7 @@ func Check(resp *http.Response) error {
 	}
 	statusErr := statusError(resp)
 	var err error = statusErr
-	failed := isFailure(status) && !statusErr.replayed
+	failed := isFailure(status) && !statusErr.isStoredReply
 	if x := exchangeOf(resp); x != nil {
 		failed = x.failed || x.refused && x.breaker.State() != breaker.Closed
 		if failed {

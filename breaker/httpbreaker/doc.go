@@ -25,7 +25,7 @@
 // must check the credentials. Any other response counts as a success once its
 // body is read or closed. A request that the caller cancels is not counted.
 //
-// A stored answer concerns one idempotency key and is no failure of the host. The header
+// A stored reply concerns one idempotency key and is no failure of the host. The header
 // "Idempotent-Replayed: true" marks it. Some providers store a 500 without that header.
 // So when the ledger of calls repeats a request, a closed breaker does not count a 500
 // either.

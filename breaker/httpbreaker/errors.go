@@ -35,7 +35,7 @@ type StatusError struct {
 	// if the provider's responses are safe to log.
 	Body []byte
 
-	replayed bool
+	isStoredReply bool
 }
 
 // Error names the request and the status. It omits Body.
@@ -58,12 +58,12 @@ func (e *StatusError) ResponseBody() []byte { return e.Body }
 
 // Replayed reports whether the answer has the header "Idempotent-Replayed: true":
 // the host stored it for an earlier request under the same idempotency key.
-func (e *StatusError) Replayed() bool { return e.replayed }
+func (e *StatusError) Replayed() bool { return e.isStoredReply }
 
 func statusError(resp *http.Response) *StatusError {
 	return &StatusError{
 		Target: targetOf(resp.Request), StatusCode: resp.StatusCode,
-		replayed: strings.EqualFold(resp.Header.Get("Idempotent-Replayed"), "true"),
+		isStoredReply: strings.EqualFold(resp.Header.Get("Idempotent-Replayed"), "true"),
 	}
 }
 

@@ -157,13 +157,13 @@ func (x *exchange) answer(resp *http.Response) {
 }
 
 // countFailure reports a failure status to the breaker. It returns false if the breaker
-// took it for a stored answer, which concerns one key and not the host.
+// took it for a stored reply, which concerns one key and not the host.
 func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 	statusErr := statusError(resp)
-	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !statusErr.replayed {
+	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !statusErr.isStoredReply {
 		x.breaker.HoldUntil(time.Now().Add(delay))
 	}
-	stored := statusErr.replayed || storedreply.Suspected(ctx, statusErr)
+	stored := statusErr.isStoredReply || storedreply.Suspected(ctx, statusErr)
 	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored
 }
 

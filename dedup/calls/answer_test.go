@@ -172,7 +172,7 @@ func TestAnswer_StoredError(t *testing.T) {
 }
 
 // Case A10: Three keys get a 500, which opens the breaker.
-// A marked stored answer closes it, and an unmarked 500 still counts as an outage.
+// A marked stored reply closes it, and an unmarked 500 still counts as an outage.
 func TestAnswer_StoredErrorAsTrial(t *testing.T) {
 	t.Parallel()
 

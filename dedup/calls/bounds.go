@@ -16,7 +16,7 @@ import (
 const (
 	maxFreeAttempts = 20
 
-	// maxSameAnswer applies to "in progress" and to a suspected stored answer.
+	// maxSameAnswer applies to "in progress" and to a suspected stored reply.
 	maxSameAnswer = 2 * time.Minute
 
 	// maxFailing applies to other failures behind a breaker. It is longer because they

@@ -41,7 +41,7 @@
 //     semel calls resolve.
 //
 // An answer proves something about its own attempt only. If the provider
-// redirects, refuses the repeat or replays a stored error, the ledger asks the
+// redirects, refuses the repeat or sends a stored error, the ledger asks the
 // provider or an operator. It also asks the provider after a 409 to a repeat.
 // Repeats that cost the message no attempt have bounds, which docs/calls.md lists.
 //

@@ -68,7 +68,7 @@ func (l *Ledger) done(ctx context.Context, t *try) ([]byte, error) {
 // storeResult encodes and writes the result. It retries for [Config.Grace],
 // because the outcome of the call is unknown without this record.
 func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written bool, err error) {
-	pause := jitter.New(50*time.Millisecond, time.Second)
+	delays := jitter.New(50*time.Millisecond, time.Second)
 	for began := time.Now(); ; {
 		s, err = l.encodeOrDrop(ctx, t, time.Since(began) > l.cfg.Grace)
 		if err == nil {
@@ -77,7 +77,7 @@ func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written boo
 		if err == nil || time.Since(began) > l.cfg.Grace {
 			return s, written, err
 		}
-		time.Sleep(pause.NextBackOff())
+		time.Sleep(delays.NextBackOff())
 	}
 }
 

@@ -13,19 +13,19 @@ const maxHold = 5 * time.Second
 // a lock. All unlocked reads thus precede the first COMMIT, which forces a lost update.
 func (s *scenario) concurrent(ctx context.Context) error {
 	lanes := s.lanes()
-	b := &barrier{lanes: len(lanes), open: make(chan struct{})}
+	r := &rendezvous{lanes: len(lanes), open: make(chan struct{})}
 	var running sync.WaitGroup
 	for _, lane := range lanes {
 		running.Go(func() {
-			defer b.leave()
-			if err := s.deliver(ctx, hooks{after: b.hold}, lane...); err != nil {
+			defer r.leave()
+			if err := s.deliver(ctx, hooks{after: r.hold}, lane...); err != nil {
 				s.fail(err)
 			}
 		})
 	}
 	err := poll(ctx, func() (bool, error) {
 		blocked, err := s.db.blocked(ctx)
-		return b.release(blocked), err
+		return r.release(blocked), err
 	})
 	if err != nil {
 		s.fail(err)
@@ -34,8 +34,8 @@ func (s *scenario) concurrent(ctx context.Context) error {
 	return s.verify(ctx, errLosesUpdate)
 }
 
-// barrier holds handlers before COMMIT.
-type barrier struct {
+// rendezvous holds handlers before COMMIT.
+type rendezvous struct {
 	mu    sync.Mutex // guards all fields
 	lanes int        // lanes counts those that have unsettled messages.
 	held  int
@@ -43,14 +43,14 @@ type barrier struct {
 	open  chan struct{}
 }
 
-func (b *barrier) hold(ctx context.Context, _ *attempt, err error) error {
+func (r *rendezvous) hold(ctx context.Context, _ *attempt, err error) error {
 	if err != nil {
 		return err
 	}
-	b.mu.Lock()
-	b.held, b.since = b.held+1, time.Now()
-	open := b.open
-	b.mu.Unlock()
+	r.mu.Lock()
+	r.held, r.since = r.held+1, time.Now()
+	open := r.open
+	r.mu.Unlock()
 	select {
 	case <-open:
 		return nil
@@ -59,20 +59,20 @@ func (b *barrier) hold(ctx context.Context, _ *attempt, err error) error {
 	}
 }
 
-func (b *barrier) leave() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.lanes--
+func (r *rendezvous) leave() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lanes--
 }
 
-// release opens the barrier if no further handler can arrive. It reports whether all lanes have ended.
-func (b *barrier) release(blocked int) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	allArrived := b.held+blocked >= min(b.lanes, workers)
-	if b.held > 0 && (allArrived || time.Since(b.since) > maxHold) {
-		close(b.open)
-		b.held, b.open = 0, make(chan struct{})
+// release opens the rendezvous if no further handler can arrive. It reports whether all lanes have ended.
+func (r *rendezvous) release(blocked int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	allArrived := r.held+blocked >= min(r.lanes, workers)
+	if r.held > 0 && (allArrived || time.Since(r.since) > maxHold) {
+		close(r.open)
+		r.held, r.open = 0, make(chan struct{})
 	}
-	return b.lanes == 0
+	return r.lanes == 0
 }

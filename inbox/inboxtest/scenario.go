@@ -86,7 +86,7 @@ func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 	return err
 }
 
-// withShortDelay shortens the pause that err asks for, if any.
+// withShortDelay shortens the delay that err asks for, if any.
 func withShortDelay(err error) error {
 	if _, delayed := handler.RetryDelay(err); delayed {
 		return handler.RetryAfter(100*time.Millisecond, err)

@@ -34,7 +34,7 @@ const (
 //
 // Any number of processes may drive a job at once. After a cancellation, an error
 // or a crash, the job stays [Running] and the next call continues it. Drive then
-// returns the last figures that it read. The error wraps [ErrNoJob] for an unknown id.
+// returns the last counts that it read. The error wraps [ErrNoJob] for an unknown id.
 // Drive also fails if another session locks the next letter for about half a minute.
 func (s Store) Drive(ctx context.Context, db inbox.DB, id int64, progress func(Job)) (Job, error) {
 	d := driver{store: s, db: db, id: id, size: maxStep}

@@ -90,7 +90,7 @@ type Job struct {
 // Left returns the number of letters that the job has not reached yet.
 func (j Job) Left() int64 { return j.Total - j.Started - j.Refused }
 
-// status is a job with the figures that only its driver needs.
+// status is a job with the counts that only its driver needs.
 type status struct {
 	Job
 
@@ -105,7 +105,7 @@ type status struct {
 	overdue bool
 }
 
-// Job returns a job with its current figures. Its cost grows with the number of
+// Job returns a job with its current counts. Its cost grows with the number of
 // waiting replays. The error wraps [ErrNoJob] for an unknown id.
 //
 // If the role may write, Job and [Store.Jobs] store the results that arrived after
@@ -120,7 +120,7 @@ func (s Store) Job(ctx context.Context, db inbox.DB, id int64) (Job, error) {
 }
 
 // settleEnded stores late results, because an ended job has no driver that would.
-// It ignores errors: the figures are exact without it.
+// It ignores errors: the counts are exact without it.
 func (s Store) settleEnded(ctx context.Context, db inbox.DB) {
 	ids, _ := pgscan.All(ctx, db, pgx.RowTo[int64], s.sql("unsettled"), maxUnsettled)
 	for _, id := range ids {

@@ -13,9 +13,9 @@ import (
 
 // Inbox holds the controls of an inbox.
 type Inbox struct {
-	// ShareTurns makes each transaction of a handler take one unit of turns. Call it
+	// SharePermits makes each transaction of a handler take one of the permits. Call it
 	// before the inbox is used.
-	ShareTurns func(turns *semaphore.Weighted)
+	SharePermits func(permits *semaphore.Weighted)
 
 	// Consume is Run without the job of Work. The worker of Run would stop with the source,
 	// and no other worker could start until its slowest handler has ended.

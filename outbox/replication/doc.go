@@ -14,8 +14,8 @@
 // transaction with more than 1,000 events. [outbox.Stats] shows the current source.
 //
 // The engine shortens the delay of events, and does not raise the throughput. The
-// marks of published events limit both engines. A server without a free core drains a
-// backlog slower with this engine, because it also decodes those marks.
+// updates of published rows limit both engines. A server without a free core drains a
+// backlog slower with this engine, because it also decodes those updates.
 //
 // # Requirements
 //

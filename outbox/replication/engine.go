@@ -33,9 +33,9 @@ type Engine struct {
 var _ outbox.Engine = Engine{}
 
 const (
-	// The pause between two sessions grows from minPause to maxPause.
-	minPause = 100 * time.Millisecond
-	maxPause = 10 * time.Second
+	// The delay between two sessions grows from minDelay to maxDelay.
+	minDelay = 100 * time.Millisecond
+	maxDelay = 10 * time.Second
 
 	// remindEvery is how often an unchanged obstacle is logged.
 	remindEvery = 10 * time.Minute
@@ -45,7 +45,7 @@ const (
 func (e Engine) Follow(ctx context.Context, source commitlog.Source) {
 	sql, publication := sqlfiles.Load(queryFiles, source.Schema), commitlog.Publication(source.Schema)
 	pool := primary.Watch(source.Pool)
-	backoff := jitter.New(minPause, maxPause)
+	backoff := jitter.New(minDelay, maxDelay)
 	var obstacle string
 	var logged time.Time
 	for {
@@ -61,7 +61,7 @@ func (e Engine) Follow(ctx context.Context, source commitlog.Source) {
 			obstacle, logged = err.Error(), time.Now()
 			source.Logger.WarnContext(ctx, "relay cannot follow the log: polling meanwhile", slog.Any("error", err))
 		}
-		if wasStreaming && time.Since(s.opened) >= maxPause {
+		if wasStreaming && time.Since(s.opened) >= maxDelay {
 			backoff.Reset()
 		}
 		select {

@@ -207,7 +207,7 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int6
 		lost = min(first, f.LogStartOffset) - expected
 	}
 	if a.tracker.taken.records == 0 { // committing the start needs no proof
-		a.proof.committable = mark{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
+		a.proof.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
 	}
 	if expected == unknown {
 		a.proof.offset = first
@@ -271,34 +271,34 @@ func (a *assignment) close() {
 	}
 }
 
-// position returns the mark to commit. If the broker already has that mark, ok
+// position returns the point to commit. If the broker already has that point, ok
 // is false unless all is true.
-func (a *assignment) position(all bool) (m mark, ok bool) {
+func (a *assignment) position(all bool) (point commitPoint, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	m, ok = a.tracker.position()
+	point, ok = a.tracker.position()
 	if ok && !a.member.proofs.off.Load() {
-		m = a.proof.committable
+		point = a.proof.committable
 	}
-	m.owner = ownerRunning
+	point.owner = ownerRunning
 	switch {
 	case !ok && a.pinned: // No record was fetched, so the next owner must suspect none.
-		m, ok = mark{offset: kgo.EpochOffset{Epoch: -1, Offset: a.tracker.next}, owner: ownerDrained}, true
-	case a.ended && a.inFlight == 0 && a.suspects.over(m.offset.Offset):
-		m.owner = ownerDrained
+		point, ok = commitPoint{offset: kgo.EpochOffset{Epoch: -1, Offset: a.tracker.next}, owner: ownerDrained}, true
+	case a.ended && a.inFlight == 0 && a.suspects.over(point.offset.Offset):
+		point.owner = ownerDrained
 	}
-	changed := m.owner != a.ownerState || m.passed.records > a.tracker.committed.records
-	return m, ok && (all || changed)
+	changed := point.owner != a.ownerState || point.passed.records > a.tracker.committed.records
+	return point, ok && (all || changed)
 }
 
-// committed records a successful commit of m. The first commit starts
+// committed records a successful commit of point. The first commit starts
 // deliveries. Fetching resumes when half of the partition's window is free.
-func (a *assignment) committed(m mark) {
+func (a *assignment) committed(point commitPoint) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.tracker.commit(m)
-	if a.ownerState != m.owner {
-		a.ownerState = m.owner
+	a.tracker.commit(point)
+	if a.ownerState != point.owner {
+		a.ownerState = point.owner
 		a.signal()
 	}
 	w, limit := a.tracker.window(), a.member.share()

@@ -108,14 +108,14 @@ func (c *committer) commitSoon() {
 
 // commitAll retries the commit until it succeeds or either context ends.
 func (c *committer) commitAll(ctx, until context.Context) {
-	pause := jitter.New(100*time.Millisecond, time.Second)
+	delays := jitter.New(100*time.Millisecond, time.Second)
 	for !c.commit(ctx) {
 		select {
 		case <-ctx.Done():
 			return
 		case <-until.Done():
 			return
-		case <-time.After(pause.NextBackOff()):
+		case <-time.After(delays.NextBackOff()):
 		}
 	}
 }
@@ -125,11 +125,11 @@ func (c *committer) commitAll(ctx, until context.Context) {
 // during a rebalance or a coordinator change.
 func (c *committer) commit(ctx context.Context) (ok bool) {
 	all := !c.recommit.IsZero() && time.Now().After(c.recommit)
-	marks := map[partition]mark{}
+	points := map[partition]commitPoint{}
 	assignments := map[partition]*assignment{}
 	offsets := map[string]map[int32]kgo.EpochOffset{}
 	for _, a := range c.member.all() {
-		m, changed := a.position(all)
+		point, changed := a.position(all)
 		if !changed {
 			continue
 		}
@@ -137,8 +137,8 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 		if offsets[p.topic] == nil {
 			offsets[p.topic] = map[int32]kgo.EpochOffset{}
 		}
-		offsets[p.topic][p.id] = m.offset
-		marks[p], assignments[p] = m, a
+		offsets[p.topic][p.id] = point.offset
+		points[p], assignments[p] = point, a
 	}
 	if all {
 		c.recommit = time.Time{}
@@ -150,7 +150,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	ctx = kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
-		setMetadata(req, marks, c.member.consumer)
+		setMetadata(req, points, c.member.consumer)
 		return nil
 	})
 	var refused error
@@ -162,7 +162,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 		}
 		refused = eachCommitted(req, resp, func(p partition) {
 			if a := assignments[p]; a != nil {
-				a.committed(marks[p])
+				a.committed(points[p])
 			}
 		})
 	})
@@ -174,12 +174,12 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 }
 
 // setMetadata writes the owner state and the consumer's name into req.
-func setMetadata(req *kmsg.OffsetCommitRequest, marks map[partition]mark, consumer string) {
+func setMetadata(req *kmsg.OffsetCommitRequest, points map[partition]commitPoint, consumer string) {
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
-			owner := kafkaowner.Format(marks[partition{topic.Topic, p.Partition}].owner, consumer)
+			owner := kafkaowner.Format(points[partition{topic.Topic, p.Partition}].owner, consumer)
 			p.Metadata = &owner
 		}
 	}

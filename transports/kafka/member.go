@@ -58,7 +58,7 @@ type member struct {
 	workers sync.WaitGroup
 	commits *committer
 	proofs  *prover
-	polls   pollBarrier
+	polls   pollSync
 
 	// handover keeps the restart of an assignment apart from the loss of its partition.
 	handover sync.Mutex

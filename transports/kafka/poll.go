@@ -62,10 +62,10 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 	}
 }
 
-// pollBarrier lets a rebalance wait until the records of the current poll are
+// pollSync lets a rebalance wait until the records of the current poll are
 // queued. Otherwise, records polled before a revocation could reach the
 // partition's next assignment.
-type pollBarrier struct {
+type pollSync struct {
 	// gate is held while no poll may begin.
 	gate sync.Mutex
 
@@ -78,22 +78,22 @@ type pollBarrier struct {
 
 // begin returns the context for a poll. The caller calls end after it has
 // queued the polled records.
-func (t *pollBarrier) begin(ctx context.Context) (polling context.Context, end func()) {
+func (s *pollSync) begin(ctx context.Context) (polling context.Context, end func()) {
 	polling, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
-	t.gate.Lock()
-	defer t.gate.Unlock()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.done, t.interrupt = done, cancel
+	s.gate.Lock()
+	defer s.gate.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.done, s.interrupt = done, cancel
 	return polling, func() { cancel(); close(done) }
 }
 
 // wait interrupts the current poll and waits until its records are queued.
-func (t *pollBarrier) wait() {
-	t.mu.Lock()
-	done, interrupt, closed := t.done, t.interrupt, t.closed
-	t.mu.Unlock()
+func (s *pollSync) wait() {
+	s.mu.Lock()
+	done, interrupt, closed := s.done, s.interrupt, s.closed
+	s.mu.Unlock()
 	if done == nil || closed {
 		return
 	}
@@ -102,16 +102,16 @@ func (t *pollBarrier) wait() {
 }
 
 // without runs f between two polls.
-func (t *pollBarrier) without(f func()) {
-	t.gate.Lock()
-	defer t.gate.Unlock()
-	t.wait()
+func (s *pollSync) without(f func()) {
+	s.gate.Lock()
+	defer s.gate.Unlock()
+	s.wait()
 	f()
 }
 
 // close marks the end of polling.
-func (t *pollBarrier) close() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.closed = true
+func (s *pollSync) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
 }

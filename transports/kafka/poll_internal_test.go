@@ -8,17 +8,17 @@ import (
 
 // Records polled before a rebalance must be queued before the next assignment
 // starts. Otherwise that assignment would receive them.
-func TestPollBarrier_WaitsForPoll(t *testing.T) {
+func TestPollSync_WaitsForPoll(t *testing.T) {
 	t.Parallel()
 
-	var ts pollBarrier
-	ts.wait() // before the first poll
+	var polls pollSync
+	polls.wait() // before the first poll
 
-	polling, end := ts.begin(t.Context())
+	polling, end := polls.begin(t.Context())
 	waited := make(chan struct{})
 	go func() {
 		defer close(waited)
-		ts.wait()
+		polls.wait()
 	}()
 	<-polling.Done() // wait interrupts the poll, which could block for a long time
 	select {
@@ -29,7 +29,7 @@ func TestPollBarrier_WaitsForPoll(t *testing.T) {
 	end()
 	<-waited
 
-	ts.wait() // between two polls
-	ts.close()
-	ts.wait() // after the last
+	polls.wait() // between two polls
+	polls.close()
+	polls.wait() // after the last
 }

@@ -121,7 +121,7 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 // awaitBounds retries until it knows the bounds of all partitions, an error is fatal, or
 // ctx ends. The next rebalance ends ctx.
 func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[partition]logBounds, error) {
-	pause := jitter.New(100*time.Millisecond, time.Second)
+	delays := jitter.New(100*time.Millisecond, time.Second)
 	for {
 		bounds, err := m.listBounds(ctx, partitions)
 		_, isFatal := classify(err)
@@ -134,7 +134,7 @@ func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[p
 		m.report.warn("the start position is unknown; retrying", err)
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause.NextBackOff()):
+		case <-time.After(delays.NextBackOff()):
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (p *producerID) obtain(ctx context.Context) error {
 
 // awaitBroker waits until a broker answers, as the client does for a record.
 func (p *producerID) awaitBroker(ctx context.Context) error {
-	pause := jitter.New(100*time.Millisecond, time.Second)
+	delays := jitter.New(100*time.Millisecond, time.Second)
 	for {
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{} // Nil would ask for all topics.
@@ -76,7 +76,7 @@ func (p *producerID) awaitBroker(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: reach a broker: %w", context.Cause(ctx), err)
-		case <-time.After(pause.NextBackOff()):
+		case <-time.After(delays.NextBackOff()):
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 // This file notices commits that the sink's database has lost (ADR 20).
 //
-// An offset is written to the database, then to its mark (marks.go), and only then committed.
-// An assignment delivers only after the database has been compared with that mark, and only
+// An offset is written to the database, then to its checkpoint (checkpoints.go), and only then committed.
+// An assignment delivers only after the database has been compared with that checkpoint, and only
 // to the server that answered. If the server changes, a new assignment replaces it. That one
 // starts at the last written offset, or at the gap after an operator's decision.
 
@@ -25,9 +25,9 @@ const idleProofInterval = 2 * time.Second
 // prover writes settled offsets to the sink's database, and follows its verdicts. It has
 // its own goroutine, so an unavailable database delays no commit of earlier offsets.
 type prover struct {
-	member  *member
-	tracker lostcommits.Tracker
-	marks   marks
+	member      *member
+	tracker     lostcommits.Tracker
+	checkpoints checkpoints
 
 	// off is set if the sink keeps no offsets, or if its role may not write them.
 	off atomic.Bool
@@ -47,11 +47,11 @@ type prover struct {
 
 // proof is the prover's state of an assignment. The assignment's mutex guards it.
 type proof struct {
-	// topicID is empty until the partition's mark is loaded.
+	// topicID is empty until the partition's checkpoint is loaded.
 	topicID string
 
 	// known is the latest content of the partition's row.
-	known lostcommits.Mark
+	known lostcommits.Checkpoint
 
 	// server is zero until the assignment is checked.
 	server durable.Server
@@ -61,7 +61,7 @@ type proof struct {
 	offset int64
 
 	// committable is the highest position that needs no further proof.
-	committable mark
+	committable commitPoint
 
 	// interrupted is set if the assignment has ended, and a new one must start at offset.
 	interrupted bool
@@ -71,11 +71,11 @@ func (p *proof) isChecked() bool { return !p.server.Started.IsZero() }
 
 func newProver(m *member) *prover {
 	p := &prover{
-		member:  m,
-		marks:   marks{client: m.client, report: m.report, group: m.source.config.Group + marksSuffix},
-		soon:    make(chan struct{}, 1),
-		flushes: make(chan chan struct{}),
-		done:    make(chan struct{}),
+		member:      m,
+		checkpoints: checkpoints{client: m.client, report: m.report, group: m.source.config.Group + checkpointSuffix},
+		soon:        make(chan struct{}, 1),
+		flushes:     make(chan chan struct{}),
+		done:        make(chan struct{}),
 	}
 	if sink, ok := m.sink.(lostcommits.Sink); ok {
 		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover})
@@ -167,7 +167,7 @@ func (p *prover) prove(ctx context.Context) {
 	}
 }
 
-// load gives new assignments their topic id and their mark.
+// load gives new assignments their topic id and their checkpoint.
 func (p *prover) load(ctx context.Context) error {
 	var assignments []*assignment
 	for _, a := range p.member.all() {
@@ -182,7 +182,7 @@ func (p *prover) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	topicIDs, found, err := p.marks.load(ctx, identity, p.member.source.config.Topics)
+	topicIDs, found, err := p.checkpoints.load(ctx, identity, p.member.source.config.Topics)
 	if err != nil {
 		return err
 	}
@@ -192,11 +192,11 @@ func (p *prover) load(ctx context.Context) error {
 	return nil
 }
 
-// sync writes the settled offsets and their marks, and applies the verdicts.
+// sync writes the settled offsets and their checkpoints, and applies the verdicts.
 func (p *prover) sync(ctx context.Context) error {
 	var assignments []*assignment
 	var partitions []lostcommits.Progress
-	var positions []mark
+	var positions []commitPoint
 	isDue := time.Since(p.syncedAt) >= idleProofInterval
 	for _, a := range p.member.all() {
 		if progress, position, ok := a.progress(); ok && progress.TopicID != "" {
@@ -213,13 +213,13 @@ func (p *prover) sync(ctx context.Context) error {
 	}
 	p.syncedAt = time.Now()
 
-	written := make(map[lostcommits.Partition]lostcommits.Mark)
+	written := make(map[lostcommits.Partition]lostcommits.Checkpoint)
 	for i, v := range verdicts {
-		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || p.marks.behind) {
-			written[partitions[i].Partition] = v.Mark
+		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || p.checkpoints.behind) {
+			written[partitions[i].Partition] = v.Checkpoint
 		}
 	}
-	p.marks.save(ctx, written)
+	p.checkpoints.save(ctx, written)
 	for i, a := range assignments {
 		a.follow(verdicts[i], positions[i])
 	}
@@ -229,7 +229,7 @@ func (p *prover) sync(ctx context.Context) error {
 
 // progress returns the assignment's state for the database, and the position that a proof
 // makes committable. It returns false if the assignment has no start yet, or awaits its restart.
-func (a *assignment) progress() (p lostcommits.Progress, position mark, ok bool) {
+func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p = lostcommits.Progress{
@@ -244,9 +244,9 @@ func (a *assignment) progress() (p lostcommits.Progress, position mark, ok bool)
 	return p, position, a.proof.offset != unknown && !a.proof.interrupted
 }
 
-// loaded records the partition's mark. A mark counts only up to the assignment's start,
+// loaded records the partition's checkpoint. A checkpoint counts only up to the assignment's start,
 // because the later records are read again in any case.
-func (a *assignment) loaded(topicID string, found lostcommits.Mark) {
+func (a *assignment) loaded(topicID string, found lostcommits.Checkpoint) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.proof.topicID = topicID
@@ -258,12 +258,12 @@ func (a *assignment) loaded(topicID string, found lostcommits.Mark) {
 }
 
 // follow applies a verdict. Position is the one that [assignment.progress] returned.
-func (a *assignment) follow(v lostcommits.Verdict, position mark) {
+func (a *assignment) follow(v lostcommits.Verdict, position commitPoint) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch v.Step {
 	case lostcommits.Continue:
-		a.proof.known, a.proof.offset, a.proof.server = v.Mark, v.Offset, v.Server
+		a.proof.known, a.proof.offset, a.proof.server = v.Checkpoint, v.Offset, v.Server
 		if position.passed.records > 0 {
 			a.proof.committable = position
 		}

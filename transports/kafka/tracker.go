@@ -51,8 +51,8 @@ type amount struct {
 
 func (a amount) minus(b amount) amount { return amount{a.records - b.records, a.bytes - b.bytes} }
 
-// mark is an offset to commit, the amount before it, and the owner state.
-type mark struct {
+// commitPoint is an offset to commit, the amount before it, and the owner state.
+type commitPoint struct {
 	offset kgo.EpochOffset
 	passed amount
 	owner  string
@@ -90,11 +90,11 @@ func (t *tracker) passFirst() {
 	t.passed.bytes += first.bytes
 }
 
-// position returns the mark to commit. Before the first record, ok is false,
+// position returns the point to commit. Before the first record, ok is false,
 // because the position has not moved.
-func (t *tracker) position() (m mark, ok bool) {
+func (t *tracker) position() (point commitPoint, ok bool) {
 	if t.taken.records == 0 {
-		return mark{}, false
+		return commitPoint{}, false
 	}
 	at := kgo.EpochOffset{Epoch: t.epoch, Offset: t.next}
 	if len(t.entries) > 0 {
@@ -103,13 +103,13 @@ func (t *tracker) position() (m mark, ok bool) {
 	if t.passed.records == 0 {
 		at.Epoch = t.entries[0].epoch
 	}
-	return mark{offset: at, passed: t.passed}, true
+	return commitPoint{offset: at, passed: t.passed}, true
 }
 
-// commit records a successful commit of m.
-func (t *tracker) commit(m mark) {
-	if m.passed.records > t.committed.records {
-		t.committed = m.passed
+// commit records a successful commit of point.
+func (t *tracker) commit(point commitPoint) {
+	if point.passed.records > t.committed.records {
+		t.committed = point.passed
 	}
 }
 

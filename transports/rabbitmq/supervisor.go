@@ -45,8 +45,8 @@ type supervisor struct {
 
 	retry *backoff.ExponentialBackOff
 
-	// turn is the index of the current node, in link.nodes and in failures.
-	turn     int
+	// index is the place of the current node, in link.nodes and in failures.
+	index    int
 	failures []nodeFailures
 
 	// healthySince is zero during a failure.
@@ -87,7 +87,7 @@ func newSupervisor(l link, st *status, final func(error) bool) *supervisor {
 	}
 }
 
-func (v *supervisor) node() node { return v.link.nodes[v.turn] }
+func (v *supervisor) node() node { return v.link.nodes[v.index] }
 
 // run calls work repeatedly with an open connection. It returns nil when ctx
 // ends, or a final error. work must call [supervisor.setHealthy] once it is
@@ -120,7 +120,7 @@ func (v *supervisor) run(ctx context.Context, work func(context.Context, *connec
 		}
 		// A node can accept connections and still fail each channel. Only the standby of an exclusive consumer stays.
 		if len(v.link.nodes) > 1 && !errors.Is(err, errOccupied) {
-			v.turn = (v.turn + 1) % len(v.link.nodes)
+			v.index = (v.index + 1) % len(v.link.nodes)
 			if conn != nil {
 				conn.close()
 			} else if attempt%len(v.link.nodes) != 0 {
@@ -193,7 +193,7 @@ func (v *supervisor) failed(ctx context.Context, err error) bool {
 		v.downSince = now
 	}
 
-	current := &v.failures[v.turn]
+	current := &v.failures[v.index]
 	current.record(err)
 	if v.allRefuse() && v.final != nil && v.final(err) {
 		return true

@@ -55,8 +55,8 @@ type certificates struct {
 	client  http.Client
 	roots   *x509.CertPool
 
-	// turn is full for fetchInterval after the start of a fetch.
-	turn chan struct{}
+	// permit is full for fetchInterval after the start of a fetch.
+	permit chan struct{}
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -82,7 +82,7 @@ func newCertificates(cfg PayPalConfig) *certificates {
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &certificates{
 		sandbox: cfg.Sandbox, client: client, roots: cfg.Roots,
-		turn: make(chan struct{}, 1), fetching: map[string]*fetch{},
+		permit: make(chan struct{}, 1), fetching: map[string]*fetch{},
 	}
 }
 
@@ -124,18 +124,18 @@ func (c *certificates) keys(url string) (keys []*rsa.PublicKey, known bool) {
 	return keys, known
 }
 
-// load waits for its turn, and then for the certificate at url.
+// load waits for the permit, and then for the certificate at url.
 func (c *certificates) load(ctx context.Context, url string) error {
 	select {
-	case c.turn <- struct{}{}:
+	case c.permit <- struct{}{}:
 	case <-ctx.Done():
 		return handler.Unavailable(fmt.Errorf("wait for a turn to fetch PayPal's certificate: %w", context.Cause(ctx)))
 	}
 	f, started := c.join(ctx, url)
 	if started {
-		time.AfterFunc(fetchInterval, func() { <-c.turn })
+		time.AfterFunc(fetchInterval, func() { <-c.permit })
 	} else {
-		<-c.turn
+		<-c.permit
 	}
 	if f == nil {
 		return nil

@@ -1,7 +1,7 @@
 -- Records the intent to send a call in generation $6 under key $7. Owner $4
 -- must hold the lease with epoch $5. The lease then lasts $8, and the attempt
 -- ends within $9. A key's lifetime starts at its first use. No row: the lease
--- is lost or expired, so the decision to send is stale.
+-- is lost or expired, so the caller must not send.
 -- The last two columns are those of take.sql.
 -- Locks: the row. Index: calls_pkey.
 UPDATE semel.calls AS c

@@ -23,7 +23,7 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 	if res := tx.connect(ctx); res.Kind != 0 {
 		return nil, res
 	}
-	tx.markable = tx.pg().ParameterStatus(markerSetting) == "off"
+	tx.trustsMarker = tx.pg().ParameterStatus(markerSetting) == "off"
 	b := &pgx.Batch{}
 	claimed := make([]bool, tx.queueOpening(b, outcome))
 	tx.limit(r.cfg.LockTimeout + r.cfg.StatementTimeout)

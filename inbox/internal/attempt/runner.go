@@ -91,8 +91,8 @@ type Runner struct {
 	room          room
 	preparedTypes *preparedTypes
 
-	// turns, if set, limits the handlers' transactions of all consumers on the pool.
-	turns *semaphore.Weighted
+	// permits, if set, limits the handlers' transactions of all consumers on the pool.
+	permits *semaphore.Weighted
 }
 
 // New returns a runner. It does no I/O.
@@ -116,11 +116,11 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	}
 }
 
-// ShareTurns makes each transaction of a handler take one unit of turns. Call it before the first attempt.
+// SharePermits makes each transaction of a handler take one of the permits. Call it before the first attempt.
 //
 // Such a transaction may need a second connection, for a crash mark. So the handlers of
 // several consumers would deadlock if together they held the whole pool.
-func (r *Runner) ShareTurns(turns *semaphore.Weighted) { r.turns = turns }
+func (r *Runner) SharePermits(permits *semaphore.Weighted) { r.permits = permits }
 
 // Job is one message in an attempt. The runner changes no exported field.
 type Job struct {

@@ -57,11 +57,11 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 	return rows.CommandTag(), rows.Err()
 }
 
-// marked reports whether the marker proves that the claim's transaction is still
+// hasMarker reports whether the marker proves that the claim's transaction is still
 // open. False proves nothing: RESET ALL removes the marker, and a proxy may hide it.
-func (tx *transaction) marked() bool {
+func (tx *transaction) hasMarker() bool {
 	pg := tx.pg()
-	return tx.markable && !pg.IsClosed() && !pg.IsBusy() && pg.ParameterStatus(markerSetting) == "on"
+	return tx.trustsMarker && !pg.IsClosed() && !pg.IsBusy() && pg.ParameterStatus(markerSetting) == "on"
 }
 
 // verify returns an error unless a handler that returned nil has left the claim's
@@ -81,7 +81,7 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, state.unsent)
 	case state.mustRunAlone != nil:
 		return state.mustRunAlone
-	case tx.marked():
+	case tx.hasMarker():
 		return nil
 	}
 	tx.limit(tx.runner.cfg.StatementTimeout)
@@ -104,7 +104,7 @@ func (tx *transaction) isInUse(state *txState) bool { return state.inUse || tx.p
 // handler may have committed, the result has its claim.
 func (tx *transaction) diagnose(p *part, state *txState, res result.Result) result.Result {
 	inUse := res.Abandoned || tx.isInUse(state)
-	mayHaveEnded := inUse || !tx.marked()
+	mayHaveEnded := inUse || !tx.hasMarker()
 	if inUse {
 		tx.abandon()
 	}

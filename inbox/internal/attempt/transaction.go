@@ -28,8 +28,8 @@ type transaction struct {
 	// socket belongs to conn. It carries the deadlines, and is safe to close beside a stuck handler.
 	socket net.Conn
 
-	// hasTurn reports that the transaction holds a unit of the runner's turns.
-	hasTurn bool
+	// hasPermit reports that the transaction holds one of the runner's permits.
+	hasPermit bool
 
 	// parts has one element for each job. For a single job it points to single, which
 	// saves an allocation.
@@ -39,8 +39,8 @@ type transaction struct {
 	reader receiptReader
 	batch  batch
 
-	// markable reports that markerSetting was off before the claim. Otherwise the marker proves nothing.
-	markable bool
+	// trustsMarker reports that markerSetting was off before the claim. Otherwise the marker proves nothing.
+	trustsMarker bool
 }
 
 // part is the state of one job in a transaction.
@@ -122,15 +122,15 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 	return nil, result.Result{}
 }
 
-// connect gives the transaction its connection. The wait for a turn has no limit, because
+// connect gives the transaction its connection. The wait for a permit has no limit, because
 // it is the wait for another consumer's handler, and no outage.
 func (tx *transaction) connect(ctx context.Context) result.Result {
 	r := tx.runner
-	if r.turns != nil && tx.parts[0].Plan.Work == result.Handle {
-		if err := r.turns.Acquire(ctx, 1); err != nil {
+	if r.permits != nil && tx.parts[0].Plan.Work == result.Handle {
+		if err := r.permits.Acquire(ctx, 1); err != nil {
 			return engineFailed(ctx, "wait for the handlers of other consumers", err)
 		}
-		tx.hasTurn = true
+		tx.hasPermit = true
 	}
 	conn, res := r.acquire(ctx)
 	if res.Kind != 0 {
@@ -144,9 +144,9 @@ func (tx *transaction) connect(ctx context.Context) result.Result {
 // disconnect follows the release of the connection.
 func (tx *transaction) disconnect() {
 	tx.conn = nil
-	if tx.hasTurn {
-		tx.hasTurn = false
-		tx.runner.turns.Release(1)
+	if tx.hasPermit {
+		tx.hasPermit = false
+		tx.runner.permits.Release(1)
 	}
 }
 

@@ -94,7 +94,7 @@ func (w *testBundle) handle(e *schedule.Entry, drain <-chan struct{}) {
 			w.set(func() { w.handled = append(w.handled, id) })
 			return
 		case b != nil && b.State() != breaker.Closed:
-			w.Hold(e, b, err, time.Time{})
+			w.WaitFor(e, b, err, time.Time{})
 		default:
 			w.schedule.Rest(e)
 			time.Sleep(10 * time.Millisecond)

@@ -1,13 +1,13 @@
 // Package availability waits out outages. It has one mechanism for the database and
 // for each dependency behind a breaker:
 //
-//  1. A barrier in the schedule holds the affected messages.
+//  1. A hold in the schedule keeps the affected messages from running.
 //  2. If all messages are affected, the sources pause.
 //  3. One probe or one message at a time tests the resource.
-//  4. The sources resume and the barrier opens.
+//  4. The sources resume and the hold ends.
 //
-// A gate is a dependency that all messages need. An operator's pause is a suspension:
-// it takes the same steps without the third.
+// A gate is a dependency that all messages need. An operator's pause takes the same
+// steps without the third.
 package availability
 
 import (
@@ -32,10 +32,10 @@ type Config struct {
 	// Report is called when an outage begins, and its result when the wait ends.
 	Report func(context.Context, Outage) (ended func(recovered bool))
 
-	// ReportSuspension is Report for [Monitor.Suspend].
-	ReportSuspension func(context.Context) (ended func(lifted bool))
+	// ReportPause is Report for [Monitor.Pause].
+	ReportPause func(context.Context) (ended func(lifted bool))
 
-	// Delay and MaxDelay shape the pauses between two tests.
+	// Delay and MaxDelay shape the delays between two tests.
 	Delay, MaxDelay time.Duration
 
 	// Patience is the time until the same message may test a gate again.
@@ -44,9 +44,9 @@ type Config struct {
 
 // Outage describes an unavailable resource.
 type Outage struct {
-	Breaker *breaker.Breaker // Breaker is nil for the database.
-	Pauses  bool             // Pauses reports that all messages are affected.
-	Err     error            // Err is the error of the database.
+	Breaker    *breaker.Breaker // Breaker is nil for the database.
+	AffectsAll bool             // AffectsAll reports that all messages wait, so the sources pause.
+	Err        error            // Err is the error of the database.
 }
 
 // Monitor serves all sources of one consumer. It is safe for concurrent use, and
@@ -64,8 +64,8 @@ type Monitor struct {
 	outages   map[*breaker.Breaker]*outage
 	recovered time.Time // recovered is the end of the database's last outage.
 
-	// suspension is nil unless [Monitor.Suspend] is in force.
-	suspension *suspension
+	// pause is nil unless [Monitor.Pause] is in force.
+	pause *pause
 }
 
 // Source is a source of messages that the monitor can pause.
@@ -73,9 +73,9 @@ type Source struct {
 	Pauser  handler.Pauser // Pauser is nil if the source cannot pause.
 	Blocked func()         // Blocked is called when an outage of all messages begins.
 
-	// Monitor.mu guards these fields. ownPauses counts the open calls of [Monitor.Pause].
-	ownPauses int
-	paused    bool
+	// Monitor.mu guards these fields. interruptions counts the open calls of [Monitor.Interrupt].
+	interruptions int
+	paused        bool
 }
 
 // New returns a monitor without sources.
@@ -94,8 +94,8 @@ func (m *Monitor) Add(ctx context.Context, s *Source) {
 		}
 		ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 		m.spawn = func(f func(context.Context)) { m.running.Go(func() { f(ctx) }) }
-		if m.suspension != nil {
-			m.reportSuspension()
+		if m.pause != nil {
+			m.reportPause()
 		}
 		for _, gate := range m.cfg.Gates {
 			if gate.State() != breaker.Closed { // before the first message can start
@@ -120,9 +120,9 @@ func (m *Monitor) Remove(s *Source) {
 	}
 }
 
-// Hold frees the slot of e until the dependency behind b is available or e may test
+// WaitFor frees the slot of e until the dependency behind b is available or e may test
 // it. A nil b is the database; then cause is the error of a probe that began at probed.
-func (m *Monitor) Hold(e *schedule.Entry, b *breaker.Breaker, cause error, probed time.Time) {
+func (m *Monitor) WaitFor(e *schedule.Entry, b *breaker.Breaker, cause error, probed time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.isOver(b, probed) {
@@ -130,7 +130,7 @@ func (m *Monitor) Hold(e *schedule.Entry, b *breaker.Breaker, cause error, probe
 		m.cfg.Schedule.Resume(e)
 		return
 	}
-	m.cfg.Schedule.WaitAt(e, m.begin(b, cause).barrier)
+	m.cfg.Schedule.WaitAt(e, m.begin(b, cause).hold)
 }
 
 // Unavailable begins an outage of the database. Cause is the error of a probe that began at probed.
@@ -151,13 +151,13 @@ func (m *Monitor) isOver(b *breaker.Breaker, probed time.Time) bool {
 	return b.State() == breaker.Closed
 }
 
-// Pause pauses one source for a reason of the caller, until resume is called.
-func (m *Monitor) Pause(s *Source) (resume func()) {
-	m.change(func() { s.ownPauses++ })
-	return func() { m.change(func() { s.ownPauses-- }) }
+// Interrupt pauses one source for a reason of the caller, until resume is called.
+func (m *Monitor) Interrupt(s *Source) (resume func()) {
+	m.change(func() { s.interruptions++ })
+	return func() { m.change(func() { s.interruptions-- }) }
 }
 
-// Blocked reports whether the database or a gate is unavailable, or the consumer is suspended.
+// Blocked reports whether the database or a gate is unavailable, or an operator has paused the consumer.
 func (m *Monitor) Blocked() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -165,16 +165,16 @@ func (m *Monitor) Blocked() bool {
 }
 
 // allowsNoTrial reports whether all messages wait, even those that could test a gate. The caller holds mu.
-func (m *Monitor) allowsNoTrial() bool { return m.outages[nil] != nil || m.suspension != nil }
+func (m *Monitor) allowsNoTrial() bool { return m.outages[nil] != nil || m.pause != nil }
 
-// PausedByGate reports whether a gate keeps the sources paused.
-func (m *Monitor) PausedByGate() bool {
+// InterruptedByGate reports whether a gate keeps the sources paused.
+func (m *Monitor) InterruptedByGate() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.pausedByGate()
+	return m.interruptedByGate()
 }
 
-func (m *Monitor) pausedByGate() (paused bool) {
+func (m *Monitor) interruptedByGate() (paused bool) {
 	for _, gate := range m.cfg.Gates {
 		if o := m.outages[gate]; o != nil {
 			if o.needsMessage {
@@ -191,9 +191,9 @@ func (m *Monitor) change(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
-	all := m.allowsNoTrial() || m.pausedByGate()
+	all := m.allowsNoTrial() || m.interruptedByGate()
 	for _, s := range m.sources {
-		s.setPaused(all || s.ownPauses > 0)
+		s.setPaused(all || s.interruptions > 0)
 	}
 }
 

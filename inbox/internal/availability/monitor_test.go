@@ -80,7 +80,7 @@ func TestMonitor_PoisonTrial(t *testing.T) {
 	})
 }
 
-// Messages that make no call pass an unavailable gate one by one, without pauses.
+// Messages that make no call pass an unavailable gate one by one, without delays.
 func TestMonitor_MessagesWithoutCalls(t *testing.T) {
 	t.Parallel()
 

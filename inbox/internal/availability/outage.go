@@ -13,8 +13,8 @@ import (
 // outage is the wait for one resource.
 type outage struct {
 	Outage
-	barrier *schedule.Barrier
-	ended   chan struct{}
+	hold  *schedule.Hold
+	ended chan struct{}
 
 	// needsMessage reports that a gate has no message to be tested with, so the sources
 	// must run. Monitor.mu guards it.
@@ -34,9 +34,9 @@ func (m *Monitor) begin(b *breaker.Breaker, cause error) *outage {
 		scope = schedule.AllButTrials
 	}
 	o := &outage{
-		Outage:  Outage{Breaker: b, Pauses: scope != schedule.Waiters, Err: cause},
-		barrier: m.cfg.Schedule.Close(scope),
-		ended:   make(chan struct{}),
+		Outage: Outage{Breaker: b, AffectsAll: scope != schedule.Waiters, Err: cause},
+		hold:   m.cfg.Schedule.Hold(scope),
+		ended:  make(chan struct{}),
 	}
 	m.outages[b] = o
 	m.spawn(func(ctx context.Context) { m.waitOut(ctx, o, await) })
@@ -47,7 +47,7 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 	ended := m.cfg.Report(ctx, o.Outage)
 	var sources []*Source
 	m.change(func() { sources = slices.Clone(m.sources) })
-	if o.Pauses {
+	if o.AffectsAll {
 		for _, s := range sources {
 			s.Blocked()
 		}
@@ -59,7 +59,7 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 			m.recovered = time.Now()
 		}
 	})
-	m.cfg.Schedule.Open(o.barrier)
+	m.cfg.Schedule.Release(o.hold)
 	close(o.ended)
 }
 
@@ -87,7 +87,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 			continue
 		}
 		trial := m.nextTrial(ctx, o, changed)
-		if trial == nil && !o.Pauses {
+		if trial == nil && !o.AffectsAll {
 			break
 		}
 		select {
@@ -110,9 +110,9 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 // last one, which may be the cause of the failures, and resumes the sources to get it.
 func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
 	patience := time.After(m.cfg.Patience)
-	for again := !o.Pauses; ; {
-		trial, arrival := m.cfg.Schedule.Try(o.barrier, again)
-		if trial != nil || !o.Pauses {
+	for again := !o.AffectsAll; ; {
+		trial, arrival := m.cfg.Schedule.Try(o.hold, again)
+		if trial != nil || !o.AffectsAll {
 			return trial
 		}
 		m.needMessage(o, true)

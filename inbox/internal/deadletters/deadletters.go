@@ -139,7 +139,7 @@ func (s Store) Replay(ctx context.Context, tx pgx.Tx, letters []Letter, r Replay
 		}
 		b = &pgx.Batch{}
 	}
-	s.queueForgetMarks(b, letters)
+	s.queueForgetCrashes(b, letters)
 	s.rows.QueueDecision(b, IDs(letters), dlq.Replaying, r.By, r.From...).Exec(ChangesAll(letters))
 	return tx.SendBatch(ctx, b).Close()
 }
@@ -180,7 +180,7 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 			rows.QueueKeepReused(b, *l.ReusedID, l.Claim)
 		}
 	}
-	s.queueForgetMarks(b, letters)
+	s.queueForgetCrashes(b, letters)
 	s.rows.QueueDecision(b, IDs(letters), dlq.Discarded, d.By, d.From...).Exec(ChangesAll(letters))
 	return letters, tx.SendBatch(ctx, b).Close()
 }
@@ -221,7 +221,7 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 	b.Queue(s.sql("remove"), w.Claim.ConsumerID, w.Claim.MessageID, w.Seq, by, w.Errors).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&letter.ID) })
 	s.rowsOf(letter).QueueNext(b, stored.KeyHash(w.Key), nil)
-	s.queueForgetMarks(b, claimed)
+	s.queueForgetCrashes(b, claimed)
 	err = tx.SendBatch(ctx, b).Close()
 	return letter.ID, err
 }
@@ -260,8 +260,8 @@ func (s Store) queueKeyLocks(b *pgx.Batch, letters []Letter) {
 	}
 }
 
-// queueForgetMarks clears the crash marks in the journal, so that a replay has new attempts.
-func (s Store) queueForgetMarks(b *pgx.Batch, letters []Letter) {
+// queueForgetCrashes clears the crash marks in the journal, so that a replay has new attempts.
+func (s Store) queueForgetCrashes(b *pgx.Batch, letters []Letter) {
 	consumers := make([]int32, len(letters))
 	for i, l := range letters {
 		consumers[i] = l.Claim.ConsumerID

@@ -1,4 +1,4 @@
-// Package journal finds messages that crash their process. The engine adds a mark
+// Package journal finds messages that crash their process. The engine adds a crash mark
 // before user code runs and removes it afterwards. So a mark that remains means a crash.
 package journal
 
@@ -24,7 +24,7 @@ var queries embed.FS
 // another process can receive the message.
 const patience = 2 * time.Second
 
-// Journal holds the marks of one consumer. It is safe for concurrent use.
+// Journal holds the crash marks of one consumer. It is safe for concurrent use.
 type Journal struct {
 	pool     *primary.Pool
 	sql      sqlfiles.Set
@@ -61,7 +61,7 @@ func (j *Journal) Crashes(ctx context.Context, id dedup.ID) (int, error) {
 	return max(all-(after.added-before.removed), 0), nil
 }
 
-// Begin commits a mark. After an error the caller must not call End.
+// Begin commits a crash mark. After an error the caller must not call End.
 func (j *Journal) Begin(ctx context.Context, id dedup.ID) error {
 	j.count(id, counts{added: 1})
 	err := j.exec(ctx, j.sql("begin"), id)
@@ -71,7 +71,7 @@ func (j *Journal) Begin(ctx context.Context, id dedup.ID) error {
 	return err
 }
 
-// End removes a mark. After an error [Journal.CatchUp] removes it.
+// End removes a crash mark. After an error [Journal.CatchUp] removes it.
 func (j *Journal) End(ctx context.Context, id dedup.ID) error {
 	for began := time.Now(); ; time.Sleep(patience / 20) {
 		err := j.remove(ctx, id)

@@ -38,13 +38,13 @@ const (
 	// before a waiting message has its turn. See [Relapses].
 	maxRelapses = 1
 
-	// othersDelay is the shortest pause for a message that is left to other processes.
+	// othersDelay is the shortest delay for a message that is left to other processes.
 	othersDelay = 5 * time.Second
 
 	// replayPatience is how long a replay is left to other processes. That gives it three attempts.
 	replayPatience = 2 * othersDelay
 
-	// roomDelay is the longest pause between two attempts to store in a full inbox.
+	// roomDelay is the longest delay between two attempts to store in a full inbox.
 	roomDelay = 5 * time.Second
 )
 
@@ -80,7 +80,7 @@ func (r Relapses) Exceeded() bool { return r.count > maxRelapses }
 
 // countRelapse notes a failed call through b. It reports whether the failure uses an attempt
 // even if b is open now. Later trials are free, because the dependency may be unavailable by then.
-func (d *decision) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
+func (d *decider) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 	r := &d.Relapses
 	relapsed := !r.lastFailure.IsZero() && d.s.Breakers[b].ClosedAt.After(r.lastFailure)
 	r.lastFailure = d.s.Now
@@ -91,7 +91,7 @@ func (d *decision) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 }
 
 // probeOrWait is the action while the database is not known to be available.
-func (d *decision) probeOrWait(cause error) Action {
+func (d *decider) probeOrWait(cause error) Action {
 	switch {
 	case d.s.Available == Unchecked:
 		return Action{Kind: Probe}
@@ -102,7 +102,7 @@ func (d *decision) probeOrWait(cause error) Action {
 }
 
 // repeat decides about an error that is not the message's: an outage, or else a stall.
-func (d *decision) repeat(cause error) Action {
+func (d *decider) repeat(cause error) Action {
 	if d.s.Available != Yes {
 		return d.probeOrWait(cause)
 	}
@@ -122,7 +122,7 @@ func (d *decision) repeat(cause error) Action {
 // timedOut decides about a timeout of user code. A COMMIT that waits for an unavailable standby
 // keeps its row locks, so the handlers behind it time out although their messages are healthy.
 // The bound is needed because slow handlers can fail the probe themselves, by exhausting the pool.
-func (d *decision) timedOut(cause error) Action {
+func (d *decider) timedOut(cause error) Action {
 	if d.Stalls.freeTimeouts >= maxFreeTimeouts || !d.databaseInDoubt() {
 		return d.fail(cause)
 	}
@@ -131,7 +131,7 @@ func (d *decision) timedOut(cause error) Action {
 }
 
 // stall counts a stall. If the bound has a consequence, it returns that action and true.
-func (d *decision) stall(cause error, minAge time.Duration) (Action, bool) {
+func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	s := &d.Stalls
 	d.stalled = true
 	s.count++
@@ -147,9 +147,9 @@ func (d *decision) stall(cause error, minAge time.Duration) (Action, bool) {
 	}
 	s.count = 0
 	switch {
-	case s.common && d.s.PausedByStall: // another message has begun this pause
+	case s.common && d.s.InterruptedByStall: // another message has begun this interruption
 	case s.common:
-		// Stalled messages may fill the source's window. One makes room in each pause.
+		// Stalled messages may fill the source's window. One makes room in each interruption.
 		d.note = CommonFault
 		if d.s.Caller == Source && d.handling() {
 			return d.store(0, cause), true
@@ -169,8 +169,8 @@ func (d *decision) stall(cause error, minAge time.Duration) (Action, bool) {
 	return Action{}, false
 }
 
-// rerun repeats a collision. The pause grows, so that transactions on one row drift apart.
-func (d *decision) rerun(cause error) Action {
+// rerun repeats a collision. The delay grows, so that transactions on one row drift apart.
+func (d *decider) rerun(cause error) Action {
 	if d.rerunsBefore >= MaxReruns {
 		cause = fmt.Errorf("after %d reruns: %w", MaxReruns, cause)
 		if d.s.Caller == Store {
@@ -187,7 +187,7 @@ func (d *decision) rerun(cause error) Action {
 }
 
 // inFlight waits for another process's call, which may take as long as a lease.
-func (d *decision) inFlight(cause error) Action {
+func (d *decider) inFlight(cause error) Action {
 	if a, bounded := d.stall(cause, max(d.c.StallAge, d.c.Lease)); bounded {
 		return a
 	}
@@ -197,7 +197,7 @@ func (d *decision) inFlight(cause error) Action {
 // mayLeaveToOthers reports whether a message of an unknown type waits for another process,
 // which may have its handler in a rolling deploy. A replay waits only briefly, because an
 // operator awaits its result.
-func (d *decision) mayLeaveToOthers() bool {
+func (d *decider) mayLeaveToOthers() bool {
 	if d.s.Replay {
 		return d.Failures.Attempts == 0 || d.s.Now.Sub(d.Failures.First) < replayPatience
 	}
@@ -206,7 +206,7 @@ func (d *decision) mayLeaveToOthers() bool {
 
 // claimedElsewhere waits without a bound for the session that holds the claim, because
 // only that session can decide the outcome. It is named once it exceeds a handler's time.
-func (d *decision) claimedElsewhere(cause error) Action {
+func (d *decider) claimedElsewhere(cause error) Action {
 	overdue := !d.nameHolder.IsZero() && d.s.Now.After(d.nameHolder)
 	switch {
 	case d.s.Caller == Store && d.waits >= MaxReruns:
@@ -224,14 +224,14 @@ func (d *decision) claimedElsewhere(cause error) Action {
 	return d.waitForOther(cause)
 }
 
-func (d *decision) waitForOther(cause error) Action {
+func (d *decider) waitForOther(cause error) Action {
 	d.waits++
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits), Err: cause}
 }
 
 // waitForDependency has no bound while the breaker stays open. [Relapses] bounds the outages
 // that the message causes itself.
-func (d *decision) waitForDependency(b *breaker.Breaker, cause error) Action {
+func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++
 	switch open := d.s.Breakers[b].Open; {
 	case d.s.Caller != Source && (open || d.outages > d.c.QuickAttempts):
@@ -250,7 +250,7 @@ func (d *decision) waitForDependency(b *breaker.Breaker, cause error) Action {
 }
 
 // full holds the message, and with it its source, until the inbox has room.
-func (d *decision) full(cause error) Action {
+func (d *decider) full(cause error) Action {
 	d.fulls++
 	if d.fulls == 1 && d.s.Caller != Store {
 		d.note = InboxFull
@@ -265,7 +265,7 @@ func (d *decision) full(cause error) Action {
 }
 
 // tooOld stops after many in a row: the group was reset, or the producer's clock is wrong.
-func (d *decision) tooOld(cause error) Action {
+func (d *decider) tooOld(cause error) Action {
 	if d.s.TooOldInARow <= MaxTooOld {
 		d.note = TooOld
 		return d.deadLetter(dlq.TooOld, cause)

@@ -18,7 +18,7 @@ import (
 
 // This file is the error table of docs/design.md: one function for each column.
 
-func (d *decision) handlerFailed(err error) Action {
+func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence
 		err = fmt.Errorf("%w after %s: %w", result.ErrHandlerTimeout, d.c.HandlerTimeout, err)
 	}
@@ -53,9 +53,9 @@ func (d *decision) handlerFailed(err error) Action {
 
 // databaseInDoubt reports whether the database may have caused the handler's error.
 // After a quick failover the probe succeeds, but on another server.
-func (d *decision) databaseInDoubt() bool { return d.s.Available != Yes || d.s.OtherServer }
+func (d *decider) databaseInDoubt() bool { return d.s.Available != Yes || d.s.OtherServer }
 
-func (d *decision) engineFailed(err error) Action {
+func (d *decider) engineFailed(err error) Action {
 	switch {
 	case errors.Is(err, handler.ErrCodec): // a key service can be unavailable, whatever its error says
 		return d.repeat(err)
@@ -73,7 +73,7 @@ func (d *decision) engineFailed(err error) Action {
 	return d.repeat(err)
 }
 
-func (d *decision) commitFailed(err error) Action {
+func (d *decider) commitFailed(err error) Action {
 	switch {
 	case sqlstate.IsCollision(err):
 		return d.rerun(err)
@@ -86,7 +86,7 @@ func (d *decision) commitFailed(err error) Action {
 }
 
 // permanent decides about an error that a retry cannot change.
-func (d *decision) permanent(err error) Action {
+func (d *decider) permanent(err error) Action {
 	switch {
 	case d.Plan.Work == result.DeadLetter:
 		return d.reduceLetter(err)
@@ -106,7 +106,7 @@ func (d *decision) permanent(err error) Action {
 
 // reduceLetter plans a smaller dead letter or event. If that was refused too, the
 // content is not the cause, and the next attempt writes all of it again.
-func (d *decision) reduceLetter(err error) Action {
+func (d *decider) reduceLetter(err error) Action {
 	refused := &d.Plan.LetterRefused
 	if errors.As(err, new(*result.EventError)) {
 		refused = &d.Plan.EventRefused
@@ -120,7 +120,7 @@ func (d *decision) reduceLetter(err error) Action {
 }
 
 // fail spends an attempt.
-func (d *decision) fail(err error) Action {
+func (d *decider) fail(err error) Action {
 	if !d.handling() {
 		return d.repeat(err)
 	}
@@ -149,7 +149,7 @@ func (d *decision) fail(err error) Action {
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.Failures.Attempts), Err: err}
 }
 
-func (d *decision) spend() {
+func (d *decider) spend() {
 	d.Failures.Attempts++
 	if d.Failures.Attempts == 1 {
 		d.Failures.First = d.s.Now
@@ -158,7 +158,7 @@ func (d *decision) spend() {
 }
 
 // refund takes back the attempts that failed on a breaker that has opened since.
-func (d *decision) refund() (n int) {
+func (d *decider) refund() (n int) {
 	if len(d.FailedCalls) == 0 || !d.handling() {
 		return 0
 	}

@@ -15,7 +15,7 @@ import (
 
 // Decide returns the next action and the history after it. It changes none of its arguments.
 func Decide(h History, r result.Result, s Situation, c *Config) (Action, History) {
-	d := decision{History: h, r: r, s: s, c: c, rerunsBefore: h.reruns, knownClaim: r.Claim == h.Plan.Claim}
+	d := decider{History: h, r: r, s: s, c: c, rerunsBefore: h.reruns, knownClaim: r.Claim == h.Plan.Claim}
 	d.reruns, d.Plan.FollowUp, d.Plan.Claim = 0, 0, cmp.Or(r.Claim, h.Plan.Claim)
 	refunded := d.refund()
 	a := d.decide()
@@ -26,17 +26,17 @@ func Decide(h History, r result.Result, s Situation, c *Config) (Action, History
 	return a, d.History
 }
 
-// decision is one call of Decide, with its own copy of the history.
-type decision struct {
+// decider serves one call of Decide, with its own copy of the history.
+type decider struct {
 	History
 	r result.Result
 	s Situation
 	c *Config
 
-	// rerunsBefore is History.reruns before this decision, which resets it unless it is a rerun too.
+	// rerunsBefore is History.reruns before this call, which resets it unless it is a rerun too.
 	rerunsBefore int
 
-	// knownClaim reports that an earlier decision has counted the attempt of r.Claim.
+	// knownClaim reports that an earlier call has counted the attempt of r.Claim.
 	knownClaim bool
 
 	// blamed is an open breaker through which an earlier attempt failed.
@@ -47,7 +47,7 @@ type decision struct {
 	failed, stalled bool
 }
 
-func (d *decision) decide() Action {
+func (d *decider) decide() Action {
 	leftTxUnchanged := d.r.Kind == result.Rejected || d.r.Kind == result.Alias
 	if d.s.InCallersTx && d.r.Err != nil && !leftTxUnchanged {
 		return Action{Kind: GiveBack, Err: d.r.Err} // only the caller can roll back
@@ -109,7 +109,7 @@ func (d *decision) decide() Action {
 }
 
 // recorded decides about a message whose claim met a record.
-func (d *decision) recorded() Action {
+func (d *decider) recorded() Action {
 	switch outcome := d.r.Outcome; {
 	case d.inDoubt && !d.r.Differs && d.planned(outcome): // the COMMIT without an answer succeeded
 		return Action{Kind: Acknowledge, Outcome: outcome, Letter: d.letter}
@@ -130,7 +130,7 @@ func (d *decision) recorded() Action {
 }
 
 // planned reports whether the message's own COMMIT can have written the outcome.
-func (d *decision) planned(outcome handler.Outcome) bool {
+func (d *decider) planned(outcome handler.Outcome) bool {
 	if outcome == handler.Stored {
 		return d.Plan.Work == result.Store && !d.s.Stored
 	}
@@ -138,7 +138,7 @@ func (d *decision) planned(outcome handler.Outcome) bool {
 }
 
 // gone ends a message whose row is no longer this process's.
-func (d *decision) gone() Action {
+func (d *decider) gone() Action {
 	switch dead := d.Plan.Work == result.DeadLetter; {
 	case dead && d.inDoubt:
 		return Action{Kind: Acknowledge, Outcome: handler.Dead, Letter: d.letter}
@@ -148,27 +148,27 @@ func (d *decision) gone() Action {
 	return Action{Kind: Acknowledge, Outcome: handler.Stored}
 }
 
-func (d *decision) deadLetter(reason dlq.Reason, cause error) Action {
+func (d *decider) deadLetter(reason dlq.Reason, cause error) Action {
 	d.Plan.Work, d.Plan.Reason, d.Plan.Err = result.DeadLetter, reason, cause
 	d.inDoubt, d.letter = false, nil // the next claim resolves the doubt about an earlier COMMIT
 	return Action{Kind: Write, Err: cause}
 }
 
-func (d *decision) store(delay time.Duration, cause error) Action {
+func (d *decider) store(delay time.Duration, cause error) Action {
 	d.Plan.Work, d.Plan.Delay, d.Plan.Err = result.Store, delay, cause
 	return Action{Kind: Write, After: delay, Err: cause}
 }
 
-func (d *decision) followUp(work result.Work) Action {
+func (d *decider) followUp(work result.Work) Action {
 	d.Plan.FollowUp, d.reruns = work, d.rerunsBefore // its own collisions are still in a row
 	return Action{Kind: Write}
 }
 
 // handling reports whether a failure can spend an attempt and lead to another plan.
-func (d *decision) handling() bool { return d.Plan.Work == result.Handle && !d.s.Unidentified }
+func (d *decider) handling() bool { return d.Plan.Work == result.Handle && !d.s.Unidentified }
 
-// backoff draws the n-th pause, counted from 1, with full jitter.
-func (d *decision) backoff(base, ceiling time.Duration, n int) time.Duration {
+// backoff draws the n-th delay, counted from 1, with full jitter.
+func (d *decider) backoff(base, ceiling time.Duration, n int) time.Duration {
 	return time.Duration(d.s.Random * float64(doubled(base, ceiling, n-1)))
 }
 

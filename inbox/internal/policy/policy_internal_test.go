@@ -180,7 +180,7 @@ func TestDecide(t *testing.T) {
 		{name: "InFlight/WithinLease", h: stalledFor(19, 2*time.Minute), r: ofHandler(inFlight), want: stalled},
 		{name: "InFlight/AfterLease", h: overdue, r: ofHandler(inFlight), want: verdict{kind: RetryHere, note: AttemptFailed, failed: true, stalled: true}},
 		{name: "ManyStall/MakesRoom", h: History{Stalls: Stalls{count: 19, common: true}}, r: ofEngine(plain), want: verdict{kind: Write, work: result.Store, note: CommonFault, stalled: true}},
-		{name: "ManyStall/Paused", h: History{Stalls: Stalls{count: 19, common: true}}, r: ofEngine(plain), s: Situation{PausedByStall: true}, want: stalled},
+		{name: "ManyStall/Paused", h: History{Stalls: Stalls{count: 19, common: true}}, r: ofEngine(plain), s: Situation{InterruptedByStall: true}, want: stalled},
 		{name: "Held/Row", h: overdue, r: ofEngine(plain), s: Situation{Held: Yes}, want: stalled},
 		{name: "Held/Claim", h: History{waits: 999, nameHolder: now.Add(-1), Stalls: overdue.Stalls}, r: locked, s: Situation{Held: Yes}, want: retried},
 		{name: "Held/Table", r: locked, s: down, want: waits},

@@ -27,7 +27,7 @@ type schedule struct {
 
 // charge returns the schedule for err and counts the latest failed attempt against it.
 // Without RetryOf there is one schedule, which needs no tally.
-func (d *decision) charge(err error) (s schedule, counted tallies) {
+func (d *decider) charge(err error) (s schedule, counted tallies) {
 	s = schedule{d.c.Retry, d.c.QuickAttempts, d.c.DefaultAttempts}
 	if d.c.RetryOf != nil {
 		own := d.c.RetryOf(err)
@@ -76,12 +76,12 @@ func (s schedule) allowance(f result.Failures, counted tallies, now time.Time) a
 
 func (a allowance) exhausted() bool { return a.attemptsLeft <= 0 || a.ageLeft <= 0 }
 
-// ceiling is the longest pause in the inbox after so many failed attempts.
+// ceiling is the longest delay in the inbox after so many failed attempts.
 func (s schedule) ceiling(failed int) time.Duration {
 	return doubled(s.Delay, s.MaxDelay, failed-s.quick)
 }
 
-// Window bounds the sum of the pauses of a message that always fails. Shortest lies
+// Window bounds the sum of the delays of a message that always fails. Shortest lies
 // six standard deviations below the mean: fewer than one schedule in ten million is
 // shorter. Both exclude the handler's run time and Retry-After.
 func (c Config) Window() (shortest, longest time.Duration) {

@@ -20,7 +20,7 @@ const (
 	Write
 	// WriteAsSibling is Write under a new surrogate id.
 	WriteAsSibling
-	// RetryHere makes the next attempt in this process, after the pause After.
+	// RetryHere makes the next attempt in this process, after the delay After.
 	RetryHere
 	// WaitFor waits for the dependency behind Breaker, or else for the database.
 	WaitFor
@@ -54,7 +54,7 @@ const (
 	CommonFault  // Many messages stall.
 )
 
-// Action is a decision.
+// Action is the next step for a message.
 type Action struct {
 	Kind    Kind
 	Outcome handler.Outcome
@@ -70,7 +70,7 @@ type Action struct {
 
 	Note Note
 
-	// Failed reports that the decision spent an attempt, and Stalled that it counted a stall.
+	// Failed reports that [Decide] has spent an attempt, and Stalled that it has counted a stall.
 	Failed, Stalled bool
 
 	// Refunded counts the earlier attempts that a dependency's outage explains.
@@ -94,7 +94,7 @@ type History struct {
 	inDoubt bool
 	letter  *dlq.Letter
 
-	// These count the repeats that cost no attempt. Each count lengthens its own pauses.
+	// These count the repeats that cost no attempt. Each count lengthens its own delays.
 	reruns  int // reruns counts the collisions in a row.
 	outages int // outages counts the repeats for the database or a dependency.
 	waits   int // waits counts the waits for another process.
@@ -141,7 +141,7 @@ type Breaker struct {
 	ClosedAt time.Time
 }
 
-// Situation is everything outside the history that a decision depends on.
+// Situation is everything outside the history that [Decide] depends on.
 type Situation struct {
 	Now    time.Time
 	Random float64 // Random is in [0, 1).
@@ -178,8 +178,8 @@ type Situation struct {
 
 	Draining bool
 
-	// PausedByStall reports that the source is paused for a common fault, or was a moment ago.
-	PausedByStall bool
+	// InterruptedByStall reports that the source is paused for a common fault, or was a moment ago.
+	InterruptedByStall bool
 
 	// Handled counts the handled messages since the start of the process.
 	Handled int64
@@ -191,7 +191,7 @@ type Situation struct {
 	TooOldInARow int
 }
 
-// Config is the part of inbox.Config that decisions need, with its defaults applied.
+// Config is the part of inbox.Config that [Decide] needs, with its defaults applied.
 type Config struct {
 	Retry Retry
 

@@ -28,7 +28,7 @@ func (e *Entry) Group() []*Entry {
 func (s *Schedule) nextGroup() *group {
 	head, n := s.ready.head, 0
 	for e := head; e != nil && n < s.groupSize; e = e.links[byState].next {
-		if !e.mayJoinGroup() || e.Intake != head.Intake || s.holds(e) {
+		if !e.mayJoinGroup() || e.Intake != head.Intake || s.isHeld(e) {
 			break
 		}
 		n++

@@ -72,13 +72,13 @@ func TestGroup_TrialRunsAlone(t *testing.T) {
 	t.Parallel()
 
 	s, e := setup(1), sharing()
-	barrier := s.Close(AllButTrials)
+	hold := s.Hold(AllButTrials)
 	s.release(e...)
 
-	s.Try(barrier, false)
+	s.Try(hold, false)
 	require.Equal(t, e[:1], s.started)
 
-	s.Open(barrier)
+	s.Release(hold)
 	s.Leave(e[0], nil)
 	require.Equal(t, e, s.started)
 }

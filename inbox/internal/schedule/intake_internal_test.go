@@ -73,10 +73,10 @@ func TestHalt_StopsOneIntake(t *testing.T) {
 	s.enter(a1, a2, b1)
 	s.Halt(s.intake)
 	s.Leave(a1, nil)
-	b := s.Close(AllButTrials)
-	ended, _ := s.Try(b, true)
+	h := s.Hold(AllButTrials)
+	ended, _ := s.Try(h, true)
 	require.Nil(t, ended)
-	s.Open(b)
+	s.Release(h)
 	s.enter(foreign)
 
 	require.Equal(t, entries{a1, b1, foreign}, s.started)

@@ -2,7 +2,7 @@
 // and nothing of messages, brokers or databases.
 //
 // A lane is the queue of one key. A slot is the right to run. An entry runs when it
-// is first in its lane, no [Barrier] holds it, and a slot is free.
+// is first in its lane, no [Hold] applies to it, and a slot is free.
 package schedule
 
 import "sync"
@@ -13,7 +13,7 @@ const (
 	gone     state = iota // The entry is not in the schedule.
 	behind                // It waits behind another entry of its lane.
 	ready                 // It leads its lane and waits for a slot.
-	held                  // A barrier, a halt or a shutdown keeps it from running.
+	held                  // A hold, a halt or a shutdown keeps it from running.
 	running               // It has a slot.
 	resting               // It has freed its slot until Resume.
 	yielding              // It rests, and an entry with Passes may go first.
@@ -26,7 +26,7 @@ type Entry struct {
 	// Key names the entry's lane. With 0 it is in no lane.
 	Key uint64
 
-	// Intake is nil if a caller waits for the entry. No barrier holds such an entry.
+	// Intake is nil if a caller waits for the entry. No hold applies to such an entry.
 	Intake *Intake
 
 	// Passes lets the entry go before one that yields.
@@ -46,8 +46,8 @@ type Entry struct {
 	// number rises in the order of entering.
 	number uint64
 
-	// waitsAt is the barrier of scope Waiters that holds the entry, if any.
-	waitsAt *Barrier
+	// waitsAt is the hold of scope Waiters at which the entry waits, if any.
+	waitsAt *Hold
 
 	// start is called when the entry gets its first slot. It is nil after Enter without an intake.
 	start func(*Entry)
@@ -62,13 +62,13 @@ func (e *Entry) Granted() <-chan struct{} { return e.granted }
 type Schedule struct {
 	slots int
 
-	mu             sync.Mutex // guards the fields below, entries, intakes and barriers
+	mu             sync.Mutex // guards the fields below, entries, intakes and holds
 	running, total int
 	groupSize      int
 	entered        uint64
 	lanes          map[uint64]list
 	ready, held    list
-	closed         [All + 1]int  // closed counts the barriers of each scope.
+	holds          [All + 1]int  // holds counts the holds of each scope that are in force.
 	arrival        chan struct{} // arrival is closed when the next entry is held, see Try.
 }
 
@@ -134,7 +134,7 @@ func (s *Schedule) enqueue(e *Entry) {
 func (s *Schedule) Rest(e *Entry) {
 	s.mu.Lock()
 	defer s.unlock()
-	s.suspend(e, resting)
+	s.setAside(e, resting)
 }
 
 // Yield is Rest, but one entry with Passes may go first. When that one has left, e
@@ -142,7 +142,7 @@ func (s *Schedule) Rest(e *Entry) {
 func (s *Schedule) Yield(e *Entry) {
 	s.mu.Lock()
 	defer s.unlock()
-	s.suspend(e, yielding)
+	s.setAside(e, yielding)
 	if next := s.lanes[e.Key].first(func(other *Entry) bool { return other != e && other.Passes }); next != nil {
 		s.leaveLane(next)
 		s.move(e, behind)
@@ -199,7 +199,7 @@ func (s *Schedule) unlock() {
 func (s *Schedule) dispatch() {
 	for s.running < s.slots && s.ready.head != nil {
 		e := s.ready.head
-		if s.holds(e) {
+		if s.isHeld(e) {
 			s.move(e, held)
 			continue
 		}
@@ -254,7 +254,7 @@ func (s *Schedule) move(e *Entry, to state) {
 	}
 }
 
-func (s *Schedule) suspend(e *Entry, to state) {
+func (s *Schedule) setAside(e *Entry, to state) {
 	if e.granted == nil {
 		e.granted = make(chan struct{}, 1)
 	}

@@ -107,7 +107,7 @@ func TestSchedule_Yield(t *testing.T) {
 	s.Yield(a1)
 	require.Equal(t, entries{a1, stored1}, s.started, "a queued entry passes")
 	s.enter(a3)
-	s.Resume(a1) // its pause has ended, but stored1 still runs
+	s.Resume(a1) // its delay has ended, but stored1 still runs
 	require.Empty(t, a1.Granted())
 	s.Leave(stored1, nil)
 	require.Len(t, a1.Granted(), 1, "a1 runs next")
@@ -153,12 +153,12 @@ func TestSchedule_RandomWalk(t *testing.T) {
 		var (
 			rng, s             = rand.New(rand.NewPCG(seed, 1)), New(slots)
 			live               entries
-			barriers           []*Barrier
+			holds              []*Hold
 			position, last     = map[*Entry]int{}, map[uint64]int{}
 			started, withdrawn int
 		)
 		start := func(e *Entry) {
-			require.Empty(t, barriers, "seed %d", seed)
+			require.Empty(t, holds, "seed %d", seed)
 			live, started = append(live, e), started+1
 			if e.Key != 0 {
 				require.Greater(t, position[e], last[e.Key], "seed %d", seed)
@@ -170,11 +170,11 @@ func TestSchedule_RandomWalk(t *testing.T) {
 			live = slices.Delete(live, i, i+1)
 			s.Leave(e, nil)
 		}
-		open := func() {
-			for len(barriers) > 0 {
-				b := barriers[0]
-				barriers = barriers[1:]
-				s.Open(b)
+		release := func() {
+			for len(holds) > 0 {
+				h := holds[0]
+				holds = holds[1:]
+				s.Release(h)
 			}
 		}
 		intakes := []*Intake{NewIntake(start), NewIntake(start)}
@@ -191,16 +191,16 @@ func TestSchedule_RandomWalk(t *testing.T) {
 				position[e] = step + 1
 				s.Enter(e)
 			case op == 5:
-				barriers = append(barriers, s.Close([]Scope{All, AllButTrials}[rng.IntN(2)]))
+				holds = append(holds, s.Hold([]Scope{All, AllButTrials}[rng.IntN(2)]))
 			case op == 6:
-				open()
+				release()
 			case op == 7 && step%10 == 0:
 				withdrawn += len(s.Withdraw(intakes[rng.IntN(2)], func(*Entry) bool { return rng.IntN(2) == 0 }))
 			case len(live) > 0:
 				leave(rng.IntN(len(live)))
 			}
 		}
-		for open(); len(live) > 0; {
+		for release(); len(live) > 0; {
 			leave(0)
 		}
 		running, waiting := s.Counts()

@@ -37,8 +37,8 @@ type Barrier struct {
 type line struct {
 	server Server
 
-	// turn is held by the one caller that may commit. It guards proven.
-	turn chan struct{}
+	// lock is held by the one caller that may commit. It guards proven.
+	lock chan struct{}
 
 	// begun and proven are the numbers of the last commit that began, and that succeeded.
 	begun  atomic.Uint64
@@ -72,7 +72,7 @@ func (b *Barrier) lineOf(read Server) *line {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.line == nil || !b.line.server.Is(read) {
-		b.line = &line{server: read, turn: make(chan struct{}, 1)}
+		b.line = &line{server: read, lock: make(chan struct{}, 1)}
 	}
 	return b.line
 }
@@ -82,8 +82,8 @@ func (b *Barrier) lineOf(read Server) *line {
 func (l *line) await(ctx context.Context, commit func() error) error {
 	earlier := l.begun.Load()
 	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
+	case l.lock <- struct{}{}:
+		defer func() { <-l.lock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -15,7 +15,7 @@ func TestLine_SharesOnlyALaterCommit(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		l := &line{turn: make(chan struct{}, 1)}
+		l := &line{lock: make(chan struct{}, 1)}
 		answers, results := make(chan error), make(chan error, 5)
 		wait := func(ctx context.Context) {
 			go func() { results <- l.await(ctx, func() error { return <-answers }) }()

@@ -18,7 +18,7 @@ const (
 	// maxBlocks limits a step to 32 MB.
 	maxBlocks = 4096
 
-	maxPause = time.Second
+	maxDelay = time.Second
 )
 
 // Step deletes at most limit rows in the range [from, to), and commits. It
@@ -32,7 +32,7 @@ type Progress func(deleted int64, part float64)
 
 // Walk runs step over the given number of blocks, deleting at most batch rows
 // at a time. It returns the number of deleted rows, even with an error. To
-// limit the load, it pauses between steps for twice the step's duration, up to
+// limit the load, it waits between steps for twice the step's duration, up to
 // one second.
 func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Progress) (deleted int64, err error) {
 	size := int64(firstBlocks)
@@ -58,7 +58,7 @@ func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Prog
 			progress(deleted, float64(at)/float64(blocks))
 		}
 		if at < blocks {
-			if err := pause(ctx, min(2*time.Since(began), maxPause)); err != nil {
+			if err := sleep(ctx, min(2*time.Since(began), maxDelay)); err != nil {
 				return deleted, err
 			}
 		}
@@ -66,7 +66,7 @@ func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Prog
 	return deleted, nil
 }
 
-func pause(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

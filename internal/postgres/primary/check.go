@@ -16,7 +16,7 @@ const (
 	// patience is how long a connection may be held before its server is tested.
 	patience = time.Second
 
-	// rest is the pause after a test. Each test opens a connection, and a slow handler causes tests too.
+	// rest is the delay after a test. Each test opens a connection, and a slow handler causes tests too.
 	rest = 3 * time.Second
 )
 
@@ -42,9 +42,9 @@ func (p *Pool) watch(c *Conn, socket net.Conn) {
 
 // check tests the servers of the overdue connections. It repeats while any connection is held.
 func (p *Pool) check() {
-	pause := patience
+	delay := patience
 	if addresses := p.overdue(); len(addresses) > 0 {
-		pause = rest
+		delay = rest
 		var tests sync.WaitGroup
 		tests.Go(p.pingIdle)
 		for _, address := range addresses {
@@ -56,7 +56,7 @@ func (p *Pool) check() {
 	defer p.mu.Unlock()
 	p.scheduled = len(p.held) > 0
 	if p.scheduled {
-		time.AfterFunc(pause, p.check)
+		time.AfterFunc(delay, p.check)
 	}
 }
 

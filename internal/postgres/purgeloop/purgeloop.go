@@ -1,7 +1,6 @@
 // Package purgeloop periodically deletes old rows in long-running programs. A
-// process must take the turn, a lease in the database, before it purges. The
-// purge frequency therefore does not depend on the number of processes or
-// restarts.
+// process must take a lease in the database before it purges. The purge
+// frequency therefore does not depend on the number of processes or restarts.
 package purgeloop
 
 import (
@@ -23,17 +22,17 @@ type Rhythm struct {
 // delay of a few hours costs little space.
 func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Look: 20 * time.Minute} }
 
-// A turn expires after Rhythm.Every, so a running purge renews it more often.
-const renewalsPerTurn = 4
+// A lease expires after Rhythm.Every, so a running purge renews it more often.
+const renewalsPerLease = 4
 
 // Loop purges one table periodically. All fields are required.
 type Loop struct {
 	Rhythm
 
-	// Turn reports whether the caller may purge. It returns true at most once
+	// TakeLease reports whether the caller may purge. It returns true at most once
 	// per interval every, across all processes. An interval of 0 renews the
-	// caller's turn.
-	Turn func(ctx context.Context, every time.Duration) (bool, error)
+	// caller's lease.
+	TakeLease func(ctx context.Context, every time.Duration) (bool, error)
 
 	// Purge deletes old rows. It must call progress regularly.
 	Purge func(ctx context.Context, progress func(int64, float64)) (deleted int64, err error)
@@ -44,8 +43,8 @@ type Loop struct {
 // Run purges periodically until ctx ends. It retries after errors, and logs
 // only the first of consecutive failures.
 func (l Loop) Run(ctx context.Context) {
-	pauses := jitter.New(l.Look, l.Look)
-	timer := time.NewTimer(pauses.NextBackOff())
+	delays := jitter.New(l.Look, l.Look)
+	timer := time.NewTimer(delays.NextBackOff())
 	defer timer.Stop()
 	failing := false
 	for {
@@ -70,23 +69,23 @@ func (l Loop) Run(ctx context.Context) {
 				l.Logger.InfoContext(ctx, "purged old rows", slog.Int64("deleted", deleted), slog.Duration("took", time.Since(began)))
 			}
 		}
-		timer.Reset(pauses.NextBackOff())
+		timer.Reset(delays.NextBackOff())
 	}
 }
 
 func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error) {
-	acquired, err = l.Turn(ctx, l.Every)
+	acquired, err = l.TakeLease(ctx, l.Every)
 	switch {
-	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the turn
+	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the lease
 		return false, 0, nil
 	case err != nil || !acquired:
 		return false, 0, err
 	}
 	renewed := time.Now()
 	deleted, err = l.Purge(ctx, func(int64, float64) {
-		if time.Since(renewed) > l.Every/renewalsPerTurn {
+		if time.Since(renewed) > l.Every/renewalsPerLease {
 			renewed = time.Now()
-			_, _ = l.Turn(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
+			_, _ = l.TakeLease(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
 		}
 	})
 	return true, deleted, err

@@ -17,14 +17,14 @@ import (
 	"github.com/semel-go/semel/internal/postgres/purgeloop"
 )
 
-// table is a fake table with a shared purge turn.
+// table is a fake table with a shared purge lease.
 type table struct {
 	log     bytes.Buffer
 	polls   int
-	turns   []time.Duration // start of each purge, relative to the start of the loop
+	starts  []time.Duration // start of each purge, relative to the start of the loop
 	renewed []time.Duration // time of each renewal, likewise
 	last    time.Time
-	answer  func() error                              // error of Turn; may be nil
+	answer  func() error                              // error of TakeLease; may be nil
 	purge   func(func(int64, float64)) (int64, error) // nil: deletes one row
 }
 
@@ -36,7 +36,7 @@ func (b *table) run(t *testing.T, while time.Duration) {
 	defer cancel()
 	purgeloop.Loop{
 		Rhythm: purgeloop.Usual(),
-		Turn: func(_ context.Context, every time.Duration) (bool, error) {
+		TakeLease: func(_ context.Context, every time.Duration) (bool, error) {
 			if every == 0 {
 				b.renewed = append(b.renewed, time.Since(start))
 				b.last = time.Now()
@@ -52,7 +52,7 @@ func (b *table) run(t *testing.T, while time.Duration) {
 				return false, nil
 			}
 			b.last = time.Now()
-			b.turns = append(b.turns, time.Since(start))
+			b.starts = append(b.starts, time.Since(start))
 			return true, nil
 		},
 		Purge: func(_ context.Context, progress func(int64, float64)) (int64, error) {
@@ -78,12 +78,12 @@ func TestLoop(t *testing.T) {
 		b.run(t, 20*time.Hour)
 
 		require.GreaterOrEqual(t, b.polls, 20*3-1, "at least once in 20 minutes")
-		require.Positive(t, b.turns[0])
-		require.LessOrEqual(t, b.turns[0], 20*time.Minute)
-		require.Len(t, b.turns, 4)
-		for i, at := range b.turns[1:] {
-			require.GreaterOrEqual(t, at-b.turns[i], 6*time.Hour)
-			require.LessOrEqual(t, at-b.turns[i], 6*time.Hour+20*time.Minute)
+		require.Positive(t, b.starts[0])
+		require.LessOrEqual(t, b.starts[0], 20*time.Minute)
+		require.Len(t, b.starts, 4)
+		for i, at := range b.starts[1:] {
+			require.GreaterOrEqual(t, at-b.starts[i], 6*time.Hour)
+			require.LessOrEqual(t, at-b.starts[i], 6*time.Hour+20*time.Minute)
 		}
 		require.Equal(t, 4, b.logged("purged old rows"))
 		require.Zero(t, b.logged("WARN"))
@@ -99,7 +99,7 @@ func TestLoop_FirstPollIsRandom(t *testing.T) {
 		for range 20 {
 			b := &table{}
 			b.run(t, time.Hour)
-			first[b.turns[0]] = true
+			first[b.starts[0]] = true
 		}
 		require.Greater(t, len(first), 15)
 	})
@@ -114,8 +114,8 @@ func TestLoop_Restarts(t *testing.T) {
 		for range 100 {
 			b.run(t, 15*time.Minute)
 		}
-		require.GreaterOrEqual(t, len(b.turns), 3)
-		require.LessOrEqual(t, len(b.turns), 5)
+		require.GreaterOrEqual(t, len(b.starts), 3)
+		require.LessOrEqual(t, len(b.starts), 5)
 	})
 }
 
@@ -133,7 +133,7 @@ func TestLoop_Fails(t *testing.T) {
 		{name: "Forbidden", err: forbidden, want: "purge not permitted"},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name+"Turn", func(t *testing.T) {
+		t.Run(tt.name+"Lease", func(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
@@ -141,14 +141,14 @@ func TestLoop_Fails(t *testing.T) {
 				b := &table{}
 				b.answer = func() error {
 					if time.Since(began) < 3*time.Hour {
-						return fmt.Errorf("take the turn: %w", tt.err)
+						return fmt.Errorf("take the lease: %w", tt.err)
 					}
 					return nil
 				}
 				b.run(t, 5*time.Hour)
 				require.Equal(t, 1, b.logged("WARN"))
 				require.Equal(t, 1, b.logged(tt.want))
-				require.Len(t, b.turns, 1)
+				require.Len(t, b.starts, 1)
 			})
 		})
 		t.Run(tt.name+"Purge", func(t *testing.T) {
@@ -166,20 +166,20 @@ func TestLoop_Fails(t *testing.T) {
 				b.run(t, 48*time.Hour)
 				require.Equal(t, 2, b.logged(tt.want), "logged once, and again after a success")
 				require.Equal(t, 2, b.logged("WARN"))
-				require.GreaterOrEqual(t, len(b.turns), 7)
+				require.GreaterOrEqual(t, len(b.starts), 7)
 			})
 		})
 	}
 
-	synctest.Test(t, func(t *testing.T) { // another process has just taken the turn
+	synctest.Test(t, func(t *testing.T) { // another process has just taken the lease
 		b := &table{answer: func() error { return raced }}
 		b.run(t, 5*time.Hour)
 		require.Empty(t, b.log.String())
 	})
 }
 
-// A long purge renews its turn, so that no other purge starts.
-func TestLoop_RenewsTurn(t *testing.T) {
+// A long purge renews its lease, so that no other purge starts.
+func TestLoop_RenewsLease(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
@@ -193,7 +193,7 @@ func TestLoop_RenewsTurn(t *testing.T) {
 			return 1, nil
 		}
 		b.run(t, 10*time.Hour)
-		require.Len(t, b.turns, 1)
+		require.Len(t, b.starts, 1)
 		require.GreaterOrEqual(t, len(b.renewed), 5)
 		require.LessOrEqual(t, len(b.renewed), 6)
 	})

@@ -1,4 +1,4 @@
-// Package storedreply recognises stored answers. A provider with idempotency keys may store
+// Package storedreply recognises stored replies. A provider with idempotency keys may store
 // its first answer to a key, even an error, and send it again for every repeat.
 // The ledger of calls and the breakers share these rules, and the notes of redirects.
 package storedreply
@@ -19,13 +19,13 @@ func WithRepeat(ctx context.Context) context.Context {
 	return context.WithValue(ctx, repeatKey{}, true)
 }
 
-// Marked reports whether the provider marked err as a stored answer.
+// Marked reports whether the provider marked err as a stored reply.
 func Marked(err error) bool {
 	var answer interface{ Replayed() bool }
 	return errors.As(err, &answer) && answer.Replayed()
 }
 
-// Suspected reports whether err may be a stored answer without a mark:
+// Suspected reports whether err may be a stored reply without a mark:
 // status 500 in answer to a repeat.
 func Suspected(ctx context.Context, err error) bool {
 	return ctx.Value(repeatKey{}) != nil && Status(err) == statusInternal

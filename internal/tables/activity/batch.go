@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxMinutes limits the figures that outlast an outage.
+	// maxMinutes limits the counts that outlast an outage.
 	maxMinutes = 24 * 60
 
 	// maxNameBytes is one more than package story searches, so a cut name never
@@ -28,16 +28,16 @@ const (
 
 // batch is the content of one write. Its JSON form is the parameter of queries/record.sql.
 type batch struct {
-	Figures []figures `json:"figures,omitempty"`
-	Steps   []step    `json:"steps,omitempty"`
-	Pauses  []pause   `json:"pauses,omitempty"`
+	Counts []counts `json:"counts,omitempty"`
+	Steps  []step   `json:"steps,omitempty"`
+	Pauses []pause  `json:"pauses,omitempty"`
 
 	// bytes is the estimated size of Steps.
 	bytes int
 }
 
-// figures are the counts of one minute.
-type figures struct {
+// counts is a row of activity_figures: the counts of one minute.
+type counts struct {
 	Minute     time.Time `json:"minute"`
 	Handled    int64     `json:"handled"`
 	Duplicates int64     `json:"duplicates"`
@@ -89,25 +89,25 @@ func (b *batch) add(s step) {
 	b.bytes += stepOverhead + len(s.Text) + len(s.Type) + len(s.Key) + len(s.CorrelationID) + len(s.Error)
 }
 
-// figuresAt returns the figures of the minute of now. The pointer is valid until the next call.
-func (b *batch) figuresAt(now time.Time) *figures {
+// countsAt returns the counts of the minute of now. The pointer is valid until the next call.
+func (b *batch) countsAt(now time.Time) *counts {
 	minute := now.Truncate(time.Minute)
-	for i := range slices.Backward(b.Figures) {
-		if b.Figures[i].Minute.Equal(minute) {
-			return &b.Figures[i]
+	for i := range slices.Backward(b.Counts) {
+		if b.Counts[i].Minute.Equal(minute) {
+			return &b.Counts[i]
 		}
 	}
-	if len(b.Figures) == maxMinutes {
-		b.Figures = slices.Delete(b.Figures, 0, 1)
+	if len(b.Counts) == maxMinutes {
+		b.Counts = slices.Delete(b.Counts, 0, 1)
 	}
-	b.Figures = append(b.Figures, figures{Minute: minute})
-	return &b.Figures[len(b.Figures)-1]
+	b.Counts = append(b.Counts, counts{Minute: minute})
+	return &b.Counts[len(b.Counts)-1]
 }
 
 // dropSteps keeps only the counts, and adds the steps to them as unrecorded.
 func (b *batch) dropSteps() {
 	for _, s := range b.Steps {
-		b.figuresAt(s.At).Unrecorded++
+		b.countsAt(s.At).Unrecorded++
 	}
 	b.Steps, b.bytes = nil, 0
 }

@@ -25,7 +25,8 @@ const (
 	brokerPauseExpiry = 2 * time.Minute
 )
 
-// pause is a row of activity_pauses.
+// pause is a row of activity_pauses. That table has each wait of a process: an outage as
+// well as an operator's pause.
 type pause struct {
 	Number     int64     `json:"number"`
 	Cause      string    `json:"cause"`

@@ -95,7 +95,7 @@ type Recorder struct {
 func New(cfg Config) *Recorder {
 	return &Recorder{
 		cfg: cfg, interval: writeInterval, runs: make(map[*run]bool),
-		writer: writer{cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()), turn: make(chan struct{}, 1)},
+		writer: writer{cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()), lock: make(chan struct{}, 1)},
 	}
 }
 
@@ -110,15 +110,15 @@ type Subject struct {
 
 // Settled records the outcome of a message.
 func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outcome) {
-	r.record(ctx, func(now time.Time, f *figures) {
+	r.record(ctx, func(now time.Time, c *counts) {
 		switch outcome {
 		case handler.Processed, handler.Superseded, handler.Skipped:
-			f.Handled++
+			c.Handled++
 		case handler.Duplicate:
-			f.Duplicates++
+			c.Duplicates++
 		}
 		if r.cfg.Outcomes && outcome != handler.Dead {
-			r.addStep(now, f, s, outcome.String(), "")
+			r.addStep(now, c, s, outcome.String(), "")
 		}
 	})
 }
@@ -126,9 +126,9 @@ func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outco
 // Failed records a failed attempt with its error.
 func (r *Recorder) Failed(ctx context.Context, s Subject, cause error) {
 	text := errorText(cause)
-	r.record(ctx, func(now time.Time, f *figures) {
-		f.Failed++
-		r.addStep(now, f, s, "failed", text)
+	r.record(ctx, func(now time.Time, c *counts) {
+		c.Failed++
+		r.addStep(now, c, s, "failed", text)
 	})
 }
 
@@ -136,22 +136,22 @@ func (r *Recorder) Failed(ctx context.Context, s Subject, cause error) {
 // only a death after a replay needs a row.
 func (r *Recorder) Died(ctx context.Context, s Subject, cause error, afterReplay bool) {
 	text := errorText(cause)
-	r.record(ctx, func(now time.Time, f *figures) {
-		f.Dead++
+	r.record(ctx, func(now time.Time, c *counts) {
+		c.Dead++
 		if afterReplay {
-			r.addStep(now, f, s, handler.Dead.String(), text)
+			r.addStep(now, c, s, handler.Dead.String(), text)
 		}
 	})
 }
 
-// record calls change with mu held and the figures of the current minute.
-func (r *Recorder) record(ctx context.Context, change func(now time.Time, f *figures)) {
+// record calls change with mu held and the counts of the current minute.
+func (r *Recorder) record(ctx context.Context, change func(now time.Time, c *counts)) {
 	if r.cfg.Off {
 		return
 	}
 	now := time.Now()
 	r.mu.Lock()
-	change(now, r.buffer.figuresAt(now))
+	change(now, r.buffer.countsAt(now))
 	r.schedule(r.interval)
 	failure := r.unreported
 	r.unreported = nil
@@ -170,13 +170,13 @@ const (
 )
 
 // addStep is called with mu held.
-func (r *Recorder) addStep(now time.Time, f *figures, s Subject, outcome, cause string) {
+func (r *Recorder) addStep(now time.Time, c *counts, s Subject, outcome, cause string) {
 	limit := maxFailureBytes
 	if r.cfg.Outcomes {
 		limit = maxOutcomeBytes
 	}
 	if r.buffer.bytes >= limit {
-		f.Unrecorded++
+		c.Unrecorded++
 		return
 	}
 	r.buffer.add(newStep(now, s, outcome, cause))

@@ -126,9 +126,9 @@ func TestRecorder_BoundsItsBuffer(t *testing.T) {
 
 	var minutes batch
 	for i := range maxMinutes + 5 {
-		minutes.figuresAt(time.Unix(60*int64(i), 0))
+		minutes.countsAt(time.Unix(60*int64(i), 0))
 	}
-	require.Len(t, minutes.Figures, maxMinutes)
+	require.Len(t, minutes.Counts, maxMinutes)
 }
 
 func TestRecorder_WritesManyOutcomesEarly(t *testing.T) {

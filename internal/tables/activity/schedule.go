@@ -140,7 +140,7 @@ func (r *Recorder) writeScheduled(ctx context.Context, w *scheduledWrite) {
 		return
 	}
 	r.next = nil
-	unwritten := err != nil || len(r.buffer.Figures)+len(r.pauses.open)+len(r.pauses.ended) > 0
+	unwritten := err != nil || len(r.buffer.Counts)+len(r.pauses.open)+len(r.pauses.ended) > 0
 	switch {
 	case r.isFilling():
 		r.schedule(0)

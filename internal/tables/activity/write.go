@@ -56,8 +56,8 @@ type writer struct {
 	sql sqlfiles.Set
 	id  uuid.UUID
 
-	// turn is a lock with capacity 1. Its holder may use the fields below.
-	turn chan struct{}
+	// lock has capacity 1. Its holder may use the fields below.
+	lock chan struct{}
 
 	writes int64
 	unsent *report
@@ -74,8 +74,8 @@ func (r *Recorder) write(ctx context.Context, why occasion) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	select {
-	case w.turn <- struct{}{}:
-		defer func() { <-w.turn }()
+	case w.lock <- struct{}{}:
+		defer func() { <-w.lock }()
 	case <-ctx.Done():
 		return fmt.Errorf("record activity: %w", ctx.Err())
 	}
@@ -134,7 +134,7 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 		// A failed attempt therefore stays before its dead letter.
 		skew := clock - time.Now().UnixMicro()
 		args := []any{pgx.QueryExecModeExec, string(content), w.id.String(), skew, w.cfg.Retention.Microseconds()}
-		if len(r.Figures) > 0 {
+		if len(r.Counts) > 0 {
 			_, err = tx.Exec(ctx, w.sql("record"), append(args, w.cfg.Consumer)...)
 		}
 		if len(r.Pauses) > 0 && err == nil {

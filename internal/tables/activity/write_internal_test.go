@@ -66,7 +66,7 @@ func TestWrite_CorrectsTheClock(t *testing.T) {
 
 	b := setup(t)
 	r := b.recorder(time.Hour)
-	const content = `{"figures": [{"minute": "2026-01-01T10:00:00Z", "handled": 1, "duplicates": 0, "dead": 0, "failed": 0, "unrecorded": 0}],
+	const content = `{"counts": [{"minute": "2026-01-01T10:00:00Z", "handled": 1, "duplicates": 0, "dead": 0, "failed": 0, "unrecorded": 0}],
 		"steps": [{"at": "2026-01-01T10:00:05Z", "message_id": "00000000-0000-0000-0000-000000000001", "attempt": 1, "outcome": "failed"}]}`
 
 	b.exec(t, r.writer.sql("record"), content, r.writer.id.String(), (time.Hour - time.Second).Microseconds(), 1, 7)

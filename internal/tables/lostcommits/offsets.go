@@ -41,7 +41,7 @@ type Group struct {
 }
 
 // Identity names the consumer and its table. It survives failovers and restores, and
-// differs in another database. A [Mark] says nothing about a table with another identity.
+// differs in another database. A [Checkpoint] says nothing about a table with another identity.
 func (o *Offsets) Identity(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -105,7 +105,7 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	for i, p := range partitions {
 		verdicts[i] = s.judge(p)
 		if verdicts[i].Step == Continue && p.IsNew() {
-			writes.add(p.Partition, verdicts[i].Mark)
+			writes.add(p.Partition, verdicts[i].Checkpoint)
 		}
 	}
 	if err := o.write(ctx, conn, writes, s.now); err != nil {
@@ -151,7 +151,7 @@ func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []
 		}
 		// A missing row must come back, because the next owner may not know where it began.
 		var restored rowColumns
-		restored.add(p.Partition, r.Mark)
+		restored.add(p.Partition, r.Checkpoint)
 		if err := o.write(ctx, db, restored, r.writtenAt); err != nil {
 			return err
 		}
@@ -182,9 +182,9 @@ type rowColumns struct {
 	firsts, offsets  []int64
 }
 
-func (c *rowColumns) add(p Partition, m Mark) {
+func (c *rowColumns) add(p Partition, at Checkpoint) {
 	c.topics, c.topicIDs, c.numbers = append(c.topics, p.Topic), append(c.topicIDs, p.TopicID), append(c.numbers, p.Number)
-	c.firsts, c.offsets = append(c.firsts, m.First), append(c.offsets, m.Offset)
+	c.firsts, c.offsets = append(c.firsts, at.First), append(c.offsets, at.Offset)
 }
 
 func (o *Offsets) write(ctx context.Context, db DB, c rowColumns, at time.Time) error {

@@ -31,10 +31,10 @@ type owner struct {
 	open []lostcommits.Loss
 }
 
-// newOwner returns an owner that starts at a marked offset.
-func newOwner(o *lostcommits.Offsets, marked int64) *owner {
+// newOwner returns an owner that starts at the offset of a checkpoint.
+func newOwner(o *lostcommits.Offsets, offset int64) *owner {
 	return &owner{Offsets: o, Progress: lostcommits.Progress{
-		Partition: lostcommits.Partition{Topic: "orders", TopicID: "a"}, Known: lostcommits.Mark{Offset: marked}, Offset: marked,
+		Partition: lostcommits.Partition{Topic: "orders", TopicID: "a"}, Known: lostcommits.Checkpoint{Offset: offset}, Offset: offset,
 	}}
 }
 
@@ -46,7 +46,7 @@ func (o *owner) sync(t *testing.T, offset int64) lostcommits.Step {
 	require.NoError(t, err)
 	v := verdicts[0]
 	if v.Step != lostcommits.Wait {
-		o.Known, o.Offset, o.Server = v.Mark, v.Offset, v.Server
+		o.Known, o.Offset, o.Server = v.Checkpoint, v.Offset, v.Server
 	}
 	o.open = open
 	return v.Step
@@ -165,7 +165,7 @@ func TestOffsets_DuringARecovery(t *testing.T) {
 	require.Empty(t, next.open)
 }
 
-// Case F6: a row that only the primary has must not be marked. A safe failover would
+// Case F6: a row that only the primary has must not get a checkpoint. A safe failover would
 // remove it, and that would look like a loss.
 func TestOffsets_Standby(t *testing.T) {
 	t.Parallel()

@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// Mark is the content that a partition's row once had. The zero value proves nothing.
-type Mark struct {
+// Checkpoint is the content that a partition's row once had. The zero value proves nothing.
+type Checkpoint struct {
 	// First is the offset at which the row began. A gap begins there if the row is gone.
 	First int64
 
@@ -19,8 +19,8 @@ type Mark struct {
 type Progress struct {
 	Partition
 
-	// Known is the latest mark of the row. Its offset is at most Offset.
-	Known Mark
+	// Known is the latest checkpoint of the row. Its offset is at most Offset.
+	Known Checkpoint
 
 	// Server is the only server on which the owner has settled records. It is zero until the
 	// first [Continue], and the owner delivers nothing before that.
@@ -53,7 +53,7 @@ const (
 // Verdict is the answer to a [Progress].
 type Verdict struct {
 	Step Step
-	Mark
+	Checkpoint
 	Server durable.Server
 }
 
@@ -71,7 +71,7 @@ type state struct {
 }
 
 type row struct {
-	Mark
+	Checkpoint
 	writtenAt time.Time
 }
 
@@ -80,13 +80,13 @@ func (s *state) judge(p Progress) Verdict {
 	r := s.rowOf(p)
 	switch {
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
-		return Verdict{Step: Restart, Mark: p.Known} // nothing proves the later records
+		return Verdict{Step: Restart, Checkpoint: p.Known} // nothing proves the later records
 	case s.isPaused():
 		return Verdict{Step: Wait}
 	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
-		return Verdict{Step: Restart, Mark: r.Mark}
+		return Verdict{Step: Restart, Checkpoint: r.Checkpoint}
 	}
-	return Verdict{Step: Continue, Mark: Mark{First: r.First, Offset: p.Offset}, Server: s.server}
+	return Verdict{Step: Continue, Checkpoint: Checkpoint{First: r.First, Offset: p.Offset}, Server: s.server}
 }
 
 // rowOf returns the row of p. It replaces a missing row with the one that was written first.
@@ -95,10 +95,10 @@ func (s *state) rowOf(p Progress) row {
 		return r
 	}
 	first := p.Known.First
-	if p.Known == (Mark{}) {
+	if p.Known == (Checkpoint{}) {
 		first = p.Offset
 	}
-	return row{Mark: Mark{First: first, Offset: first}, writtenAt: s.created}
+	return row{Checkpoint: Checkpoint{First: first, Offset: first}, writtenAt: s.created}
 }
 
 func (s *state) hasLost(p Progress) bool { return s.rowOf(p).Offset < p.Known.Offset }

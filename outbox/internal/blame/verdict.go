@@ -116,7 +116,7 @@ func (j *Judge) possibleOutage(f Failure, blamed bool) error {
 	return nil
 }
 
-// DelayAfter returns the pause after an event has spent its n-th attempt with this error.
+// DelayAfter returns the delay after an event has spent its n-th attempt with this error.
 func (r Retries) DelayAfter(n int, err error) time.Duration {
 	delay := jitter.Draw(r.Delay, r.MaxDelay, n)
 	if asked, ok := handler.RetryDelay(err); ok {

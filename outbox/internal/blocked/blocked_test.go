@@ -17,11 +17,11 @@ var order = blocked.Aggregate{Kind: "order", ID: "1"}
 func event(seq int64) blocked.Event { return blocked.Event{Aggregate: order, Seq: seq} }
 
 // fakeRelay is a relay that owns and may retry everything, unless a field says otherwise.
-type fakeRelay struct{ inMemory, lost, paused bool }
+type fakeRelay struct{ inMemory, lost, backsOff bool }
 
 func (r fakeRelay) InMemory(int64) bool                    { return r.inMemory }
 func (r fakeRelay) Owns(lease.ID) bool                     { return !r.lost }
-func (r fakeRelay) MayRetry(blocked.Event, time.Time) bool { return !r.lost && !r.paused }
+func (r fakeRelay) MayRetry(blocked.Event, time.Time) bool { return !r.lost && !r.backsOff }
 
 // suspectHistory returns the history of an event whose failure may be an outage.
 func suspectHistory() *blame.History {
@@ -45,7 +45,7 @@ func TestSet_LifeOfAStoredBlock(t *testing.T) {
 	s.Schedule(head, 1, due)
 	require.Equal(t, blocked.Due{Next: due}, s.Due(now, fakeRelay{}))
 	require.Zero(t, s.Due(due, fakeRelay{inMemory: true}))
-	require.Zero(t, s.Due(due, fakeRelay{paused: true}))
+	require.Zero(t, s.Due(due, fakeRelay{backsOff: true}))
 	require.Equal(t, blocked.Due{Retries: []blocked.Event{head}}, s.Due(due, fakeRelay{}))
 
 	require.Equal(t, 2, s.Fail(head, &blame.History{}))

@@ -15,7 +15,7 @@ type Relay interface {
 	// Owns reports whether the relay holds a lease.
 	Owns(id lease.ID) bool
 
-	// MayRetry reports whether the head's lease is readable and its type is not paused.
+	// MayRetry reports whether the head's lease is readable and its type does not back off.
 	MayRetry(head Event, now time.Time) bool
 }
 

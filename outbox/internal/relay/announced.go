@@ -27,7 +27,7 @@ type announcement struct {
 	taken time.Time
 }
 
-// readLog enqueues the events that the log has announced, and returns the pause
+// readLog enqueues the events that the log has announced, and returns the delay
 // before the next poll.
 //
 // It loads their rows, so it publishes only visible and pending events. An

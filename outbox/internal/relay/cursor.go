@@ -77,7 +77,7 @@ func (r *reader) nextPacedRead(now time.Time) time.Time {
 // needsOwnRead reports whether a type is detached and accepts events. The caller holds state.mu.
 func (r *reader) needsOwnRead(stream *stream, now time.Time) bool {
 	s := r.state
-	return s.position.Detached(stream.kind) && s.streams.isHalfEmpty(stream) && !stream.paused(now)
+	return s.position.Detached(stream.kind) && s.streams.isHalfEmpty(stream) && !stream.backsOff(now)
 }
 
 func (r *reader) paceOf(c position.Cursor) *pace {
@@ -87,7 +87,7 @@ func (r *reader) paceOf(c position.Cursor) *pace {
 	return r.paces[c]
 }
 
-// readTable reads from the cursors and returns the pause before the next poll.
+// readTable reads from the cursors and returns the delay before the next poll.
 func (r *reader) readTable(ctx context.Context, p *plan) (rest time.Duration, err error) {
 	var found progress
 	for _, c := range p.cursors {

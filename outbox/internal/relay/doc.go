@@ -1,5 +1,5 @@
 // Package relay reads the outbox and publishes its events. Start with path.go, which
-// shows an event's way from the table to its mark.
+// shows an event's way from pending to published.
 //
 // # Workers
 //
@@ -8,7 +8,7 @@
 //	keeper    acquires, renews and releases leases     keeper.go
 //	reader    finds the events to publish              reader.go
 //	sender    publishes them and judges failures       sender.go, failure.go, outage.go
-//	recorder  writes the results to the table          recorder.go, mark.go, refused.go
+//	recorder  writes the results to the table          recorder.go, published.go, refused.go
 //
 // A failed event blocks its aggregate in failure.go. The block ends in step 6 of path.go,
 // or in reload.go after an operator's decision.

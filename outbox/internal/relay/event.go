@@ -29,7 +29,7 @@ type event struct {
 
 	// The recorder uses these fields.
 	recorded bool // recorded is set once its result needs no more writing.
-	apart    bool // apart is set once the database has refused a mark that included it.
+	apart    bool // apart is set once the database has refused a statement that marked it as published.
 }
 
 // ref identifies the event to the blocked aggregates.

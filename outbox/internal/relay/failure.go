@@ -19,7 +19,7 @@ import (
 
 const (
 	// maxUndecoded limits the aggregates that wait for a key in a row. Beyond it, their
-	// stream pauses, so that they do not fill the memory that all types share.
+	// stream backs off, so that they do not fill the memory that all types share.
 	maxUndecoded = 100
 
 	// undecodedEvery is the minimum interval between logs of unavailable keys.
@@ -105,9 +105,9 @@ func (s *sender) suspect(e *event, history *blame.History) {
 }
 
 // suspend blocks an aggregate for a while. No attempt is spent.
-func (s *sender) suspend(e *event, pause time.Duration) {
+func (s *sender) suspend(e *event, delay time.Duration) {
 	s.state.memory.drop(e)
-	s.state.blocked.Suspend(e.ref(), time.Now().Add(pause))
+	s.state.blocked.Suspend(e.ref(), time.Now().Add(delay))
 }
 
 // awaitKey suspends an aggregate whose encryption key is unavailable.

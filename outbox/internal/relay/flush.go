@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// flushPoll is the pause between two reads of [Relay.Flush].
+// flushPoll is the delay between two reads of [Relay.Flush].
 const flushPoll = 20 * time.Millisecond
 
 // Flush waits for the events that are pending now. outbox.Relay.Flush has the contract.

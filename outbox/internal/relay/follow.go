@@ -14,7 +14,7 @@ const (
 	// Poll. The log does not show rows that an operator has made pending again.
 	sweepPolls = 5
 
-	// joinPoll is the longest pause of a reader that is about to follow the log.
+	// joinPoll is the longest delay of a reader that is about to follow the log.
 	joinPoll = 100 * time.Millisecond
 )
 
@@ -106,7 +106,7 @@ func (f *follower) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
 	f.awaited = slices.DeleteFunc(f.awaited, func(writer string) bool { return !horizon.IsOpen(writer) })
 }
 
-// join takes step 3 after a read of the table. It returns the pause before the
+// join takes step 3 after a read of the table. It returns the delay before the
 // next poll, which is at most rest.
 func (f *follower) join(found progress, rest time.Duration) time.Duration {
 	switch {

@@ -102,7 +102,7 @@ func (k *keeper) reportWait(ctx context.Context, share lease.Set) error {
 // share returns the leases that belong to this relay.
 func (k *keeper) share(members [][16]byte) lease.Set {
 	rank := slices.Index(members, [16]byte(k.owner))
-	if rank < 0 { // The registration has expired after a clock change or a long pause.
+	if rank < 0 { // The registration has expired after a clock change or a long freeze.
 		return lease.Share(len(members), len(members)+1)
 	}
 	return lease.Share(rank, len(members))

@@ -9,7 +9,7 @@ import (
 
 // This file slows down a stream whose destination seems unavailable. No attempt is spent.
 
-// slowDown pauses a stream after an attempt with failures, if they call for it. The caller
+// slowDown lets a stream back off after an attempt with failures, if they call for it. The caller
 // holds state.mu.
 func (s *sender) slowDown(o *outcome) {
 	// A search goes on at full speed as long as the broker confirms other events.
@@ -17,7 +17,7 @@ func (s *sender) slowDown(o *outcome) {
 		s.handleOutage(o.stream, o.outage)
 	}
 	if o.keysUnavailable {
-		s.pause(o.stream)
+		s.backOff(o.stream)
 	}
 }
 
@@ -27,7 +27,7 @@ func (s *sender) handleOutage(stream *stream, err error) {
 	s.counters.outages.Add(1)
 	s.activity.BrokerFailed(stream.kind, err)
 	now := time.Now()
-	alreadyLogged := stream.paused(now) || now.Before(stream.nextTrial) || stream.breaker.State() != breaker.Closed
+	alreadyLogged := stream.backsOff(now) || now.Before(stream.nextTrial) || stream.breaker.State() != breaker.Closed
 	if !alreadyLogged {
 		s.log.Warn("relay could not publish: the events wait, no attempt is spent",
 			slog.String("aggregate_type", stream.kind), slog.Any("error", err))
@@ -37,12 +37,12 @@ func (s *sender) handleOutage(stream *stream, err error) {
 		return
 	}
 	stream.searched = 0
-	s.pause(stream)
+	s.backOff(stream)
 }
 
-// pause empties a stream's queue, and keeps new events out for a while. The caller holds state.mu.
-func (s *sender) pause(stream *stream) {
-	stream.pausedUntil = time.Now().Add(stream.backoff.NextBackOff())
+// backOff empties a stream's queue, and keeps new events out for a while. The caller holds state.mu.
+func (s *sender) backOff(stream *stream) {
+	stream.backoffUntil = time.Now().Add(stream.backoff.NextBackOff())
 	s.state.skipQueue(stream)
 	s.state.wakeReader.send()
 }
@@ -54,7 +54,7 @@ func (s *sender) postpone(stream *stream, batch []*event) {
 	for _, e := range batch {
 		s.state.skip(e)
 	}
-	s.pause(stream)
+	s.backOff(stream)
 }
 
 // askBreaker reports whether a stream may make an attempt. The caller must then report

@@ -3,43 +3,43 @@ package relay
 import "time"
 
 const (
-	// quickPoll is the pause after a poll that found events. It doubles up to Poll.
+	// quickPoll is the delay after a poll that found events. It doubles up to Poll.
 	quickPoll = 25 * time.Millisecond
 
 	// Above busyRate events a second, with at least busyBatch in one poll, the reader
-	// pauses for busyPoll and ignores wake-ups. That gives larger batches and
+	// waits for busyPoll and ignores wake-ups. That gives larger batches and
 	// leaves database capacity to the writers.
 	busyRate  = 800
 	busyBatch = 8
 	busyPoll  = 50 * time.Millisecond
 )
 
-// rhythm decides how long a reader that has caught up pauses between polls.
+// rhythm decides how long a reader that has caught up waits between polls.
 type rhythm struct {
 	longest     time.Duration
-	pause       time.Duration // pause is the previous pause.
+	delay       time.Duration // delay is the previous delay.
 	polled      time.Time     // polled is when the last poll ended.
 	gatherUntil time.Time     // gatherUntil defers wake-ups, so that a batch can form.
 }
 
-// after returns the pause after a poll that has taken so many events.
+// after returns the delay after a poll that has taken so many events.
 func (r *rhythm) after(taken int, now time.Time) time.Duration {
 	busy := taken >= busyBatch && float64(taken) > busyRate*now.Sub(r.polled).Seconds()
 	r.polled, r.gatherUntil = now, now
 	switch {
 	case busy:
-		r.pause = min(busyPoll, r.longest)
-		r.gatherUntil = now.Add(r.pause)
+		r.delay = min(busyPoll, r.longest)
+		r.gatherUntil = now.Add(r.delay)
 	case taken > 0:
-		r.pause = quickPoll
+		r.delay = quickPoll
 	default:
-		r.pause = min(max(2*r.pause, quickPoll), r.longest)
+		r.delay = min(max(2*r.delay, quickPoll), r.longest)
 	}
-	return r.pause
+	return r.delay
 }
 
-// reset makes the next pause a short one.
-func (r *rhythm) reset() { r.pause = 0 }
+// reset makes the next delay a short one.
+func (r *rhythm) reset() { r.delay = 0 }
 
 // pace sizes and times a cursor's next read, based on its last one.
 type pace struct {
@@ -72,7 +72,7 @@ func (p *pace) adapt(got page, limit, capacity int) {
 	}
 }
 
-// skipDelay returns the pause of a cursor that only skips events. It is longer if the
+// skipDelay returns the delay of a cursor that only skips events. It is longer if the
 // relay knows only one type, because then no known events are waiting. It is capped so
 // that one slow read does not cause a long delay.
 func (p *pace) skipDelay(onlyType bool, poll time.Duration) time.Duration {

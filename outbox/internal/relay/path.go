@@ -8,9 +8,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// This file is an event's way from the table to its mark:
+// This file is an event's way from pending to published:
 //
-//	table --poll--> enqueue --> queue --attempt--> conclude --> results --record--> mark
+//	table --poll--> enqueue --> queue --attempt--> conclude --> results --record--> published
 //	  ^                                               |                               |
 //	  +----------- failed: blocks its aggregate ------+           forgetFinished <----+
 //
@@ -18,11 +18,11 @@ import (
 //
 //   - An event enters its queue only after a synchronous standby has it.
 //   - It enters its queue only after all earlier events of its aggregate.
-//   - It is marked only after the broker has confirmed it, and only by its lease's owner.
+//   - It is marked as published only after the broker has confirmed it, and only by its lease's owner.
 //   - No transaction is open while the relay talks to the broker.
 
 // poll is step 1: the reader finds pending events, in the table or through the log.
-// It returns the pause before the next poll.
+// It returns the delay before the next poll.
 func (r *reader) poll(ctx context.Context) (rest time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
@@ -98,7 +98,7 @@ func (s *sender) attempt(stream *stream, batch []*event) {
 }
 
 // conclude is step 4: a confirmed event becomes a result. A failed event blocks its
-// aggregate or pauses its type, as [sender.fail] decides. Its successors leave the queue.
+// aggregate or its type backs off, as [sender.fail] decides. Its successors leave the queue.
 func (s *sender) conclude(stream *stream, batch []*event, answers []error) *outcome {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()

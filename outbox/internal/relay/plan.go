@@ -22,13 +22,13 @@ type plan struct {
 	cursors []*cursor       // cursors has the cursors that are due.
 	full    bool            // full is set if the poll reads only the retries.
 	backlog bool            // backlog is set if the table has events that the log will not announce.
-	rest    time.Duration   // rest is the longest pause after which the next work is due.
+	rest    time.Duration   // rest is the longest delay after which the next work is due.
 
 	// back is the seq after which events may have appeared during the poll.
 	back int64
 }
 
-// wakeAt shortens the pause after the poll, if t is still to come.
+// wakeAt shortens the delay after the poll, if t is still to come.
 func (p *plan) wakeAt(t, now time.Time) {
 	if t.After(now) {
 		p.rest = max(min(p.rest, t.Sub(now)), time.Millisecond)
@@ -56,7 +56,7 @@ func (r *reader) plan(fromLog bool) *plan {
 	}
 	p.retries = notOvertaking(due.Retries, &s.memory)
 	for _, stream := range s.streams.byKind {
-		p.wakeAt(stream.pausedUntil, now)
+		p.wakeAt(stream.backoffUntil, now)
 	}
 
 	if !fromLog {
@@ -117,7 +117,7 @@ func notOvertaking(heads []blocked.Event, m *memory) []blocked.Event {
 	return slices.Collect(maps.Values(free))
 }
 
-// hasTooManyBlocked reports whether reading must pause, and logs that once. The caller
+// hasTooManyBlocked reports whether reading must wait, and logs that once. The caller
 // holds state.mu.
 func (r *reader) hasTooManyBlocked() bool {
 	count := r.state.blocked.Count()

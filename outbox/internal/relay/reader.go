@@ -104,7 +104,7 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written signal) bool
 	return false
 }
 
-// wakeDelay returns the pause between the news of written events and the next poll.
+// wakeDelay returns the delay between the news of written events and the next poll.
 func (r *reader) wakeDelay() time.Duration {
 	gathering := time.Until(r.rhythm.gatherUntil)
 	switch {
@@ -117,7 +117,7 @@ func (r *reader) wakeDelay() time.Duration {
 	return max(gathering, NotifyEvery-time.Since(r.horizonAt))
 }
 
-// rest returns the pause after a poll that has read.
+// rest returns the delay after a poll that has read.
 func (r *reader) rest(p *plan, found progress) time.Duration {
 	s := r.state
 	s.mu.Lock()

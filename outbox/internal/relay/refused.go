@@ -54,7 +54,7 @@ func (r *recorder) markApart(ctx context.Context, events []*event) error {
 
 // markByHalves isolates the rows that a user's constraint or trigger refuses, and marks the others.
 func (r *recorder) markByHalves(ctx context.Context, events []*event) error {
-	left, err := r.mark(ctx, events)
+	left, err := r.markPublished(ctx, events)
 	if len(left) < 2 || !sqlstate.IsRefusedRow(err) {
 		return err
 	}

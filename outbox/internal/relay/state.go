@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxBytes limits the size of the events in memory. The reader pauses above it.
+	// maxBytes limits the size of the events in memory. The reader waits above it.
 	maxBytes = 64 << 20
 
 	// maxSuspects bounds the suspects of a type, unless MaxBlocked is higher.
@@ -87,7 +87,7 @@ func (s *state) offer(c position.Cursor, e blocked.Event, now time.Time) bool {
 	}
 	// After the sequence was lowered, another event may have this seq. It must leave memory first.
 	stream := s.streams.of(e.Aggregate.Kind)
-	room := known == nil && len(stream.queue) < s.streams.capacity && !stream.paused(now)
+	room := known == nil && len(stream.queue) < s.streams.capacity && !stream.backsOff(now)
 	return s.position.Offer(c, e.Aggregate.Kind, e.Seq, room)
 }
 
@@ -161,5 +161,5 @@ func (s *state) Owns(id lease.ID) bool { return s.leases.Held().Has(id) }
 // MayRetry implements [blocked.Relay].
 func (s *state) MayRetry(head blocked.Event, now time.Time) bool {
 	stream := s.streams.byKind[head.Aggregate.Kind]
-	return s.leases.MayRead(head.Lease, now) && (stream == nil || !stream.paused(now))
+	return s.leases.MayRead(head.Lease, now) && (stream == nil || !stream.backsOff(now))
 }

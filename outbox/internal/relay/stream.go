@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
-// searchStep is how many suspects fail in a row before their stream pauses.
+// searchStep is how many suspects fail in a row before their stream backs off.
 const searchStep = 32
 
 // stream is the queue of one aggregate type, and the health of its destination. A slow
@@ -27,22 +27,22 @@ type stream struct {
 	inFlight map[blocked.Aggregate]bool // inFlight has the aggregates with an unanswered event.
 	changed  signal                     // changed announces new events and finished attempts.
 
-	breaker     *breaker.Breaker
-	backoff     *backoff.ExponentialBackOff
-	pausedUntil time.Time
+	breaker      *breaker.Breaker
+	backoff      *backoff.ExponentialBackOff
+	backoffUntil time.Time
 
 	// After a failure that may be an outage, the stream searches: it tries other
 	// aggregates, so that the judge can compare their results.
 	judge     blame.Judge
 	searching bool
-	searched  int       // searched counts the suspects' failures since the last pause or confirmation.
+	searched  int       // searched counts the suspects' failures since the last backoff or confirmation.
 	nextTrial time.Time // nextTrial is the earliest time for a single trial of a suspect.
 
 	undecoded       int // undecoded counts the aggregates without a key since the last confirmation.
 	undecodedLogged time.Time
 }
 
-func (s *stream) paused(now time.Time) bool { return now.Before(s.pausedUntil) }
+func (s *stream) backsOff(now time.Time) bool { return now.Before(s.backoffUntil) }
 
 // confirm notes a confirmed attempt, which shows that the destination works.
 func (s *stream) confirm(h *blame.History, ticket int64) {

@@ -54,7 +54,7 @@ func (t tracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.Trace
 		}
 		ids, ok := s.Arguments[0].([]*pgtype.UUID)
 		if !ok {
-			panic(fmt.Sprintf("the ids of queries/mark.sql are %T: update this tracer", s.Arguments[0]))
+			panic(fmt.Sprintf("the ids of queries/mark_published.sql are %T: update this tracer", s.Arguments[0]))
 		}
 		for _, id := range ids {
 			q.marks = append(q.marks, id.String())

@@ -1,4 +1,4 @@
--- Deletes at most $1 expired steps and figures, of any consumer.
+-- Deletes at most $1 expired steps and counts, of any consumer.
 -- Locks: the deleted rows; it skips those of another purge.
 -- Index: activity_messages_keep_until_idx, activity_figures_keep_until_idx.
 WITH steps AS (

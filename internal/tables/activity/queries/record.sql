@@ -1,4 +1,4 @@
--- Adds the figures and inserts the steps of batch $1, from process $2 of consumer $5.
+-- Adds the counts and inserts the steps of batch $1, from process $2 of consumer $5.
 -- $3 corrects the process's clock and $4 is the retention, both in microseconds.
 -- Locks: the rows of the minutes, in order. Index: activity_figures_pkey.
 WITH steps AS (
@@ -17,7 +17,7 @@ INSERT INTO semel.activity_figures AS f (consumer_id, minute, keep_until, handle
 SELECT
     $5::int, date_trunc('minute', m.minute + $3::bigint * interval '1 microsecond' + interval '30 seconds'),
     now() + $4::bigint * interval '1 microsecond', m.handled, m.duplicates, m.dead, m.failed, m.unrecorded
-FROM jsonb_to_recordset($1::jsonb -> 'figures') AS m (
+FROM jsonb_to_recordset($1::jsonb -> 'counts') AS m (
     minute timestamptz, handled bigint, duplicates bigint, dead bigint, failed bigint, unrecorded bigint
 )
 WHERE (SELECT count(*) FROM steps) >= 0 -- inserts the steps first, so that the shared rows are locked briefly

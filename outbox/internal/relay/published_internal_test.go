@@ -18,7 +18,7 @@ func TestMark_TwoEpochsOfALease(t *testing.T) {
 		events := b.insertEvents(t, 4)
 		events[1].grant, events[3].grant = owned, owned
 
-		_, err := b.recorder.mark(t.Context(), events)
+		_, err := b.recorder.markPublished(t.Context(), events)
 
 		require.NoError(t, err)
 		var left []int64

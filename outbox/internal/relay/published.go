@@ -12,8 +12,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// recordConfirmed marks the confirmed events among the results. If the database refuses
-// their statement, they take a slower way, so that one row does not delay the others.
+// recordConfirmed marks the confirmed events among the results as published. If the database
+// refuses their statement, they take a slower way, so that one row does not delay the others.
 func (r *recorder) recordConfirmed(ctx context.Context, results []result) error {
 	together := make([]*event, 0, len(results))
 	var apart []*event
@@ -26,16 +26,16 @@ func (r *recorder) recordConfirmed(ctx context.Context, results []result) error 
 			together = append(together, res.event)
 		}
 	}
-	unmarked, err := r.mark(ctx, together)
+	unmarked, err := r.markPublished(ctx, together)
 	if err != nil && !isRefusal(err) {
 		return err
 	}
 	return r.markApart(ctx, append(apart, unmarked...))
 }
 
-// mark marks or deletes the rows of confirmed events, and finishes the events. After
+// markPublished marks or deletes the rows of confirmed events, and finishes the events. After
 // an error it returns those that are left.
-func (r *recorder) mark(ctx context.Context, events []*event) (left []*event, err error) {
+func (r *recorder) markPublished(ctx context.Context, events []*event) (left []*event, err error) {
 	for len(events) > 0 {
 		n, grants := underOneEpoch(events)
 		if err := r.markRows(ctx, events[:n], grants); err != nil {
@@ -66,7 +66,7 @@ func underOneEpoch(events []*event) (n int, grants *lease.Grants) {
 func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.Grants) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
-	sql := r.sql("mark")
+	sql := r.sql("mark_published")
 	if r.cfg.Delete {
 		sql = r.sql("remove")
 	}
@@ -88,7 +88,7 @@ func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.
 	return nil
 }
 
-// finishPublished finishes and counts marked events. A published head ends its block.
+// finishPublished finishes and counts published events. A published head ends its block.
 func (r *recorder) finishPublished(events []*event) {
 	r.counters.addSent(events)
 	s := r.state

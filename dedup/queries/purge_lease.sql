@@ -1,5 +1,5 @@
--- Takes the turn to purge the records of consumer $1. One row: go ahead. No
--- row: within the last $2, the turn was taken or renewed, or the consumer was
+-- Takes the lease to purge the records of consumer $1. One row: go ahead. No
+-- row: within the last $2, the lease was taken or renewed, or the consumer was
 -- created. A time in the future comes from another server's clock and is
 -- ignored.
 -- Locks: the consumer's row, which no claim takes. Index: consumers_pkey.

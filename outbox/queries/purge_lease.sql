@@ -1,7 +1,7 @@
--- Takes the turn to purge the outbox. No row: a relay took or renewed the turn
+-- Takes the lease to purge the outbox. No row: a relay took or renewed the lease
 -- less than $1 ago, or the outbox is new. A future time comes from another
 -- machine's clock and is ignored.
--- Locks: the row of the first lease, for a moment. Index: relay_leases_pkey.
+-- Locks: the first row of relay_leases, for a moment. Index: relay_leases_pkey.
 UPDATE semel.relay_leases AS l
 SET purging_at = clock_timestamp()
 WHERE l.lo = 0

@@ -6,18 +6,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBarrier_HoldAndWithdraw(t *testing.T) {
+func TestHold_Withdraw(t *testing.T) {
 	t.Parallel()
 
 	s := setup(2)
-	b := s.Close(All)
+	h := s.Hold(All)
 	a1, a2, b1, direct := &Entry{Key: 1}, &Entry{Key: 1}, &Entry{Key: 2}, &Entry{}
 	s.enter(a1, a2, b1)
-	require.True(t, s.Enter(direct), "a barrier holds only entries of intakes")
+	require.True(t, s.Enter(direct), "a hold applies only to entries of intakes")
 	require.Empty(t, s.started)
 
 	require.Equal(t, entries{a1}, s.Withdraw(s.intake, only(a1)))
-	s.Open(b)
+	s.Release(h)
 	require.Equal(t, entries{b1}, s.started)
 	s.Leave(direct, nil)
 	require.Equal(t, entries{b1, a2}, s.started)
@@ -25,65 +25,65 @@ func TestBarrier_HoldAndWithdraw(t *testing.T) {
 }
 
 // Otherwise a source that revokes and redelivers during an outage would fill the memory.
-func TestBarrier_ForgetsEntriesThatLeft(t *testing.T) {
+func TestHold_ForgetsEntriesThatLeft(t *testing.T) {
 	t.Parallel()
 
 	s := setup(4)
 	for _, scope := range []Scope{Waiters, AllButTrials, All} {
-		b := s.Close(scope)
+		h := s.Hold(scope)
 		for range 3 {
 			first, more := &Entry{}, &Entry{}
 			s.enter(first, more)
 			if scope == Waiters {
-				s.WaitAt(first, b)
+				s.WaitAt(first, h)
 			}
 			s.Leave(first, nil)
 			s.Leave(more, nil)
-			ended, _ := s.Try(b, true)
+			ended, _ := s.Try(h, true)
 			require.Nil(t, ended)
 			require.Zero(t, s.held)
 			require.Nil(t, s.intake.unstarted.head)
 		}
-		s.Open(b)
+		s.Release(h)
 	}
 }
 
-func TestBarrier_Waiters(t *testing.T) {
+func TestHold_Waiters(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
-	b := s.Close(Waiters)
+	h := s.Hold(Waiters)
 	a1, a2, free := &Entry{Key: 1}, &Entry{Key: 1}, &Entry{}
 	s.enter(a1, a2, free)
-	s.WaitAt(a1, b)
+	s.WaitAt(a1, h)
 	s.Leave(free, nil)
-	s.Open(s.Close(All))
+	s.Release(s.Hold(All))
 	require.Equal(t, entries{a1, free}, s.started)
-	require.Empty(t, a1.Granted(), "another barrier has opened")
-	s.Open(b)
+	require.Empty(t, a1.Granted(), "another hold has ended")
+	s.Release(h)
 	require.Len(t, a1.Granted(), 1)
 }
 
-func TestBarrier_Try(t *testing.T) {
+func TestHold_Try(t *testing.T) {
 	t.Parallel()
 
 	s := setup(4)
-	b := s.Close(AllButTrials)
+	h := s.Hold(AllButTrials)
 	first, second := &Entry{}, &Entry{}
 	s.enter(first)
-	ended, _ := s.Try(b, false)
-	s.WaitAt(first, b)
+	ended, _ := s.Try(h, false)
+	s.WaitAt(first, h)
 	require.Len(t, ended, 1)
 	require.False(t, <-ended)
 
-	ended, arrival := s.Try(b, false)
+	ended, arrival := s.Try(h, false)
 	require.Nil(t, ended, "the only entry made the last trial")
 	s.enter(second)
 	<-arrival
-	all := s.Close(All)
-	ended, _ = s.Try(b, false)
+	all := s.Hold(All)
+	ended, _ = s.Try(h, false)
 	require.Equal(t, entries{first}, s.started, "the scope All holds trials too")
-	s.Open(all)
+	s.Release(all)
 	require.Equal(t, entries{first, second}, s.started)
 	require.Empty(t, first.Granted())
 	s.Leave(second, nil)

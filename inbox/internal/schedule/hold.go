@@ -1,0 +1,104 @@
+package schedule
+
+// Scope says which entries of intakes a hold keeps from running.
+type Scope int8
+
+// The scopes, from narrow to wide.
+const (
+	Waiters      Scope = iota // Only the entries given to [Schedule.WaitAt].
+	AllButTrials              // All entries, except the trials of holds with this scope.
+	All                       // All entries.
+)
+
+// Hold keeps entries from running, from [Schedule.Hold] to [Schedule.Release].
+type Hold struct {
+	scope Scope
+	last  *Entry // last is the entry of the last trial.
+}
+
+// trial is one run of an entry that a hold has let through.
+type trial struct {
+	scope Scope
+
+	// ended has capacity 1 for its only send, which happens under the schedule's lock.
+	ended chan bool
+}
+
+// Hold begins a hold.
+func (s *Schedule) Hold(scope Scope) *Hold {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.holds[scope]++
+	return &Hold{scope: scope}
+}
+
+// Release ends a hold. It must be called once.
+func (s *Schedule) Release(h *Hold) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.holds[h.scope]--
+	for _, e := range s.held.filter(h.concerns) {
+		e.waitsAt = nil
+		s.move(e, ready)
+	}
+}
+
+// WaitAt frees the slot of e and lets it wait at a hold that is in force. The entry keeps its lane.
+func (s *Schedule) WaitAt(e *Entry, h *Hold) {
+	s.mu.Lock()
+	defer s.unlock()
+	if h.scope == Waiters {
+		e.waitsAt = h
+	}
+	s.setAside(e, held)
+}
+
+// Try lets the entry through that has waited longest at h. It chooses the entry of
+// the last trial only if again is set.
+//
+// When the entry frees its slot, ended receives whether it has left the schedule.
+// If there is no entry, ended is nil, and arrival is closed when the next one is held.
+func (s *Schedule) Try(h *Hold, again bool) (ended <-chan bool, arrival <-chan struct{}) {
+	s.mu.Lock()
+	defer s.unlock()
+	e := s.held.first(func(e *Entry) bool { return h.concerns(e) && !e.stopped() && (again || e != h.last) })
+	if e == nil {
+		if s.arrival == nil {
+			s.arrival = make(chan struct{})
+		}
+		return nil, s.arrival
+	}
+	e.endTrial() // the entry may still be on trial for another hold
+	e.trial = &trial{scope: h.scope, ended: make(chan bool, 1)}
+	e.waitsAt, h.last = nil, e
+	s.move(e, ready)
+	return e.trial.ended, nil
+}
+
+// concerns reports whether h may be the hold that keeps e from running.
+func (h *Hold) concerns(e *Entry) bool {
+	if e.waitsAt != nil {
+		return e.waitsAt == h
+	}
+	return h.scope != Waiters
+}
+
+// isHeld reports whether a ready entry must not get a slot. An entry without an intake is never held.
+func (s *Schedule) isHeld(e *Entry) bool {
+	if e.Intake == nil {
+		return false
+	}
+	onTrial := e.trial != nil && e.trial.scope == AllButTrials
+	onHold := s.holds[All] > 0 || s.holds[AllButTrials] > 0 && !onTrial
+	return e.stopped() || onHold
+}
+
+// stopped reports whether a halt or a shutdown of its intake keeps e from running.
+func (e *Entry) stopped() bool { return e.Intake.halted || e.late() }
+
+func (e *Entry) endTrial() {
+	if e.trial != nil {
+		e.trial.ended <- e.state == gone
+		e.trial = nil
+	}
+}
