@@ -108,6 +108,6 @@ func TestSource_AcknowledgesBeforeClose(t *testing.T) {
 	r.cancel()
 	later.Settled()
 	require.Error(t, r.ended(t), "a is still in flight")
-	require.Equal(t, 1, b.ready(t))
+	require.Equal(t, 1, b.requeued(t))
 	slow.Settled() // too late, and harmless
 }

@@ -69,7 +69,7 @@ func TestSource_DrainTimeout(t *testing.T) {
 	err := r.ended(t)
 
 	require.ErrorContains(t, err, "1 deliveries were neither settled nor returned within 50ms")
-	require.Equal(t, 1, b.ready(t), "the message did not go back to the queue")
+	require.Equal(t, 1, b.requeued(t))
 }
 
 func TestSource_StopsWhileItConnects(t *testing.T) {

@@ -80,6 +80,14 @@ func (b *testBundle) ready(t *testing.T) int {
 	return q.Messages
 }
 
+// requeued counts the ready messages once there are any. The broker requeues those of a closed
+// connection after it has confirmed the close.
+func (b *testBundle) requeued(t *testing.T) int {
+	t.Helper()
+	testkit.Await(t, "a requeued message", func() bool { return b.ready(t) > 0 })
+	return b.ready(t)
+}
+
 func (b *testBundle) sourceConfig() rabbitmq.SourceConfig {
 	return rabbitmq.SourceConfig{URL: b.url, Queue: b.queue, Logger: quietLogger()}
 }

@@ -149,11 +149,10 @@ func TestSource_ReturnsDoNotSpin(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 
 	returns := 0
-	for end := time.Now().Add(time.Second); time.Now().Before(end); returns++ {
+	for end := time.Now().Add(time.Second); returns < 3 || time.Now().Before(end); returns++ {
 		r.next(t, "hot").Returned(errGiveBack)
 	}
 
-	require.Greater(t, returns, 2, "a returned message must be redelivered")
 	require.Less(t, returns, 100, "a message that is always returned is spinning")
 }
 
