@@ -48,29 +48,64 @@ linters:
     # prefix wins, and imports are allowed unless denied.
     depguard:
       rules:
+        # The first four rules order the folders of internal, so the later ones allow it as a whole.
+        internal-ground:
+          list-mode: lax
+          files:
+            - "${config-path}/internal/**.go"
+            - "!**/internal/{operator,tables,suite,testkit}/**.go"
+            - "!$test"
+          allow:
+            - github.com/semel-go/semel/handler$
+            - github.com/semel-go/semel/internal
+            - github.com/semel-go/semel/schema
+          deny:
+            - pkg: github.com/semel-go/semel
+              desc: "this folder of internal imports only the base layer"
+        internal-tables:
+          list-mode: lax
+          files:
+            - "${config-path}/internal/**.go"
+            - "**/{handler,schema,breaker}/*.go"
+            - "!**/internal/{operator,tables,suite,testkit}/**.go"
+            - "!$test"
+          deny:
+            - pkg: github.com/semel-go/semel/internal/tables
+              desc: "internal/tables stands above the base layer and the other inner folders"
+        internal-operator:
+          list-mode: lax
+          files:
+            - "$all"
+            - "!**/{cmd,console,telemetry,bench}/**.go"
+            - "!**/internal/{operator,suite,testkit}/**.go"
+            - "!$test"
+          deny:
+            - pkg: github.com/semel-go/semel/internal/operator
+              desc: "only the command, the console and the metrics import the operators' code"
+        tables-below-the-engine:
+          list-mode: lax
+          files:
+            - "**/internal/tables/**.go"
+            - "!$test"
+          allow:
+            - github.com/semel-go/semel/audit
+            - github.com/semel-go/semel/dedup$
+            - github.com/semel-go/semel/dlq
+            - github.com/semel-go/semel/handler$
+            - github.com/semel-go/semel/internal
+            - github.com/semel-go/semel/schema
+          deny:
+            - pkg: github.com/semel-go/semel
+              desc: "internal/tables imports only stores and the base layer, because the engine imports it"
         base-layer:
           list-mode: lax
           files:
             - "**/handler/*.go"
             - "**/schema/*.go"
             - "**/breaker/*.go"
-            - "**/internal/postgres/durable/*.go"
-            - "**/internal/postgres/heapwalk/*.go"
-            - "**/internal/jitter/*.go"
-            - "**/internal/postgres/pgscan/*.go"
-            - "**/internal/provider/twopass/*.go"
-            - "**/internal/postgres/primary/*.go"
-            - "**/internal/postgres/purgeloop/*.go"
-            - "**/internal/provider/storedreply/*.go"
             - "!$test"
           allow:
-            - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/postgres/pgscan
-            - github.com/semel-go/semel/internal/provider/twopass
-            - github.com/semel-go/semel/internal/postgres/primary
-            - github.com/semel-go/semel/internal/provider/storedreply
-            - github.com/semel-go/semel/internal/brokers/producers
-            - github.com/semel-go/semel/internal/postgres/sqlstate
+            - github.com/semel-go/semel/internal
           deny:
             - pkg: github.com/semel-go/semel
               desc: "the base layer imports no other public package of Semel"
@@ -90,28 +125,7 @@ linters:
           allow:
             - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/tables/activity
-            - github.com/semel-go/semel/internal/brokers/producers
-            - github.com/semel-go/semel/internal/commitlog
-            - github.com/semel-go/semel/internal/brokers/relayhint
-            - github.com/semel-go/semel/internal/postgres/durable
-            - github.com/semel-go/semel/internal/postgres/primary
-            - github.com/semel-go/semel/internal/brokers/relayhint
-            - github.com/semel-go/semel/internal/brokers/kafkaowner
-            - github.com/semel-go/semel/internal/postgres/heapwalk
-            - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/brokers/relayhint
-            - github.com/semel-go/semel/internal/tables/lostcommits
-            - github.com/semel-go/semel/internal/postgres/pgscan
-            - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/brokers/amqpnodes
-            - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/display
-            - github.com/semel-go/semel/internal/postgres/heapwalk
-            - github.com/semel-go/semel/internal/postgres/purgeloop
-            - github.com/semel-go/semel/internal/provider/storedreply
-            - github.com/semel-go/semel/internal/postgres/sqlfiles
-            - github.com/semel-go/semel/internal/postgres/sqlstate
+            - github.com/semel-go/semel/internal
             - github.com/semel-go/semel/outbox/internal
             - github.com/semel-go/semel/schema
           deny:
@@ -125,10 +139,7 @@ linters:
           allow:
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/brokers/producers
-            - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/brokers/relayhint
-            - github.com/semel-go/semel/internal/brokers/relayhint
+            - github.com/semel-go/semel/internal
           deny:
             - pkg: github.com/semel-go/semel
               desc: "an HTTP transport imports only the base layer and httpbreaker"
@@ -141,15 +152,7 @@ linters:
             - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/dedup$
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/postgres/durable
-            - github.com/semel-go/semel/internal/postgres/primary
-            - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/postgres/pgscan
-            - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/provider/twopass
-            - github.com/semel-go/semel/internal/provider/storedreply
-            - github.com/semel-go/semel/internal/postgres/sqlfiles
-            - github.com/semel-go/semel/internal/postgres/sqlstate
+            - github.com/semel-go/semel/internal
             - github.com/semel-go/semel/schema
             - net/http/httptrace # does not import net/http
           deny:
@@ -165,30 +168,12 @@ linters:
             - "!$test"
           allow:
             - github.com/semel-go/semel/inbox/internal
-            - github.com/semel-go/semel/internal/tables/lostcommits
-            - github.com/semel-go/semel/internal/tables/blockedkeys
-            - github.com/semel-go/semel/internal/tables/consumerpause
-            - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/postgres/pooler
-            - github.com/semel-go/semel/internal/postgres/sequences
-            - github.com/semel-go/semel/internal/postgres/sqlfiles
-            - github.com/semel-go/semel/internal/postgres/sqlstate
+            - github.com/semel-go/semel/internal
             - github.com/semel-go/semel/audit
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq
             - github.com/semel-go/semel/handler
-            - github.com/semel-go/semel/internal/tables/activity
-            - github.com/semel-go/semel/internal/brokers/producers
-            - github.com/semel-go/semel/internal/brokers/relayhint
-            - github.com/semel-go/semel/internal/postgres/durable
-            - github.com/semel-go/semel/internal/postgres/primary
-            - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/postgres/pgscan
-            - github.com/semel-go/semel/internal/msgrow
-            - github.com/semel-go/semel/internal/provider/twopass
-            - github.com/semel-go/semel/internal/postgres/purgeloop
-            - github.com/semel-go/semel/internal/brokers/producers
             - github.com/semel-go/semel/outbox
             - github.com/semel-go/semel/schema
           deny:
@@ -202,10 +187,7 @@ linters:
           allow:
             - github.com/semel-go/semel/handler$
             - github.com/semel-go/semel/inbox$
-            - github.com/semel-go/semel/internal/control
-            - github.com/semel-go/semel/internal/jitter
-            - github.com/semel-go/semel/internal/postgres/primary
-            - github.com/semel-go/semel/internal/postgres/sqlstate
+            - github.com/semel-go/semel/internal
             - github.com/semel-go/semel/outbox$
             - github.com/semel-go/semel/schema
           deny:
