@@ -83,7 +83,7 @@ func cacheDir() (string, error) {
 		parent, err = os.UserCacheDir()
 	}
 	dir := filepath.Join(parent, "semel-inboxtest")
-	if err != nil || os.MkdirAll(dir, 0o755) != nil {
+	if err != nil || makeReadableFolder(dir) != nil {
 		return temporaryCacheDir()
 	}
 	return dir, nil
@@ -93,7 +93,7 @@ func cacheDir() (string, error) {
 // folder first and put programs into it, so it must belong to this user.
 func temporaryCacheDir() (string, error) {
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("semel-inboxtest-%d", os.Geteuid()))
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := makeReadableFolder(dir); err != nil {
 		return "", err
 	}
 	if info, err := os.Lstat(dir); err != nil || !info.IsDir() || !isOwn(info) {
@@ -112,7 +112,7 @@ func (b build) install(ctx context.Context, repository, home string, progress io
 	if err != nil {
 		return fmt.Errorf("download version %s: %w", b.version, err)
 	}
-	if err := os.MkdirAll(filepath.Dir(home), 0o755); err != nil {
+	if err := makeReadableFolder(filepath.Dir(home)); err != nil {
 		return err
 	}
 	scratch, err := os.MkdirTemp(filepath.Dir(home), "download-")
@@ -120,13 +120,37 @@ func (b build) install(ctx context.Context, repository, home string, progress io
 		return err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	if err := errors.Join(unpack(jar, scratch), os.Chmod(scratch, 0o755)); err != nil {
+	if err := errors.Join(unpack(jar, scratch), makeReadable(scratch)); err != nil {
 		return fmt.Errorf("unpack version %s: %w", b.version, err)
 	}
 	if err := os.Rename(scratch, home); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil
+}
+
+// makeReadableFolder creates a missing folder that all users can read, whatever the umask is.
+func makeReadableFolder(dir string) error {
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(dir, 0o755)
+}
+
+// makeReadable undoes the umask in a tree, because root's server runs as another user.
+func makeReadable(dir string) error {
+	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		switch {
+		case err != nil || info.Mode()&fs.ModeSymlink != 0:
+			return err
+		case info.Mode()&0o100 != 0: // a folder or a program
+			return os.Chmod(path, 0o755)
+		}
+		return os.Chmod(path, 0o644)
+	})
 }
 
 func (b build) download(ctx context.Context, repository string) ([]byte, error) {

@@ -1,3 +1,5 @@
+//go:build unix
+
 package embedded
 
 import (
@@ -8,13 +10,15 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
+// With root's umask of 077, the server's user could not run the download, also in later runs.
 func TestInstall(t *testing.T) {
-	t.Parallel()
+	defer syscall.Umask(syscall.Umask(0o077))
 
 	const version = "1.2.3"
 	jar, err := os.ReadFile("testdata/fake.jar") // holds the text file bin/postgres and the symlink bin/link
@@ -40,8 +44,10 @@ func TestInstall(t *testing.T) {
 	for range cap(errs) {
 		require.NoError(t, <-errs)
 	}
-	info, err := os.Stat(filepath.Join(home, "bin", "link"))
-	require.NoError(t, err)
-	require.NotZero(t, info.Mode()&0o100, "executable")
+	for _, path := range []string{"..", ".", "bin", "bin/link"} {
+		info, err := os.Stat(filepath.Join(home, path))
+		require.NoError(t, err)
+		require.Equal(t, os.FileMode(0o755), info.Mode().Perm(), path)
+	}
 	require.NoError(t, install("missing", ""), "a cached build needs no download")
 }

@@ -1,12 +1,15 @@
 package embedded
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -30,6 +33,30 @@ func TestChoosePrograms(t *testing.T) {
 	t.Setenv("SEMEL_PG_VERSION", "18")
 	_, err = choosePrograms(t.Context(), []string{usable}, io.Discard)
 	require.ErrorContains(t, err, "download version 18.")
+}
+
+func TestStart_CancelEndsAHangingProgram(t *testing.T) {
+	folder := fakeInstallation(t, "17.5")
+	initdb, started := filepath.Join(folder, "initdb"), filepath.Join(folder, "started")
+	require.NoError(t, os.WriteFile(initdb, []byte("#!/bin/sh\npwd >"+started+"\nexec sleep 3600"), 0o600))
+	require.NoError(t, os.Chmod(initdb, 0o755))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		_, _, err := start(ctx, folder)
+		result <- err
+	}()
+	var dir []byte
+	require.Eventually(t, func() bool {
+		dir, _ = os.ReadFile(started)
+		return len(dir) > 0
+	}, time.Minute, 10*time.Millisecond)
+
+	cancel()
+
+	require.ErrorIs(t, <-result, context.Canceled)
+	require.NoDirExists(t, strings.TrimSpace(string(dir)))
 }
 
 // fakeInstallation returns a folder with initdb. Unless version is empty, it also has a postgres.

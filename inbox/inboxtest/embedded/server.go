@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"time"
 )
 
 // supervisor runs the programs of $1 in the folder $2, with the settings $3, until its
@@ -57,6 +58,9 @@ wal_level = logical
 fsync = off
 dynamic_shared_memory_type = mmap
 `
+
+// startTimeout includes a margin for busy machines.
+const startTimeout = 3 * time.Minute
 
 // errPortTaken means that another process took the free port before the server did.
 var errPortTaken = errors.New("the port is in use")
@@ -112,8 +116,12 @@ func supervise(ctx context.Context, cmd *exec.Cmd, verifier string) (stop func()
 		_ = in.Close()
 		_ = cmd.Wait()
 	})
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	disarm := context.AfterFunc(ctx, func() { terminateGroup(cmd) })
 	fmt.Fprintln(in, verifier)
-	if bufio.NewScanner(out).Scan() && ctx.Err() == nil {
+	ready := bufio.NewScanner(out).Scan()
+	if disarm() && ready {
 		return stop, nil
 	}
 	stop()

@@ -10,6 +10,8 @@ import (
 
 func asServerUser(*exec.Cmd) {}
 
+func terminateGroup(*exec.Cmd) {}
+
 func makeServerFolder() (string, error) {
 	return "", errors.New("the embedded server needs a Unix system")
 }

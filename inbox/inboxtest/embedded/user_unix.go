@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"syscall"
 )
 
@@ -24,10 +25,17 @@ func asServerUser(cmd *exec.Cmd) {
 	nameTheUser(cmd.SysProcAttr)
 }
 
+// terminateGroup signals a command of [asServerUser] and its children.
+func terminateGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+
 // makeServerFolder returns a new temporary folder that belongs to the server's user.
 func makeServerFolder() (string, error) {
 	if os.Geteuid() != 0 {
-		return os.MkdirTemp("", "semel-postgres-")
+		parent, err := filepath.Abs(os.TempDir()) // the supervisor removes the folder from within
+		if err != nil {
+			return "", err
+		}
+		return os.MkdirTemp(parent, "semel-postgres-")
 	}
 	dir, err := os.MkdirTemp("/tmp", "semel-postgres-") // root's TMPDIR may be closed to the server's user
 	if err != nil {
