@@ -16,7 +16,7 @@ MODULES ?= 2
 TIMEOUT     ?= 20m
 TIMEOUT_ALL ?= 1h
 
-# PKG and RUN narrow make test and test-full: make test PKG=./inbox/... RUN=TestRun_Drain
+# PKG and RUN narrow make test and test-full: make test PKG=./inbox/... RUN=TestReplay_Twice
 # For make test-full, PKG may also name the packages of make test-suites.
 PKG ?=
 RUN ?=
@@ -111,9 +111,10 @@ help: ## list the targets
 
 # Without cgo, a C compiler that lacks its headers does no harm.
 .PHONY: test
+test: SHELL := /bin/sh
 test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs only Go (PKG= RUN= PLANT= COVER=1)
 	@echo "Compiling. The first time, this takes a few minutes."
-	@CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
+	@exec env CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
 
 .PHONY: test-full
 test-full: test-setup ## run all short tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)

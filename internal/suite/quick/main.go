@@ -15,16 +15,26 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
 	signal.Ignore(syscall.SIGPIPE) // a closed output, as under head, must not prevent the cleanup
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+	go stopWithParent(stop)
 	if err := run(ctx, os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "FAILED:", err)
 		os.Exit(1)
 	}
+}
+
+// stopWithParent notices the end of "go run", which does not pass on a SIGTERM from make.
+func stopWithParent(stop func()) {
+	for parent := os.Getppid(); os.Getppid() == parent; {
+		time.Sleep(200 * time.Millisecond)
+	}
+	stop()
 }
 
 func run(ctx context.Context, args []string, stdout io.Writer) error {

@@ -29,7 +29,7 @@ const (
 )
 
 // errOnlyInFull refuses a selection that would pass without testing anything.
-var errOnlyInFull = errors.New("run it with 'make test-full' and the same PKG and RUN")
+var errOnlyInFull = errors.New("check PKG and RUN, or run them with 'make test-full'")
 
 // testPackage is a package with the names of its tests, examples and fuzz targets.
 type testPackage struct {

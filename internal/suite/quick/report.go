@@ -140,7 +140,10 @@ func (r *report) conclude() error {
 	if err := runpattern.CheckNames(cmp.Or(r.plan.pattern, "."), passed); err != nil {
 		return fmt.Errorf("%w: %w", err, errOnlyInFull)
 	}
-	fmt.Fprintf(r.out, "PASSED: %d tests, %d skipped. Only 'make test-full' checks the other %d, -race, real brokers, PgBouncer and the mixed test.\n",
-		tests, skipped, r.plan.unlisted)
+	others := ""
+	if r.plan.unlisted > 0 {
+		others = fmt.Sprintf("%d more tests, ", r.plan.unlisted)
+	}
+	fmt.Fprintf(r.out, "PASSED: %d tests, %d skipped. Only 'make test-full' adds %s-race, real brokers, PgBouncer and the mixed test.\n", tests, skipped, others)
 	return nil
 }

@@ -27,6 +27,8 @@ const (
 	parallelTests = "4"
 )
 
+var errInterrupted = errors.New("interrupted")
+
 // runner starts the go command for the tests.
 type runner struct {
 	env []string
@@ -60,7 +62,7 @@ func newRunner(ctx context.Context, serverEnv []string, plant string, cover bool
 		r.coverDir, flags = dir, append(flags, "-coverpkg="+module+"/...")
 	}
 	// A missing RabbitMQ skips its tests, also in CI. The long sizes belong to "make test-all".
-	r.env = slices.Concat(os.Environ(), serverEnv, []string{
+	r.env = slices.Concat(serverEnv, []string{
 		"GOFLAGS=" + strings.Join(flags, " "), "CI=false", "SEMEL_SERVICES=", services.AllVariable + "=",
 	})
 	return r, nil
@@ -71,21 +73,24 @@ func (r *runner) close() { _ = os.RemoveAll(r.dir) }
 // runAll tests the first package alone. That compiles the dependencies once, which concurrent
 // go commands would each compile for themselves.
 func (r *runner) runAll(ctx context.Context, p plan, report *report) error {
-	report.add(r.test(ctx, p.packages[0], p.pattern))
+	test := func(pkg testPackage) error {
+		result := r.test(ctx, pkg, p.pattern)
+		if ctx.Err() != nil {
+			return errInterrupted
+		}
+		report.add(result)
+		return nil
+	}
 	rest := p.packages[1:]
+	if err := test(p.packages[0]); err != nil || len(rest) == 0 {
+		return err
+	}
 	r.compile(ctx, rest)
 
 	var group errgroup.Group
 	group.SetLimit(min(runtime.GOMAXPROCS(0)+1, maxPackages))
 	for _, pkg := range rest {
-		group.Go(func() error {
-			result := r.test(ctx, pkg, p.pattern)
-			if ctx.Err() != nil {
-				return errors.New("interrupted")
-			}
-			report.add(result)
-			return nil
-		})
+		group.Go(func() error { return test(pkg) })
 	}
 	return group.Wait()
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 
 // servers are those that this run has started.
 type servers struct {
-	// env holds the variables that name them to the tests.
+	// env is the environment of the tests, with the variables that name the servers.
 	env   []string
 	stops []func()
 }
@@ -30,7 +31,7 @@ func startServers(ctx context.Context, progress io.Writer) (*servers, error) {
 	if err := pingGiven(ctx, progress); err != nil {
 		return nil, err
 	}
-	s := &servers{}
+	s := &servers{env: os.Environ()}
 	var err error
 	if !isGiven(services.PostgresVariable) {
 		err = s.startPostgres(ctx, progress)
@@ -93,6 +94,8 @@ func (s *servers) startPostgres(ctx context.Context, progress io.Writer) error {
 	if err != nil {
 		return errors.New("PostgreSQL did not start: the reason is above")
 	}
+	// Variables such as PGOPTIONS and PGSERVICE are meant for another server.
+	s.env = slices.DeleteFunc(s.env, func(variable string) bool { return strings.HasPrefix(variable, "PG") })
 	s.env = append(s.env, services.PostgresVariable+"="+strings.TrimSpace(url), pgtest.ShelfVariable+"=1")
 	return nil
 }
