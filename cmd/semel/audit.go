@@ -8,17 +8,18 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
 )
 
 func auditCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List decisions, newest first.", do: auditList},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old decisions.", note: asApplication, do: auditPurge},
+		{name: "list", synopsis: " [flags]", summary: "List decisions, newest first.", declare: auditList},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old decisions.", note: asApplication, declare: auditPurge},
 	}
 }
 
-func auditList(ctx context.Context, c *invocation) error {
+func auditList(c *invocation) runFunc {
 	c.needsDatabase()
 	f := audit.Filter{}
 	message := c.flags.String("message", "", "only decisions on the message with this `id`")
@@ -26,37 +27,38 @@ func auditList(ctx context.Context, c *invocation) error {
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	switch {
-	case f.Limit < 1 || f.Before < 0:
-		return c.usage("-limit must be at least 1 and -before not negative")
-	case *message != "" && f.EventID != "":
-		return c.usage("-message and -event are mutually exclusive")
-	case *message != "":
-		f.MessageID = dedup.MessageID(*message)
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		decisions, err := audit.NewStore(c.schema).List(ctx, conn, f)
-		if err != nil {
-			return err
-		}
-		objects, rows := make([]object, len(decisions)), make([][]string, len(decisions))
-		for i := range decisions {
-			d := &decisions[i]
-			objects[i] = decisionObject(d)
-			rows[i] = []string{strconv.FormatInt(d.ID, 10), formatTime(d.At), d.By, string(d.Action), subjectOf(d), d.Consumer, d.Detail}
-		}
+	return func(ctx context.Context) error {
 		switch {
-		case *asJSON:
-			return writeJSON(c.stdout, objects)
-		case len(rows) == 0:
-			fmt.Fprintln(c.stdout, "no decisions")
-			return nil
+		case f.Limit < 1 || f.Before < 0:
+			return c.usage("-limit must be at least 1 and -before not negative")
+		case *message != "" && f.EventID != "":
+			return c.usage("-message and -event are mutually exclusive")
+		case *message != "":
+			f.MessageID = dedup.MessageID(*message)
 		}
-		return printFitted(c.stdout, []column{{"ID", 0}, {"TIME", 0}, {"BY", 1}, {"ACTION", 0}, {"ON", 4}, {"CONSUMER", 1}, {"DETAIL", 1}}, rows)
-	})
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			decisions, err := audit.NewStore(c.schema).List(ctx, conn, f)
+			if err != nil {
+				return err
+			}
+			objects := make([]output.Object, len(decisions))
+			t := output.NewTable(c.stdout, "ID", "TIME", "BY", "ACTION", "ON", "CONSUMER", "DETAIL")
+			t.Fit(output.Shares{"BY": 1, "ON": 4, "CONSUMER": 1, "DETAIL": 1})
+			for i := range decisions {
+				d := &decisions[i]
+				objects[i] = decisionObject(d)
+				t.Row(d.ID, output.Time(d.At), d.By, d.Action, subjectOf(d), d.Consumer, d.Detail)
+			}
+			switch {
+			case *asJSON:
+				return output.JSON(c.stdout, objects)
+			case len(decisions) == 0:
+				fmt.Fprintln(c.stdout, "no decisions")
+				return nil
+			}
+			return t.Flush()
+		})
+	}
 }
 
 func subjectOf(d *audit.Decision) string {
@@ -77,12 +79,12 @@ func concernsLoss(d *audit.Decision) bool {
 	return d.Action == audit.GoBack || d.Action == audit.AcceptLoss
 }
 
-func decisionObject(d *audit.Decision) object {
-	o := object{"id": d.ID, "action": d.Action, "db_role": d.Role}
-	o.putTime("decided_at", d.At)
-	o.putText("decided_by", d.By)
-	o.putText("event_id", d.EventID)
-	o.putText("detail", d.Detail)
+func decisionObject(d *audit.Decision) output.Object {
+	o := output.Object{"id": d.ID, "action": d.Action, "db_role": d.Role}
+	o.PutTime("decided_at", d.At)
+	o.PutText("decided_by", d.By)
+	o.PutText("event_id", d.EventID)
+	o.PutText("detail", d.Detail)
 	if d.MessageID != [16]byte{} {
 		o["claimed_as"] = uuidText(d.MessageID)
 	}
@@ -95,21 +97,23 @@ func decisionObject(d *audit.Decision) object {
 	return o
 }
 
-func auditPurge(ctx context.Context, c *invocation) error {
+func auditPurge(c *invocation) runFunc {
 	c.needsDatabase()
 	p := &purge{batch: 1} // the store chooses its batches
 	c.flags.Var((*age)(&p.older), "older", "delete decisions older than this `age`: 400d")
 	confirmed := c.confirmFlags("age")
-	if err := c.parsePurge(p); err != nil {
-		return err
-	}
-	p.yes, p.asJSON = confirmed.yes, confirmed.asJSON
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		will := fmt.Sprintf("delete the decisions that were made more than %s ago\n", ageText(p.older))
-		return c.purge(p, will, func(line *progressLine) ([]tally, error) {
-			line.begin("deleting decisions")
-			deleted, err := audit.NewStore(c.schema).Purge(ctx, conn, p.older)
-			return []tally{{"deleted", deleted}}, err
+	return func(ctx context.Context) error {
+		if err := p.check(c); err != nil {
+			return err
+		}
+		p.yes, p.asJSON = confirmed.yes, confirmed.asJSON
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			will := fmt.Sprintf("delete the decisions that were made more than %s ago\n", output.Age(p.older))
+			return p.run(c, will, func(line *output.Progress) ([]tally, error) {
+				line.Begin("deleting decisions")
+				deleted, err := audit.NewStore(c.schema).Purge(ctx, conn, p.older)
+				return []tally{{"deleted", deleted}}, err
+			})
 		})
-	})
+	}
 }

@@ -11,18 +11,19 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 func callsCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", do: callsList},
-		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", do: callsShow},
+		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", declare: callsList},
+		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", declare: callsShow},
 		{
 			name: "resolve", synopsis: " -consumer NAME MESSAGE... -done | -not-done | -retry -yes [flags]",
-			summary: "Resolve calls with an unknown outcome.", note: resolveNote + "\n\n" + asApplication, do: callsResolve,
+			summary: "Resolve calls with an unknown outcome.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
 		},
 	}
 }
@@ -30,7 +31,7 @@ func callsCommands() []command {
 // openCalls is the -state value for calls that may need an operator.
 const openCalls = "open"
 
-func callsList(ctx context.Context, c *invocation) error {
+func callsList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{openCalls}
 	for s := calls.Started; s <= calls.Ready; s++ {
@@ -43,47 +44,46 @@ func callsList(ctx context.Context, c *invocation) error {
 	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	at := slices.Index(states, *state)
-	switch {
-	case f.Limit < 1:
-		return c.usage("-limit must be at least 1")
-	case at < 0:
-		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
-	case *state == openCalls:
-		f.Open = true
-	case *state != allStates:
-		f.State = calls.State(at)
-	}
-	return c.withCalls(ctx, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
-		records, err := store.List(ctx, conn, f)
+	return func(ctx context.Context) error {
+		at := slices.Index(states, *state)
 		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return writeJSON(c.stdout, callObjects(records))
-		case len(records) == 0:
-			fmt.Fprintln(c.stdout, "no calls")
+		case f.Limit < 1:
+			return c.usage("-limit must be at least 1")
+		case at < 0:
+			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
+		case *state == openCalls:
+			f.Open = true
+		case *state != allStates:
+			f.State = calls.State(at)
+		}
+		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
+			records, err := store.List(ctx, conn, f)
+			switch {
+			case err != nil:
+				return err
+			case *asJSON:
+				return output.JSON(c.stdout, callObjects(records))
+			case len(records) == 0:
+				fmt.Fprintln(c.stdout, "no calls")
+				return nil
+			}
+			if err := printCalls(c.stdout, records); err != nil {
+				return err
+			}
+			if len(records) == f.Limit {
+				fmt.Fprintln(c.stdout, "\nthere may be more: raise -limit, or narrow the list")
+			}
 			return nil
-		}
-		if err := c.printCalls(records); err != nil {
-			return err
-		}
-		if len(records) == f.Limit {
-			fmt.Fprintln(c.stdout, "\nthere may be more: raise -limit, or narrow the list")
-		}
-		return nil
-	})
+		})
+	}
 }
 
 // withCalls checks the schema and the consumer, if one is named, and then runs
 // do.
-func (c *invocation) withCalls(ctx context.Context, consumer string, do func(conn *pgx.Conn, store calls.Store) error) error {
+func withCalls(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store calls.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		if consumer != "" {
-			if err := c.checkConsumer(ctx, conn, dlq.NewStore(c.schema), consumer); err != nil {
+			if err := c.checkConsumer(ctx, conn, consumer); err != nil {
 				return err
 			}
 		}
@@ -91,20 +91,20 @@ func (c *invocation) withCalls(ctx context.Context, consumer string, do func(con
 	})
 }
 
-func (c *invocation) printCalls(records []calls.Record) error {
-	t := newTable(c.stdout, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "SENT FIRST", "LETTER", "ERROR")
+func printCalls(w io.Writer, records []calls.Record) error {
+	t := output.NewTable(w, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "SENT FIRST", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		sent, letter := "", ""
 		if !r.SentFirst.IsZero() {
-			sent = formatTime(r.SentFirst)
+			sent = output.Time(r.SentFirst)
 		}
 		if r.LetterID != 0 {
 			letter = fmt.Sprintf("%d %s", r.LetterID, r.LetterState)
 		}
-		t.row(nameOr(r.Consumer, r.ConsumerID), r.Message, r.Step, callState(r), r.Generation, r.Attempts, sent, letter, r.Error)
+		t.Row(nameOr(r.Consumer, r.ConsumerID), r.Message, r.Step, callState(r), r.Generation, r.Attempts, sent, letter, r.Error)
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 // callState formats the state for display.
@@ -118,52 +118,51 @@ func callState(r *calls.Record) string {
 	return r.State.String()
 }
 
-func callsShow(ctx context.Context, c *invocation) error {
+func callsShow(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	f := calls.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer whose message made the calls")
 	c.flags.StringVar(&f.Step, "step", "", "only the call of this `step`")
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
-	arguments, err := c.parse()
-	if err != nil {
-		return err
-	}
-	if len(arguments) != 1 || f.Consumer == "" {
-		return c.usage("%s needs -consumer and one argument, the id of a message: see \"semel calls list\"", c.path)
-	}
-	f.Message = arguments[0]
-	return c.withCalls(ctx, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
-		records, err := c.callsOf(ctx, conn, store, f)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		if len(c.args) != 1 || f.Consumer == "" {
+			return c.usage("%s needs -consumer and one argument, the id of a message: see \"semel calls list\"", c.path)
 		}
-		var whole []object
-		for i := range records {
-			r, err := store.Load(ctx, conn, records[i].Ref)
+		f.Message = c.args[0]
+		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
+			records, err := callsOf(ctx, conn, store, f)
 			if err != nil {
 				return err
 			}
-			if len(r.Result) > 0 {
-				c.recordLook(ctx, conn, audit.Decision{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Detail: "result of " + r.Step})
+			var whole []output.Object
+			for i := range records {
+				r, err := store.Load(ctx, conn, records[i].Ref)
+				if err != nil {
+					return err
+				}
+				if len(r.Result) > 0 {
+					c.recordLook(ctx, conn, audit.Decision{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Detail: "result of " + r.Step})
+				}
+				if *asJSON {
+					whole = append(whole, wholeCall(r))
+					continue
+				}
+				if i > 0 {
+					fmt.Fprintln(c.stdout)
+				}
+				printCall(c.stdout, r, fmt.Sprintf(".[%d].result", i))
 			}
 			if *asJSON {
-				whole = append(whole, wholeCall(r))
-				continue
+				return output.JSON(c.stdout, whole)
 			}
-			if i > 0 {
-				fmt.Fprintln(c.stdout)
-			}
-			printCall(c.stdout, r, fmt.Sprintf(".[%d].result", i))
-		}
-		if *asJSON {
-			return writeJSON(c.stdout, whole)
-		}
-		return nil
-	})
+			return nil
+		})
+	}
 }
 
 // callsOf returns the calls of one message, or an error if it has none.
-func (c *invocation) callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Filter) ([]calls.Record, error) {
+func callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Filter) ([]calls.Record, error) {
 	records, err := store.List(ctx, conn, f)
 	if err == nil && len(records) == 0 {
 		of := ""
@@ -176,7 +175,7 @@ func (c *invocation) callsOf(ctx context.Context, conn *pgx.Conn, store calls.St
 }
 
 func printCall(w io.Writer, r *calls.Record, resultPath string) {
-	field := fields(w)
+	field := output.Fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
 	field("message", r.Message)
 	field("claimed as", r.MessageID.String())
@@ -187,7 +186,7 @@ func printCall(w io.Writer, r *calls.Record, resultPath string) {
 	field("key", r.Key)
 	for _, at := range callTimes(r) {
 		if !at.time.IsZero() {
-			field(at.label, formatTime(at.time))
+			field(at.label, output.Time(at.time))
 		}
 	}
 	field("resolved by", r.ResolvedBy)
@@ -195,7 +194,7 @@ func printCall(w io.Writer, r *calls.Record, resultPath string) {
 		field("dead letter", fmt.Sprintf("%d, %s", r.LetterID, r.LetterState))
 	}
 	if r.Error != "" {
-		fmt.Fprintf(w, "\nerror\n  %s\n", strings.ReplaceAll(printable(r.Error), "\n", "\n    "))
+		fmt.Fprintf(w, "\nerror\n  %s\n", strings.ReplaceAll(display.Escape(r.Error), "\n", "\n    "))
 	}
 	switch {
 	case r.State != calls.Done || r.Error != "":
@@ -206,6 +205,57 @@ func printCall(w io.Writer, r *calls.Record, resultPath string) {
 	case len(r.Result) == 0:
 		fmt.Fprint(w, "\nempty result\n")
 	default:
-		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), body(r.Result, resultPath))
+		fmt.Fprintf(w, "\nresult, %d bytes\n%s", len(r.Result), output.Body(r.Result, resultPath))
 	}
+}
+
+func callTimes(r *calls.Record) []namedTime {
+	return []namedTime{
+		{"written", "created_at", r.CreatedAt},
+		{"changed", "updated_at", r.UpdatedAt},
+		{"sent first", "sent_first_at", r.SentFirst},
+		{"deadline", "deadline", r.Deadline},
+		{"leased until", "lease_until", r.LeaseUntil},
+	}
+}
+
+func callObjects(records []calls.Record) []output.Object {
+	objects := make([]output.Object, 0, len(records))
+	for i := range records {
+		objects = append(objects, callObject(&records[i]))
+	}
+	return objects
+}
+
+// callObject returns the JSON form of a call without its result. The keys match
+// the column names.
+func callObject(r *calls.Record) output.Object {
+	out := output.Object{
+		"consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": r.MessageID.String(),
+		"step": r.Step, "state": r.State.String(), "under_way": r.UnderWay, "generation": r.Generation, "attempts": r.Attempts,
+	}
+	out.Put("message_id", []byte(r.Message))
+	out.PutText("idempotency_key", r.Key)
+	for _, at := range callTimes(r) {
+		out.PutTime(at.column, at.time)
+	}
+	out.PutText("error", r.Error)
+	out.PutText("resolved_by", r.ResolvedBy)
+	if r.LetterID != 0 {
+		out["dead_letter_id"], out["dead_letter_state"] = r.LetterID, r.LetterState
+	}
+	return out
+}
+
+// wholeCall is callObject with the result.
+func wholeCall(r *calls.Record) output.Object {
+	out := callObject(r)
+	switch {
+	case r.State != calls.Done:
+	case r.Encoded:
+		out["result_encoded"] = output.Object{"key_id": r.KeyID, "bytes": len(r.Result)}
+	default:
+		out.Put("result", r.Result)
+	}
+	return out
 }

@@ -4,14 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
 )
 
 const resolveNote = `First ask the provider whether it executed the call.
@@ -28,8 +32,9 @@ replayed.`
 // maxResultFile is the maximum size of a result, in bytes.
 const maxResultFile = 1 << 20
 
-func callsResolve(ctx context.Context, c *invocation) error {
+func callsResolve(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
 	step := c.flags.String("step", "", "only the call of this `step`; needed if a message waits for several")
 	done := c.flags.Bool("done", false, "the provider executed the call")
@@ -38,63 +43,63 @@ func callsResolve(ctx context.Context, c *invocation) error {
 	file := c.flags.String("result", "", "with -done: the `file` that contains the exact result; - reads standard input")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
-	messages, err := c.parse()
-	if err != nil {
-		return err
-	}
-	r := calls.Resolution{}
-	decisions := 0
-	for _, d := range []struct {
-		given    bool
-		decision calls.Decision
-	}{{*done, calls.WasDone}, {*notDone, calls.NotDone}, {*retry, calls.Retry}} {
-		if d.given {
-			r.Decision = d.decision
-			decisions++
+	return func(ctx context.Context) error {
+		messages := c.args
+		r := calls.Resolution{}
+		decisions := 0
+		for _, d := range []struct {
+			given    bool
+			decision calls.Decision
+		}{{*done, calls.WasDone}, {*notDone, calls.NotDone}, {*retry, calls.Retry}} {
+			if d.given {
+				r.Decision = d.decision
+				decisions++
+			}
 		}
-	}
-	switch {
-	case len(messages) == 0 || *consumer == "":
-		return c.usage("%s needs -consumer and the ids of messages: see \"semel calls list\"", c.path)
-	case decisions != 1:
-		return c.usage("give exactly one of -done, -not-done or -retry")
-	case *file != "" && (!*done || len(messages) > 1):
-		return c.usage("-result is for one message, with -done")
-	}
-	r.By, err = c.operatorName(*by)
-	if err != nil {
-		return err
-	}
-	if *file != "" {
-		r.Result, err = readInput(ctx, "result", *file, maxResultFile)
+		switch {
+		case len(messages) == 0 || *consumer == "":
+			return c.usage("%s needs -consumer and the ids of messages: see \"semel calls list\"", c.path)
+		case decisions != 1:
+			return c.usage("give exactly one of -done, -not-done or -retry")
+		case *file != "" && (!*done || len(messages) > 1):
+			return c.usage("-result is for one message, with -done")
+		}
+		var err error
+		r.By, err = c.operatorName(*by)
 		if err != nil {
 			return err
 		}
-	}
-	return c.withCalls(ctx, *consumer, func(conn *pgx.Conn, store calls.Store) error {
-		var chosen []calls.Record
-		for _, message := range messages {
-			records, err := c.callsOf(ctx, conn, store, calls.Filter{Consumer: *consumer, Message: message, Step: *step})
+		if *file != "" {
+			r.Result, err = input.Read(ctx, "result", *file, maxResultFile)
 			if err != nil {
 				return err
 			}
-			open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
-			if len(open) > 0 {
-				records = open
-			}
-			if len(records) > 1 {
-				return c.usage("message %.255q waits for several calls: choose one with -step: %s", printable(message), steps(records))
-			}
-			if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
-				chosen = append(chosen, records[0])
-			}
 		}
-		return c.resolve(ctx, conn, store, confirmed, r, chosen)
-	})
+		return withCalls(ctx, c, *consumer, func(conn *pgx.Conn, store calls.Store) error {
+			var chosen []calls.Record
+			for _, message := range messages {
+				records, err := callsOf(ctx, conn, store, calls.Filter{Consumer: *consumer, Message: message, Step: *step})
+				if err != nil {
+					return err
+				}
+				open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
+				if len(open) > 0 {
+					records = open
+				}
+				if len(records) > 1 {
+					return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
+				}
+				if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
+					chosen = append(chosen, records[0])
+				}
+			}
+			return resolveCalls(ctx, c, conn, store, confirmed, r, chosen)
+		})
+	}
 }
 
-// resolve previews the calls and, with -yes, resolves them.
-func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
+// resolveCalls previews the calls and, with -yes, resolves them.
+func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
 	d := decision[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
 	d.will, d.did = "mark as done", "marked as done"
 	switch r.Decision {
@@ -116,7 +121,7 @@ func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.St
 		byID[id] = &records[i]
 		d.chosen = append(d.chosen, id)
 	}
-	d.print = func() error { return c.printCalls(records) }
+	d.print = func() error { return printCalls(c.stdout, records) }
 	d.do = func(ids []string) (_ []string, err error) {
 		changed, err = recordEach(ctx, c, conn, ids, func(tx pgx.Tx, id string) (audit.Decision, bool, error) {
 			ref := byID[id].Ref
@@ -144,7 +149,7 @@ func (c *invocation) resolve(ctx context.Context, conn *pgx.Conn, store calls.St
 	err := decide(c, confirmed, d)
 	for _, id := range changed {
 		if !confirmed.asJSON {
-			c.printNextStep(byID[id])
+			printNextStep(c.stdout, byID[id])
 		}
 	}
 	return err
@@ -164,7 +169,7 @@ func whyNotResolved(r *calls.Record) string {
 	end := latest(r)
 	switch {
 	case r.UnderWay && !end.IsZero():
-		return "decide after " + formatTime(end)
+		return "decide after " + output.Time(end)
 	case r.State == calls.Done && r.Error != "":
 		return "only -done can give it a result"
 	case r.State == calls.Failed || r.State == calls.Ready:
@@ -186,12 +191,12 @@ func latest(r *calls.Record) (end time.Time) {
 }
 
 // printNextStep explains how the message of a resolved call continues.
-func (c *invocation) printNextStep(r *calls.Record) {
+func printNextStep(w io.Writer, r *calls.Record) {
 	switch {
 	case r.LetterID == 0:
-		fmt.Fprintf(c.stdout, "%s has no dead letter: it continues with its next attempt, unless it was skipped or superseded\n", printable(r.Message))
+		fmt.Fprintf(w, "%s has no dead letter: it continues with its next attempt, unless it was skipped or superseded\n", display.Escape(r.Message))
 	case r.LetterState == string(dlq.Open):
-		fmt.Fprintf(c.stdout, "%s continues when its dead letter is replayed: semel dlq replay %d -yes\n", printable(r.Message), r.LetterID)
+		fmt.Fprintf(w, "%s continues when its dead letter is replayed: semel dlq replay %d -yes\n", display.Escape(r.Message), r.LetterID)
 	}
 }
 
@@ -201,7 +206,7 @@ func steps(records []calls.Record) string {
 		if i > 0 {
 			text += ", "
 		}
-		text += printable(records[i].Step)
+		text += display.Escape(records[i].Step)
 	}
 	return text
 }

@@ -1,34 +1,30 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/outbox"
 )
 
 // errOver means that a limit is exceeded. The details are already printed.
 var errOver = errors.New("over a limit")
 
-// check judges all concerns, or compares the backlog with limits. Exit code 2 means that a concern
-// needs a person, or that a limit is exceeded. Every other error, including a usage error, gives exit code 1.
-func check(ctx context.Context, c *invocation) error {
-	err := c.check(ctx)
-	var usage *usageError
-	if errors.As(err, &usage) {
-		return errors.New(usage.Error())
-	}
-	return err
-}
-
-func (c *invocation) check(ctx context.Context) error {
+// check judges all concerns, or compares the backlog with limits.
+func check(c *invocation) runFunc {
 	c.needsDatabase()
 	var maxAge age
 	c.flags.Var(&maxAge, "max-pending-age", "maximum `age` of an unpublished event that is not quarantined, such as 5m")
@@ -36,77 +32,76 @@ func (c *invocation) check(ctx context.Context) error {
 	maxDead := c.flags.Int64("max-dead", 0, "maximum number of open dead letters")
 	maxUnowned := c.flags.Int64("max-unowned", 0, "maximum number of open dead letters without an owner")
 	maxUnknown := c.flags.Int64("max-unknown-calls", 0, "maximum number of external calls with an unknown outcome")
-	publisher := c.publisherFlags()
+	publisher := declarePublisher(c)
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
+	return func(ctx context.Context) error {
+		if err := checkPublisher(c, publisher); err != nil {
+			return err
+		}
+		asked := c.givenFlags()
+		hasLimit := asked["max-pending-age"] || asked["max-quarantined"] || asked["max-dead"] || asked["max-unowned"] || asked["max-unknown-calls"]
+		if *maxQuarantined < 0 || *maxDead < 0 || *maxUnowned < 0 || *maxUnknown < 0 {
+			return c.usage("-max-quarantined, -max-dead, -max-unowned and -max-unknown-calls must not be negative")
+		}
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			if publisher.slot != "" {
+				_, err := markPublished(ctx, c, conn, publisher)
+				if errors.Is(err, outbox.ErrSlotBehind) {
+					fmt.Fprintln(c.stderr, display.Escape(err.Error())) // the age of the unmarked events decides
+				} else if err != nil {
+					return err
+				}
+			}
+			if !hasLimit {
+				return checkConcerns(ctx, c, *asJSON)
+			}
+			var events outbox.KindStatus
+			if asked["max-pending-age"] || asked["max-quarantined"] {
+				st, err := outbox.NewStore(c.schema).Status(ctx, conn)
+				if err != nil {
+					return err
+				}
+				events = st.Total()
+			}
+			var results []comparison
+			if asked["max-pending-age"] {
+				limit := time.Duration(maxAge)
+				results = append(results, comparison{
+					Name: "pending_age_seconds", Value: events.Oldest.Seconds(), Limit: limit.Seconds(), Over: events.Oldest > limit,
+					text: fmt.Sprintf("pending age %s, limit %s", output.Age(events.Oldest), output.Age(limit)),
+				})
+			}
+			if asked["max-quarantined"] {
+				results = append(results, compareCount("quarantined", events.Quarantined, *maxQuarantined))
+			}
+			letters := []struct {
+				name, flag string
+				limit      int64
+				filter     dlq.Filter
+			}{
+				{"dead", "max-dead", *maxDead, dlq.Filter{State: dlq.Open}},
+				{"unowned", "max-unowned", *maxUnowned, dlq.Filter{State: dlq.Open, Unowned: true}},
+			}
+			for _, l := range letters {
+				if !asked[l.flag] {
+					continue
+				}
+				n, err := dlq.NewStore(c.schema).Count(ctx, conn, l.filter)
+				if err != nil {
+					return err
+				}
+				results = append(results, compareCount(l.name, n, l.limit))
+			}
+			if asked["max-unknown-calls"] {
+				n, err := calls.NewStore(c.schema).CountUnknown(ctx, conn)
+				if err != nil {
+					return err
+				}
+				results = append(results, compareCount("unknown calls", n, *maxUnknown))
+			}
+			return printComparisons(c.stdout, results, *asJSON)
+		})
 	}
-	if err := c.checkPublisher(publisher); err != nil {
-		return err
-	}
-	asked := c.givenFlags()
-	hasLimit := asked["max-pending-age"] || asked["max-quarantined"] || asked["max-dead"] || asked["max-unowned"] || asked["max-unknown-calls"]
-	if *maxQuarantined < 0 || *maxDead < 0 || *maxUnowned < 0 || *maxUnknown < 0 {
-		return c.usage("-max-quarantined, -max-dead, -max-unowned and -max-unknown-calls must not be negative")
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		if publisher.slot != "" {
-			_, err := c.markPublished(ctx, conn, publisher)
-			if errors.Is(err, outbox.ErrSlotBehind) {
-				fmt.Fprintln(c.stderr, printable(err.Error())) // the age of the unmarked events decides
-			} else if err != nil {
-				return err
-			}
-		}
-		if !hasLimit {
-			return c.checkConcerns(ctx, *asJSON)
-		}
-		var events outbox.KindStatus
-		if asked["max-pending-age"] || asked["max-quarantined"] {
-			st, err := outbox.NewStore(c.schema).Status(ctx, conn)
-			if err != nil {
-				return err
-			}
-			events = st.Total()
-		}
-		var results []comparison
-		if asked["max-pending-age"] {
-			limit := time.Duration(maxAge)
-			results = append(results, comparison{
-				Name: "pending_age_seconds", Value: events.Oldest.Seconds(), Limit: limit.Seconds(), Over: events.Oldest > limit,
-				text: fmt.Sprintf("pending age %s, limit %s", ageText(events.Oldest), ageText(limit)),
-			})
-		}
-		if asked["max-quarantined"] {
-			results = append(results, compareCount("quarantined", events.Quarantined, *maxQuarantined))
-		}
-		letters := []struct {
-			name, flag string
-			limit      int64
-			filter     dlq.Filter
-		}{
-			{"dead", "max-dead", *maxDead, dlq.Filter{State: dlq.Open}},
-			{"unowned", "max-unowned", *maxUnowned, dlq.Filter{State: dlq.Open, Unowned: true}},
-		}
-		for _, l := range letters {
-			if !asked[l.flag] {
-				continue
-			}
-			n, err := dlq.NewStore(c.schema).Count(ctx, conn, l.filter)
-			if err != nil {
-				return err
-			}
-			results = append(results, compareCount(l.name, n, l.limit))
-		}
-		if asked["max-unknown-calls"] {
-			n, err := calls.NewStore(c.schema).CountUnknown(ctx, conn)
-			if err != nil {
-				return err
-			}
-			results = append(results, compareCount("unknown calls", n, *maxUnknown))
-		}
-		return c.printComparisons(results, *asJSON)
-	})
 }
 
 // comparison is a value and its limit.
@@ -126,20 +121,110 @@ func compareCount(name string, n, limit int64) comparison {
 }
 
 // printComparisons returns errOver if a value exceeds its limit.
-func (c *invocation) printComparisons(results []comparison, asJSON bool) (over error) {
+func printComparisons(w io.Writer, results []comparison, asJSON bool) (over error) {
 	for _, r := range results {
 		verdict := "ok"
 		if r.Over {
 			verdict, over = "OVER", errOver
 		}
 		if !asJSON {
-			fmt.Fprintf(c.stdout, "%-4s %s\n", verdict, r.text)
+			fmt.Fprintf(w, "%-4s %s\n", verdict, r.text)
 		}
 	}
 	if asJSON {
-		if err := writeJSON(c.stdout, object{"ok": over == nil, "checks": results}); err != nil {
+		if err := output.JSON(w, output.Object{"ok": over == nil, "checks": results}); err != nil {
 			return err
 		}
 	}
 	return over
+}
+
+const checkNote = "Without a limit, it judges all concerns, as the console and the alerts do: failing and stopped consumers, " +
+	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those."
+
+// concernsTimeout bounds the read of the concerns, so that a locked table gives an answer too.
+const concernsTimeout = time.Minute
+
+// errUnjudged means that no concern needs a person, but some could not be read.
+var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
+
+// readConcerns uses a pool, because a part that times out loses its connection.
+func readConcerns(ctx context.Context, c *invocation) ([]health.Concern, error) {
+	ctx, cancel := context.WithTimeout(ctx, concernsTimeout)
+	defer cancel()
+	pool, err := c.openPool(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer pool.Close()
+	return health.Judge(health.NewStore(c.schema).Read(ctx, pool)), nil
+}
+
+// checkConcerns returns errProblem if a concern needs a person.
+func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
+	concerns, err := readConcerns(ctx, c)
+	if err := cmp.Or(context.Cause(ctx), err); err != nil {
+		return err
+	}
+	verdict := verdictOn(concerns)
+	if asJSON {
+		if err := output.JSON(c.stdout, output.Object{"ok": verdict == nil, "concerns": output.Objects(concerns, concernObject)}); err != nil {
+			return err
+		}
+		return verdict
+	}
+	for i := range concerns {
+		printConcern(c.stdout, &concerns[i])
+	}
+	if verdict == nil {
+		fmt.Fprintln(c.stdout, "nothing needs a person")
+	}
+	return verdict
+}
+
+func verdictOn(concerns []health.Concern) error {
+	has := func(s health.Severity) bool {
+		return slices.ContainsFunc(concerns, func(c health.Concern) bool { return c.Severity == s })
+	}
+	switch {
+	case has(health.NeedsPerson):
+		return errProblem
+	case has(health.Unknown):
+		return errUnjudged
+	}
+	return nil
+}
+
+func printConcern(w io.Writer, found *health.Concern) {
+	const indent = len("NEEDS A PERSON  ")
+	label := map[health.Severity]string{health.NeedsPerson: "NEEDS A PERSON", health.Unknown: "unknown", health.Recovering: "can wait"}
+	detail := func(name, text string) {
+		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
+	}
+	fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary))
+	if !found.Since.IsZero() {
+		detail("since", output.Time(found.Since))
+	}
+	if !found.Count.Unknown {
+		detail("size", found.Count.String()+" "+found.Unit)
+	}
+	if found.Error != "" {
+		detail("error", found.Error)
+	}
+	detail("do", found.Action)
+}
+
+// concernObject has the count null if it is unknown.
+func concernObject(c health.Concern) output.Object {
+	o := output.Object{"kind": c.Kind, "severity": c.Severity, "count": nil}
+	if !c.Count.Unknown {
+		o["count"], o["at_least"] = c.Count.N, c.Count.AtLeast
+	}
+	o.PutText("unit", c.Unit)
+	o.PutText("consumer", c.Consumer)
+	o.PutTime("since", c.Since)
+	o.PutText("summary", c.Summary)
+	o.PutText("error", c.Error)
+	o.PutText("do", c.Action)
+	return o
 }

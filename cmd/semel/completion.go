@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 )
 
 // completionScripts know no command and no flag. They ask the program, so they stay correct after an upgrade.
@@ -30,16 +32,15 @@ func scriptCommand(shell, file, line string) command {
 	return command{
 		name: shell, summary: "Print the completion script for " + shell + ".",
 		note: fmt.Sprintf("Add this line to %s:\n  %s\nCompletion never connects to a database or a broker.", file, line),
-		do: func(_ context.Context, c *invocation) error {
-			if err := c.parseNoArguments(); err != nil {
+		declare: func(c *invocation) runFunc {
+			return func(context.Context) error {
+				script, err := completionScripts.ReadFile("completions/semel." + shell)
+				if err != nil {
+					return err
+				}
+				_, err = c.stdout.Write(script)
 				return err
 			}
-			script, err := completionScripts.ReadFile("completions/semel." + shell)
-			if err != nil {
-				return err
-			}
-			_, err = c.stdout.Write(script)
-			return err
 		},
 	}
 }
@@ -57,25 +58,25 @@ const (
 type candidate struct{ word, description string }
 
 // complete prints the kind of the last word, and then one line for each candidate that begins with that word.
-func complete(ctx context.Context, words []string, w io.Writer) {
+func complete(words []string, w io.Writer) {
 	if len(words) == 0 {
 		words = []string{""}
 	}
 	before, word := words[:len(words)-1], words[len(words)-1]
-	kind, candidates := root().candidates(ctx, before, word)
+	kind, candidates := root().candidates(before, word)
 	fmt.Fprintln(w, kind)
 	for _, c := range candidates {
 		if strings.HasPrefix(c.word, word) {
-			fmt.Fprintf(w, "%s\t%s\n", c.word, oneLine(c.description, cellWidth))
+			fmt.Fprintf(w, "%s\t%s\n", c.word, output.OneLine(c.description, output.CellWidth))
 		}
 	}
 }
 
 // candidates returns the words that may follow before, which is the command line after the name of c.
-func (c command) candidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
+func (c command) candidates(before []string, word string) (wordKind, []candidate) {
 	switch {
 	case c.group == nil:
-		return c.actionCandidates(ctx, before, word)
+		return c.flagCandidates(before, word)
 	case len(before) == 0:
 		var all []candidate
 		for _, sub := range c.group {
@@ -83,17 +84,17 @@ func (c command) candidates(ctx context.Context, before []string, word string) (
 		}
 		return plainWord, append(all, candidate{"help", "Show the help of a command."})
 	case before[0] == "help":
-		return c.candidates(ctx, before[1:], word)
+		return c.candidates(before[1:], word)
 	}
 	sub, err := c.find(c.name, before[0])
 	if err != nil {
 		return plainWord, nil
 	}
-	return sub.candidates(ctx, before[1:], word)
+	return sub.candidates(before[1:], word)
 }
 
-func (c command) actionCandidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
-	flags := c.declaredFlags(ctx)
+func (c command) flagCandidates(before []string, word string) (wordKind, []candidate) {
+	flags := c.flags()
 	if f := flagOfValue(flags, before, word); f != nil {
 		return valueKind(f), nil
 	}
@@ -113,13 +114,6 @@ func (c command) actionCandidates(ctx context.Context, before []string, word str
 		all = append(all, candidate{dashes + f.Name, usage})
 	})
 	return plainWord, all
-}
-
-// declaredFlags asks an action for its help, so that it declares its flags and does nothing else.
-func (c command) declaredFlags(ctx context.Context) *flag.FlagSet {
-	asked := newInvocation(c, c.name, []string{"-h"}, io.Discard, io.Discard)
-	_ = c.do(ctx, asked) // the error is flag.ErrHelp
-	return asked.flags
 }
 
 // flagOfValue returns the flag whose value is word, or nil.

@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
+	"strings"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/internal/operator/login"
 	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/schema"
 )
@@ -23,49 +27,201 @@ Decisions need the application privileges, and those on events the relay privile
 ("semel migrate grants"). With -read-only the operator privileges are enough.`
 
 // serveConsole serves the operator's page until its context ends.
-func serveConsole(ctx context.Context, c *invocation) error {
+func serveConsole(c *invocation) runFunc {
 	c.needsDatabase()
 	title := c.flags.String("title", "", "`text` that names this installation on each page (default the name of the database)")
-	flags := c.entranceFlags()
-	monitor := c.monitorFlag()
-	if err := c.parseNoArguments(); err != nil {
-		return err
+	flags := declareEntrance(c)
+	monitor := declareMonitor(c)
+	return func(ctx context.Context) error {
+		logger := slog.New(slog.NewJSONHandler(c.stderr, nil))
+		entrance, err := flags.entrance(ctx, c, logger)
+		if err != nil {
+			return err
+		}
+		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", entrance.address)
+		if err != nil {
+			return fmt.Errorf("%w: choose another port with -listen", err)
+		}
+		defer func() { _ = listener.Close() }() // Serve has usually closed it
+		stopMonitor, err := monitor.start(ctx, c)
+		if err != nil {
+			return err
+		}
+		defer stopMonitor()
+		pool, err := c.openPool(ctx)
+		if err != nil {
+			return err
+		}
+		defer pool.Close()
+		if err := schema.Check(ctx, pool, c.schema); err != nil {
+			return err
+		}
+		if *title == "" {
+			*title = pool.Config().ConnConfig.Database
+		}
+		page := console.New(pool, console.Config{
+			Authorize: entrance.authorize, PublicURL: entrance.public.String(), Schema: c.schema, Title: *title, Logger: logger,
+		})
+		defer page.Close()
+		monitor.watchConsole(pool, c.schema)
+		address := fmt.Sprintf("http://%s/", listener.Addr())
+		if public := entrance.public.String(); public != "" {
+			address = fmt.Sprintf("%s (your proxy for %s)", public, address)
+		}
+		fmt.Fprintf(c.stdout, "open %s in a browser; Ctrl-C stops the console\n", address)
+		return web.Serve(ctx, listener, entrance.wrap(page))
 	}
-	logger := slog.New(slog.NewJSONHandler(c.stderr, nil))
-	entrance, err := flags.entrance(ctx, c, logger)
+}
+
+// entranceFlags are the flags that decide who reaches the console, and under which name.
+type entranceFlags struct {
+	listen, publicURL, users, header string
+	proxies, actors                  []string
+	by                               *string
+	readOnly, noPayloads             bool
+}
+
+func declareEntrance(c *invocation) *entranceFlags {
+	f := &entranceFlags{by: c.byFlag()}
+	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on, beyond loopback only with a login; port 0 chooses a free one")
+	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if a proxy stands before it")
+	c.flags.StringVar(&f.users, "users", "", "login with the names and password hashes in this `file`; see \"semel passwd\"")
+	c.flags.StringVar(&f.header, "user-header", "", "login at a proxy, which sends the user's name in this `header`")
+	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is believed", appendItems(&f.proxies))
+	c.flags.Func("may-act", "comma-separated `names` from -user-header that may act, or * for all (default none: all only view)", appendItems(&f.actors))
+	c.flags.BoolVar(&f.readOnly, "read-only", false, "allow no decisions and show no payloads")
+	c.flags.BoolVar(&f.noPayloads, "no-payloads", false, "show no payloads")
+	return f
+}
+
+// appendItems returns the setter of a comma-separated flag that may be repeated.
+func appendItems(items *[]string) func(string) error {
+	return func(list string) error {
+		for item := range strings.SplitSeq(list, ",") {
+			item = strings.TrimSpace(item)
+			if item != "" {
+				*items = append(*items, item)
+			}
+		}
+		return nil
+	}
+}
+
+// entrance is the result of valid [entranceFlags].
+type entrance struct {
+	// address is the address to listen on.
+	address string
+
+	public web.Address
+
+	// wrap puts the login, or the check of the Host header, before the console.
+	wrap func(http.Handler) http.Handler
+
+	authorize func(*http.Request) console.Access
+}
+
+// entrance checks the flags and reads the file of users. It does not listen.
+func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slog.Logger) (*entrance, error) {
+	if err := f.checkCombination(c); err != nil {
+		return nil, err
+	}
+	public, err := web.ParseAddress(f.publicURL)
 	if err != nil {
-		return err
+		return nil, c.usage("-public-url: %s", err)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", entrance.address)
+	address, isLocal := web.LoopbackAddress(f.listen)
+	if !isLocal && !f.hasLogin() {
+		return nil, c.usage("-listen %q: %s; other addresses need a login, -users or -user-header", input.Masked(f.listen), web.ErrNotLoopback)
+	}
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return nil, c.usage("-listen %q: not an address with a port, such as :8642", input.Masked(f.listen))
+	}
+
+	e := &entrance{address: address, public: public}
+	identify := login.Access
+	switch {
+	case f.users != "":
+		form, err := login.NewForm(ctx, f.users, public, logger)
+		if err != nil {
+			return nil, err
+		}
+		e.wrap = form.Wrap
+	case f.header != "":
+		header, err := f.headerLogin(c, public, logger)
+		if err != nil {
+			return nil, err
+		}
+		e.wrap = header.Wrap
+	default:
+		access, err := f.localOperator(c)
+		if err != nil {
+			return nil, err
+		}
+		identify = func(*http.Request) console.Access { return access }
+		e.wrap = func(page http.Handler) http.Handler { return web.GuardHost(page, public.Host()) }
+	}
+	e.authorize = func(r *http.Request) console.Access { return f.capped(identify(r)) }
+
+	shared := !isLocal || f.publicURL != ""
+	if shared && !f.hasLogin() {
+		logger.WarnContext(ctx, "console has a public address but no login", slog.String("public_url", public.String()))
+	}
+	if shared && !public.Secure() {
+		logger.WarnContext(ctx, "console is reached over plain HTTP: passwords, sessions and payloads are not encrypted", slog.String("listen", address))
+	}
+	return e, nil
+}
+
+func (f *entranceFlags) hasLogin() bool { return f.users != "" || f.header != "" }
+
+func (f *entranceFlags) checkCombination(c *invocation) error {
+	given := c.givenFlags()
+	switch {
+	case given["users"] && f.users == "", given["user-header"] && f.header == "":
+		// An unset variable in a script must not switch the login off.
+		return c.usage("-users and -user-header must not be empty")
+	case f.users != "" && f.header != "":
+		return c.usage("give either -users or -user-header")
+	case f.hasLogin() && given["by"]:
+		return c.usage("-by does not go with a login: the audit records the name of the signed-in user")
+	case f.header == "" && (given["trusted-proxies"] || given["may-act"]):
+		return c.usage("-trusted-proxies and -may-act need -user-header")
+	case f.header != "" && len(f.proxies) == 0:
+		return c.usage("-user-header needs -trusted-proxies, the addresses of your proxy")
+	}
+	return nil
+}
+
+func (f *entranceFlags) headerLogin(c *invocation, public web.Address, logger *slog.Logger) (*login.Header, error) {
+	if err := login.CheckHeaderName(f.header); err != nil {
+		return nil, c.usage("-user-header: %s", err)
+	}
+	header := &login.Header{Name: f.header, Actors: f.actors, Public: public, Logger: logger}
+	for _, text := range f.proxies {
+		proxy, err := login.ParseProxy(text)
+		if err != nil {
+			return nil, c.usage("-trusted-proxies %q: %s", input.Masked(text), err)
+		}
+		header.Proxies = append(header.Proxies, proxy)
+	}
+	return header, nil
+}
+
+// localOperator returns the identity of every request to a console without a login.
+func (f *entranceFlags) localOperator(c *invocation) (console.Access, error) {
+	name, err := c.operatorName(*f.by)
 	if err != nil {
-		return fmt.Errorf("%w: choose another port with -listen", err)
+		return console.Access{}, err
 	}
-	defer func() { _ = listener.Close() }() // Serve has usually closed it
-	stopMonitor, err := monitor.start(ctx, c)
-	if err != nil {
-		return err
+	if name == "" && !f.readOnly {
+		return console.Access{}, c.usage("your login is unknown: give -by, the name to record with decisions")
 	}
-	defer stopMonitor()
-	pool, err := c.openPool(ctx)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	if err := schema.Check(ctx, pool, c.schema); err != nil {
-		return err
-	}
-	if *title == "" {
-		*title = pool.Config().ConnConfig.Database
-	}
-	page := console.New(pool, console.Config{
-		Authorize: entrance.authorize, PublicURL: entrance.public.String(), Schema: c.schema, Title: *title, Logger: logger,
-	})
-	defer page.Close()
-	monitor.watchConsole(pool, c.schema)
-	address := fmt.Sprintf("http://%s/", listener.Addr())
-	if public := entrance.public.String(); public != "" {
-		address = fmt.Sprintf("%s (your proxy for %s)", public, address)
-	}
-	fmt.Fprintf(c.stdout, "open %s in a browser; Ctrl-C stops the console\n", address)
-	return web.Serve(ctx, listener, entrance.wrap(page))
+	return console.Access{Name: name, View: true, Decide: true, Payloads: true}, nil
+}
+
+// capped applies -read-only and -no-payloads, which hold for every operator.
+func (f *entranceFlags) capped(access console.Access) console.Access {
+	access.Decide = access.Decide && !f.readOnly
+	access.Payloads = access.Payloads && !f.readOnly && !f.noPayloads
+	return access
 }

@@ -48,9 +48,9 @@ func TestEntrance(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			c := newInvocation(command{}, "semel console", strings.Fields(strings.Replace(tt.args, "USERS", users, 1)), io.Discard, io.Discard)
-			flags := c.entranceFlags()
-			require.NoError(t, c.parseNoArguments())
+			c := newInvocation("semel console", io.Discard, io.Discard)
+			flags := declareEntrance(c)
+			require.NoError(t, c.parse(strings.Fields(strings.Replace(tt.args, "USERS", users, 1))))
 			var log testkit.Log
 
 			_, err := flags.entrance(t.Context(), c, log.Logger(slog.LevelWarn))

@@ -4,91 +4,262 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 func consumerCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List the consumers, and who has paused them.", do: consumerList},
+		{name: "list", synopsis: " [flags]", summary: "List the consumers, and who has paused them.", declare: consumerList},
 		{
 			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
-			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, do: consumerPause,
+			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,
 		},
 		{
 			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: asApplication,
-			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, do: consumerResume,
+			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, declare: consumerResume,
 		},
 		{
 			name: "retire", synopsis: " NAME -yes [flags]", summary: "End the warning about a consumer that need not run any more.", note: retireNote,
-			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer runs, or the command failed"}, do: consumerRetire,
+			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer runs, or the command failed"}, declare: consumerRetire,
 		},
 	}
 }
 
-func consumerList(ctx context.Context, c *invocation) error {
+func consumerList(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		states, err := consumerpause.NewStore(c.schema).List(ctx, conn)
-		switch {
-		case err != nil:
-			return err
-		case *asJSON:
-			return writeJSON(c.stdout, objects(states, consumerObject))
-		case len(states) == 0:
-			fmt.Fprintln(c.stdout, "no consumers")
-			return nil
-		}
-		rows := make([][]string, len(states))
-		for i, s := range states {
-			rows[i] = []string{s.Consumer, "not paused", "", s.By, s.Reason}
-			if s.Paused() {
-				rows[i][1], rows[i][2] = "paused", formatTime(s.Since)
+	return func(ctx context.Context) error {
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			states, err := consumerpause.NewStore(c.schema).List(ctx, conn)
+			switch {
+			case err != nil:
+				return err
+			case *asJSON:
+				return output.JSON(c.stdout, output.Objects(states, consumerObject))
+			case len(states) == 0:
+				fmt.Fprintln(c.stdout, "no consumers")
+				return nil
 			}
-		}
-		return printFitted(c.stdout, []column{{"CONSUMER", 2}, {"STATE", 0}, {"SINCE", 0}, {"BY", 1}, {"WHY", 2}}, rows)
-	})
+			t := output.NewTable(c.stdout, "CONSUMER", "STATE", "SINCE", "BY", "WHY")
+			t.Fit(output.Shares{"CONSUMER": 2, "BY": 1, "WHY": 2})
+			for _, s := range states {
+				state, since := "not paused", ""
+				if s.Paused() {
+					state, since = "paused", output.Time(s.Since)
+				}
+				t.Row(s.Consumer, state, since, s.By, s.Reason)
+			}
+			return t.Flush()
+		})
+	}
 }
 
-func consumerObject(s consumerpause.State) object {
-	o := object{"consumer": s.Consumer, "paused": s.Paused()}
-	o.putTime("paused_at", s.Since)
-	o.putText("paused_by", s.By)
-	o.putText("why", s.Reason)
+func consumerObject(s consumerpause.State) output.Object {
+	o := output.Object{"consumer": s.Consumer, "paused": s.Paused()}
+	o.PutTime("paused_at", s.Since)
+	o.PutText("paused_by", s.By)
+	o.PutText("why", s.Reason)
 	return o
 }
 
-// checkConsumer returns an error for an unregistered name, so that a typo does
-// not look like an empty result.
-func (c *invocation) checkConsumer(ctx context.Context, conn *pgx.Conn, store dlq.Store, name string) error {
-	names, err := store.Consumers(ctx, conn)
-	if err != nil || slices.Contains(names, name) {
+const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempt is spent, " +
+	"and webhooks are still stored. Processes of an older release ignore the pause.\n\n" + asApplication
+
+// pauseChange is one call of "semel consumer pause" or "semel consumer resume".
+type pauseChange struct {
+	*invocation
+
+	// verb is "pause" or "resume", and wantPaused the state that it leads to.
+	verb       string
+	wantPaused bool
+
+	confirmed *confirmation
+	by        *string
+	consumer  string
+}
+
+// applyPause changes the state of the consumer, and reports whether it was different before.
+type applyPause func(*pgx.Conn, consumerpause.Store) (_ consumerpause.State, changed bool, _ error)
+
+func consumerPause(c *invocation) runFunc {
+	p := declarePauseChange(c, "pause", true)
+	why := c.flags.String("why", "", "the `reason`, for the next operator and for the audit")
+	return func(ctx context.Context) error {
+		if err := p.check(); err != nil {
+			return err
+		}
+		if err := consumerpause.CheckReason(*why); err != nil {
+			return c.usage("-why: %s", err)
+		}
+		return p.run(ctx, func(conn *pgx.Conn, store consumerpause.Store) (consumerpause.State, bool, error) {
+			return store.Pause(ctx, conn, p.consumer, *p.by, *why)
+		})
+	}
+}
+
+func consumerResume(c *invocation) runFunc {
+	p := declarePauseChange(c, "resume", false)
+	return func(ctx context.Context) error {
+		if err := p.check(); err != nil {
+			return err
+		}
+		return p.run(ctx, func(conn *pgx.Conn, store consumerpause.Store) (consumerpause.State, bool, error) {
+			return store.Resume(ctx, conn, p.consumer, *p.by)
+		})
+	}
+}
+
+func declarePauseChange(c *invocation, verb string, wantPaused bool) *pauseChange {
+	c.needsDatabase()
+	c.takesArguments()
+	return &pauseChange{invocation: c, verb: verb, wantPaused: wantPaused, by: c.byFlag(), confirmed: c.confirmFlags("consumer")}
+}
+
+// check validates the parsed command line, and completes p.
+func (p *pauseChange) check() (err error) {
+	if len(p.args) != 1 {
+		return p.usage("%s needs the name of one consumer: see \"semel consumer list\"", p.path)
+	}
+	p.consumer = p.args[0]
+	*p.by, err = p.operatorName(*p.by)
+	return err
+}
+
+// run succeeds if the consumer has the wanted state already, so that a script may repeat it.
+func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
+	return p.withSchema(ctx, func(conn *pgx.Conn) error {
+		if err := p.checkConsumer(ctx, conn, p.consumer); err != nil {
+			return err
+		}
+		store := consumerpause.NewStore(p.schema)
+		if !p.confirmed.yes {
+			return p.preview(ctx, conn, store)
+		}
+		state, changed, err := apply(conn, store)
+		if err != nil {
+			return err
+		}
+		if p.confirmed.asJSON {
+			o := consumerObject(state)
+			o["changed"] = changed
+			return output.JSON(p.stdout, o)
+		}
+		fmt.Fprintln(p.stdout, p.result(state, changed))
+		return nil
+	})
+}
+
+func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consumerpause.Store) error {
+	state, err := store.Load(ctx, conn, p.consumer)
+	if err != nil {
+		return fmt.Errorf("read the pause of consumer %q: %w", p.consumer, err)
+	}
+	switch {
+	case p.confirmed.asJSON:
+		if err := output.JSON(p.stdout, consumerObject(state)); err != nil {
+			return err
+		}
+	case state.Paused() == p.wantPaused:
+		fmt.Fprintln(p.stdout, p.result(state, false))
+	default:
+		fmt.Fprintf(p.stdout, "would %s %s, which is %s\n", p.verb, display.Escape(p.consumer), pauseText(state))
+	}
+	if state.Paused() == p.wantPaused {
+		return nil
+	}
+	return errNotConfirmed
+}
+
+func (p *pauseChange) result(state consumerpause.State, changed bool) string {
+	name := display.Escape(p.consumer)
+	switch {
+	case !changed:
+		return fmt.Sprintf("nothing to do: %s is %s", name, pauseText(state))
+	case p.wantPaused:
+		return fmt.Sprintf("paused %s: its processes stop within a few seconds, and running handlers finish", name)
+	}
+	return fmt.Sprintf("resumed %s: its processes continue within a few seconds", name)
+}
+
+// pauseText completes the sentence "The consumer is ...".
+func pauseText(s consumerpause.State) string {
+	if !s.Paused() {
+		return "not paused"
+	}
+	text := "paused since " + output.Time(s.Since)
+	if s.By != "" {
+		text += " by " + s.By
+	}
+	if s.Reason != "" {
+		text += ": " + s.Reason
+	}
+	return display.Escape(text)
+}
+
+const retireNote = "A stopped consumer needs a person until it runs again or is retired. Retire one that was removed or renamed, " +
+	"or that now runs with ActivityOff. This deletes nothing, and its dead letters still need a person. " +
+	"If it runs again, it is watched again.\n\n" + asApplication
+
+func consumerRetire(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	byFlag := c.byFlag()
+	confirmed := c.confirmFlags("consumer")
+	return func(ctx context.Context) error {
+		if len(c.args) != 1 {
+			return c.usage("%s needs the name of one consumer: see \"semel consumer list\"", c.path)
+		}
+		by, err := c.operatorName(*byFlag)
+		if err != nil {
+			return err
+		}
+		return c.withSchema(ctx, func(conn *pgx.Conn) error { return retireConsumer(ctx, c, conn, c.args[0], by, confirmed) })
+	}
+}
+
+// retireConsumer also succeeds if the consumer is retired already, so that a script may repeat it.
+func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by string, confirmed *confirmation) error {
+	if err := c.checkConsumer(ctx, conn, name); err != nil {
 		return err
 	}
-	return noConsumer(name, names)
-}
-
-// noConsumer returns an error that lists the registered consumers.
-func noConsumer(name string, names []string) error {
-	if len(names) == 0 {
-		return fmt.Errorf("no consumer %q: none has run here yet", name)
+	store := health.NewStore(c.schema)
+	state := store.Read(ctx, conn)
+	if err := state.Err(health.PartConsumers, health.PartActivity, health.PartMessages); err != nil {
+		return err
 	}
-	return fmt.Errorf("no consumer %q: there are %s", name, strings.Join(names, ", "))
-}
-
-// nameOr returns the name of a consumer, or its id if it is not registered.
-func nameOr(name string, id int32) string {
-	if name != "" {
-		return name
+	i := slices.IndexFunc(state.Consumers, func(known *health.Consumer) bool { return known.Name == name })
+	if i < 0 {
+		return fmt.Errorf("consumer %q was just deleted", name)
 	}
-	return "consumer " + strconv.Itoa(int(id))
+	consumer := state.Consumers[i]
+	if consumer.Running {
+		return fmt.Errorf("retire consumer %q: %w", name, health.ErrRunning)
+	}
+	verb, result := "would retire", errNotConfirmed
+	if confirmed.yes {
+		if err := store.Retire(ctx, conn, name, by); err != nil {
+			return err
+		}
+		verb, result = "retired", nil
+	}
+	stored := consumer.Stored.Total()
+	if confirmed.asJSON {
+		o := output.Object{"consumer": name, "retired": confirmed.yes || consumer.IsRetired(), "stored": stored}
+		o.PutTime("ran_until", consumer.RanUntil)
+		if err := output.JSON(c.stdout, o); err != nil {
+			return err
+		}
+		return result
+	}
+	fmt.Fprintf(c.stdout, "%s %s: it need not run, and is watched again if it does\n", verb, display.Escape(name))
+	if stored > 0 {
+		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
+	}
+	return result
 }

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/schema"
 )
@@ -30,7 +30,7 @@ func (c *invocation) needsDatabase() {
 
 // config parses the connection string, and returns its source. It accepts pgxpool parameters too.
 func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
-	dsn, from := address("database", c.database, "DATABASE_URL")
+	dsn, from := input.Address("database", c.database, "DATABASE_URL")
 	switch {
 	case dsn == "":
 		return nil, from, c.usage("no database: set $DATABASE_URL or give -database, for example postgres://user@localhost:5432/name")
@@ -38,40 +38,10 @@ func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
 		return nil, from, c.usage("read the connection string in %s: it is for Java: remove jdbc: and the parameters that only its driver knows", from)
 	}
 	config, err = pgxpool.ParseConfig(dsn)
-	if err != nil || isMisread(&config.ConnConfig.Config) { // the error holds parts of the string
-		return nil, from, c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows"+escapeAdvice, from)
+	if err != nil || input.IsMisreadDatabase(&config.ConnConfig.Config) { // the error holds parts of the string
+		return nil, from, c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows"+input.EscapeAdvice, from)
 	}
 	return config, from, nil
-}
-
-var (
-	settingName = regexp.MustCompile(`^[\pL_][\pL\d_.$]*$`)
-
-	// foreignKeyword matches the keywords of other drivers, and those of PostgreSQL in the wrong case.
-	foreignKeyword = regexp.MustCompile(`(?i)^(?:host|server|port|database|dbname|user|username|uid|password|pwd|driver|\w*url)$`)
-)
-
-// isMisread reports whether config comes from a string of another form. The driver takes
-// any text with an equals sign for settings, and would send them to its default server.
-func isMisread(config *pgconn.Config) bool {
-	for name, value := range config.RuntimeParams {
-		if !settingName.MatchString(name) || foreignKeyword.MatchString(name) || credentials.MatchString(value) {
-			return true
-		}
-	}
-	hosts := []string{config.Host}
-	for _, fallback := range config.Fallbacks {
-		hosts = append(hosts, fallback.Host)
-	}
-	return slices.ContainsFunc(hosts, isMisreadHost) || credentials.MatchString(config.User) ||
-		credentials.MatchString(config.Database) || restOfURL.MatchString(config.Database)
-}
-
-func isMisreadHost(host string) bool {
-	if network, _ := pgconn.NetworkAddress(host, 0); network == "unix" {
-		return credentials.MatchString(host)
-	}
-	return !hostName.MatchString(host)
 }
 
 // applyConnDefaults fills in the settings that the connection string omits.
@@ -173,4 +143,17 @@ func (c *invocation) openPool(ctx context.Context) (*pgxpool.Pool, error) {
 		return nil, unreachable(config.ConnConfig, from, err)
 	}
 	return pool, nil
+}
+
+// checkConsumer returns an error for an unregistered name, so that a typo does
+// not look like an empty result.
+func (c *invocation) checkConsumer(ctx context.Context, conn *pgx.Conn, name string) error {
+	names, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
+	switch {
+	case err != nil || slices.Contains(names, name):
+		return err
+	case len(names) == 0:
+		return fmt.Errorf("no consumer %q: none has run here yet", name)
+	}
+	return fmt.Errorf("no consumer %q: there are %s", name, strings.Join(names, ", "))
 }

@@ -2,10 +2,20 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/user"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // Limits of the commands that change many rows.
@@ -37,7 +47,7 @@ type decision[ID comparable] struct {
 	skipped []string
 
 	// objects is the preview as JSON, and print prints it as text.
-	objects []object
+	objects []output.Object
 	print   func() error
 
 	// do applies the change and returns the changed ids.
@@ -91,7 +101,7 @@ func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) erro
 	case f.asJSON && f.yes:
 		return nil
 	case f.asJSON:
-		return writeJSON(c.stdout, d.objects)
+		return output.JSON(c.stdout, d.objects)
 	case len(d.skipped) < len(d.chosen):
 		fmt.Fprintf(c.stdout, "%s %s:\n", willOrWould(f.yes), d.will)
 		if err := d.print(); err != nil {
@@ -99,7 +109,7 @@ func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) erro
 		}
 	}
 	if len(d.skipped) > 0 && !f.yes {
-		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", printable(strings.Join(d.skipped, "\n")))
+		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", display.Escape(strings.Join(d.skipped, "\n")))
 	}
 	return nil
 }
@@ -107,7 +117,7 @@ func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) erro
 // report prints the number of changed rows and the reason for each unchanged
 // row.
 func report[ID comparable](c *invocation, f *confirmation, d decision[ID], changed []ID) error {
-	objects := make([]object, 0, len(d.chosen))
+	objects := make([]output.Object, 0, len(d.chosen))
 	if !f.asJSON {
 		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", len(changed), len(d.chosen), d.did)
 	}
@@ -117,17 +127,17 @@ func report[ID comparable](c *invocation, f *confirmation, d decision[ID], chang
 			return err
 		}
 		done := slices.Contains(changed, id)
-		o := object{"id": id, "changed": done, "state": state}
+		o := output.Object{"id": id, "changed": done, "state": state}
 		if !done {
-			o.putText("why", d.why[id])
+			o.PutText("why", d.why[id])
 		}
 		objects = append(objects, o)
 		if !done && !f.asJSON {
-			fmt.Fprintf(c.stdout, "%s is %s: %s\n", printable(fmt.Sprint(id)), state, printable(cmp.Or(d.why[id], d.unchanged)))
+			fmt.Fprintf(c.stdout, "%s is %s: %s\n", display.Escape(fmt.Sprint(id)), state, display.Escape(cmp.Or(d.why[id], d.unchanged)))
 		}
 	}
 	if f.asJSON {
-		if err := writeJSON(c.stdout, objects); err != nil {
+		if err := output.JSON(c.stdout, objects); err != nil {
 			return err
 		}
 	}
@@ -142,3 +152,67 @@ const gone = "gone"
 
 // errNotConfirmed ends a command that showed its preview and lacks -yes.
 var errNotConfirmed = errors.New("nothing was done: add -yes to do it")
+
+func (c *invocation) byFlag() *string {
+	return c.flags.String("by", "", "operator `name` to record with the decision (default your login and this host)")
+}
+
+// operatorName validates -by and returns the name to record with a decision.
+func (c *invocation) operatorName(by string) (string, error) {
+	if by == "" {
+		return systemLogin(), nil
+	}
+	if dlq.CheckOwner(by) != nil {
+		return "", c.usage("-by %.80q: a name is text without control characters, of at most %d bytes", by, dlq.MaxOwnerBytes)
+	}
+	return by, nil
+}
+
+// systemLogin returns user@host, or "" if the user is unknown or the name is invalid.
+func systemLogin() string {
+	name := os.Getenv("USER")
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	host, err := os.Hostname()
+	if err == nil && name != "" {
+		name += "@" + host
+	}
+	if dlq.CheckOwner(name) != nil {
+		return ""
+	}
+	return name
+}
+
+// recordEach applies a decision to one row at a time, in one transaction with its
+// record. It returns the ids for which apply reported a change.
+func recordEach[ID any](ctx context.Context, c *invocation, conn *pgx.Conn, ids []ID, apply func(pgx.Tx, ID) (audit.Decision, bool, error)) (changed []ID, err error) {
+	store := audit.NewStore(c.schema)
+	for _, id := range ids {
+		var applied bool
+		err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) (err error) {
+			var d audit.Decision
+			d, applied, err = apply(tx, id)
+			if err != nil || !applied {
+				return err
+			}
+			return store.Record(ctx, tx, d)
+		})
+		if err != nil {
+			return changed, err
+		}
+		if applied {
+			changed = append(changed, id)
+		}
+	}
+	return changed, nil
+}
+
+// recordLook records that the operator has seen a payload. If that fails, as on a
+// standby server, it only warns: the role can read the payload with SQL too.
+func (c *invocation) recordLook(ctx context.Context, conn *pgx.Conn, d audit.Decision) {
+	d.Action, d.By = audit.Look, systemLogin()
+	if err := audit.NewStore(c.schema).Record(ctx, conn, d); err != nil {
+		fmt.Fprintf(c.stderr, "this look at a payload is not recorded: %s\n", display.Escape(err.Error()))
+	}
+}

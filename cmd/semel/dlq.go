@@ -3,136 +3,276 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/repair"
 )
 
 func dlqCommands() []command {
 	return []command{
-		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", do: dlqGroups},
-		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", do: dlqList},
-		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", do: dlqShow},
-		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, do: dlqAssign},
-		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), do: dlqReplay},
-		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: asApplication, do: dlqDiscard},
-		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: asApplication, do: dlqEdit},
-		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", do: dlqJobs},
-		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, do: dlqStop},
-		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, exits: replayCodes(), do: dlqResume},
-		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: asApplication, do: dlqPurge},
+		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", declare: dlqGroups},
+		{name: "list", synopsis: " [flags]", summary: "List dead letters, newest first.", declare: dlqList},
+		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", declare: dlqShow},
+		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, declare: dlqAssign},
+		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), declare: dlqReplay},
+		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: asApplication, declare: dlqDiscard},
+		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: asApplication, declare: dlqEdit},
+		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", declare: dlqJobs},
+		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, declare: dlqStop},
+		{name: "resume", synopsis: " JOB -yes [flags]", summary: "Continue a job that was stopped or whose process died.", note: asApplication, exits: replayCodes(), declare: dlqResume},
+		{name: "purge", synopsis: " -older AGE | -redact-after AGE -yes [flags]", summary: "Delete old resolved or discarded dead letters, or their payloads.", note: asApplication, declare: dlqPurge},
 	}
 }
 
-func dlqList(ctx context.Context, c *invocation) error {
+func dlqList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{string(dlq.Open), string(dlq.Replaying), string(dlq.Resolved), string(dlq.Discarded), allStates}
 	f := dlq.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", string(dlq.Open), "filter by `state`: "+strings.Join(states, ", "))
-	reason := c.reasonFlag()
+	reason := reasonFlag(c)
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
-	c.groupFlag(&f)
+	groupFlag(c, &f)
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may exceed 120 characters")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if f.Limit < 1 || f.Before < 0 {
-		return c.usage("-limit must be at least 1 and -before not negative")
-	}
-	if f.Unowned && f.Owner != "" {
-		return c.usage("-owner and -unowned are mutually exclusive")
-	}
-	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
-	}
-	if *state != allStates {
-		f.State = dlq.State(*state)
-	}
-	if err := c.checkReason(ctx, *reason); err != nil {
-		return err
-	}
-	f.Reason = dlq.Reason(*reason)
-
-	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
-		letters, err := store.List(ctx, conn, f)
-		if err != nil {
+	return func(ctx context.Context) error {
+		if f.Limit < 1 || f.Before < 0 {
+			return c.usage("-limit must be at least 1 and -before not negative")
+		}
+		if f.Unowned && f.Owner != "" {
+			return c.usage("-owner and -unowned are mutually exclusive")
+		}
+		if !slices.Contains(states, *state) {
+			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
+		}
+		if *state != allStates {
+			f.State = dlq.State(*state)
+		}
+		if err := checkReason(ctx, c, *reason); err != nil {
 			return err
 		}
-		if len(letters) == 0 && f.Consumer != "" {
-			if err := c.checkConsumer(ctx, conn, store, f.Consumer); err != nil {
+		f.Reason = dlq.Reason(*reason)
+
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+			letters, err := store.List(ctx, conn, f)
+			if err != nil {
 				return err
 			}
-		}
-		if *asJSON {
-			objects := make([]object, 0, len(letters))
-			for i := range letters {
-				objects = append(objects, letterObject(&letters[i]))
+			if len(letters) == 0 && f.Consumer != "" {
+				if err := c.checkConsumer(ctx, conn, f.Consumer); err != nil {
+					return err
+				}
 			}
-			return writeJSON(c.stdout, objects)
-		}
-		total, err := store.Count(ctx, conn, f)
-		if err != nil {
-			return err
-		}
-		return c.printList(letters, total, f.Before, *wide)
-	})
+			if *asJSON {
+				objects := make([]output.Object, 0, len(letters))
+				for i := range letters {
+					objects = append(objects, letterObject(&letters[i]))
+				}
+				return output.JSON(c.stdout, objects)
+			}
+			total, err := store.Count(ctx, conn, f)
+			if err != nil {
+				return err
+			}
+			return printLetterList(c.stdout, letters, total, f.Before, *wide)
+		})
+	}
 }
 
 // withLetters checks the schema and then runs do.
-func (c *invocation) withLetters(ctx context.Context, do func(conn *pgx.Conn, store dlq.Store) error) error {
+func withLetters(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store dlq.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		return do(conn, dlq.NewStore(c.schema))
 	})
 }
 
-func (c *invocation) printList(letters []dlq.Letter, total, before int64, wide bool) error {
+func printLetterList(w io.Writer, letters []dlq.Letter, total, before int64, wide bool) error {
 	if len(letters) == 0 {
-		fmt.Fprintln(c.stdout, "no dead letters")
+		fmt.Fprintln(w, "no dead letters")
 		return nil
 	}
-	show := c.printLetters
+	show := printLetters
 	if wide {
-		show = c.printWideLetters
+		show = printWideLetters
 	}
-	if err := show(letters); err != nil {
+	if err := show(w, letters); err != nil {
 		return err
 	}
 	if before == 0 && total > int64(len(letters)) {
-		fmt.Fprintf(c.stdout, "\n%d of %d; continue with -before %d\n", len(letters), total, letters[len(letters)-1].ID)
+		fmt.Fprintf(w, "\n%d of %d; continue with -before %d\n", len(letters), total, letters[len(letters)-1].ID)
 	}
 	return nil
 }
 
-func (c *invocation) printLetters(letters []dlq.Letter) error {
-	columns := []column{{"ID", 0}, {"REASON", 3}, {"ERROR", 3}, {"CONSUMER", 1}, {"MESSAGE", 1}, {"STATE", 0}, {"OWNER", 1}, {"LAST FAILED", 0}}
-	rows := make([][]string, len(letters))
+func printLetters(w io.Writer, letters []dlq.Letter) error {
+	t := output.NewTable(w, "ID", "REASON", "ERROR", "CONSUMER", "MESSAGE", "STATE", "OWNER", "LAST FAILED")
+	t.Fit(output.Shares{"REASON": 3, "ERROR": 3, "CONSUMER": 1, "MESSAGE": 1, "OWNER": 1})
 	for i := range letters {
 		l := &letters[i]
-		rows[i] = []string{
-			strconv.FormatInt(l.ID, 10), string(l.Reason), firstOf(l.Errors), consumerName(l), l.Message.ID,
-			string(l.State), l.Owner, formatTime(l.LastFailedAt),
-		}
+		t.Row(l.ID, l.Reason, firstOf(l.Errors), consumerName(l), l.Message.ID, l.State, l.Owner, output.Time(l.LastFailedAt))
 	}
-	return printFitted(c.stdout, columns, rows)
+	return t.Flush()
 }
 
-func (c *invocation) printWideLetters(letters []dlq.Letter) error {
-	t := newTable(c.stdout, "ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR")
+func printWideLetters(w io.Writer, letters []dlq.Letter) error {
+	t := output.NewTable(w, "ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR")
 	for i := range letters {
 		l := &letters[i]
-		t.row(l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, formatTime(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors))
+		t.Row(l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, output.Time(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors))
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 func consumerName(l *dlq.Letter) string { return nameOr(l.Consumer, l.ConsumerID) }
+
+func reasons() []string {
+	return []string{
+		string(dlq.BadID), string(dlq.Undecodable), string(dlq.UnknownType), string(dlq.TooLarge),
+		string(dlq.Permanent), string(dlq.Exhausted), string(dlq.Mismatch), string(dlq.TooOld),
+		string(dlq.Crashed), string(dlq.CallUnknown), string(dlq.AmbiguousID), string(dlq.Removed),
+	}
+}
+
+func reasonFlag(c *invocation) *string {
+	return c.flags.String("reason", "", "filter by `reason`: "+strings.Join(reasons(), ", "))
+}
+
+// checkReason refuses a typo. An application may store reasons of its own, so a
+// reason that a dead letter has is valid too.
+func checkReason(ctx context.Context, c *invocation, reason string) error {
+	if reason == "" || slices.Contains(reasons(), reason) {
+		return nil
+	}
+	var n int64
+	err := withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) (err error) {
+		n, err = store.Count(ctx, conn, dlq.Filter{Reason: dlq.Reason(reason)})
+		return err
+	})
+	if err != nil || n == 0 {
+		return c.usage("-reason %q: must be one of %s", input.Masked(reason), strings.Join(reasons(), ", "))
+	}
+	return nil
+}
+
+func dlqShow(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	return func(ctx context.Context) error {
+		if len(c.args) != 1 {
+			return c.usage("%s needs one argument, the id of a dead letter, but got %d", c.path, len(c.args))
+		}
+		id, err := letterID(c, c.args[0])
+		if err != nil {
+			return err
+		}
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+			l, err := store.Load(ctx, conn, id)
+			if err != nil {
+				return err
+			}
+			edits, err := repair.NewStore(c.schema).Edits(ctx, conn, id)
+			if err != nil {
+				return err
+			}
+			c.recordLook(ctx, conn, audit.Decision{LetterID: id})
+			if *asJSON {
+				return output.JSON(c.stdout, withEdits(wholeLetter(l), edits))
+			}
+			printLetter(c.stdout, l)
+			printEdits(c.stdout, edits)
+			return nil
+		})
+	}
+}
+
+func printLetter(w io.Writer, l *dlq.Letter) {
+	field := output.Fields(w)
+	field("dead letter", strconv.FormatInt(l.ID, 10))
+	field("consumer", consumerName(l))
+	field("reason", string(l.Reason))
+	field("state", string(l.State))
+	field("outcome", outcomeText(l.Outcome))
+	field("owner", l.Owner)
+	field("copies", strconv.FormatInt(l.Count, 10))
+	field("attempts", strconv.Itoa(l.Attempts))
+	field("first failed", output.Time(l.FirstFailedAt))
+	field("last failed", output.Time(l.LastFailedAt))
+	if !l.ResolvedAt.IsZero() {
+		field("settled", output.Time(l.ResolvedAt))
+	}
+	field("decided by", l.DecidedBy)
+	if !l.RedactedAt.IsZero() {
+		field("redacted", output.Time(l.RedactedAt))
+	}
+	field("altered", l.Altered)
+
+	fmt.Fprintln(w)
+	printMessage(w, l.Message, uuidText(l.MessageID))
+	printErrors(w, l.Errors)
+	if !l.RedactedAt.IsZero() {
+		fmt.Fprint(w, "\npayload and header values were deleted\n")
+		return
+	}
+	content{l.Message.Headers, l.Message.Payload, l.Encoded, l.KeyID}.print(w)
+}
+
+// outcomeText describes the outcome of a replay, or returns "" if none is
+// recorded.
+func outcomeText(o handler.Outcome) string {
+	switch o {
+	case 0:
+		return ""
+	case handler.Superseded:
+		return o.String() + ": a newer version was already handled, so this had no effect"
+	case handler.Skipped:
+		return o.String() + ": the handler skipped it, so this had no effect"
+	}
+	return o.String()
+}
+
+// letterObject returns the JSON form of a dead letter without payload and
+// headers. The keys match the column names.
+func letterObject(l *dlq.Letter) output.Object {
+	out := output.Object{
+		"id": l.ID, "consumer": consumerName(l), "consumer_id": l.ConsumerID, "claimed_as": uuidText(l.MessageID),
+		"reason": l.Reason, "state": l.State, "count": l.Count, "attempts": l.Attempts, "errors": l.Errors,
+	}
+	if l.Fingerprint != nil {
+		out["fingerprint"] = strconv.FormatInt(*l.Fingerprint, 10) // a JSON number could lose precision
+	}
+	if l.Outcome != 0 {
+		out["outcome"] = l.Outcome.String()
+	}
+	out.PutText("owner", l.Owner)
+	out.PutText("decided_by", l.DecidedBy)
+	out.PutText("altered", l.Altered)
+	out.PutTime("first_failed_at", l.FirstFailedAt)
+	out.PutTime("last_failed_at", l.LastFailedAt)
+	out.PutTime("created_at", l.CreatedAt)
+	out.PutTime("resolved_at", l.ResolvedAt)
+	out.PutTime("redacted_at", l.RedactedAt)
+	putMessage(out, l.Message)
+	return out
+}
+
+// wholeLetter is letterObject with payload and headers.
+func wholeLetter(l *dlq.Letter) output.Object {
+	out := letterObject(l)
+	content{l.Message.Headers, l.Message.Payload, l.Encoded, l.KeyID}.put(out)
+	return out
+}

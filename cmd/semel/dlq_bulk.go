@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
@@ -25,36 +29,36 @@ type bulk struct {
 	reason, by *string
 }
 
-func (c *invocation) bulkFlags(action repair.Action, perSecond rate) *bulk {
+func declareBulk(c *invocation, action repair.Action, perSecond rate) *bulk {
 	c.needsDatabase()
 	b := &bulk{Config: repair.Config{Action: action}, rate: perSecond}
-	c.groupFlag(&b.filter)
+	groupFlag(c, &b.filter)
 	c.flags.StringVar(&b.filter.Consumer, "consumer", "", "select the open dead letters of the consumer with this `name`")
 	c.flags.StringVar(&b.filter.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&b.filter.Owner, "owner", "", "filter by owner `name`")
 	c.flags.IntVar(&b.filter.Limit, "limit", 0, "maximum number to "+string(action)+", oldest first (default all)")
 	c.flags.Var(&b.rate, "rate", "maximum `rate` of "+string(action)+"s per second or minute: 50/s, 30/m")
-	b.reason = c.reasonFlag()
+	b.reason = reasonFlag(c)
 	b.by = c.byFlag()
 	b.confirmation = c.confirmFlags("dead letters")
 	return b
 }
 
 // checkBulk validates the parsed flags and completes b.
-func (c *invocation) checkBulk(ctx context.Context, b *bulk, arguments []string) (err error) {
+func checkBulk(ctx context.Context, c *invocation, b *bulk) (err error) {
 	b.filter.State = dlq.Open
 	b.filter.Reason = dlq.Reason(*b.reason)
 	b.Rate = float64(b.rate)
 	chosen := b.filter != dlq.Filter{State: dlq.Open, Limit: b.filter.Limit}
 	switch {
-	case len(arguments) > 0 && (chosen || b.filter.Limit != 0):
+	case len(c.args) > 0 && (chosen || b.filter.Limit != 0):
 		return c.usage("name dead letters by their ids or choose them by flags, not both")
-	case len(arguments) == 0 && !chosen:
+	case len(c.args) == 0 && !chosen:
 		return c.usage("name dead letters by their ids, or choose them with -consumer, -reason, -type or -owner, or with -group")
 	case b.filter.Limit < 0:
 		return c.usage("-limit must not be negative")
 	}
-	if err := c.checkReason(ctx, *b.reason); err != nil {
+	if err := checkReason(ctx, c, *b.reason); err != nil {
 		return err
 	}
 	b.By, err = c.operatorName(*b.by)
@@ -62,15 +66,15 @@ func (c *invocation) checkBulk(ctx context.Context, b *bulk, arguments []string)
 }
 
 // decideChosen runs a job on the dead letters that match the filter at the start.
-func (c *invocation) decideChosen(ctx context.Context, b *bulk) error {
-	return c.withLetters(ctx, func(conn *pgx.Conn, letters dlq.Store) error {
+func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
+	return withLetters(ctx, c, func(conn *pgx.Conn, letters dlq.Store) error {
 		if b.filter.Consumer != "" {
-			if err := c.checkConsumer(ctx, conn, letters, b.filter.Consumer); err != nil {
+			if err := c.checkConsumer(ctx, conn, b.filter.Consumer); err != nil {
 				return err
 			}
 		}
 		if b.filter.Group != "" {
-			if err := c.catchUp(ctx, conn, letters); err != nil {
+			if err := catchUpGroups(ctx, c.stderr, conn, letters); err != nil {
 				return err
 			}
 		}
@@ -83,7 +87,7 @@ func (c *invocation) decideChosen(ctx context.Context, b *bulk) error {
 			fmt.Fprintln(c.stdout, "no dead letters")
 			return nil
 		}
-		if err := c.previewBulk(ctx, conn, letters, b, sel); err != nil {
+		if err := previewBulk(ctx, c.stdout, conn, letters, b, sel); err != nil {
 			return err
 		}
 		if !b.yes {
@@ -92,17 +96,17 @@ func (c *invocation) decideChosen(ctx context.Context, b *bulk) error {
 		job, err := jobs.Start(ctx, conn, sel, b.Config)
 		switch {
 		case errors.Is(err, repair.ErrEmpty): // another operator was faster
-			return c.reportJob(ctx, conn, repair.Job{Config: b.Config, State: repair.Done}, b.asJSON)
+			return reportJob(ctx, c, conn, repair.Job{Config: b.Config, State: repair.Done}, b.asJSON)
 		case errors.Is(err, repair.ErrStarted) && job.Action == b.Action:
 			fmt.Fprintf(c.stderr, "job %d has the same filter and is unfinished: continuing it, with its own list and settings\n", job.ID)
 		case err != nil:
 			return err
 		}
-		return c.driveJob(ctx, conn, job, b.By, b.asJSON)
+		return driveJob(ctx, c, conn, job, b.By, b.asJSON)
 	})
 }
 
-func (c *invocation) previewBulk(ctx context.Context, conn *pgx.Conn, store dlq.Store, b *bulk, sel repair.Selection) error {
+func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, b *bulk, sel repair.Selection) error {
 	if b.asJSON && b.yes {
 		return nil
 	}
@@ -115,25 +119,25 @@ func (c *invocation) previewBulk(ctx context.Context, conn *pgx.Conn, store dlq.
 	case err != nil:
 		return err
 	case b.asJSON && len(redacted) > 0:
-		return writeJSON(c.stdout, object{"ids": ids, "redacted": redacted})
+		return output.JSON(w, output.Object{"ids": ids, "redacted": redacted})
 	case b.asJSON:
-		return writeJSON(c.stdout, object{"ids": ids})
+		return output.JSON(w, output.Object{"ids": ids})
 	}
 	will, n := willOrWould(b.yes), sel.Count-int64(len(redacted))
 	how := ", oldest first, " + b.rate.String()
 	if b.Action == repair.Discard {
 		how = " without handling"
 	}
-	fmt.Fprintf(c.stdout, "%s %s %s%s:\n", will, b.Action, display.Count(n, "dead letter"), how)
-	err = c.printLetters(first)
+	fmt.Fprintf(w, "%s %s %s%s:\n", will, b.Action, display.Count(n, "dead letter"), how)
+	err = printLetters(w, first)
 	if more := n - int64(len(first)); more > 0 {
-		fmt.Fprintf(c.stdout, "and %d more\n", more)
+		fmt.Fprintf(w, "and %d more\n", more)
 	}
 	if len(redacted) > 0 {
-		fmt.Fprintf(c.stdout, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
+		fmt.Fprintf(w, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
 	}
 	if b.Try > 0 {
-		fmt.Fprintf(c.stdout, "%s try %d first, and wait up to %s for their results\n", will, min(int64(b.Try), n), b.TryWait)
+		fmt.Fprintf(w, "%s try %d first, and wait up to %s for their results\n", will, min(int64(b.Try), n), b.TryWait)
 	}
 	return err
 }
@@ -160,4 +164,34 @@ func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel re
 		}
 	}
 	return ids, redacted, first, nil
+}
+
+// rate is a flag for a count per second or minute: 50/s, 30/m.
+type rate float64
+
+// Set implements [flag.Value].
+func (r *rate) Set(text string) error {
+	number, unit, _ := strings.Cut(text, "/")
+	n, err := strconv.ParseFloat(number, 64)
+	switch unit {
+	case "", "s":
+	case "m":
+		n /= 60
+	default:
+		err = strconv.ErrSyntax
+	}
+	if err != nil || !(n > 0 && n <= 1e6) {
+		return errors.New("must be a rate such as 50/s or 30/m")
+	}
+	*r = rate(n)
+	return nil
+}
+
+// String implements [flag.Value].
+func (r *rate) String() string {
+	n := float64(*r)
+	if n >= 1 || n == 0 {
+		return strconv.FormatFloat(n, 'g', -1, 64) + "/s"
+	}
+	return strconv.FormatFloat(n*60, 'g', -1, 64) + "/m"
 }

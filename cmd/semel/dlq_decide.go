@@ -5,31 +5,165 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/display"
 )
 
-// parseLetterIDs parses the command line and returns its distinct dead letter
-// ids.
-func (c *invocation) parseLetterIDs() (ids []int64, err error) {
-	arguments, err := c.parse()
-	if err != nil {
-		return nil, err
+func dlqReplay(c *invocation) runFunc {
+	c.takesArguments()
+	r := declareBulk(c, repair.Replay, 50)
+	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again; -1 never stops")
+	c.flags.IntVar(&r.Try, "try", 0, "replay this many first, and continue only when all of them are handled")
+	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long -try waits for their results")
+	reopen := c.flags.Bool("reopen", false, "replay discarded dead letters as new messages, last in their key's order")
+	return func(ctx context.Context) error {
+		switch {
+		case len(c.args) == 0 && *reopen:
+			return c.usage("-reopen needs the ids of dead letters, see \"semel dlq list -state discarded\"")
+		case r.MaxFailures < -1 || r.MaxFailures == 0:
+			return c.usage("-stop-after must be at least 1, or -1")
+		case r.Try < 0 || r.TryWait <= 0:
+			return c.usage("-try must not be negative, and -try-wait must be positive")
+		case r.Try > 0 && len(c.args) > 0:
+			return c.usage("-try is for dead letters that flags choose, such as -group")
+		}
+		if err := checkBulk(ctx, c, r); err != nil {
+			return err
+		}
+		if len(c.args) == 0 {
+			return decideChosen(ctx, c, r)
+		}
+		ids, err := letterIDs(c)
+		if err != nil {
+			return err
+		}
+		return replayNamed(ctx, c, r, ids, *reopen)
 	}
-	if len(arguments) == 0 {
-		return nil, c.usage("%s needs the ids of dead letters, see \"semel dlq list\"", c.path)
-	}
-	return c.letterIDs(arguments)
 }
 
-func (c *invocation) letterIDs(arguments []string) (ids []int64, err error) {
-	for _, argument := range arguments {
-		id, err := c.letterID(argument)
+func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reopen bool) error {
+	store := inbox.NewStore(c.schema)
+	again := func(conn *pgx.Conn, l *dlq.Letter) error {
+		replaying, err := store.IsReplaying(ctx, conn, l)
+		if err != nil {
+			return err
+		}
+		if replaying {
+			return fmt.Errorf("%w: a replay is in progress", inbox.ErrNoDeadLetter)
+		}
+		return store.Replay(ctx, conn, l.ID, r.By)
+	}
+	d := decision[int64]{will: "replay", did: "queued for replay"}
+	if reopen {
+		d.will, d.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
+		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.By) }
+	}
+	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
+		switch {
+		case !l.RedactedAt.IsZero():
+			return false, nil
+		case reopen:
+			return l.State == dlq.Discarded, nil
+		}
+		replaying, err := store.IsReplaying(ctx, conn, l)
+		return isUndecided(l) && !replaying, err
+	}
+	begun := 0
+	err := decideEach(ctx, c, ids, r.confirmation, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
+		err := again(conn, l)
+		if err == nil {
+			begun++
+		}
+		return err
+	})
+	if begun > 0 && !r.asJSON {
+		printWaiting(c.stdout, "")
+	}
+	return err
+}
+
+// printWaiting reminds the operator that a replay needs a running consumer.
+func printWaiting(w io.Writer, consumer string) {
+	if consumer != "" {
+		consumer = " -consumer " + consumer
+	}
+	fmt.Fprintf(w, "\nreplayed messages wait in the inbox for a running consumer (Run or Work): semel inbox list%s\n", display.Escape(consumer))
+}
+
+func dlqDiscard(c *invocation) runFunc {
+	c.takesArguments()
+	r := declareBulk(c, repair.Discard, 0)
+	return func(ctx context.Context) error {
+		if err := checkBulk(ctx, c, r); err != nil {
+			return err
+		}
+		if len(c.args) == 0 {
+			return decideChosen(ctx, c, r)
+		}
+		ids, err := letterIDs(c)
+		if err != nil {
+			return err
+		}
+		store := inbox.NewStore(c.schema)
+		d := decision[int64]{will: "discard without handling", did: "discarded"}
+		return decideEach(ctx, c, ids, r.confirmation, d, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
+			return store.Discard(ctx, conn, l.ID, r.By)
+		})
+	}
+}
+
+func dlqAssign(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	owner := c.flags.String("to", "", "`name` of the owner; \"\" removes the owner")
+	by := c.byFlag()
+	confirmed := c.confirmFlags("dead letters")
+	return func(ctx context.Context) error {
+		ids, err := letterIDs(c)
+		if err != nil {
+			return err
+		}
+		if !c.givenFlags()["to"] {
+			return c.usage("name the owner with -to")
+		}
+		if err := dlq.CheckOwner(*owner); err != nil {
+			return c.usage("-to: %s", err)
+		}
+		name, err := c.operatorName(*by)
+		if err != nil {
+			return err
+		}
+		d := decision[int64]{will: fmt.Sprintf("assign to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
+		if *owner == "" {
+			d.will, d.did = "remove the owner of", "unassigned"
+		}
+		return decideLetters(ctx, c, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
+			return recordEach(ctx, c, conn, ids, func(tx pgx.Tx, id int64) (audit.Decision, bool, error) {
+				assigned, err := store.Assign(ctx, tx, *owner, id)
+				return audit.Decision{Action: audit.Assign, By: name, LetterID: id, Detail: *owner}, len(assigned.Changed) > 0, err
+			})
+		})
+	}
+}
+
+// letterIDs returns the distinct ids in the arguments, of which there must be at least one.
+func letterIDs(c *invocation) (ids []int64, err error) {
+	if len(c.args) == 0 {
+		return nil, c.usage("%s needs the ids of dead letters, see \"semel dlq list\"", c.path)
+	}
+	for _, argument := range c.args {
+		id, err := letterID(c, argument)
 		if err != nil {
 			return nil, err
 		}
@@ -40,10 +174,10 @@ func (c *invocation) letterIDs(arguments []string) (ids []int64, err error) {
 	return ids, nil
 }
 
-func (c *invocation) letterID(argument string) (int64, error) {
+func letterID(c *invocation, argument string) (int64, error) {
 	id, err := strconv.ParseInt(argument, 10, 64)
 	if err != nil || id < 1 {
-		return 0, c.usage("invalid dead letter id %q: must be a positive number, see \"semel dlq list\"", masked(argument))
+		return 0, c.usage("invalid dead letter id %q: must be a positive number, see \"semel dlq list\"", input.Masked(argument))
 	}
 	return id, nil
 }
@@ -60,8 +194,8 @@ func isOpenWithPayload(l *dlq.Letter) bool { return l.State == dlq.Open && l.Red
 
 // decideLetters previews a decision on dead letters and, with -yes, applies it.
 // An unknown id fails before any change.
-func (c *invocation) decideLetters(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
-	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
+func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
+	return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
 		var letters []dlq.Letter
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
@@ -81,11 +215,11 @@ func (c *invocation) decideLetters(ctx context.Context, ids []int64, confirmed *
 				continue
 			}
 			why := cmp.Or(d.unchanged, whyNot(l))
-			o.putText("why", why)
+			o.PutText("why", why)
 			d.skipped = append(d.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
 		d.noun, d.chosen = "dead letters", ids
-		d.print = func() error { return c.printLetters(letters) }
+		d.print = func() error { return printLetters(c.stdout, letters) }
 		d.do = func(ids []int64) ([]int64, error) { return do(conn, store, ids) }
 		d.state = func(id int64) (string, error) {
 			l, err := store.Load(ctx, conn, id)
@@ -103,9 +237,9 @@ func (c *invocation) decideLetters(ctx context.Context, ids []int64, confirmed *
 
 // decideEach applies a decision to one dead letter at a time. It skips letters
 // whose state does not allow the change.
-func (c *invocation) decideEach(ctx context.Context, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
+func decideEach(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
 	d.why = make(map[int64]string)
-	return c.decideLetters(ctx, ids, confirmed, d, applies, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
+	return decideLetters(ctx, c, ids, confirmed, d, applies, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
 			if errors.Is(err, dlq.ErrNotFound) { // purged meanwhile

@@ -12,63 +12,69 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // maxPayloadFile is the maximum size of a corrected payload, in bytes.
 const maxPayloadFile = 64 << 20
 
-func dlqEdit(ctx context.Context, c *invocation) error {
+func dlqEdit(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	file := c.flags.String("payload", "", "the `file` that contains the exact corrected payload; - reads standard input")
 	by := c.byFlag()
 	confirmed := c.confirmFlags("dead letter")
-	ids, err := c.parseLetterIDs()
-	if err != nil {
-		return err
-	}
-	if len(ids) != 1 || *file == "" {
-		return c.usage("%s needs the id of one dead letter, and -payload", c.path)
-	}
-	name, err := c.operatorName(*by)
-	if err != nil {
-		return err
-	}
-	payload, err := readInput(ctx, "payload", *file, maxPayloadFile)
-	if err != nil {
-		return err
-	}
-	d := decision[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
-	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
-		if l.Encoded {
-			return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)
+	return func(ctx context.Context) error {
+		ids, err := letterIDs(c)
+		if err != nil {
+			return err
 		}
-		if !isOpenWithPayload(l) {
-			return false, nil
+		if len(ids) != 1 || *file == "" {
+			return c.usage("%s needs the id of one dead letter, and -payload", c.path)
 		}
-		c.warnOfPayload(l.Message, payload)
-		return true, c.warnOfDoneCalls(ctx, conn, l)
+		name, err := c.operatorName(*by)
+		if err != nil {
+			return err
+		}
+		payload, err := input.Read(ctx, "payload", *file, maxPayloadFile)
+		if err != nil {
+			return err
+		}
+		d := decision[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
+		applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
+			if l.Encoded {
+				return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)
+			}
+			if !isOpenWithPayload(l) {
+				return false, nil
+			}
+			warnOfPayload(c.stderr, l.Message, payload)
+			return true, warnOfDoneCalls(ctx, c, conn, l)
+		}
+		err = decideEach(ctx, c, ids, confirmed, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
+			return repair.NewStore(c.schema).Edit(ctx, conn, l.ID, payload, name)
+		})
+		if err == nil && !confirmed.asJSON {
+			printWaiting(c.stdout, "")
+		}
+		return err
 	}
-	err = c.decideEach(ctx, ids, confirmed, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
-		return repair.NewStore(c.schema).Edit(ctx, conn, l.ID, payload, name)
-	})
-	if err == nil && !confirmed.asJSON {
-		c.printWaiting("")
-	}
-	return err
 }
 
 // warnOfPayload names a corrected payload that is probably a mistake. It never quotes the payload.
-func (c *invocation) warnOfPayload(original *handler.Message, payload []byte) {
+func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) {
 	var syntax *json.SyntaxError
 	switch {
 	case len(bytes.TrimSpace(payload)) == 0:
-		fmt.Fprintln(c.stderr, "warning: the new payload is empty")
+		fmt.Fprintln(stderr, "warning: the new payload is empty")
 	case isMeantAsJSON(original) && errors.As(json.Unmarshal(payload, new(json.RawMessage)), &syntax):
-		fmt.Fprintf(c.stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", syntax.Offset)
+		fmt.Fprintf(stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", syntax.Offset)
 	}
 }
 
@@ -79,7 +85,7 @@ func isMeantAsJSON(m *handler.Message) bool {
 }
 
 // warnOfDoneCalls names the calls that an edit cannot change, because the message keeps its id.
-func (c *invocation) warnOfDoneCalls(ctx context.Context, conn *pgx.Conn, l *dlq.Letter) error {
+func warnOfDoneCalls(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) error {
 	done, err := calls.NewStore(c.schema).List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: calls.Done})
 	for i := range done {
 		fmt.Fprintf(c.stderr, "warning: call %q is already done and is not repeated: the handler gets the new payload with the old result\n", done[i].Step)
@@ -89,7 +95,7 @@ func (c *invocation) warnOfDoneCalls(ctx context.Context, conn *pgx.Conn, l *dlq
 
 func printEdits(w io.Writer, edits []repair.Edit) {
 	for i, e := range edits {
-		fmt.Fprintf(w, "\nbefore the edit by %s at %s:", printable(cmp.Or(e.By, "an operator")), formatTime(e.At))
+		fmt.Fprintf(w, "\nbefore the edit by %s at %s:", display.Escape(cmp.Or(e.By, "an operator")), output.Time(e.At))
 		switch {
 		case e.Redacted:
 			fmt.Fprint(w, "\npayload was deleted\n")
@@ -102,13 +108,13 @@ func printEdits(w io.Writer, edits []repair.Edit) {
 }
 
 // withEdits adds the edits, if there are any, to the JSON form of a dead letter.
-func withEdits(letter object, edits []repair.Edit) object {
-	var objects []object
+func withEdits(letter output.Object, edits []repair.Edit) output.Object {
+	var objects []output.Object
 	for _, e := range edits {
-		o := object{"by": e.By, "redacted": e.Redacted, "encoded": e.Encoded}
-		o.putTime("at", e.At)
+		o := output.Object{"by": e.By, "redacted": e.Redacted, "encoded": e.Encoded}
+		o.PutTime("at", e.At)
 		if !e.Encoded {
-			o.put("payload_before", e.Before)
+			o.Put("payload_before", e.Before)
 		}
 		objects = append(objects, o)
 		letter["edits"] = objects

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"regexp"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
@@ -25,7 +27,7 @@ var (
 	errBadGroup = errors.New("a group is 12 hexadecimal digits, see \"semel dlq groups\"")
 )
 
-func (c *invocation) groupFlag(f *dlq.Filter) {
+func groupFlag(c *invocation, f *dlq.Filter) {
 	c.flags.Func("group", "only the open dead letters of this `group`, see \"semel dlq groups\"", func(id string) error {
 		f.Group = id
 		if !groupID.MatchString(id) {
@@ -35,86 +37,86 @@ func (c *invocation) groupFlag(f *dlq.Filter) {
 	})
 }
 
-func dlqGroups(ctx context.Context, c *invocation) error {
+func dlqGroups(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	f := dlq.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
-	reason := c.reasonFlag()
+	reason := reasonFlag(c)
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
 	c.flags.IntVar(&f.Limit, "limit", 20, "maximum number of groups")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	arguments, err := c.parse()
-	f.Group, f.Reason = firstOf(arguments), dlq.Reason(*reason)
-	switch {
-	case err != nil:
-		return err
-	case len(arguments) > 1 || len(arguments) == 1 && !groupID.MatchString(f.Group):
-		return c.usage("%s takes at most one argument: %s", c.path, errBadGroup)
-	case f.Limit < 1:
-		return c.usage("-limit must be at least 1")
-	}
-	if err := c.checkReason(ctx, *reason); err != nil {
-		return err
-	}
-	return c.withLetters(ctx, func(conn *pgx.Conn, store dlq.Store) error {
-		if err := c.catchUp(ctx, conn, store); err != nil && !sqlstate.Is(err, sqlstate.ReadOnly, sqlstate.Forbidden) {
-			return err
-		}
-		groups, err := store.Groups(ctx, conn, f)
-		if err == nil && groups.Total == 0 && f.Consumer != "" {
-			err = c.checkConsumer(ctx, conn, store, f.Consumer)
-		}
-		if err != nil {
-			return err
-		}
-		if groups.Incomplete {
-			fmt.Fprintln(c.stderr, "old dead letters are missing from these figures: run this command once on a server that accepts writes")
-		}
+	return func(ctx context.Context) error {
+		f.Group, f.Reason = firstOf(c.args), dlq.Reason(*reason)
 		switch {
-		case f.Group != "" && groups.Total == 0:
-			return fmt.Errorf("no open dead letter matches group %s", f.Group)
-		case f.Group != "":
-			return c.describeGroup(ctx, conn, store, &groups, *asJSON)
-		case *asJSON:
-			objects := make([]object, len(groups.List))
-			for i := range groups.List {
-				objects[i] = groupObject(&groups.List[i])
-			}
-			return writeJSON(c.stdout, object{"groups": objects, "total_groups": groups.Total, "total_letters": groups.Letters, "incomplete": groups.Incomplete})
+		case len(c.args) > 1 || len(c.args) == 1 && !groupID.MatchString(f.Group):
+			return c.usage("%s takes at most one argument: %s", c.path, errBadGroup)
+		case f.Limit < 1:
+			return c.usage("-limit must be at least 1")
 		}
-		c.printGroups(&groups)
-		return nil
-	})
+		if err := checkReason(ctx, c, *reason); err != nil {
+			return err
+		}
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+			if err := catchUpGroups(ctx, c.stderr, conn, store); err != nil && !sqlstate.Is(err, sqlstate.ReadOnly, sqlstate.Forbidden) {
+				return err
+			}
+			groups, err := store.Groups(ctx, conn, f)
+			if err == nil && groups.Total == 0 && f.Consumer != "" {
+				err = c.checkConsumer(ctx, conn, f.Consumer)
+			}
+			if err != nil {
+				return err
+			}
+			if groups.Incomplete {
+				fmt.Fprintln(c.stderr, "old dead letters are missing from these figures: run this command once on a server that accepts writes")
+			}
+			switch {
+			case f.Group != "" && groups.Total == 0:
+				return fmt.Errorf("no open dead letter matches group %s", f.Group)
+			case f.Group != "":
+				return describeGroup(ctx, c.stdout, conn, store, &groups, *asJSON)
+			case *asJSON:
+				objects := make([]output.Object, len(groups.List))
+				for i := range groups.List {
+					objects[i] = groupObject(&groups.List[i])
+				}
+				return output.JSON(c.stdout, output.Object{"groups": objects, "total_groups": groups.Total, "total_letters": groups.Letters, "incomplete": groups.Incomplete})
+			}
+			printGroups(c.stdout, &groups)
+			return nil
+		})
+	}
 }
 
-// catchUp indexes the dead letters that are older than the migration for groups.
-func (c *invocation) catchUp(ctx context.Context, conn *pgx.Conn, store dlq.Store) error {
-	line := newProgressLine(c.stderr)
-	defer line.clear()
+// catchUpGroups indexes the dead letters that are older than the migration for groups.
+func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store dlq.Store) error {
+	line := output.NewProgress(stderr)
+	defer line.Clear()
 	return store.CatchUp(ctx, conn, func(left int64) {
-		line.print(fmt.Sprintf("grouping old dead letters, once: at most %d left", left))
+		line.Print(fmt.Sprintf("grouping old dead letters, once: at most %d left", left))
 	})
 }
 
 // printGroups prints a paragraph for each group, because a table would cut the error.
-func (c *invocation) printGroups(groups *dlq.Groups) {
+func printGroups(w io.Writer, groups *dlq.Groups) {
 	if groups.Total == 0 {
-		fmt.Fprintln(c.stdout, "no dead letters")
+		fmt.Fprintln(w, "no dead letters")
 		return
 	}
-	fmt.Fprintf(c.stdout, "%s in %s\n", display.Count(groups.Letters, "open dead letter"), display.Count(groups.Total, "group"))
+	fmt.Fprintf(w, "%s in %s\n", display.Count(groups.Letters, "open dead letter"), display.Count(groups.Total, "group"))
 	for i := range groups.List {
-		fmt.Fprintln(c.stdout)
-		c.printGroup(&groups.List[i])
+		fmt.Fprintln(w)
+		printGroup(w, &groups.List[i])
 	}
 	if more := groups.Total - int64(len(groups.List)); more > 0 {
-		fmt.Fprintf(c.stdout, "\nand %d more: raise -limit, or add a filter\n", more)
+		fmt.Fprintf(w, "\nand %d more: raise -limit, or add a filter\n", more)
 	}
-	fmt.Fprint(c.stdout, "\ndetails: semel dlq groups GROUP\nafter a fix: semel dlq replay -group GROUP -try 5\n")
+	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\nafter a fix: semel dlq replay -group GROUP -try 5\n")
 }
 
-func (c *invocation) printGroup(g *dlq.Group) {
+func printGroup(w io.Writer, g *dlq.Group) {
 	trend := "ended"
 	switch {
 	case health.HasRate(g):
@@ -122,38 +124,29 @@ func (c *invocation) printGroup(g *dlq.Group) {
 	case g.PerMinute > 0:
 		trend = "recent"
 	}
-	c.printLine("%s  %s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Reason, g.Type)
-	c.printLine("  %d open, %s to %s, %s", g.Count, formatTime(g.First), formatTime(g.Last), trend)
-	c.printLine("  error   %s", g.Pattern)
-	c.printLine("  sample  %d: %s", g.SampleID, firstOf(g.SampleErrors))
+	output.Line(w, "%s  %s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Reason, g.Type)
+	output.Line(w, "  %d open, %s to %s, %s", g.Count, output.Time(g.First), output.Time(g.Last), trend)
+	output.Line(w, "  error   %s", g.Pattern)
+	output.Line(w, "  sample  %d: %s", g.SampleID, firstOf(g.SampleErrors))
 }
 
-// printLine prints one line. On a screen, it cuts the line to fit.
-func (c *invocation) printLine(format string, args ...any) {
-	line := oneLine(strings.TrimRight(fmt.Sprintf(format, args...), " "), math.MaxInt)
-	if isScreen(c.stdout) {
-		line = shorten(line, screenWidth)
-	}
-	fmt.Fprintln(c.stdout, line)
-}
-
-func (c *invocation) describeGroup(ctx context.Context, conn *pgx.Conn, store dlq.Store, groups *dlq.Groups, asJSON bool) error {
+func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, groups *dlq.Groups, asJSON bool) error {
 	g := &groups.List[0]
 	f, err := store.Facts(ctx, conn, g.ID)
 	if err != nil {
 		return err
 	}
 	if !asJSON {
-		c.printGroup(g)
+		printGroup(w, g)
 		atLeast := ""
 		if f.BehindIsPartial {
 			atLeast = "at least "
 		}
-		c.printLine("  behind  %s%s", atLeast, display.Count(f.Behind, "waiting message"))
-		fmt.Fprintf(c.stdout, "\nthe newest %d have\n", f.Examined)
-		c.printLine("  %d to %d attempts, %s, identical errors: %t", f.MinAttempts, f.MaxAttempts, display.Count(f.Keys, "key"), f.SameError)
+		output.Line(w, "  behind  %s%s", atLeast, display.Count(f.Behind, "waiting message"))
+		fmt.Fprintf(w, "\nthe newest %d have\n", f.Examined)
+		output.Line(w, "  %d to %d attempts, %s, identical errors: %t", f.MinAttempts, f.MaxAttempts, display.Count(f.Keys, "key"), f.SameError)
 		if len(f.Topics) > 0 {
-			c.printLine("  %s of %s", display.Count(f.Partitions, "partition"), strings.Join(f.Topics, ", "))
+			output.Line(w, "  %s of %s", display.Count(f.Partitions, "partition"), strings.Join(f.Topics, ", "))
 		}
 		return nil
 	}
@@ -161,25 +154,25 @@ func (c *invocation) describeGroup(ctx context.Context, conn *pgx.Conn, store dl
 	if err != nil {
 		return err
 	}
-	minutes := make([]object, len(deaths[g.ID]))
+	minutes := make([]output.Object, len(deaths[g.ID]))
 	for i, m := range deaths[g.ID] {
-		minutes[i] = object{"at": m.At, "count": m.Count}
+		minutes[i] = output.Object{"at": m.At, "count": m.Count}
 	}
 	o := groupObject(g)
 	o["minutes"], o["behind"], o["behind_is_partial"], o["incomplete"] = minutes, f.Behind, f.BehindIsPartial, groups.Incomplete
-	o["newest"] = object{
+	o["newest"] = output.Object{
 		"examined": f.Examined, "topics": f.Topics, "partitions": f.Partitions, "keys": f.Keys,
 		"min_attempts": f.MinAttempts, "max_attempts": f.MaxAttempts, "same_error": f.SameError,
 	}
-	return writeJSON(c.stdout, o)
+	return output.JSON(w, o)
 }
 
-func groupObject(g *dlq.Group) object {
-	o := object{
+func groupObject(g *dlq.Group) output.Object {
+	o := output.Object{
 		"id": g.ID, "consumer": nameOr(g.Consumer, g.ConsumerID), "reason": g.Reason, "message_type": g.Type, "pattern": g.Pattern,
-		"count": g.Count, "per_minute": math.Round(10*g.PerMinute) / 10, "sample": object{"id": g.SampleID, "errors": g.SampleErrors},
+		"count": g.Count, "per_minute": math.Round(10*g.PerMinute) / 10, "sample": output.Object{"id": g.SampleID, "errors": g.SampleErrors},
 	}
-	o.putTime("first_failed_at", g.First)
-	o.putTime("last_failed_at", g.Last)
+	o.PutTime("first_failed_at", g.First)
+	o.PutTime("last_failed_at", g.Last)
 	return o
 }

@@ -1,125 +1,132 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
 // abandonedAfter is how long a running job may be without a sign of its driver.
 const abandonedAfter = time.Minute
 
-func dlqJobs(ctx context.Context, c *invocation) error {
+func dlqJobs(c *invocation) runFunc {
 	c.needsDatabase()
 	limit := c.flags.Int("limit", 20, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if *limit < 1 {
-		return c.usage("-limit must be at least 1")
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		jobs, err := repair.NewStore(c.schema).Jobs(ctx, conn, repair.JobFilter{Limit: *limit})
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		if *limit < 1 {
+			return c.usage("-limit must be at least 1")
 		}
-		return c.printJobs(*asJSON, jobs...)
-	})
-}
-
-func dlqStop(ctx context.Context, c *invocation) error {
-	asJSON := c.flags.Bool("json", false, "print JSON")
-	id, by, err := c.parseJob()
-	if err != nil {
-		return err
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		job, err := repair.NewStore(c.schema).Stop(ctx, conn, id, by)
-		if err != nil {
-			return err
-		}
-		return c.printJobs(*asJSON, job)
-	})
-}
-
-func dlqResume(ctx context.Context, c *invocation) error {
-	confirmed := c.confirmFlags("job")
-	id, by, err := c.parseJob()
-	if err != nil {
-		return err
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		jobs := repair.NewStore(c.schema)
-		job, err := jobs.Job(ctx, conn, id)
-		switch {
-		case err != nil:
-			return err
-		case job.State == repair.Done:
-			return fmt.Errorf("job %d is done: there is nothing to continue", id)
-		case !confirmed.asJSON:
-			fmt.Fprintf(c.stdout, "%s continue with %d of %d dead letters:\n", willOrWould(confirmed.yes), job.Left(), job.Total)
-		}
-		if !confirmed.asJSON || !confirmed.yes {
-			if err := c.printJobs(confirmed.asJSON, job); err != nil {
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			jobs, err := repair.NewStore(c.schema).Jobs(ctx, conn, repair.JobFilter{Limit: *limit})
+			if err != nil {
 				return err
 			}
-		}
-		if !confirmed.yes {
-			return errNotConfirmed
-		}
-		// ErrState is no failure here: a running job needs only a driver.
-		_, err = jobs.Resume(ctx, conn, id, by)
-		if err != nil && !errors.Is(err, repair.ErrState) {
-			return err
-		}
-		return c.driveJob(ctx, conn, job, by, confirmed.asJSON)
-	})
+			return printJobs(c.stdout, *asJSON, jobs...)
+		})
+	}
 }
 
-// parseJob parses a command line that names one job.
-func (c *invocation) parseJob() (id int64, by string, err error) {
+func dlqStop(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
+	asJSON := c.flags.Bool("json", false, "print JSON")
 	name := c.byFlag()
-	arguments, err := c.parse()
-	if err != nil {
-		return 0, "", err
+	return func(ctx context.Context) error {
+		id, by, err := jobAndOperator(c, *name)
+		if err != nil {
+			return err
+		}
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			job, err := repair.NewStore(c.schema).Stop(ctx, conn, id, by)
+			if err != nil {
+				return err
+			}
+			return printJobs(c.stdout, *asJSON, job)
+		})
 	}
-	id, err = strconv.ParseInt(firstOf(arguments), 10, 64)
-	if err != nil || id < 1 || len(arguments) > 1 {
+}
+
+func dlqResume(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	confirmed := c.confirmFlags("job")
+	name := c.byFlag()
+	return func(ctx context.Context) error {
+		id, by, err := jobAndOperator(c, *name)
+		if err != nil {
+			return err
+		}
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			jobs := repair.NewStore(c.schema)
+			job, err := jobs.Job(ctx, conn, id)
+			switch {
+			case err != nil:
+				return err
+			case job.State == repair.Done:
+				return fmt.Errorf("job %d is done: there is nothing to continue", id)
+			case !confirmed.asJSON:
+				fmt.Fprintf(c.stdout, "%s continue with %d of %d dead letters:\n", willOrWould(confirmed.yes), job.Left(), job.Total)
+			}
+			if !confirmed.asJSON || !confirmed.yes {
+				if err := printJobs(c.stdout, confirmed.asJSON, job); err != nil {
+					return err
+				}
+			}
+			if !confirmed.yes {
+				return errNotConfirmed
+			}
+			// ErrState is no failure here: a running job needs only a driver.
+			_, err = jobs.Resume(ctx, conn, id, by)
+			if err != nil && !errors.Is(err, repair.ErrState) {
+				return err
+			}
+			return driveJob(ctx, c, conn, job, by, confirmed.asJSON)
+		})
+	}
+}
+
+// jobAndOperator validates the one argument, a job's number, and the value of -by.
+func jobAndOperator(c *invocation, name string) (id int64, by string, err error) {
+	id, err = strconv.ParseInt(firstOf(c.args), 10, 64)
+	if err != nil || id < 1 || len(c.args) > 1 {
 		return 0, "", c.usage("%s needs one argument, the number of a job: see \"semel dlq jobs\"", c.path)
 	}
-	by, err = c.operatorName(*name)
+	by, err = c.operatorName(name)
 	return id, by, err
 }
 
-func (c *invocation) printJobs(asJSON bool, jobs ...repair.Job) error {
-	objects, rows := make([]object, len(jobs)), make([][]string, len(jobs))
+func printJobs(w io.Writer, asJSON bool, jobs ...repair.Job) error {
+	objects := make([]output.Object, len(jobs))
+	t := output.NewTable(w, "JOB", "ACTION", "STATE", "STARTED", "HANDLED", "FAILED", "FILTER", "BY", "CREATED")
+	t.Fit(output.Shares{"STATE": 3, "FILTER": 3, "BY": 1})
 	for i := range jobs {
 		j := &jobs[i]
 		objects[i] = jobObject(j)
-		rows[i] = []string{
-			fmt.Sprint(j.ID), string(j.Action), jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total),
-			fmt.Sprint(j.Handled), fmt.Sprint(j.DiedAgain + j.Failing), filterText(&j.Filter), j.By, formatTime(j.CreatedAt),
-		}
+		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.DiedAgain+j.Failing, filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
 	}
 	switch {
 	case asJSON:
-		return writeJSON(c.stdout, objects)
+		return output.JSON(w, objects)
 	case len(jobs) == 0:
-		fmt.Fprintln(c.stdout, "no jobs")
+		fmt.Fprintln(w, "no jobs")
 		return nil
 	}
-	columns := []column{{"JOB", 0}, {"ACTION", 0}, {"STATE", 3}, {"STARTED", 0}, {"HANDLED", 0}, {"FAILED", 0}, {"FILTER", 3}, {"BY", 1}, {"CREATED", 0}}
-	return printFitted(c.stdout, columns, rows)
+	return t.Flush()
 }
 
 func jobState(j *repair.Job) string {
@@ -155,8 +162,8 @@ func filterText(f *dlq.Filter) string {
 	return strings.Join(flags, " ")
 }
 
-func jobObject(j *repair.Job) object {
-	o := object{
+func jobObject(j *repair.Job) output.Object {
+	o := output.Object{
 		"id": j.ID, "action": j.Action, "state": j.State, "filter": filterText(&j.Filter), "trying": j.Trying,
 		"total": j.Total, "started": j.Started, "refused": j.Refused, "handled": j.Handled, "superseded": j.Superseded,
 		"skipped": j.Skipped, "died_again": j.DiedAgain, "waiting": j.Waiting, "failing": j.Failing,
@@ -164,12 +171,175 @@ func jobObject(j *repair.Job) object {
 	if j.Rate > 0 {
 		o["rate"] = j.Rate
 	}
-	o.putText("by", j.By)
-	o.putText("owner", j.Owner)
-	o.putText("cause", string(j.Cause))
-	o.putText("stopped_by", j.StoppedBy)
-	o.putTime("created_at", j.CreatedAt)
-	o.putTime("driven_at", j.DrivenAt)
-	o.putTime("ended_at", j.EndedAt)
+	o.PutText("by", j.By)
+	o.PutText("owner", j.Owner)
+	o.PutText("cause", string(j.Cause))
+	o.PutText("stopped_by", j.StoppedBy)
+	o.PutTime("created_at", j.CreatedAt)
+	o.PutTime("driven_at", j.DrivenAt)
+	o.PutTime("ended_at", j.EndedAt)
 	return o
+}
+
+// stopTimeout bounds the work after an interruption.
+const stopTimeout = 10 * time.Second
+
+// replayCodes returns the exit codes of the commands that may drive a replay.
+func replayCodes() exitCodes {
+	return exitCodes{
+		zero: "all chosen dead letters were changed; a replayed message can still fail again",
+		one:  "-yes is missing, a dead letter was not changed, the job has stopped or met too many failures, or the command failed",
+	}
+}
+
+// driveJob drives a job to its end and reports it. An interruption stops the job, so
+// that no other process continues it.
+func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job, by string, asJSON bool) error {
+	if job.Action == repair.Replay {
+		notePauses(ctx, c, conn, consumerOf(ctx, c, conn, job.Filter))
+	}
+	jobs, line := repair.NewStore(c.schema), output.NewProgress(c.stderr)
+	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) { line.Print(jobProgress(&j)) })
+	line.Clear()
+	switch {
+	case err == nil:
+		return reportJob(ctx, c, conn, driven, asJSON)
+	case ctx.Err() == nil:
+		return fmt.Errorf("%w; to continue: semel dlq resume %d -yes", err, job.ID)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	return c.withDatabase(ctx, func(conn *pgx.Conn) error { // the interruption may have closed the first connection
+		job, err := jobs.Stop(ctx, conn, job.ID, by)
+		if err != nil && !errors.Is(err, repair.ErrState) {
+			return err
+		}
+		return reportJob(ctx, c, conn, job, asJSON)
+	})
+}
+
+func jobProgress(j *repair.Job) string {
+	part := float64(j.Total-j.Left()) / float64(max(j.Total, 1))
+	text := fmt.Sprintf("%s %d of %d started", output.Bar(part), j.Started, j.Total)
+	if j.Action == repair.Replay {
+		text += ": " + jobResults(j)
+	}
+	if j.Trying {
+		text += " (try)"
+	}
+	return text
+}
+
+// jobResults summarizes the started replays. It omits the rare results if they are zero.
+func jobResults(j *repair.Job) string {
+	text := fmt.Sprintf("%d handled, ", j.Handled)
+	if j.Superseded > 0 {
+		text += fmt.Sprintf("%d superseded by newer ones, ", j.Superseded)
+	}
+	if j.Skipped > 0 {
+		text += fmt.Sprintf("%d skipped by their handler, ", j.Skipped)
+	}
+	text += fmt.Sprintf("%d failed again, %d waiting", j.DiedAgain, j.Waiting)
+	if j.Failing > 0 {
+		text += fmt.Sprintf(" (%d to be retried)", j.Failing)
+	}
+	return text
+}
+
+// reportJob prints the results of an ended job. It returns an error unless the job changed all its letters.
+func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job, asJSON bool) error {
+	started, refused, err := repair.NewStore(c.schema).Letters(ctx, conn, j.ID)
+	if err != nil {
+		return err
+	}
+	stopped := whyStopped(&j)
+	if asJSON {
+		objects := make([]output.Object, len(refused))
+		for i, id := range refused {
+			objects[i] = output.Object{"id": id, "why": whyRefused(ctx, c, conn, id, i < bulkPage)}
+		}
+		out := output.Object{
+			"job": j.ID, "chosen": j.Total, "begun": started, "refused": objects, "stopped": stopped != nil,
+			"handled": j.Handled, "superseded": j.Superseded, "skipped": j.Skipped, "died_again": j.DiedAgain, "waiting": j.Waiting,
+		}
+		out.PutText("cause", string(j.Cause))
+		err = output.JSON(c.stdout, out)
+	} else {
+		did := string(j.Action) + "ed"
+		if j.Action == repair.Replay {
+			did = "queued for replay: " + jobResults(&j)
+		}
+		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", j.Started, j.Total, did)
+		for _, id := range refused[:min(len(refused), bulkShown)] {
+			fmt.Fprintf(c.stdout, "%d is unchanged: %s\n", id, display.Escape(whyRefused(ctx, c, conn, id, true)))
+		}
+		if j.Waiting > j.Failing {
+			printWaiting(c.stdout, j.Filter.Consumer)
+		}
+	}
+	if j.Refused > 0 {
+		err = errors.Join(err, fmt.Errorf("%d of %d dead letters were not changed", j.Refused, j.Total))
+	}
+	return errors.Join(stopped, err)
+}
+
+// whyRefused reads the letter only if exact is set, because a job may refuse millions.
+func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, exact bool) string {
+	if exact {
+		l, err := dlq.NewStore(c.schema).Load(ctx, conn, id)
+		if err == nil && !isOpenWithPayload(l) {
+			return whyNot(l)
+		}
+	}
+	return "it was redacted, purged or decided meanwhile"
+}
+
+// whyStopped returns nil for a job that ended well.
+func whyStopped(j *repair.Job) error {
+	var why error
+	failures := j.DiedAgain + j.Failing
+	switch j.Cause {
+	case repair.ByOperator:
+		why = fmt.Errorf("%s stopped it", cmp.Or(j.StoppedBy, "an operator"))
+	case repair.DieAgain:
+		why = fmt.Errorf("%w: %d of them", inbox.ErrDieAgain, failures)
+	case repair.TryFailed:
+		why = fmt.Errorf("%d of the %d tried messages failed again: fix the cause first", failures, j.Started)
+	case repair.TryTimeout:
+		why = fmt.Errorf("%d of the %d tried messages had no result within %s", j.Waiting, j.Started, j.TryWait)
+	case repair.NoConsumer:
+		why = fmt.Errorf("no consumer took the tried messages within %s: start one, or check whether it is paused", j.TryWait)
+	default:
+		if j.MaxFailures > 0 && j.DiedAgain >= int64(j.MaxFailures) {
+			return fmt.Errorf("job %d: %w: %d of them", j.ID, inbox.ErrDieAgain, j.DiedAgain)
+		}
+		return nil
+	}
+	if j.Left() == 0 {
+		return fmt.Errorf("job %d: %w", j.ID, why)
+	}
+	return fmt.Errorf("job %d: %w\nto continue with the other %d: semel dlq resume %d -yes", j.ID, why, j.Left(), j.ID)
+}
+
+// notePauses explains why replays may wait. An empty name means all consumers.
+// It ignores errors, because the replay does not depend on it.
+func notePauses(ctx context.Context, c *invocation, conn *pgx.Conn, consumer string) {
+	states, _ := consumerpause.NewStore(c.schema).List(ctx, conn)
+	for _, s := range states {
+		if s.Paused() && (consumer == "" || consumer == s.Consumer) {
+			fmt.Fprintf(c.stderr, "replays for %s wait, because it is %s\n", display.Escape(s.Consumer), pauseText(s))
+		}
+	}
+}
+
+// consumerOf returns the one consumer that a filter selects, or "" if that is not known.
+func consumerOf(ctx context.Context, c *invocation, conn *pgx.Conn, f dlq.Filter) string {
+	if f.Consumer != "" || f.Group == "" {
+		return f.Consumer
+	}
+	letters, err := dlq.NewStore(c.schema).List(ctx, conn, dlq.Filter{Group: f.Group, Limit: 1})
+	if err != nil || len(letters) == 0 {
+		return ""
+	}
+	return letters[0].Consumer
 }

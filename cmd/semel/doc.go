@@ -4,26 +4,45 @@
 //
 // # Source files
 //
-// Files are named after commands. The file of a group, such as dlq.go, lists the
-// group's commands with their functions, and holds the short ones. The others
-// have their own file: "semel dlq replay" is dlqReplay in dlq_replay.go. Closely
-// related commands share one, as jobs, stop and resume share dlq_jobs.go.
+// Each command of "semel -h" has a file with its name, such as doctor.go. The file of
+// a group, such as dlq.go, begins with the list of its commands and their functions.
+// A large group has more files with the same prefix, such as dlq_jobs.go.
 //
-// The remaining files hold shared code:
+// The remaining files hold what the groups share:
 //
-//   - run.go: the tree of commands, and exit codes
-//   - invocation.go, age.go, help.go, input.go: the command line, and the files that it names
-//   - address.go, database.go, kafka.go, consumer.go: connections, and consumers' names
-//   - decide.go, purge.go, operator.go: previews, -yes, and the audit record
-//   - text.go, fit.go, json.go, message.go, content.go, progress.go, terminal_unix.go: output
+//   - run.go, help.go: the tree of commands, exit codes and help texts
+//   - invocation.go: the command line
+//   - database.go: the connection to PostgreSQL
+//   - decide.go, purge.go: previews, -yes, and the audit record
+//   - message.go: a message with its headers and payload, as text and as JSON
+//   - monitor.go: the probes and metrics of the relay and the console
 //
-// # Adding a flag
+// Three packages under internal know no command:
 //
-// A command declares its flags at the start of its function, before it parses the
-// command line. For a flag of "semel dlq replay", edit dlqReplay, and add its test
-// to dlq_replay_test.go. Flags that replay shares with discard are in dlq_bulk.go.
+//   - input reads addresses, files and passwords
+//   - output prints tables, text, JSON and progress
+//   - kafkaconn has the flags for Kafka's brokers, TLS and login
+//
+// # A command
+//
+// A command is a function that declares its flags, and returns the function that runs
+// it. Help and completion call only the outer function, so it must have no other effect.
+//
+//	func dlqShow(c *invocation) runFunc {
+//		c.needsDatabase()
+//		c.takesArguments()
+//		asJSON := c.flags.Bool("json", false, "print JSON")
+//		return func(ctx context.Context) error {
+//			// The command line is parsed: use *asJSON and c.args.
+//		}
+//	}
+//
+// A helper of one group is a function in that group's files, not a method of invocation.
+//
 // Shells complete a new flag by themselves. They offer paths if its help text calls
 // the value `file` or `folder`.
+//
+// # Tests
 //
 // The tests run the built program, through the functions in main_test.go. They
 // compare its output with the files in testdata, and "go test -update" rewrites

@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 	"github.com/semel-go/semel/internal/operator/doctor"
@@ -40,51 +43,42 @@ type doctorCommand struct {
 	consumer, topics, group   string
 	management, vhost, queues string
 	retention                 age
-	kafka                     kafkaFlags
-	cluster                   *kafkaCluster
+	kafka                     kafkaconn.Flags
+	cluster                   *kafkaconn.Cluster
 	asJSON                    bool
 }
 
-// examine runs semel doctor. Exit code 2 means that it found a problem. Every
-// other error, including a usage error, gives exit code 1.
-func examine(ctx context.Context, c *invocation) error {
+// examine is semel doctor.
+func examine(c *invocation) runFunc {
 	d := &doctorCommand{invocation: c}
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
-	c.kafkaFlags(&d.kafka, "also check Kafka topics")
+	d.kafka.Declare(c.flags, "also check Kafka topics")
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: the `topics` that the consumers read, a,b,... (default those that the consumer's group has read)")
 	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the group (default the consumer's)")
 	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")
 	c.flags.StringVar(&d.vhost, "vhost", "/", "RabbitMQ: the `name` of the virtual host")
 	c.flags.StringVar(&d.queues, "queues", "", "RabbitMQ: these `queues`, a,b,...")
 	c.flags.BoolVar(&d.asJSON, "json", false, "print JSON")
-	err := d.run(ctx)
-	var usage *usageError
-	if errors.As(err, &usage) {
-		return errors.New(usage.Error())
-	}
-	return err
+	return d.run
 }
 
 func (d *doctorCommand) run(ctx context.Context) error {
-	if err := d.parseNoArguments(); err != nil {
-		return err
-	}
 	withManagement := d.queues != "" // the variable alone does not enable the check
-	d.management, _ = address("amqp-management", d.management, managementVariable)
-	withKafka := d.kafka.given() || hasAddress(kafkaVariable)
+	d.management, _ = input.Address("amqp-management", d.management, managementVariable)
+	withKafka := d.kafka.Given() || input.HasAddress(kafkaconn.BrokersVariable)
 	given := d.givenFlags()
 	switch {
 	case d.topics != "" && d.group != "":
 		return d.usage("-topics and -group are mutually exclusive")
 	case !withKafka && (d.topics != "" || d.group != ""):
-		return d.usage("no Kafka broker: give -kafka or set $%s, for example localhost:9092", kafkaVariable)
+		return d.usage("no Kafka broker: give -kafka or set $%s, for example localhost:9092", kafkaconn.BrokersVariable)
 	case withManagement && d.management == "":
 		return d.usage("-queues needs -amqp-management or $%s, for example http://user@localhost:15672", managementVariable)
 	case given["amqp-management"] && !withManagement:
 		return d.usage("name the queues to check with -queues")
-	case d.topics != "" && len(splitNames(d.topics)) == 0, withManagement && len(splitNames(d.queues)) == 0:
+	case d.topics != "" && len(input.Names(d.topics)) == 0, withManagement && len(input.Names(d.queues)) == 0:
 		return d.usage("-topics and -queues take comma-separated names, such as a,b")
 	case given["retention"] && d.retention == 0:
 		return d.usage("-retention must be more than 0")
@@ -102,11 +96,11 @@ func (d *doctorCommand) run(ctx context.Context) error {
 	}
 	if withKafka {
 		var err error
-		d.cluster, err = d.kafkaCluster(&d.kafka)
+		d.cluster, err = d.kafka.Cluster()
 		if err != nil {
-			return err
+			return d.usage("%s", err)
 		}
-		kafka, err = d.cluster.newClient(kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))
+		kafka, err = d.cluster.NewClient(kgo.ClientID("semel-doctor"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))
 		if err != nil {
 			return d.usage("%s", err)
 		}
@@ -121,7 +115,7 @@ func (d *doctorCommand) run(ctx context.Context) error {
 		findings = append(findings, d.examineKafka(ctx, kafka, consumers)...)
 	}
 	if management != nil {
-		findings = append(findings, brokers.Queues(ctx, management, d.vhost, splitNames(d.queues), consumers)...)
+		findings = append(findings, brokers.Queues(ctx, management, d.vhost, input.Names(d.queues), consumers)...)
 	}
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -136,22 +130,10 @@ func newManagement(url string) (*brokers.Management, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(nodes, isMisreadBrokerURL) {
-		return nil, errors.New("expected the form http://user:password@host:15672" + escapeAdvice)
+	if slices.ContainsFunc(nodes, input.IsMisreadBrokerURL) {
+		return nil, errors.New("expected the form http://user:password@host:15672" + input.EscapeAdvice)
 	}
 	return brokers.NewManagement(nodes...)
-}
-
-// splitNames splits a comma-separated flag value. Names may contain spaces.
-func splitNames(text string) []string {
-	var names []string
-	for name := range strings.SplitSeq(text, ",") {
-		name = strings.TrimSpace(name)
-		if name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // examineDatabase runs all checks that need no broker. It returns an error only
@@ -201,7 +183,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
-			if concerns, err := d.readConcerns(ctx); err != nil {
+			if concerns, err := readConcerns(ctx, d.invocation); err != nil {
 				add(doctor.QueryFailed("concern", "", err))
 			} else {
 				add(doctor.Concerns(concerns, d.consumer)...)
@@ -249,12 +231,84 @@ func (d *doctorCommand) examineKafka(ctx context.Context, client *kgo.Client, co
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
-		advice := cmp.Or(kafkaAdvice(err), "check that the brokers are running and that -kafka names them")
+		advice := cmp.Or(kafkaconn.Advice(err), "check that the brokers are running and that -kafka names them")
 		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("ask Kafka at %s: %w", d.cluster, err), advice)}
 	}
 	admin := kadm.NewClient(client)
 	if d.topics != "" {
-		return brokers.Topics(ctx, admin, splitNames(d.topics), consumers)
+		return brokers.Topics(ctx, admin, input.Names(d.topics), consumers)
 	}
 	return append(brokers.GroupTopics(ctx, admin, d.group, consumers), brokers.GroupBacklogs(ctx, admin, d.group, consumers)...)
+}
+
+// report prints the findings and returns the error that sets the exit code.
+func (d *doctorCommand) report(findings []doctor.Finding) error {
+	if d.asJSON {
+		if err := output.JSON(d.stdout, findingObjects(findings)); err != nil {
+			return err
+		}
+	} else {
+		d.print(findings)
+	}
+	if doctor.Count(findings, doctor.Problem) > 0 {
+		return errProblem
+	}
+	for i := range findings {
+		if findings[i].Failed {
+			return errIncomplete
+		}
+	}
+	return nil
+}
+
+func findingObjects(findings []doctor.Finding) []output.Object {
+	objects := make([]output.Object, 0, len(findings))
+	for i := range findings {
+		f := &findings[i]
+		o := output.Object{"check": f.Check, "level": strings.ReplaceAll(f.Level.String(), " ", "_")}
+		o.PutText("object", f.Object)
+		o.PutText("consumer", f.Consumer)
+		o.PutText("found", f.Found)
+		o.PutText("why", f.Why)
+		o.PutText("do", f.Do)
+		objects = append(objects, o)
+	}
+	return objects
+}
+
+// Layout of the text output, in columns.
+const (
+	// findingIndent leaves room for the longest level, "not checked".
+	findingIndent = 13
+
+	adviceIndent = findingIndent + 5
+)
+
+func (d *doctorCommand) print(findings []doctor.Finding) {
+	for i := range findings {
+		f := &findings[i]
+		head := f.Check
+		if f.Object != "" {
+			head += " " + f.Object
+		}
+		if f.Consumer != "" {
+			head += ", consumer " + f.Consumer
+		}
+		fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%-*s", findingIndent, f.Level), head+": "+f.Found))
+		if f.Why != "" {
+			fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%*s", adviceIndent, "why: "), f.Why))
+		}
+		if f.Do != "" {
+			fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%*s", adviceIndent, "do:  "), f.Do))
+		}
+	}
+	fmt.Fprintf(d.stdout, "\n%s, %s, %d not checked, %d ok\n", counted(doctor.Count(findings, doctor.Problem), "problem"),
+		counted(doctor.Count(findings, doctor.Warning), "warning"), doctor.Count(findings, doctor.NotChecked), doctor.Count(findings, doctor.OK))
+}
+
+func counted(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
 }

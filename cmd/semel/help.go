@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"flag"
 	"fmt"
 	"io"
@@ -10,11 +9,16 @@ import (
 )
 
 // exitCodes describes the exit codes 0, 1 and 2 in a help text. An empty field has the usual meaning.
-type exitCodes struct{ zero, one, two string }
+type exitCodes struct {
+	zero, one, two string
+
+	// twoIsFinding reserves code 2 for a finding. An invalid command line then gives 1.
+	twoIsFinding bool
+}
 
 // monitorCodes returns the exit codes of a command whose code 2 is reserved for a finding.
 func monitorCodes(zero, two string) exitCodes {
-	return exitCodes{zero, "the command line is invalid, or a check could not run", two}
+	return exitCodes{zero: zero, one: "the command line is invalid, or a check could not run", two: two, twoIsFinding: true}
 }
 
 // serverCodes returns the exit codes of a command that runs until it is interrupted.
@@ -28,24 +32,39 @@ func (e exitCodes) print(w io.Writer) {
 }
 
 // helpFor prints the help of the subcommand that names lead to. It ignores flags and a
-// command's arguments, so that "help" before a whole command line never runs that command.
-func (c command) helpFor(ctx context.Context, path string, names []string, stdout, stderr io.Writer) error {
-	switch {
-	case c.group == nil:
-		return c.run(ctx, path, []string{"-h"}, stdout, stderr)
-	case len(names) == 0 || names[0] == "help" || strings.HasPrefix(names[0], "-"):
-		c.help(path, stdout)
+// command's arguments, so that "help" may stand before a whole command line.
+func (c command) helpFor(path string, names []string, w io.Writer) error {
+	if c.group == nil || len(names) == 0 || names[0] == "help" || strings.HasPrefix(names[0], "-") {
+		c.help(path, w)
 		return flag.ErrHelp
 	}
 	sub, err := c.find(path, names[0])
 	if err != nil {
 		return err
 	}
-	return sub.helpFor(ctx, path+" "+sub.name, names[1:], stdout, stderr)
+	return sub.helpFor(path+" "+sub.name, names[1:], w)
 }
 
-// help prints the help of a group.
 func (c command) help(path string, w io.Writer) {
+	if c.group != nil {
+		c.groupHelp(path, w)
+		return
+	}
+	fmt.Fprintf(w, "%s\n\nUsage: %s%s\n\n", c.summary, path, c.synopsis)
+	flags := c.flags()
+	flags.SetOutput(w)
+	flags.PrintDefaults()
+	if c.note != "" {
+		fmt.Fprintf(w, "\n%s\n", c.note)
+	}
+	exits := c.exits
+	if flags.Lookup("yes") != nil {
+		exits.one = cmp.Or(exits.one, "-yes is missing, a part of the change was not made, or the command failed or was interrupted")
+	}
+	exits.print(w)
+}
+
+func (c command) groupHelp(path string, w io.Writer) {
 	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND\n\n", c.summary, path)
 	width := 0
 	for _, sub := range c.group {
@@ -56,19 +75,4 @@ func (c command) help(path string, w io.Writer) {
 	}
 	c.exits.print(w)
 	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)
-}
-
-// help prints the help of an action, which has declared its flags by now.
-func (c *invocation) help() {
-	fmt.Fprintf(c.stdout, "%s\n\nUsage: %s%s\n\n", c.cmd.summary, c.path, c.cmd.synopsis)
-	c.flags.SetOutput(c.stdout)
-	c.flags.PrintDefaults()
-	if c.cmd.note != "" {
-		fmt.Fprintf(c.stdout, "\n%s\n", c.cmd.note)
-	}
-	exits := c.cmd.exits
-	if c.flags.Lookup("yes") != nil {
-		exits.one = cmp.Or(exits.one, "-yes is missing, a part of the change was not made, or the command failed or was interrupted")
-	}
-	exits.print(c.stdout)
 }

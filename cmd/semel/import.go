@@ -3,12 +3,15 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/idimport"
 )
 
@@ -20,7 +23,7 @@ A Semel consumer may run meanwhile, but it handles messages whose ids are not im
 The consumer's retention (default 14 days) counts from the import.
 The database role needs SELECT on the column. With -yes it needs the application privileges ("semel migrate grants").`
 
-func importIDs(ctx context.Context, c *invocation) error {
+func importIDs(c *invocation) runFunc {
 	var cfg idimport.Config
 	c.needsDatabase()
 	c.flags.StringVar(&cfg.Table, "from", "", "`table` or view with the handled ids, written as in SQL: shop.\"Events\"")
@@ -29,46 +32,45 @@ func importIDs(ctx context.Context, c *invocation) error {
 	c.flags.StringVar(&cfg.Case, "case", "", "convert ASCII letters to this `case`: upper or lower")
 	c.flags.IntVar(&cfg.Batch, "batch", 1000, "maximum number of ids per transaction")
 	f := c.confirmFlags("counts")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	switch {
-	case cfg.Table == "" || cfg.Column == "" || cfg.Consumer == "":
-		return c.usage("%s needs -from, -id and -consumer", c.path)
-	case cfg.Case != "" && cfg.Case != "upper" && cfg.Case != "lower":
-		return c.usage("-case %q: must be upper or lower", cfg.Case)
-	case cfg.Batch < 1:
-		return c.usage("-batch must be at least 1")
-	}
-	if err := dedup.CheckConsumer(cfg.Consumer); err != nil {
-		return c.usage("-consumer: %s", err)
-	}
-	cfg.Schema, cfg.Write = c.schema, f.yes
-	line := c.progressBar(f.asJSON)
-	cfg.Reading = func(rows int64) { line.unknown(fmt.Sprintf("%d rows read", rows)) }
-	cfg.Progress = func(done, total int64) {
-		line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %d ids done", done, total))
-		line.log(fmt.Sprintf("%d of %d ids done (%d %%)", done, total, 100*done/total))
-	}
-	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		consumers, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		switch {
+		case cfg.Table == "" || cfg.Column == "" || cfg.Consumer == "":
+			return c.usage("%s needs -from, -id and -consumer", c.path)
+		case cfg.Case != "" && cfg.Case != "upper" && cfg.Case != "lower":
+			return c.usage("-case %q: must be upper or lower", cfg.Case)
+		case cfg.Batch < 1:
+			return c.usage("-batch must be at least 1")
 		}
-		line.begin("reading the table")
-		r, err := idimport.Run(ctx, conn, cfg)
-		line.clear()
-		if err != nil {
-			return err
+		if err := dedup.CheckConsumer(cfg.Consumer); err != nil {
+			return c.usage("-consumer: %s", err)
 		}
-		if err := c.printImport(f, r, importNotes(cfg, r, consumers)); err != nil {
-			return err
+		cfg.Schema, cfg.Write = c.schema, f.yes
+		line := c.progressBar(f.asJSON)
+		cfg.Reading = func(rows int64) { line.Unknown(fmt.Sprintf("%d rows read", rows)) }
+		cfg.Progress = func(done, total int64) {
+			line.Advance(float64(done)/float64(total), fmt.Sprintf("%d of %d ids done", done, total))
+			line.Log(fmt.Sprintf("%d of %d ids done (%d %%)", done, total, 100*done/total))
 		}
-		if !f.yes {
-			return errNotConfirmed
-		}
-		return nil
-	})
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			consumers, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
+			if err != nil {
+				return err
+			}
+			line.Begin("reading the table")
+			r, err := idimport.Run(ctx, conn, cfg)
+			line.Clear()
+			if err != nil {
+				return err
+			}
+			if err := printImport(c.stdout, f, r, importNotes(cfg, r, consumers)); err != nil {
+				return err
+			}
+			if !f.yes {
+				return errNotConfirmed
+			}
+			return nil
+		})
+	}
 }
 
 // importNotes names the causes for which a handled message could run again.
@@ -86,9 +88,9 @@ func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []s
 	return append(notes, "imported records expire after the consumer's retention (default 14 days), counted from the import")
 }
 
-func (c *invocation) printImport(f *confirmation, r idimport.Report, notes []string) error {
+func printImport(w io.Writer, f *confirmation, r idimport.Report, notes []string) error {
 	if f.asJSON {
-		return writeJSON(c.stdout, object{
+		return output.JSON(w, output.Object{
 			"dry_run": !f.yes, "rows": r.Rows, "new": r.New, "recorded": r.Recorded, "unsettled": r.Unsettled,
 			"repeated": r.Repeated, "null": r.Null, "unusable": r.Unusable, "notes": notes,
 		})
@@ -97,7 +99,7 @@ func (c *invocation) printImport(f *confirmation, r idimport.Report, notes []str
 	if f.yes {
 		verb = "imported"
 	}
-	fmt.Fprintf(c.stdout, "%d rows read\n%d %s\n", r.Rows, r.New, verb)
+	fmt.Fprintf(w, "%d rows read\n%d %s\n", r.Rows, r.New, verb)
 	for _, t := range []tally{
 		{"already on record", r.Recorded},
 		{"stored message or dead letter", r.Unsettled},
@@ -106,11 +108,11 @@ func (c *invocation) printImport(f *confirmation, r idimport.Report, notes []str
 		{"unusable id", r.Unusable},
 	} {
 		if t.n > 0 {
-			fmt.Fprintf(c.stdout, "%d skipped: %s\n", t.n, t.done)
+			fmt.Fprintf(w, "%d skipped: %s\n", t.n, t.done)
 		}
 	}
 	for _, note := range notes {
-		fmt.Fprintf(c.stdout, "note: %s\n", printable(note))
+		fmt.Fprintf(w, "note: %s\n", display.Escape(note))
 	}
 	return nil
 }

@@ -4,35 +4,38 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 func inboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", do: inboxStatus},
-		{name: "groups", synopsis: " [flags]", summary: "Group the messages that wait for a retry by cause.", do: inboxGroups},
-		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", do: inboxList},
-		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", do: inboxShow},
-		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages ready immediately.", note: asApplication, do: inboxRunNow},
-		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Remove messages that were stored by mistake.", note: aboutRemove + asApplication, do: inboxRemove},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old records of handled messages.", note: asApplication, do: inboxPurge},
+		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", declare: inboxStatus},
+		{name: "groups", synopsis: " [flags]", summary: "Group the messages that wait for a retry by cause.", declare: inboxGroups},
+		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", declare: inboxList},
+		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", declare: inboxShow},
+		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages ready immediately.", note: asApplication, declare: inboxRunNow},
+		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Remove messages that were stored by mistake.", note: aboutRemove + asApplication, declare: inboxRemove},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old records of handled messages.", note: asApplication, declare: inboxPurge},
 	}
 }
 
 // withInbox checks the schema and the consumer, if one is named, and then runs
 // do.
-func (c *invocation) withInbox(ctx context.Context, consumer string, do func(conn *pgx.Conn, store inbox.Store) error) error {
+func withInbox(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store inbox.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		if consumer != "" {
-			if err := c.checkConsumer(ctx, conn, dlq.NewStore(c.schema), consumer); err != nil {
+			if err := c.checkConsumer(ctx, conn, consumer); err != nil {
 				return err
 			}
 		}
@@ -40,54 +43,53 @@ func (c *invocation) withInbox(ctx context.Context, consumer string, do func(con
 	})
 }
 
-func inboxStatus(ctx context.Context, c *invocation) error {
+func inboxStatus(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
+	return func(ctx context.Context) error {
+		return withInbox(ctx, c, "", func(conn *pgx.Conn, store inbox.Store) error {
+			st, err := store.Status(ctx, conn)
+			if err != nil {
+				return err
+			}
+			if *asJSON {
+				return output.JSON(c.stdout, inboxStatusObject(st))
+			}
+			return printInboxStatus(c.stdout, st)
+		})
 	}
-	return c.withInbox(ctx, "", func(conn *pgx.Conn, store inbox.Store) error {
-		st, err := store.Status(ctx, conn)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return writeJSON(c.stdout, inboxStatusObject(st))
-		}
-		return c.printInboxStatus(st)
-	})
 }
 
-func (c *invocation) printInboxStatus(st *inbox.Status) error {
+func printInboxStatus(w io.Writer, st *inbox.Status) error {
 	if len(st.Consumers) == 0 {
-		fmt.Fprintln(c.stdout, "the inbox is empty")
+		fmt.Fprintln(w, "the inbox is empty")
 		return nil
 	}
-	t := newTable(c.stdout, "CONSUMER", "READY", "DELAYED", "TAKEN", "BEHIND", "PARKED", "READY FOR", "OLDEST", "NEXT DUE")
+	t := output.NewTable(w, "CONSUMER", "READY", "DELAYED", "TAKEN", "BEHIND", "PARKED", "READY FOR", "OLDEST", "NEXT DUE")
 	for i := range st.Consumers {
 		s := &st.Consumers[i]
 		readyFor, oldest, next := "", "", ""
 		if s.OldestReady > 0 {
-			readyFor = ageText(s.OldestReady)
+			readyFor = output.Age(s.OldestReady)
 		}
 		if s.Oldest > 0 {
-			oldest = ageText(s.Oldest)
+			oldest = output.Age(s.Oldest)
 		}
 		if !s.NextDue.IsZero() {
-			next = formatTime(s.NextDue)
+			next = output.Time(s.NextDue)
 		}
-		t.row(nameOr(s.Consumer, s.ConsumerID), s.Ready, s.Delayed, s.Taken, s.Behind, s.Parked, readyFor, oldest, next)
+		t.Row(nameOr(s.Consumer, s.ConsumerID), s.Ready, s.Delayed, s.Taken, s.Behind, s.Parked, readyFor, oldest, next)
 	}
-	if err := t.flush(); err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	if st.AtLeast {
-		fmt.Fprintln(c.stdout, "\ncounting stopped early: these are lower bounds")
+		fmt.Fprintln(w, "\ncounting stopped early: these are lower bounds")
 	}
 	return nil
 }
 
-func inboxList(ctx context.Context, c *invocation) error {
+func inboxList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{
 		string(inbox.StateReady), string(inbox.StateDelayed), string(inbox.StateTaken),
@@ -101,58 +103,57 @@ func inboxList(ctx context.Context, c *invocation) error {
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.After, "after", 0, "only those with a greater `seq`: the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if f.Limit < 1 || f.After < 0 {
-		return c.usage("-limit must be at least 1 and -after not negative")
-	}
-	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
-	}
-	if *state != allStates {
-		f.State = inbox.State(*state)
-	}
-	f.Key = []byte(*key)
-	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
-		records, err := store.List(ctx, conn, f)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		if f.Limit < 1 || f.After < 0 {
+			return c.usage("-limit must be at least 1 and -after not negative")
 		}
-		if *asJSON {
-			return writeJSON(c.stdout, storedObjects(records))
+		if !slices.Contains(states, *state) {
+			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}
-		if len(records) == 0 {
-			fmt.Fprintln(c.stdout, "no messages")
+		if *state != allStates {
+			f.State = inbox.State(*state)
+		}
+		f.Key = []byte(*key)
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+			records, err := store.List(ctx, conn, f)
+			if err != nil {
+				return err
+			}
+			if *asJSON {
+				return output.JSON(c.stdout, storedObjects(records))
+			}
+			if len(records) == 0 {
+				fmt.Fprintln(c.stdout, "no messages")
+				return nil
+			}
+			if err := printStored(c.stdout, records); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Message.ID == "" }) {
+				fmt.Fprintln(c.stdout, "\nfor a message without an id, use -seq SEQ with show, run-now or remove")
+			}
+			if len(records) == f.Limit {
+				fmt.Fprintf(c.stdout, "\nthere may be more: continue with -after %d\n", records[len(records)-1].Seq)
+			}
 			return nil
-		}
-		if err := c.printStored(records); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Message.ID == "" }) {
-			fmt.Fprintln(c.stdout, "\nfor a message without an id, use -seq SEQ with show, run-now or remove")
-		}
-		if len(records) == f.Limit {
-			fmt.Fprintf(c.stdout, "\nthere may be more: continue with -after %d\n", records[len(records)-1].Seq)
-		}
-		return nil
-	})
+		})
+	}
 }
 
-func (c *invocation) printStored(records []inbox.Record) error {
-	t := newTable(c.stdout, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "LETTER", "ERROR")
+func printStored(w io.Writer, records []inbox.Record) error {
+	t := output.NewTable(w, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		ready, letter := "", ""
 		if !r.ReadyAt.IsZero() {
-			ready = formatTime(r.ReadyAt)
+			ready = output.Time(r.ReadyAt)
 		}
 		if r.DeadLetterID != 0 {
 			letter = fmt.Sprint(r.DeadLetterID)
 		}
-		t.row(r.Seq, nameOr(r.Consumer, r.ConsumerID), r.State, ready, string(r.Message.Key), r.Message.Type, r.Message.ID, r.Attempts, letter, errorText(r))
+		t.Row(r.Seq, nameOr(r.Consumer, r.ConsumerID), r.State, ready, string(r.Message.Key), r.Message.Type, r.Message.ID, r.Attempts, letter, errorText(r))
 	}
-	return t.flush()
+	return t.Flush()
 }
 
 // errorText returns the damage of a row or else the last error of its message.
@@ -164,7 +165,7 @@ func errorText(r *inbox.Record) string {
 }
 
 // seqFlag collects the distinct values of -seq.
-func (c *invocation) seqFlag() *[]int64 {
+func seqFlag(c *invocation) *[]int64 {
 	var seqs []int64
 	c.flags.Func("seq", "the `number` under SEQ in \"semel inbox list\", instead of consumer and id; may be repeated", func(text string) error {
 		seq, err := strconv.ParseInt(text, 10, 64)
@@ -205,4 +206,160 @@ func loadStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, consumer
 		records = append(records, w.Record)
 	}
 	return records, nil
+}
+
+func inboxShow(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	consumer := c.flags.String("consumer", "", "`name` of the consumer that the message waits for")
+	seq := c.flags.Int64("seq", 0, "the sequence `number` of the message, instead of consumer and id")
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	return func(ctx context.Context) error {
+		switch {
+		case *seq < 0:
+			return c.usage("-seq must be at least 1")
+		case *seq > 0 && (len(c.args) > 0 || *consumer != ""):
+			return c.usage("name a message by its id and -consumer or by -seq, not both")
+		case *seq == 0 && (len(c.args) != 1 || *consumer == ""):
+			return c.usage("%s needs -consumer and one argument, the id of a message, or -seq: see \"semel inbox list\"", c.path)
+		}
+		return withInbox(ctx, c, *consumer, func(conn *pgx.Conn, store inbox.Store) error {
+			var w *inbox.Whole
+			var err error
+			if *seq > 0 {
+				w, err = store.LoadSeq(ctx, conn, *seq)
+			} else {
+				w, err = loadByID(ctx, conn, store, *consumer, c.args[0])
+			}
+			if err != nil {
+				return err
+			}
+			c.recordLook(ctx, conn, audit.Decision{ConsumerID: w.ConsumerID, MessageID: w.MessageID, LetterID: w.DeadLetterID})
+			if *asJSON {
+				return output.JSON(c.stdout, wholeStored(w))
+			}
+			return printWholeStored(c.stdout, w)
+		})
+	}
+}
+
+func printWholeStored(out io.Writer, w *inbox.Whole) error {
+	field := output.Fields(out)
+	field("seq", strconv.FormatInt(w.Seq, 10))
+	field("consumer", nameOr(w.Consumer, w.ConsumerID))
+	field("state", string(w.State))
+	for _, at := range storedTimes(&w.Record) {
+		if !at.time.IsZero() {
+			field(at.label, output.Time(at.time))
+		}
+	}
+	field("attempts", strconv.Itoa(w.Attempts))
+	if w.DeadLetterID != 0 {
+		field("dead letter", strconv.FormatInt(w.DeadLetterID, 10))
+	}
+	field("damage", strings.Join(w.Damage, "; "))
+	field("altered", w.Altered)
+	fmt.Fprintln(out)
+	printMessage(out, w.Message, uuidText(w.MessageID))
+	printErrors(out, w.Errors)
+	if w.Letter != nil {
+		fmt.Fprintf(out, "\nits dead letter %d\n", w.Letter.ID)
+		field("  reason", string(w.Letter.Reason))
+		field("  state", string(w.Letter.State))
+		field("  owner", w.Letter.Owner)
+		field("  decided by", w.Letter.DecidedBy)
+		if w.State != inbox.StateParked { // otherwise printed above
+			printErrors(out, w.Letter.Errors)
+		}
+	}
+	if err := printBefore(out, w); err != nil {
+		return err
+	}
+	if w.Letter != nil && !w.Letter.RedactedAt.IsZero() {
+		fmt.Fprint(out, "\npayload and header values were deleted\n")
+		return nil
+	}
+	content{w.Message.Headers, w.Message.Payload, w.Encoded, w.KeyID}.print(out)
+	return nil
+}
+
+// printBefore lists the earlier messages with the same key.
+func printBefore(out io.Writer, w *inbox.Whole) error {
+	if w.CountBefore == 0 {
+		return nil
+	}
+	fmt.Fprintf(out, "\nearlier messages with the same key: %d\n", w.CountBefore)
+	return printStored(out, w.Before)
+}
+
+func inboxStatusObject(st *inbox.Status) output.Object {
+	consumers := make([]output.Object, 0, len(st.Consumers))
+	for i := range st.Consumers {
+		s := &st.Consumers[i]
+		o := output.Object{
+			"consumer": nameOr(s.Consumer, s.ConsumerID), "consumer_id": s.ConsumerID,
+			"ready": s.Ready, "delayed": s.Delayed, "taken": s.Taken, "behind": s.Behind, "parked": s.Parked,
+			"oldest_ready_seconds": nil, "oldest_seconds": nil, "next_due": nil,
+		}
+		if s.OldestReady > 0 {
+			o["oldest_ready_seconds"] = s.OldestReady.Truncate(time.Millisecond).Seconds()
+		}
+		if s.Oldest > 0 {
+			o["oldest_seconds"] = s.Oldest.Truncate(time.Millisecond).Seconds()
+		}
+		o.PutTime("next_due", s.NextDue)
+		consumers = append(consumers, o)
+	}
+	return output.Object{"consumers": consumers, "at_least": st.AtLeast}
+}
+
+func storedTimes(r *inbox.Record) []namedTime {
+	return []namedTime{
+		{"stored", "stored_at", r.StoredAt},
+		{"ready", "ready_at", r.ReadyAt},
+		{"parked", "parked_at", r.ParkedAt},
+		{"first failed", "first_failed_at", r.FirstFailedAt},
+		{"last failed", "last_failed_at", r.LastFailedAt},
+	}
+}
+
+func storedObjects(records []inbox.Record) []output.Object {
+	objects := make([]output.Object, 0, len(records))
+	for i := range records {
+		objects = append(objects, storedObject(&records[i]))
+	}
+	return objects
+}
+
+// storedObject returns the JSON form of a stored message without payload and
+// headers. The keys match the column names.
+func storedObject(r *inbox.Record) output.Object {
+	out := output.Object{
+		"seq": r.Seq, "consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": uuidText(r.MessageID),
+		"state": r.State, "attempts": r.Attempts, "errors": r.Errors, "damage": r.Damage,
+	}
+	if r.Fingerprint != nil {
+		out["fingerprint"] = strconv.FormatInt(*r.Fingerprint, 10) // a JSON number could lose precision
+	}
+	if r.DeadLetterID != 0 {
+		out["dead_letter_id"] = r.DeadLetterID
+	}
+	for _, at := range storedTimes(r) {
+		out.PutTime(at.column, at.time)
+	}
+	out.PutText("altered", r.Altered)
+	putMessage(out, r.Message)
+	return out
+}
+
+// wholeStored is storedObject with payload, headers, the dead letter and the
+// earlier messages of the key.
+func wholeStored(w *inbox.Whole) output.Object {
+	out := storedObject(&w.Record)
+	content{w.Message.Headers, w.Message.Payload, w.Encoded, w.KeyID}.put(out)
+	out["before"], out["count_before"] = storedObjects(w.Before), w.CountBefore
+	if w.Letter != nil {
+		out["dead_letter"] = letterObject(w.Letter)
+	}
+	return out
 }

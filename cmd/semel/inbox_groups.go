@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/retrying"
@@ -14,80 +16,79 @@ import (
 
 const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"
 
-func (c *invocation) searchFlag(f *retrying.Filter) {
+func searchFlag(c *invocation, f *retrying.Filter) {
 	c.flags.Func("search", "only messages with this `text` in an error, in upper or lower case", func(text string) error {
 		f.Search = text
 		return retrying.CheckSearch(text)
 	})
 }
 
-func inboxGroups(ctx context.Context, c *invocation) error {
+func inboxGroups(c *invocation) runFunc {
 	c.needsDatabase()
 	var f retrying.Filter
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
-	c.searchFlag(&f)
+	searchFlag(c, &f)
 	limit := c.flags.Int("limit", 20, "maximum number of groups")
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
+	return func(ctx context.Context) error {
+		if *limit < 1 {
+			return c.usage("-limit must be at least 1")
+		}
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+			survey, err := retrying.NewStore(c.schema).Survey(ctx, conn, f)
+			if err != nil {
+				return err
+			}
+			shown := survey.Groups[:min(len(survey.Groups), *limit)]
+			if *asJSON {
+				return output.JSON(c.stdout, output.Object{"groups": output.Objects(shown, waitingObject), "total_groups": len(survey.Groups), "at_least": survey.Partial})
+			}
+			if len(shown) == 0 {
+				fmt.Fprintln(c.stdout, "no matching message waits for a retry")
+			}
+			for i := range shown {
+				printWaitingGroup(c.stdout, &shown[i])
+				fmt.Fprintln(c.stdout)
+			}
+			if more := len(survey.Groups) - len(shown); more > 0 {
+				fmt.Fprintf(c.stdout, "and %d more: raise -limit, or add a filter\n", more)
+			}
+			if survey.Partial {
+				fmt.Fprintln(c.stdout, partialSurvey)
+			}
+			if len(shown) > 0 {
+				fmt.Fprintln(c.stdout, "after a fix: semel inbox run-now -group GROUP, with the same filter")
+			}
+			return nil
+		})
 	}
-	if *limit < 1 {
-		return c.usage("-limit must be at least 1")
-	}
-	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
-		survey, err := retrying.NewStore(c.schema).Survey(ctx, conn, f)
-		if err != nil {
-			return err
-		}
-		shown := survey.Groups[:min(len(survey.Groups), *limit)]
-		if *asJSON {
-			return writeJSON(c.stdout, object{"groups": objects(shown, waitingObject), "total_groups": len(survey.Groups), "at_least": survey.Partial})
-		}
-		if len(shown) == 0 {
-			fmt.Fprintln(c.stdout, "no matching message waits for a retry")
-		}
-		for i := range shown {
-			c.printWaitingGroup(&shown[i])
-			fmt.Fprintln(c.stdout)
-		}
-		if more := len(survey.Groups) - len(shown); more > 0 {
-			fmt.Fprintf(c.stdout, "and %d more: raise -limit, or add a filter\n", more)
-		}
-		if survey.Partial {
-			fmt.Fprintln(c.stdout, partialSurvey)
-		}
-		if len(shown) > 0 {
-			fmt.Fprintln(c.stdout, "after a fix: semel inbox run-now -group GROUP, with the same filter")
-		}
-		return nil
-	})
 }
 
-func (c *invocation) printWaitingGroup(g *retrying.Group) {
+func printWaitingGroup(w io.Writer, g *retrying.Group) {
 	atLeast := ""
 	if g.Partial {
 		atLeast = "at least "
 	}
-	c.printLine("%s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Type)
-	c.printLine("  %s%s, %d delayed, since %s", atLeast, display.Count(g.Count, "message"), g.Delayed, formatTime(g.Oldest))
-	c.printLine("  error  %s", cmp.Or(g.Pattern, "none: the messages were postponed"))
+	output.Line(w, "%s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Type)
+	output.Line(w, "  %s%s, %d delayed, since %s", atLeast, display.Count(g.Count, "message"), g.Delayed, output.Time(g.Oldest))
+	output.Line(w, "  error  %s", cmp.Or(g.Pattern, "none: the messages were postponed"))
 	if !g.Next.IsZero() {
-		c.printLine("  next   %s", formatTime(g.Next))
+		output.Line(w, "  next   %s", output.Time(g.Next))
 	}
 }
 
-func waitingObject(g retrying.Group) object {
-	o := object{
+func waitingObject(g retrying.Group) output.Object {
+	o := output.Object{
 		"id": g.ID, "consumer": nameOr(g.Consumer, g.ConsumerID), "message_type": g.Type, "pattern": g.Pattern,
 		"count": g.Count, "delayed": g.Delayed, "at_least": g.Partial,
 	}
-	o.putTime("first_failed_at", g.Oldest)
-	o.putTime("next_due", g.Next)
+	o.PutTime("first_failed_at", g.Oldest)
+	o.PutTime("next_due", g.Next)
 	return o
 }
 
 // runGroupNow previews a group and, with -yes, makes its delayed messages ready.
-func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f retrying.Filter, id, by string, confirmed *confirmation) error {
+func runGroupNow(ctx context.Context, c *invocation, conn *pgx.Conn, f retrying.Filter, id, by string, confirmed *confirmation) error {
 	store := retrying.NewStore(c.schema)
 	survey, err := store.Survey(ctx, conn, f)
 	if err != nil {
@@ -101,22 +102,22 @@ func (c *invocation) runGroupNow(ctx context.Context, conn *pgx.Conn, f retrying
 		return fmt.Errorf("no waiting message matches group %s: see \"semel inbox groups\"", id)
 	case !confirmed.asJSON:
 		fmt.Fprintf(c.stdout, "%s make ready all delayed messages of:\n", willOrWould(confirmed.yes))
-		c.printWaitingGroup(g)
+		printWaitingGroup(c.stdout, g)
 	case !confirmed.yes:
-		return cmp.Or(writeJSON(c.stdout, waitingObject(*g)), errNotConfirmed)
+		return cmp.Or(output.JSON(c.stdout, waitingObject(*g)), errNotConfirmed)
 	}
 	if !confirmed.yes {
 		return errNotConfirmed
 	}
-	line := newProgressLine(c.stderr)
+	line := output.NewProgress(c.stderr)
 	selection := retrying.Selection{ConsumerID: g.ConsumerID, Group: g.ID, Search: f.Search, At: survey.At}
-	result, err := store.RunNow(ctx, conn, selection, by, func(r retrying.Result) { line.print(fmt.Sprintf("%d made ready", r.Ready)) })
-	line.clear()
+	result, err := store.RunNow(ctx, conn, selection, by, func(r retrying.Result) { line.Print(fmt.Sprintf("%d made ready", r.Ready)) })
+	line.Clear()
 	if err == nil && result.Busy > 0 {
 		err = fmt.Errorf("%s stayed unchanged, because of another transaction: run this command again", display.Count(result.Busy, "message"))
 	}
 	if confirmed.asJSON {
-		return cmp.Or(writeJSON(c.stdout, object{"group": g.ID, "changed": result.Ready, "busy": result.Busy}), err)
+		return cmp.Or(output.JSON(c.stdout, output.Object{"group": g.ID, "changed": result.Ready, "busy": result.Busy}), err)
 	}
 	fmt.Fprintf(c.stdout, "\n%d made ready\n", result.Ready)
 	return err

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/inbox"
 )
 
@@ -16,50 +18,50 @@ const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq
 Its id stays on record, so a later copy is a duplicate. The next message of its key may run.
 `
 
-func inboxRemove(ctx context.Context, c *invocation) error {
+func inboxRemove(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	f := inbox.Filter{Limit: bulkPage}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
 	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
 	all := c.flags.Bool("all", false, "all its messages, instead of ids")
-	seqs, by, confirmed := c.seqFlag(), c.byFlag(), c.confirmFlags("messages")
-	ids, err := c.parse()
-	if err != nil {
-		return err
-	}
-	f.Key = []byte(*key)
-	filtered := f.Type != "" || *key != "" || *all
-	switch {
-	case len(*seqs) > 0 && (f.Consumer != "" || len(ids) > 0 || filtered):
-		return c.usage("choose messages by -seq or by -consumer with ids or flags, not both")
-	case len(*seqs) == 0 && (f.Consumer == "" || len(ids) == 0 && !filtered):
-		return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all; or only -seq: see \"semel inbox list\"", c.path)
-	case len(ids) > 0 && filtered:
-		return c.usage("name messages by their ids or choose them by flags, not both")
-	}
-	name, err := c.operatorName(*by)
-	if err != nil {
-		return err
-	}
-	return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
-		records, err := chooseStored(ctx, conn, store, f, ids, *seqs)
+	seqs, by, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
+	return func(ctx context.Context) error {
+		ids := c.args
+		f.Key = []byte(*key)
+		filtered := f.Type != "" || *key != "" || *all
+		switch {
+		case len(*seqs) > 0 && (f.Consumer != "" || len(ids) > 0 || filtered):
+			return c.usage("choose messages by -seq or by -consumer with ids or flags, not both")
+		case len(*seqs) == 0 && (f.Consumer == "" || len(ids) == 0 && !filtered):
+			return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all; or only -seq: see \"semel inbox list\"", c.path)
+		case len(ids) > 0 && filtered:
+			return c.usage("name messages by their ids or choose them by flags, not both")
+		}
+		name, err := c.operatorName(*by)
 		if err != nil {
 			return err
 		}
-		if len(records) == 0 && !confirmed.asJSON {
-			fmt.Fprintln(c.stdout, "no messages")
-			return nil
-		}
-		if err := c.previewRemoval(records, confirmed); err != nil {
-			return err
-		}
-		if !confirmed.yes {
-			return errNotConfirmed
-		}
-		letters, err := store.Remove(ctx, conn, records, name)
-		return errors.Join(err, c.reportRemoval(records, letters, confirmed))
-	})
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+			records, err := chooseStored(ctx, conn, store, f, ids, *seqs)
+			if err != nil {
+				return err
+			}
+			if len(records) == 0 && !confirmed.asJSON {
+				fmt.Fprintln(c.stdout, "no messages")
+				return nil
+			}
+			if err := previewRemoval(c.stdout, records, confirmed); err != nil {
+				return err
+			}
+			if !confirmed.yes {
+				return errNotConfirmed
+			}
+			letters, err := store.Remove(ctx, conn, records, name)
+			return errors.Join(err, reportRemoval(c.stdout, records, letters, confirmed))
+		})
+	}
 }
 
 // chooseStored returns the messages of these ids and seqs or, without any, all that match f.
@@ -83,39 +85,39 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 	}
 }
 
-func (c *invocation) previewRemoval(records []inbox.Record, f *confirmation) error {
+func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error {
 	switch {
 	case f.asJSON && f.yes:
 		return nil
 	case f.asJSON:
-		return writeJSON(c.stdout, storedObjects(records))
+		return output.JSON(w, storedObjects(records))
 	}
-	fmt.Fprintln(c.stdout, willOrWould(f.yes), "remove from the inbox, and keep as discarded dead letters:")
-	err := c.printStored(records[:min(len(records), bulkShown)])
+	fmt.Fprintln(w, willOrWould(f.yes), "remove from the inbox, and keep as discarded dead letters:")
+	err := printStored(w, records[:min(len(records), bulkShown)])
 	if more := len(records) - bulkShown; more > 0 {
-		fmt.Fprintf(c.stdout, "and %d more\n", more)
+		fmt.Fprintf(w, "and %d more\n", more)
 	}
 	return err
 }
 
-func (c *invocation) reportRemoval(records []inbox.Record, letters map[int64]int64, f *confirmation) error {
+func reportRemoval(w io.Writer, records []inbox.Record, letters map[int64]int64, f *confirmation) error {
 	if !f.asJSON {
-		fmt.Fprintf(c.stdout, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))
+		fmt.Fprintf(w, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))
 	}
-	objects := make([]object, len(records))
+	objects := make([]output.Object, len(records))
 	for i := range records {
 		r := &records[i]
 		letter, removed := letters[r.Seq]
-		objects[i] = object{"seq": r.Seq, "changed": removed}
-		objects[i].putText("id", r.Message.ID)
+		objects[i] = output.Object{"seq": r.Seq, "changed": removed}
+		objects[i].PutText("id", r.Message.ID)
 		if removed {
 			objects[i]["dead_letter_id"] = letter
 		} else if !f.asJSON {
-			fmt.Fprintf(c.stdout, "%s was not removed\n", oneLine(cmp.Or(r.Message.ID, fmt.Sprint("seq ", r.Seq)), screenWidth))
+			fmt.Fprintf(w, "%s was not removed\n", output.OneLine(cmp.Or(r.Message.ID, fmt.Sprint("seq ", r.Seq)), output.ScreenWidth))
 		}
 	}
 	if f.asJSON {
-		if err := writeJSON(c.stdout, objects); err != nil {
+		if err := output.JSON(w, objects); err != nil {
 			return err
 		}
 	}

@@ -13,41 +13,40 @@ import (
 	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
-func inboxRunNow(ctx context.Context, c *invocation) error {
+func inboxRunNow(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	var f retrying.Filter
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
 	group := c.flags.String("group", "", "all delayed messages of this `group`, see \"semel inbox groups\"")
-	c.searchFlag(&f)
-	seqs, byFlag, confirmed := c.seqFlag(), c.byFlag(), c.confirmFlags("messages")
-	arguments, err := c.parse()
-	if err != nil {
-		return err
+	searchFlag(c, &f)
+	seqs, byFlag, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
+	return func(ctx context.Context) error {
+		by, err := c.operatorName(*byFlag)
+		switch {
+		case err != nil:
+			return err
+		case *group != "" && !groupID.MatchString(*group):
+			return c.usage("-group %.80q: a group is 12 hexadecimal digits, see \"semel inbox groups\"", *group)
+		case *group != "" && len(c.args)+len(*seqs) > 0:
+			return c.usage("choose messages by -group, by id or by -seq, not by several")
+		case *group != "":
+			return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+				return runGroupNow(ctx, c, conn, f, *group, by, confirmed)
+			})
+		case f.Search != "":
+			return c.usage("-search needs -group: see \"semel inbox groups -search\"")
+		case len(*seqs) > 0 && (len(c.args) > 0 || f.Consumer != ""):
+			return c.usage("choose messages by -consumer or by -seq, not both")
+		case len(*seqs) == 0 && (len(c.args) == 0 || f.Consumer == ""):
+			return c.usage("%s needs -consumer and the ids of messages, or -seq, or -group: see \"semel inbox groups\"", c.path)
+		}
+		return runMessagesNow(ctx, c, f.Consumer, c.args, *seqs, by, confirmed)
 	}
-	by, err := c.operatorName(*byFlag)
-	switch {
-	case err != nil:
-		return err
-	case *group != "" && !groupID.MatchString(*group):
-		return c.usage("-group %.80q: a group is 12 hexadecimal digits, see \"semel inbox groups\"", *group)
-	case *group != "" && len(arguments)+len(*seqs) > 0:
-		return c.usage("choose messages by -group, by id or by -seq, not by several")
-	case *group != "":
-		return c.withInbox(ctx, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
-			return c.runGroupNow(ctx, conn, f, *group, by, confirmed)
-		})
-	case f.Search != "":
-		return c.usage("-search needs -group: see \"semel inbox groups -search\"")
-	case len(*seqs) > 0 && (len(arguments) > 0 || f.Consumer != ""):
-		return c.usage("choose messages by -consumer or by -seq, not both")
-	case len(*seqs) == 0 && (len(arguments) == 0 || f.Consumer == ""):
-		return c.usage("%s needs -consumer and the ids of messages, or -seq, or -group: see \"semel inbox groups\"", c.path)
-	}
-	return c.runMessagesNow(ctx, f.Consumer, arguments, *seqs, by, confirmed)
 }
 
 // runMessagesNow previews the messages with the given ids or seqs and, with -yes, makes them ready.
-func (c *invocation) runMessagesNow(ctx context.Context, consumer string, arguments []string, seqs []int64, by string, confirmed *confirmation) error {
+func runMessagesNow(ctx context.Context, c *invocation, consumer string, arguments []string, seqs []int64, by string, confirmed *confirmation) error {
 	var ids []string
 	for _, id := range arguments { // remove duplicates
 		if !slices.Contains(ids, id) {
@@ -61,13 +60,13 @@ func (c *invocation) runMessagesNow(ctx context.Context, consumer string, argume
 	for _, seq := range seqs {
 		d.chosen = append(d.chosen, fmt.Sprint("seq ", seq))
 	}
-	return c.withInbox(ctx, consumer, func(conn *pgx.Conn, store inbox.Store) error {
+	return withInbox(ctx, c, consumer, func(conn *pgx.Conn, store inbox.Store) error {
 		records, err := loadStored(ctx, conn, store, consumer, ids, seqs)
 		if err != nil {
 			return err
 		}
 		d.objects = storedObjects(records)
-		d.print = func() error { return c.printStored(records) }
+		d.print = func() error { return printStored(c.stdout, records) }
 		results := make(map[string]inbox.RunNowResult)
 		d.do = func(names []string) ([]string, error) {
 			return recordEach(ctx, c, conn, names, func(tx pgx.Tx, name string) (audit.Decision, bool, error) {

@@ -5,16 +5,21 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"regexp"
+	"strconv"
+	"strings"
+	"time"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/schema"
 )
 
-// invocation is one command with its command line.
+// invocation is one run of a command. It holds only what the groups of commands share:
+// the command line, the output, and the way to the database.
 type invocation struct {
-	cmd    command
-	path   string
-	args   []string
+	// path names the command, such as "semel dlq list".
+	path string
+
 	stdout io.Writer
 
 	// stderr receives progress and logs, so that stdout holds only results.
@@ -24,48 +29,47 @@ type invocation struct {
 	schema   string
 	database string
 
+	// args holds the arguments that are not flags. It is empty unless hasArguments is set.
+	args         []string
+	hasArguments bool
+
 	// needsNoYes is set by a command that changes rows without -yes.
 	needsNoYes bool
 }
 
-// newInvocation registers the flag that all commands share. A command adds its
-// own flags and then calls parse.
-func newInvocation(cmd command, path string, args []string, stdout, stderr io.Writer) *invocation {
-	c := &invocation{cmd: cmd, path: path, args: args, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError)}
+// newInvocation declares the flag that all commands share.
+func newInvocation(path string, stdout, stderr io.Writer) *invocation {
+	c := &invocation{path: path, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError)}
 	c.flags.SetOutput(io.Discard)
 	c.flags.StringVar(&c.schema, "schema", schema.Default, "`name` of the schema that holds the tables")
 	return c
 }
 
+// takesArguments declares that the command accepts arguments beside its flags.
+func (c *invocation) takesArguments() { c.hasArguments = true }
+
 // parse reads the command line. Flags may precede or follow arguments.
-func (c *invocation) parse() (arguments []string, err error) {
-	for args := c.args; ; args = c.flags.Args()[1:] {
-		err := c.flags.Parse(args)
+func (c *invocation) parse(words []string) error {
+	for ; ; words = c.flags.Args()[1:] {
+		err := c.flags.Parse(words)
 		if errors.Is(err, flag.ErrHelp) {
-			c.help()
-			return nil, err
+			return err
 		}
 		if err != nil {
-			return nil, c.usage("%s", masked(err.Error())) // it quotes the argument
+			return c.usage("%s", input.Masked(err.Error())) // it quotes the argument
 		}
 		if c.flags.NArg() == 0 {
 			break
 		}
-		arguments = append(arguments, c.flags.Arg(0))
+		c.args = append(c.args, c.flags.Arg(0))
 	}
 	if err := schema.CheckName(c.schema); err != nil {
-		return nil, c.usage("%s", err)
+		return c.usage("%s", err)
 	}
-	return arguments, nil
-}
-
-// parseNoArguments is for commands that have only flags.
-func (c *invocation) parseNoArguments() error {
-	arguments, err := c.parse()
-	if err == nil && len(arguments) > 0 {
-		err = c.usage("%s takes no argument, but got %q", c.path, masked(arguments[0]))
+	if len(c.args) > 0 && !c.hasArguments {
+		return c.usage("%s takes no argument, but got %q", c.path, input.Masked(c.args[0]))
 	}
-	return err
+	return nil
 }
 
 // givenFlags returns the names of the flags on the parsed command line. It tells
@@ -82,21 +86,44 @@ func (c *invocation) changesRows() bool {
 	return c.needsNoYes || yes != nil && yes.Value.String() == "true"
 }
 
-// masked truncates an argument that could contain a password, for use in
-// errors.
-func masked(argument string) string {
-	if found := beforeSecret.FindString(argument); found != "" {
-		return found + "..."
-	}
-	return argument
-}
-
-// beforeSecret matches a text up to the first place where a password may follow.
-var beforeSecret = regexp.MustCompile(`(?is)^.*?(?:://|password|pwd=)`)
-
 func (c *invocation) usage(format string, args ...any) error {
 	return &usageError{c.path, fmt.Sprintf(format, args...)}
 }
 
 // allStates is the -state value that disables the filter.
 const allStates = "all"
+
+// progressBar returns the line for the bar of a command. With -json, it draws nothing.
+func (c *invocation) progressBar(asJSON bool) *output.Progress {
+	p := output.NewProgress(c.stderr)
+	if asJSON {
+		p.HideBar()
+	}
+	return p
+}
+
+// age is a duration flag that also accepts days, as in 14d.
+type age time.Duration
+
+// Set implements [flag.Value].
+func (a *age) Set(text string) error {
+	var d time.Duration
+	var err error
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		var n uint64
+		n, err = strconv.ParseUint(days, 10, 16)
+		if err == nil {
+			d = time.Duration(n) * 24 * time.Hour
+		}
+	} else {
+		d, err = time.ParseDuration(text)
+	}
+	if err != nil || d < 0 {
+		return errors.New("must be a duration such as 10m, 36h or 14d")
+	}
+	*a = age(d)
+	return nil
+}
+
+// String implements [flag.Value].
+func (a *age) String() string { return output.Age(time.Duration(*a)) }

@@ -10,94 +10,95 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/schema"
 )
 
 func migrateCommands() []command {
 	return []command{
-		{name: "up", synopsis: " [flags]", summary: "Apply the migrations that are missing.", do: migrateUp},
-		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Revert migrations and drop the objects that they created.", do: migrateDown},
-		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", do: migrateStatus},
-		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", do: migratePrint},
-		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", do: migrateGrants},
+		{name: "up", synopsis: " [flags]", summary: "Apply the migrations that are missing.", declare: migrateUp},
+		{name: "down", synopsis: " -to VERSION -yes [flags]", summary: "Revert migrations and drop the objects that they created.", declare: migrateDown},
+		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", declare: migrateStatus},
+		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", declare: migratePrint},
+		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", declare: migrateGrants},
 	}
 }
 
-func migrateUp(ctx context.Context, c *invocation) error {
+func migrateUp(c *invocation) runFunc {
 	c.needsDatabase()
 	to := c.flags.Int("to", schema.Version, "target `version`")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if *to < 1 || *to > schema.Version {
-		return c.usage("-to %d: must be from 1 to %d", *to, schema.Version)
-	}
-	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-		done, err := schema.Up(ctx, conn, c.schema, *to)
-		for _, m := range done {
-			fmt.Fprintf(c.stdout, "applied %d %s\n", m.Version, m.Name)
+	return func(ctx context.Context) error {
+		if *to < 1 || *to > schema.Version {
+			return c.usage("-to %d: must be from 1 to %d", *to, schema.Version)
 		}
-		if err == nil && len(done) == 0 {
-			fmt.Fprintf(c.stdout, "schema %q is up to date\n", c.schema)
-		}
-		c.warnOfSharedSchema(ctx, conn) // also after an error, which a foreign table may have caused
-		return err
-	})
+		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
+			done, err := schema.Up(ctx, conn, c.schema, *to)
+			for _, m := range done {
+				fmt.Fprintf(c.stdout, "applied %d %s\n", m.Version, m.Name)
+			}
+			if err == nil && len(done) == 0 {
+				fmt.Fprintf(c.stdout, "schema %q is up to date\n", c.schema)
+			}
+			warnOfSharedSchema(ctx, c, conn) // also after an error, which a foreign table may have caused
+			return err
+		})
+	}
 }
 
 // warnOfSharedSchema ignores a check that could not run, because it must not fail a migration.
-func (c *invocation) warnOfSharedSchema(ctx context.Context, conn *pgx.Conn) {
+func warnOfSharedSchema(ctx context.Context, c *invocation, conn *pgx.Conn) {
 	for _, f := range doctor.SharedSchema(ctx, conn, c.schema) {
 		if f.Level == doctor.Warning {
-			fmt.Fprintf(c.stderr, "warning: %s\n  why: %s\n  do:  %s\n", printable(f.Found), f.Why, printable(f.Do))
+			fmt.Fprintf(c.stderr, "warning: %s\n  why: %s\n  do:  %s\n", display.Escape(f.Found), f.Why, display.Escape(f.Do))
 		}
 	}
 }
 
-func migrateDown(ctx context.Context, c *invocation) error {
+func migrateDown(c *invocation) runFunc {
 	c.needsDatabase()
 	to := versionFlag(c, "to", "target `version`; 0 drops everything")
 	yes := c.flags.Bool("yes", false, "apply the change; without -yes, only list the objects to drop")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if *to < 0 || *to >= schema.Version {
-		return c.usage("give the target version with -to: 0 (drop everything) to %d", schema.Version-1)
-	}
-	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-		migrations, err := schema.Status(ctx, conn, c.schema)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		if *to < 0 || *to >= schema.Version {
+			return c.usage("give the target version with -to: 0 (drop everything) to %d", schema.Version-1)
 		}
-		at := 0
-		for _, m := range migrations {
-			if m.Applied {
-				at = m.Version
-			}
-		}
-		if at <= *to {
-			fmt.Fprintf(c.stdout, "schema %q is at version %d already\n", c.schema, at)
-			return nil
-		}
-		if at <= schema.Version { // otherwise Down returns an explanatory error
-			if err := c.printDrops(at, *to); err != nil {
+		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
+			migrations, err := schema.Status(ctx, conn, c.schema)
+			if err != nil {
 				return err
 			}
-			if !*yes {
-				return errNotConfirmed
+			at := 0
+			for _, m := range migrations {
+				if m.Applied {
+					at = m.Version
+				}
 			}
-		}
-		done, err := schema.Down(ctx, conn, c.schema, *to)
-		for _, m := range done {
-			fmt.Fprintf(c.stdout, "reverted %d %s\n", m.Version, m.Name)
-		}
-		return err
-	})
+			if at <= *to {
+				fmt.Fprintf(c.stdout, "schema %q is at version %d already\n", c.schema, at)
+				return nil
+			}
+			if at <= schema.Version { // otherwise Down returns an explanatory error
+				if err := printDrops(c, at, *to); err != nil {
+					return err
+				}
+				if !*yes {
+					return errNotConfirmed
+				}
+			}
+			done, err := schema.Down(ctx, conn, c.schema, *to)
+			for _, m := range done {
+				fmt.Fprintf(c.stdout, "reverted %d %s\n", m.Version, m.Name)
+			}
+			return err
+		})
+	}
 }
 
 // printDrops lists the objects that the down migrations drop.
-func (c *invocation) printDrops(from, to int) error {
+func printDrops(c *invocation, from, to int) error {
 	var sql strings.Builder
 	if err := schema.Print(&sql, c.schema, from, to); err != nil {
 		return err
@@ -119,40 +120,39 @@ func (c *invocation) printDrops(from, to int) error {
 	return nil
 }
 
-func migrateStatus(ctx context.Context, c *invocation) error {
+func migrateStatus(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-		migrations, err := schema.Status(ctx, conn, c.schema)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return writeJSON(c.stdout, migrationObjects(migrations))
-		}
-		t := newTable(c.stdout, "VERSION", "NAME", "OLDEST BINARY", "APPLIED")
-		for _, m := range migrations {
-			applied := "not yet"
-			switch {
-			case !m.AppliedAt.IsZero():
-				applied = formatTime(m.AppliedAt)
-			case m.Applied:
-				applied = "time unknown"
+	return func(ctx context.Context) error {
+		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
+			migrations, err := schema.Status(ctx, conn, c.schema)
+			if err != nil {
+				return err
 			}
-			t.row(m.Version, m.Name, m.OldestBinary, applied)
-		}
-		if err := t.flush(); err != nil {
-			return err
-		}
-		return c.printNewer(ctx, conn, migrations[len(migrations)-1].Version)
-	})
+			if *asJSON {
+				return output.JSON(c.stdout, migrationObjects(migrations))
+			}
+			t := output.NewTable(c.stdout, "VERSION", "NAME", "OLDEST BINARY", "APPLIED")
+			for _, m := range migrations {
+				applied := "not yet"
+				switch {
+				case !m.AppliedAt.IsZero():
+					applied = output.Time(m.AppliedAt)
+				case m.Applied:
+					applied = "time unknown"
+				}
+				t.Row(m.Version, m.Name, m.OldestBinary, applied)
+			}
+			if err := t.Flush(); err != nil {
+				return err
+			}
+			return printNewerSchema(ctx, c, conn, migrations[len(migrations)-1].Version)
+		})
+	}
 }
 
-// printNewer prints whether this program is compatible with a newer schema.
-func (c *invocation) printNewer(ctx context.Context, conn *pgx.Conn, newest int) error {
+// printNewerSchema prints whether this program is compatible with a newer schema.
+func printNewerSchema(ctx context.Context, c *invocation, conn *pgx.Conn, newest int) error {
 	if newest <= schema.Version {
 		return nil
 	}
@@ -167,10 +167,10 @@ func (c *invocation) printNewer(ctx context.Context, conn *pgx.Conn, newest int)
 	return err
 }
 
-func migrationObjects(migrations []schema.Migration) []object {
-	objects := make([]object, 0, len(migrations))
+func migrationObjects(migrations []schema.Migration) []output.Object {
+	objects := make([]output.Object, 0, len(migrations))
 	for _, m := range migrations {
-		o := object{"version": m.Version, "name": m.Name, "oldest_binary": m.OldestBinary, "applied": m.Applied, "applied_at": nil}
+		o := output.Object{"version": m.Version, "name": m.Name, "oldest_binary": m.OldestBinary, "applied": m.Applied, "applied_at": nil}
 		if !m.AppliedAt.IsZero() {
 			o["applied_at"] = m.AppliedAt.UTC().Format(time.RFC3339Nano)
 		}
@@ -179,40 +179,39 @@ func migrationObjects(migrations []schema.Migration) []object {
 	return objects
 }
 
-func migratePrint(_ context.Context, c *invocation) error {
+func migratePrint(c *invocation) runFunc {
 	format := c.flags.String("format", "sql", "`name` of the format: sql, or goose or golang-migrate for one migration file of that tool")
 	down := c.flags.Bool("down", false, "print the down migrations")
 	from := versionFlag(c, "from", "current `version` of the schema (default 0, with -down the newest)")
 	to := versionFlag(c, "to", "target `version` (default the newest, with -down 0)")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	first, last := 0, schema.Version
-	if *down {
-		first, last = last, first
-	}
-	if *from >= 0 {
-		first = *from
-	}
-	if *to >= 0 {
-		last = *to
-	}
-	direction, wrongWay := "up", first > last
-	if *down {
-		direction, wrongWay = "down", first < last
-	}
-	if wrongWay || max(first, last) > schema.Version {
-		return c.usage("cannot migrate %s from version %d to %d; the newest is %d", direction, first, last, schema.Version)
-	}
-	switch tool := schema.Tool(*format); {
-	case *format == "sql":
-		return schema.Print(c.stdout, c.schema, first, last)
-	case tool == schema.Goose && *down:
-		return c.usage("a file for goose holds both directions: omit -down")
-	case tool == schema.Goose, tool == schema.GolangMigrate:
-		return tool.Print(c.stdout, c.schema, first, last)
-	default:
-		return c.usage("-format %q: must be sql, goose or golang-migrate", masked(*format))
+	return func(context.Context) error {
+		first, last := 0, schema.Version
+		if *down {
+			first, last = last, first
+		}
+		if *from >= 0 {
+			first = *from
+		}
+		if *to >= 0 {
+			last = *to
+		}
+		direction, wrongWay := "up", first > last
+		if *down {
+			direction, wrongWay = "down", first < last
+		}
+		if wrongWay || max(first, last) > schema.Version {
+			return c.usage("cannot migrate %s from version %d to %d; the newest is %d", direction, first, last, schema.Version)
+		}
+		switch tool := schema.Tool(*format); {
+		case *format == "sql":
+			return schema.Print(c.stdout, c.schema, first, last)
+		case tool == schema.Goose && *down:
+			return c.usage("a file for goose holds both directions: omit -down")
+		case tool == schema.Goose, tool == schema.GolangMigrate:
+			return tool.Print(c.stdout, c.schema, first, last)
+		default:
+			return c.usage("-format %q: must be sql, goose or golang-migrate", input.Masked(*format))
+		}
 	}
 }
 
@@ -223,7 +222,7 @@ func versionFlag(c *invocation, name, usage string) *int {
 	return version
 }
 
-func migrateGrants(_ context.Context, c *invocation) error {
+func migrateGrants(c *invocation) runFunc {
 	parts := []struct {
 		role schema.Role
 		does string
@@ -237,21 +236,20 @@ func migrateGrants(_ context.Context, c *invocation) error {
 	for i, p := range parts {
 		parts[i].name = c.flags.String(string(p.role), "", "the `role` that "+p.does)
 	}
-	if err := c.parseNoArguments(); err != nil {
+	return func(context.Context) error {
+		var sql strings.Builder
+		for _, p := range parts {
+			if *p.name == "" {
+				continue
+			}
+			if err := schema.Grants(&sql, c.schema, p.role, *p.name); err != nil {
+				return c.usage("-%s: %s", p.role, err)
+			}
+		}
+		if sql.Len() == 0 {
+			return c.usage("name a database role: -application, -operator, -relay or -writer")
+		}
+		_, err := io.WriteString(c.stdout, sql.String())
 		return err
 	}
-	var sql strings.Builder
-	for _, p := range parts {
-		if *p.name == "" {
-			continue
-		}
-		if err := schema.Grants(&sql, c.schema, p.role, *p.name); err != nil {
-			return c.usage("-%s: %s", p.role, err)
-		}
-	}
-	if sql.Len() == 0 {
-		return c.usage("name a database role: -application, -operator, -relay or -writer")
-	}
-	_, err := io.WriteString(c.stdout, sql.String())
-	return err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/internal/operator/metrics"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -60,8 +61,8 @@ type watched struct {
 	backlog *metrics.Backlog
 }
 
-// monitorFlag adds the -metrics-listen flag.
-func (c *invocation) monitorFlag() *monitor {
+// declareMonitor adds the -metrics-listen flag.
+func declareMonitor(c *invocation) *monitor {
 	m := &monitor{}
 	c.flags.StringVar(&m.address, "metrics-listen", "", "`address` for /healthz, /readyz and /metrics, such as :9464; it has no login (default none)")
 	return m
@@ -74,7 +75,7 @@ func (m *monitor) start(ctx context.Context, c *invocation) (stop func(), err er
 		return func() {}, nil
 	}
 	if _, port, err := net.SplitHostPort(m.address); err != nil || port == "" || strings.ContainsAny(m.address, "/@") {
-		return nil, c.usage("-metrics-listen %q: not an address with a port, such as :9464 or 127.0.0.1:9464", masked(m.address))
+		return nil, c.usage("-metrics-listen %q: not an address with a port, such as :9464 or 127.0.0.1:9464", input.Masked(m.address))
 	}
 	m.pool, err = scrapePool(ctx, c)
 	if err != nil {
@@ -184,4 +185,55 @@ func (m *monitor) check(ctx context.Context, w *watched) error {
 	}
 	m.unready = err != nil
 	return err
+}
+
+// figureCollector exports figures under the names of the module telemetry/prometheus.
+// The command cannot import that module, because the module requires the library.
+type figureCollector struct {
+	read func(*metrics.Snapshot)
+
+	// families is indexed by metrics.Metric.
+	families []family
+}
+
+type family struct {
+	desc      *prometheus.Desc
+	valueType prometheus.ValueType
+	labels    int
+}
+
+func newFigureCollector(read func(*metrics.Snapshot)) *figureCollector {
+	c := &figureCollector{read: read}
+	for _, d := range metrics.Catalogue() {
+		name, valueType := strings.ReplaceAll(d.Name, ".", "_"), prometheus.GaugeValue
+		switch d.Kind {
+		case metrics.Counter:
+			name, valueType = name+"_total", prometheus.CounterValue
+		case metrics.Age:
+			name += "_seconds"
+		}
+		c.families = append(c.families, family{desc: prometheus.NewDesc(name, d.Help, d.Labels, nil), valueType: valueType, labels: len(d.Labels)})
+	}
+	return c
+}
+
+// Describe implements [prometheus.Collector].
+func (c *figureCollector) Describe(ch chan<- *prometheus.Desc) {
+	for _, f := range c.families {
+		ch <- f.desc
+	}
+}
+
+// Collect implements [prometheus.Collector].
+func (c *figureCollector) Collect(ch chan<- prometheus.Metric) {
+	s := metrics.NewSnapshot()
+	c.read(s)
+	for series, value := range s.Values {
+		f := c.families[series.Metric]
+		metric, err := prometheus.NewConstMetric(f.desc, f.valueType, value, series.Labels[:f.labels]...)
+		if err != nil {
+			metric = prometheus.NewInvalidMetric(f.desc, err)
+		}
+		ch <- metric
+	}
 }

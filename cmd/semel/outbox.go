@@ -3,37 +3,41 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/outbox"
 )
 
 func outboxCommands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", do: outboxStatus},
-		{name: "list", synopsis: " [flags]", summary: "List events: unpublished ones oldest first, others newest first.", do: outboxList},
-		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", do: outboxShow},
-		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", do: outboxRetry},
-		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Discard events without publishing them.", do: outboxDiscard},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old published or discarded events, optionally after archiving them.", do: outboxPurge},
-		{name: "restore", synopsis: " FILE... [flags]", summary: "Restore or list archived events.", note: aboutRestore, do: outboxRestore},
+		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", declare: outboxStatus},
+		{name: "list", synopsis: " [flags]", summary: "List events: unpublished ones oldest first, others newest first.", declare: outboxList},
+		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", declare: outboxShow},
+		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", declare: outboxRetry},
+		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Discard events without publishing them.", declare: outboxDiscard},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old published or discarded events, optionally after archiving them.", declare: outboxPurge},
+		{name: "restore", synopsis: " FILE... [flags]", summary: "Restore or list archived events.", note: aboutRestore, declare: outboxRestore},
 	}
 }
 
 // withOutbox checks the schema and then runs do.
-func (c *invocation) withOutbox(ctx context.Context, do func(conn *pgx.Conn, store outbox.Store) error) error {
+func withOutbox(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store outbox.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		return do(conn, outbox.NewStore(c.schema))
 	})
 }
 
-// eventFilter adds the flags that choose events.
-func (c *invocation) eventFilter() (f *outbox.Filter, quarantined *bool) {
+// declareEventFilter adds the flags that choose events.
+func declareEventFilter(c *invocation) (f *outbox.Filter, quarantined *bool) {
 	f = &outbox.Filter{}
 	c.flags.StringVar(&f.AggregateType, "type", "", "filter by aggregate `type`")
 	c.flags.StringVar(&f.AggregateID, "id", "", "filter by aggregate `id`")
@@ -42,164 +46,175 @@ func (c *invocation) eventFilter() (f *outbox.Filter, quarantined *bool) {
 	return f, c.flags.Bool("quarantined", false, "only quarantined events")
 }
 
-func outboxList(ctx context.Context, c *invocation) error {
+func outboxList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{
 		string(outbox.StatePending), string(outbox.StateWaiting), string(outbox.StateQuarantined),
 		string(outbox.StatePublished), string(outbox.StateDiscarded), allStates,
 	}
-	f, quarantined := c.eventFilter()
+	f, quarantined := declareEventFilter(c)
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
 	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	if f.Limit < 1 {
-		return c.usage("-limit must be at least 1")
-	}
-	if !slices.Contains(states, *state) {
-		return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
-	}
-	switch {
-	case *quarantined && *state != allStates && *state != string(outbox.StateQuarantined):
-		return c.usage("-quarantined and -state %s are mutually exclusive", *state)
-	case *quarantined:
-		f.State = outbox.StateQuarantined
-	case *state != allStates:
-		f.State = outbox.State(*state)
-	}
-	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
-		records, err := store.List(ctx, conn, *f)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error {
+		if f.Limit < 1 {
+			return c.usage("-limit must be at least 1")
 		}
-		if *asJSON {
-			return writeJSON(c.stdout, eventObjects(records))
+		if !slices.Contains(states, *state) {
+			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}
-		if len(records) == 0 {
-			fmt.Fprintln(c.stdout, "no events")
-			return nil
+		switch {
+		case *quarantined && *state != allStates && *state != string(outbox.StateQuarantined):
+			return c.usage("-quarantined and -state %s are mutually exclusive", *state)
+		case *quarantined:
+			f.State = outbox.StateQuarantined
+		case *state != allStates:
+			f.State = outbox.State(*state)
 		}
-		if err := c.printEvents(records); err != nil {
-			return err
-		}
-		if len(records) == f.Limit {
-			fmt.Fprintf(c.stdout, "\nthere may be more: see -limit\n")
-		}
-		return nil
-	})
-}
-
-func (c *invocation) printEvents(records []outbox.Record) error {
-	t := newTable(c.stdout, "ID", "STATE", "AGGREGATE", "TYPE", "WRITTEN", "ATTEMPTS", "ERROR")
-	for i := range records {
-		r := &records[i]
-		t.row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, formatTime(r.CreatedAt), r.Attempts, t.errorCell(r.LastError))
-	}
-	return t.flush()
-}
-
-// maxCountedBytes is the size up to which outbox status counts all events.
-const maxCountedBytes = 256 << 20
-
-func outboxStatus(ctx context.Context, c *invocation) error {
-	c.needsDatabase()
-	asJSON := c.flags.Bool("json", false, "print JSON")
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
-		st, err := store.Status(ctx, conn)
-		if err != nil {
-			return err
-		}
-		st.Rows = -1 // the estimate can be far off after a purge or a burst
-		if st.Bytes <= maxCountedBytes {
-			st.Rows, err = store.Count(ctx, conn)
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+			records, err := store.List(ctx, conn, *f)
 			if err != nil {
 				return err
 			}
-		}
-		slots, err := store.Slots(ctx, conn)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			out := statusObject(st)
-			out["slots"] = slotObjects(slots)
-			return writeJSON(c.stdout, out)
-		}
-		return c.printStatus(st, slots)
-	})
+			if *asJSON {
+				return output.JSON(c.stdout, eventObjects(records))
+			}
+			if len(records) == 0 {
+				fmt.Fprintln(c.stdout, "no events")
+				return nil
+			}
+			if err := printEvents(c.stdout, records); err != nil {
+				return err
+			}
+			if len(records) == f.Limit {
+				fmt.Fprintf(c.stdout, "\nthere may be more: see -limit\n")
+			}
+			return nil
+		})
+	}
 }
 
-func (c *invocation) printStatus(st *outbox.Status, slots []outbox.SlotStatus) error {
-	if len(st.Kinds) == 0 {
-		fmt.Fprintln(c.stdout, "no unpublished events")
-	} else {
-		t := newTable(c.stdout, "AGGREGATE TYPE", "PENDING", "WAITING", "QUARANTINED", "OLDEST")
-		for _, k := range st.Kinds {
-			oldest := ""
-			if k.Oldest > 0 {
-				oldest = ageText(k.Oldest)
+func printEvents(w io.Writer, records []outbox.Record) error {
+	t := output.NewTable(w, "ID", "STATE", "AGGREGATE", "TYPE", "WRITTEN", "ATTEMPTS", "ERROR")
+	for i := range records {
+		r := &records[i]
+		t.Row(r.ID, r.State, r.AggregateType+" "+r.AggregateID, r.Type, output.Time(r.CreatedAt), r.Attempts, t.ErrorCell(r.LastError))
+	}
+	return t.Flush()
+}
+
+func outboxShow(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	return func(ctx context.Context) error {
+		if len(c.args) != 1 {
+			return c.usage("%s needs one argument, the id of an event, but got %d", c.path, len(c.args))
+		}
+		if err := checkEventIDs(c, c.args); err != nil {
+			return err
+		}
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+			r, err := store.Load(ctx, conn, c.args[0])
+			if err != nil {
+				return err
 			}
-			t.row(k.AggregateType, k.Pending, k.Waiting, k.Quarantined, oldest)
-		}
-		if err := t.flush(); err != nil {
-			return err
-		}
+			c.recordLook(ctx, conn, audit.Decision{EventID: r.ID})
+			if *asJSON {
+				return output.JSON(c.stdout, wholeEvent(r))
+			}
+			printEvent(c.stdout, r)
+			return nil
+		})
 	}
-	if st.AtLeast {
-		fmt.Fprintln(c.stdout, "\ncounting stopped early: these are lower bounds")
-	}
-	fmt.Fprintln(c.stdout)
-	switch {
-	case len(st.Relays) == 0 && slices.ContainsFunc(slots, mayPublish):
-		fmt.Fprintln(c.stdout, "no relay is running: nothing is published, unless Debezium reads a slot below")
-		fmt.Fprintln(c.stdout, "with Debezium, events stay pending until semel check or semel outbox purge runs with -published-by")
-	case len(st.Relays) == 0:
-		fmt.Fprintln(c.stdout, "no relay is running: nothing is published")
-	default:
-		t := newTable(c.stdout, "RELAY", "SHARDS", "SINCE")
-		for _, r := range st.Relays {
-			t.row(r.Name, r.Shards, formatTime(r.StartedAt))
-		}
-		if err := t.flush(); err != nil {
-			return err
-		}
-		if st.UnownedShards > 0 {
-			fmt.Fprintf(c.stdout, "\n%d of 256 shards have no relay: their events wait\n", st.UnownedShards)
+}
+
+func checkEventIDs(c *invocation, ids []string) error {
+	for _, id := range ids {
+		if _, err := uuid.Parse(id); err != nil {
+			return c.usage("invalid event id %q: must be a UUID, see \"semel outbox list\"", id)
 		}
 	}
-	if err := c.printSlots(slots); err != nil {
-		return err
-	}
-	rows := ""
-	if st.Rows >= 0 {
-		rows = display.Count(st.Rows, "event") + " in total, "
-	}
-	fmt.Fprintf(c.stdout, "\n%s%s on disk\n", rows, display.Bytes(st.Bytes))
 	return nil
 }
 
-func statusObject(st *outbox.Status) object {
-	kinds := make([]object, 0, len(st.Kinds))
-	for _, k := range st.Kinds {
-		o := object{"aggregate_type": k.AggregateType, "pending": k.Pending, "waiting": k.Waiting, "quarantined": k.Quarantined, "oldest_seconds": nil}
-		if k.Oldest > 0 {
-			o["oldest_seconds"] = k.Oldest.Truncate(time.Millisecond).Seconds()
+func printEvent(w io.Writer, r *outbox.Record) {
+	field := output.Fields(w)
+	field("event", r.ID)
+	field("state", string(r.State))
+	field("written", output.Time(r.CreatedAt))
+	for _, at := range eventTimes(r) {
+		if !at.time.IsZero() {
+			field(at.label, output.Time(at.time))
 		}
-		kinds = append(kinds, o)
 	}
-	relays := make([]object, 0, len(st.Relays))
-	for _, r := range st.Relays {
-		o := object{"id": r.ID, "name": r.Name, "shards": r.Shards}
-		o.putTime("started_at", r.StartedAt)
-		relays = append(relays, o)
+	if r.Attempts > 0 {
+		field("failed attempts", strconv.Itoa(r.Attempts))
 	}
-	out := object{"aggregate_types": kinds, "at_least": st.AtLeast, "relays": relays, "unowned_shards": st.UnownedShards, "bytes": st.Bytes, "rows": nil}
-	if st.Rows >= 0 {
-		out["rows"] = st.Rows
+	field("seq", fmt.Sprintf("%d in shard %d", r.Seq, r.Shard))
+
+	fmt.Fprintln(w)
+	field("aggregate", r.AggregateType+" "+r.AggregateID)
+	field("type", r.Type)
+	if r.Version != 0 {
+		field("version", strconv.FormatInt(r.Version, 10))
 	}
+	field("correlation id", r.CorrelationID)
+	field("causation id", r.CausationID)
+	field("source", r.Source)
+	field("content type", r.ContentType)
+	if !r.OccurredAt.IsZero() {
+		field("occurred", output.Time(r.OccurredAt))
+	}
+	if r.LastError != "" {
+		fmt.Fprintf(w, "\nlast error\n  %s\n", strings.ReplaceAll(display.Escape(r.LastError), "\n", "\n    "))
+	}
+	content{r.Headers, r.Payload, r.Encoded, r.KeyID}.print(w)
+}
+
+func eventTimes(r *outbox.Record) []namedTime {
+	return []namedTime{
+		{"published", "published_at", r.PublishedAt},
+		{"discarded", "discarded_at", r.DiscardedAt},
+		{"in quarantine", "quarantined_at", r.QuarantinedAt},
+		{"next attempt", "next_attempt_at", r.NextAttemptAt},
+		{"first failed", "first_failed_at", r.FirstFailedAt},
+	}
+}
+
+func eventObjects(records []outbox.Record) []output.Object {
+	objects := make([]output.Object, 0, len(records))
+	for i := range records {
+		objects = append(objects, eventObject(&records[i]))
+	}
+	return objects
+}
+
+// eventObject returns the JSON form of an event without payload and headers.
+// The keys match the column names, except aggregate_type and aggregate_id.
+func eventObject(r *outbox.Record) output.Object {
+	out := output.Object{
+		"id": r.ID, "seq": r.Seq, "shard": r.Shard, "state": r.State, "attempts": r.Attempts,
+		"aggregate_type": r.AggregateType, "aggregate_id": r.AggregateID, "type": r.Type,
+	}
+	if r.Version != 0 {
+		out["version"] = r.Version
+	}
+	out.PutTime("created_at", r.CreatedAt)
+	for _, at := range eventTimes(r) {
+		out.PutTime(at.column, at.time)
+	}
+	out.PutTime("occurred_at", r.OccurredAt)
+	out.PutText("correlation_id", r.CorrelationID)
+	out.PutText("causation_id", r.CausationID)
+	out.PutText("source", r.Source)
+	out.PutText("content_type", r.ContentType)
+	out.PutText("last_error", r.LastError)
+	return out
+}
+
+// wholeEvent is eventObject with payload and headers.
+func wholeEvent(r *outbox.Record) output.Object {
+	out := eventObject(r)
+	content{r.Headers, r.Payload, r.Encoded, r.KeyID}.put(out)
 	return out
 }

@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/outbox"
 )
@@ -24,38 +26,38 @@ type restoredFile struct {
 	restored, skipped int
 }
 
-func outboxRestore(ctx context.Context, c *invocation) error {
+func outboxRestore(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	list := c.flags.Bool("list", false, "only list the events, including payloads with -json; needs no database")
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
-	names, err := c.parse()
-	if err != nil {
-		return err
-	}
-	if len(names) == 0 {
-		return c.usage("name the files to restore, such as events-1-10000-....jsonl.gz")
-	}
-	line := c.progressBar(*asJSON)
-	files, err := readArchived(ctx, names, line)
-	line.clear()
-	if err != nil {
-		return err
-	}
-	if *list {
-		return c.listArchived(files, *asJSON)
-	}
-	c.needsNoYes = true
-	return c.withOutbox(ctx, func(conn *pgx.Conn, store outbox.Store) error {
-		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return restoreFiles(ctx, tx, store, files, line) })
-		line.clear()
+	return func(ctx context.Context) error {
+		names := c.args
+		if len(names) == 0 {
+			return c.usage("name the files to restore, such as events-1-10000-....jsonl.gz")
+		}
+		line := c.progressBar(*asJSON)
+		files, err := readArchived(ctx, names, line)
+		line.Clear()
 		if err != nil {
 			return err
 		}
-		return c.printRestored(files, *asJSON)
-	})
+		if *list {
+			return listArchived(c.stdout, files, *asJSON)
+		}
+		c.needsNoYes = true
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+			err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return restoreFiles(ctx, tx, store, files, line) })
+			line.Clear()
+			if err != nil {
+				return err
+			}
+			return printRestored(c.stdout, files, *asJSON)
+		})
+	}
 }
 
-func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []restoredFile, line *progressLine) (err error) {
+func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []restoredFile, line *output.Progress) (err error) {
 	showFiles(line, 0, len(files), "restored")
 	for i := range files {
 		f := &files[i]
@@ -68,13 +70,13 @@ func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []re
 	return nil
 }
 
-func showFiles(line *progressLine, done, total int, verb string) {
-	line.advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, display.Count(total, "file"), verb))
+func showFiles(line *output.Progress, done, total int, verb string) {
+	line.Advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, display.Count(total, "file"), verb))
 }
 
 // readArchived reads and verifies all files, so that a damaged file prevents
 // any change.
-func readArchived(ctx context.Context, names []string, line *progressLine) ([]restoredFile, error) {
+func readArchived(ctx context.Context, names []string, line *output.Progress) ([]restoredFile, error) {
 	showFiles(line, 0, len(names), "verified")
 	files := make([]restoredFile, len(names))
 	for i, name := range names {
@@ -92,37 +94,37 @@ func readArchived(ctx context.Context, names []string, line *progressLine) ([]re
 	return files, nil
 }
 
-func (c *invocation) listArchived(files []restoredFile, asJSON bool) error {
+func listArchived(w io.Writer, files []restoredFile, asJSON bool) error {
 	var records []outbox.Record
 	for _, f := range files {
 		records = append(records, f.archived.Records()...)
 	}
 	if !asJSON {
-		return c.printEvents(records)
+		return printEvents(w, records)
 	}
-	objects := make([]object, len(records))
+	objects := make([]output.Object, len(records))
 	for i := range records {
 		objects[i] = wholeEvent(&records[i])
 	}
-	return writeJSON(c.stdout, objects)
+	return output.JSON(w, objects)
 }
 
-func (c *invocation) printRestored(files []restoredFile, asJSON bool) error {
-	objects := make([]object, len(files))
+func printRestored(w io.Writer, files []restoredFile, asJSON bool) error {
+	objects := make([]output.Object, len(files))
 	for i, f := range files {
 		m := f.archived.Manifest
-		objects[i] = object{
+		objects[i] = output.Object{
 			"file": f.name, "object": m.Object, "events": m.Events, "restored": f.restored, "skipped": f.skipped,
 			"first_seq": m.FirstSeq, "last_seq": m.LastSeq, "sha256": m.SHA256,
 		}
-		objects[i].putTime("archived_at", m.ArchivedAt)
-		objects[i].putTime("retain_until", m.RetainUntil)
+		objects[i].PutTime("archived_at", m.ArchivedAt)
+		objects[i].PutTime("retain_until", m.RetainUntil)
 		if !asJSON {
-			fmt.Fprintf(c.stdout, "%s: %s, %d restored, %d already present\n", printable(f.name), display.Count(m.Events, "event"), f.restored, f.skipped)
+			fmt.Fprintf(w, "%s: %s, %d restored, %d already present\n", display.Escape(f.name), display.Count(m.Events, "event"), f.restored, f.skipped)
 		}
 	}
 	if asJSON {
-		return writeJSON(c.stdout, objects)
+		return output.JSON(w, objects)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
 )
 
 // purge holds the flags that all purge commands share.
@@ -26,7 +28,7 @@ type tally struct {
 	n int64
 }
 
-func (c *invocation) purgeFlags() *purge {
+func declarePurge(c *invocation) *purge {
 	p := &purge{}
 	c.needsDatabase()
 	c.flags.Var((*age)(&p.older), "older", "delete rows older than this `age`: 36h, 14d")
@@ -36,10 +38,7 @@ func (c *invocation) purgeFlags() *purge {
 	return p
 }
 
-func (c *invocation) parsePurge(p *purge) error {
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
+func (p *purge) check(c *invocation) error {
 	if p.older == 0 && p.redactAfter == 0 {
 		return c.usage("give the minimum age with -older: 36h, 14d")
 	}
@@ -49,8 +48,8 @@ func (c *invocation) parsePurge(p *purge) error {
 	return nil
 }
 
-// purge prints the description will and, with -yes, runs do.
-func (c *invocation) purge(p *purge, will string, do func(line *progressLine) ([]tally, error)) error {
+// run prints the description will and, with -yes, runs do.
+func (p *purge) run(c *invocation, will string, do func(line *output.Progress) ([]tally, error)) error {
 	if !p.asJSON {
 		for line := range strings.Lines(will) {
 			fmt.Fprint(c.stdout, willOrWould(p.yes)+" "+line)
@@ -61,11 +60,11 @@ func (c *invocation) purge(p *purge, will string, do func(line *progressLine) ([
 	}
 	line := c.progressBar(p.asJSON)
 	tallies, err := do(line)
-	line.clear()
+	line.Clear()
 	if err != nil {
 		return err
 	}
-	out := object{}
+	out := output.Object{}
 	for _, t := range tallies {
 		out[strings.ReplaceAll(t.done, " ", "_")] = t.n
 		if !p.asJSON {
@@ -73,17 +72,17 @@ func (c *invocation) purge(p *purge, will string, do func(line *progressLine) ([
 		}
 	}
 	if p.asJSON {
-		return writeJSON(c.stdout, out)
+		return output.JSON(c.stdout, out)
 	}
 	return nil
 }
 
 // scanProgress begins the scan of a table, and returns the function for its progress.
 // The label follows the number of changed rows, such as "events deleted".
-func scanProgress(line *progressLine, label string) func(changed int64, part float64) {
-	line.begin("0 " + label)
+func scanProgress(line *output.Progress, label string) func(changed int64, part float64) {
+	line.Begin("0 " + label)
 	return func(changed int64, part float64) {
-		line.advance(part, fmt.Sprintf("%d %s", changed, label))
-		line.log(fmt.Sprintf("%d rows changed, %.0f %% of the table done", changed, 100*part))
+		line.Advance(part, fmt.Sprintf("%d %s", changed, label))
+		line.Log(fmt.Sprintf("%d rows changed, %.0f %% of the table done", changed, 100*part))
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
@@ -30,12 +32,12 @@ const (
 const closeTimeout = 5 * time.Second
 
 // relay publishes events until its context ends.
-func relay(ctx context.Context, c *invocation) error {
+func relay(c *invocation) runFunc {
 	c.needsDatabase()
-	kafka := c.producerFlags()
-	rabbitmq := c.rabbitMQFlags()
-	http := c.httpFlags()
-	archive := c.archiveFlags()
+	kafka := declareProducer(c)
+	rabbitmq := declareRabbitMQ(c)
+	http := declareHTTP(c)
+	archive := declareArchive(c)
 	cfg := outbox.RelayConfig{}
 	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
@@ -44,62 +46,61 @@ func relay(ctx context.Context, c *invocation) error {
 	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
 	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
-	monitor := c.monitorFlag()
-	if err := c.parseNoArguments(); err != nil {
-		return err
-	}
-	cfg.Retention = time.Duration(retention)
-	if retention == 0 {
-		cfg.Retention = outbox.KeepForever
-	}
-	if err := c.checkRelayTimes(cfg); err != nil {
-		return err
-	}
-	if *fromLog {
-		cfg.Engine = replication.Engine{}
-	}
-	cfg.Schema, cfg.Archive, cfg.ArchiveRetention = c.schema, archive.store(), time.Duration(archive.retain)
-	cfg.Logger = slog.New(slog.NewJSONHandler(c.stderr, nil))
-	t, err := c.chooseTarget(kafka, rabbitmq, http, &cfg)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
-		defer cancel()
-		if err := t.close(ctx); err != nil {
-			cfg.Logger.WarnContext(ctx, "relay could not close its connection to the broker", slog.Any("error", err))
+	monitor := declareMonitor(c)
+	return func(ctx context.Context) error {
+		cfg.Retention = time.Duration(retention)
+		if retention == 0 {
+			cfg.Retention = outbox.KeepForever
 		}
-	}()
-	stopMonitor, err := monitor.start(ctx, c)
-	if err != nil {
-		return err
+		if err := checkRelayTimes(c, cfg); err != nil {
+			return err
+		}
+		if *fromLog {
+			cfg.Engine = replication.Engine{}
+		}
+		cfg.Schema, cfg.Archive, cfg.ArchiveRetention = c.schema, archive.store(), time.Duration(archive.retain)
+		cfg.Logger = slog.New(slog.NewJSONHandler(c.stderr, nil))
+		t, err := chooseTarget(c, kafka, rabbitmq, http, &cfg)
+		if err != nil {
+			return err
+		}
+		defer func() {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+			defer cancel()
+			if err := t.close(ctx); err != nil {
+				cfg.Logger.WarnContext(ctx, "relay could not close its connection to the broker", slog.Any("error", err))
+			}
+		}()
+		stopMonitor, err := monitor.start(ctx, c)
+		if err != nil {
+			return err
+		}
+		defer stopMonitor()
+		pool, err := c.openPool(ctx)
+		if err != nil {
+			return err
+		}
+		defer pool.Close()
+		r, err := outbox.NewRelay(pool, t.publisher, cfg)
+		if err != nil {
+			return c.usage("%s", err)
+		}
+		monitor.watchRelay(r, c.schema)
+		cfg.Logger.InfoContext(ctx, "relay starting", slog.String("broker", t.name), slog.String("schema", c.schema))
+		if err := r.Run(ctx); err != nil {
+			return err
+		}
+		attrs := []any{}
+		for kind, k := range r.Stats().Kinds {
+			attrs = append(attrs, slog.Group(kind, slog.Int64("sent", k.Sent), slog.Int64("failed", k.Failed), slog.Int64("quarantined", k.Quarantined)))
+		}
+		cfg.Logger.InfoContext(ctx, "relay stopped", slog.Group("events", attrs...))
+		return nil
 	}
-	defer stopMonitor()
-	pool, err := c.openPool(ctx)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	r, err := outbox.NewRelay(pool, t.publisher, cfg)
-	if err != nil {
-		return c.usage("%s", err)
-	}
-	monitor.watchRelay(r, c.schema)
-	cfg.Logger.InfoContext(ctx, "relay starting", slog.String("broker", t.name), slog.String("schema", c.schema))
-	if err := r.Run(ctx); err != nil {
-		return err
-	}
-	attrs := []any{}
-	for kind, k := range r.Stats().Kinds {
-		attrs = append(attrs, slog.Group(kind, slog.Int64("sent", k.Sent), slog.Int64("failed", k.Failed), slog.Int64("quarantined", k.Quarantined)))
-	}
-	cfg.Logger.InfoContext(ctx, "relay stopped", slog.Group("events", attrs...))
-	return nil
 }
 
 // checkRelayTimes checks -lease and -attempt-timeout.
-func (c *invocation) checkRelayTimes(cfg outbox.RelayConfig) error {
+func checkRelayTimes(c *invocation, cfg outbox.RelayConfig) error {
 	switch {
 	case cfg.Lease < time.Second:
 		return c.usage("-lease must be at least 1s")
@@ -120,11 +121,11 @@ func brokerTimeout(cfg outbox.RelayConfig) time.Duration {
 
 // chooseTarget selects the target from the flags or, without any, from the
 // environment. It gives cfg the target's default for the attempt timeout.
-func (c *invocation) chooseTarget(kafka *producerFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
+func chooseTarget(c *invocation, kafka *producerFlags, rabbitmq *rabbitMQFlags, http *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	toKafka, toRabbitMQ, toHTTP := kafka.given(), rabbitmq.given(), http.given()
 	if !toKafka && !toRabbitMQ && !toHTTP {
-		toKafka, toRabbitMQ = hasAddress(kafkaVariable), hasAddress(amqpVariable)
-		toHTTP = !toKafka && !toRabbitMQ && hasAddress(webhookVariable) // other programs use this variable too
+		toKafka, toRabbitMQ = input.HasAddress(kafkaconn.BrokersVariable), input.HasAddress(amqpVariable)
+		toHTTP = !toKafka && !toRabbitMQ && input.HasAddress(webhookVariable) // other programs use this variable too
 	}
 	if !toHTTP {
 		cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, min(defaultAttemptTimeout, cfg.Lease/2))
@@ -133,11 +134,11 @@ func (c *invocation) chooseTarget(kafka *producerFlags, rabbitmq *rabbitMQFlags,
 	case toKafka && toRabbitMQ, toKafka && toHTTP, toRabbitMQ && toHTTP:
 		return nil, c.usage("a relay publishes to one broker: give -kafka, -amqp or -http, without flags of the others")
 	case toKafka:
-		return c.kafkaTarget(kafka, *cfg)
+		return kafkaTarget(c, kafka, *cfg)
 	case toRabbitMQ:
-		return c.rabbitMQTarget(rabbitmq, *cfg)
+		return rabbitMQTarget(c, rabbitmq, *cfg)
 	case toHTTP:
-		return c.httpTarget(http, cfg)
+		return httpTarget(c, http, cfg)
 	}
-	return nil, c.usage("no broker: give -kafka or set $%s, or give -amqp or set $%s, or give -http or set $%s", kafkaVariable, amqpVariable, webhookVariable)
+	return nil, c.usage("no broker: give -kafka or set $%s, or give -amqp or set $%s, or give -http or set $%s", kafkaconn.BrokersVariable, amqpVariable, webhookVariable)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -32,7 +33,7 @@ const (
 	defaultHTTPAtOnce  = 100
 )
 
-func (c *invocation) httpFlags() *httpFlags {
+func declareHTTP(c *invocation) *httpFlags {
 	f := &httpFlags{}
 	c.flags.StringVar(&f.url, "http", "", "post each event to this `URL`, signed with $"+webhookSecretVariable+" (whsec_...; several, separated by spaces, during rotation); if the URL contains a password, prefer $"+webhookVariable)
 	c.flags.DurationVar(&f.timeout, "http-timeout", 0, "HTTP: how long the endpoint may take to answer (default "+defaultHTTPTimeout.String()+", or four fifths of -attempt-timeout)")
@@ -45,8 +46,8 @@ func (f *httpFlags) given() bool { return *f != httpFlags{} }
 
 // httpTarget keeps the attempt timeout a quarter above the request timeout, so
 // that a slow request is reported as a request timeout.
-func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
-	endpoint, from := address("http", f.url, webhookVariable)
+func httpTarget(c *invocation, f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
+	endpoint, from := input.Address("http", f.url, webhookVariable)
 	secrets := strings.Fields(os.Getenv(webhookSecretVariable))
 	withinAttempt := cfg.AttemptTimeout * 4 / 5 // It is 0 without -attempt-timeout.
 	timeout := cmp.Or(f.timeout, withinAttempt, min(defaultHTTPTimeout, cfg.Lease*2/5))
@@ -54,8 +55,8 @@ func (c *invocation) httpTarget(f *httpFlags, cfg *outbox.RelayConfig) (*target,
 	switch {
 	case endpoint == "":
 		return nil, c.usage("no endpoint: give -http or set $%s, for example https://shop.example.com/hook", webhookVariable)
-	case isMisreadURL(endpoint):
-		return nil, c.usage("read the URL in %s: expected one URL such as https://shop.example.com/hook"+escapeAdvice, from)
+	case input.IsMisreadURL(endpoint):
+		return nil, c.usage("read the URL in %s: expected one URL such as https://shop.example.com/hook"+input.EscapeAdvice, from)
 	case len(secrets) == 0:
 		return nil, c.usage("no signing secret: set $%s to whsec_ and 24 to 64 random bytes in base64; the endpoint must know it too", webhookSecretVariable)
 	case timeout < time.Millisecond || timeout > cfg.Lease*2/5:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )
@@ -18,7 +19,7 @@ func TestChooseTarget_AttemptTimeout(t *testing.T) { //nolint:paralleltest // se
 	server := httptest.NewServer(http.NotFoundHandler()) // No target sends anything.
 	defer server.Close()
 	address := server.Listener.Addr().String()
-	toKafka := producerFlags{connection: kafkaFlags{brokers: address}}
+	toKafka := producerFlags{connection: kafkaconn.Flags{Brokers: address}}
 	const s = time.Second
 	for name, tt := range map[string]struct {
 		kafka              producerFlags
@@ -37,7 +38,7 @@ func TestChooseTarget_AttemptTimeout(t *testing.T) { //nolint:paralleltest // se
 	} {
 		cfg := outbox.RelayConfig{Lease: tt.lease, AttemptTimeout: tt.given}
 
-		target, err := new(invocation).chooseTarget(&tt.kafka, &tt.rabbitmq, &tt.http, &cfg)
+		target, err := chooseTarget(new(invocation), &tt.kafka, &tt.rabbitmq, &tt.http, &cfg)
 
 		require.NoError(t, err, name)
 		require.Equal(t, tt.want, cfg.AttemptTimeout, name)

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/outbox"
@@ -30,7 +34,7 @@ const (
 
 // producerFlags configure publishing to Kafka.
 type producerFlags struct {
-	connection                 kafkaFlags
+	connection                 kafkaconn.Flags
 	topic, prefix, compression string
 	batchBytes                 int
 }
@@ -42,9 +46,9 @@ var compressions = map[string]kgo.CompressionCodec{
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-func (c *invocation) producerFlags() *producerFlags {
+func declareProducer(c *invocation) *producerFlags {
 	f := &producerFlags{}
-	c.kafkaFlags(&f.connection, "publish to Kafka")
+	f.connection.Declare(c.flags, "publish to Kafka")
 	c.flags.StringVar(&f.topic, "topic", "", "Kafka: the `topic` of all events (default the aggregate type of each)")
 	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` before the aggregate type in a topic's name")
 	c.flags.StringVar(&f.compression, "kafka-compression", "", "Kafka: compress with this `codec`: none, gzip, snappy, lz4 or zstd (default snappy)")
@@ -58,7 +62,7 @@ func (f *producerFlags) topicOf(msg *handler.Message) string {
 	return cmp.Or(f.topic, f.prefix+outbox.AggregateType(msg))
 }
 
-func (c *invocation) kafkaTarget(f *producerFlags, cfg outbox.RelayConfig) (*target, error) {
+func kafkaTarget(c *invocation, f *producerFlags, cfg outbox.RelayConfig) (*target, error) {
 	codec, known := compressions[cmp.Or(f.compression, "snappy")]
 	switch {
 	case f.topic != "" && f.prefix != "":
@@ -68,9 +72,9 @@ func (c *invocation) kafkaTarget(f *producerFlags, cfg outbox.RelayConfig) (*tar
 	case f.batchBytes != 0 && (f.batchBytes < minBatchBytes || f.batchBytes > maxBatchBytes):
 		return nil, c.usage("-kafka-batch-bytes is %d; it must be from %d to %d", f.batchBytes, minBatchBytes, maxBatchBytes)
 	}
-	cluster, err := c.kafkaCluster(&f.connection)
+	cluster, err := f.connection.Cluster()
 	if err != nil {
-		return nil, err
+		return nil, c.usage("%s", err)
 	}
 	opts := append(kafka.WithinAttempt(cfg.AttemptTimeout),
 		kgo.ClientID("semel-relay"), kgo.ProducerBatchCompression(codec, kgo.NoCompression()), kgo.RequestTimeoutOverhead(brokerTimeout(cfg)))
@@ -79,7 +83,7 @@ func (c *invocation) kafkaTarget(f *producerFlags, cfg outbox.RelayConfig) (*tar
 		opts = append(opts, kgo.BrokerMaxWriteBytes(int32(max(f.batchBytes, usualBatchBytes)+requestOverhead))) //nolint:gosec // checked above
 	}
 	newClient := func(defaultBytes int) (*kgo.Client, error) {
-		return cluster.newClient(append(opts, kgo.ProducerBatchMaxBytes(int32(cmp.Or(f.batchBytes, defaultBytes))))...) //nolint:gosec // checked above
+		return cluster.NewClient(append(opts, kgo.ProducerBatchMaxBytes(int32(cmp.Or(f.batchBytes, defaultBytes))))...) //nolint:gosec // checked above
 	}
 	usual, err := newClient(usualBatchBytes)
 	if err != nil {
@@ -90,7 +94,7 @@ func (c *invocation) kafkaTarget(f *producerFlags, cfg outbox.RelayConfig) (*tar
 		usual.Close()
 		return nil, c.usage("%s", err)
 	}
-	publisher := &kafkaPublisher{Publisher: f.publisher(usual), large: f.publisher(large), topicOf: f.topicOf, failure: cluster.failure}
+	publisher := &kafkaPublisher{Publisher: f.publisher(usual), large: f.publisher(large), topicOf: f.topicOf, cluster: cluster}
 	return &target{name: "kafka " + cluster.String(), publisher: publisher, close: func(context.Context) error {
 		usual.Close()
 		large.Close()
@@ -105,4 +109,59 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
 	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	return publisher
+}
+
+// kafkaPublisher lets each topic decide how large an event may be, and names the flag to
+// change in its errors. It is safe for concurrent use.
+//
+// A client has one limit for batches and for events. With a high limit it would join small
+// events into batches that a usual topic refuses. So a second client sends the large events alone.
+// Asking a topic for its limit would need another ACL, and the client would keep the answer.
+type kafkaPublisher struct {
+	*kafka.Publisher
+
+	large   *kafka.Publisher
+	topicOf func(*handler.Message) string
+	cluster *kafkaconn.Cluster
+}
+
+// Publish implements [handler.Publisher].
+func (p *kafkaPublisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
+	errs := p.Publisher.Publish(ctx, msgs)
+	for i := range msgs {
+		if errors.Is(errs[i], kerr.MessageTooLarge) {
+			p.publishLarge(ctx, msgs, errs, i)
+		}
+		errs[i] = p.cluster.Explain(errs[i])
+	}
+	return errs
+}
+
+// publishLarge publishes msgs[large] alone, and then the messages that were held back for it.
+// It stores their results in errs.
+func (p *kafkaPublisher) publishLarge(ctx context.Context, msgs []*handler.Message, errs []error, large int) {
+	var indexes []int
+	var behind []*handler.Message
+	for i, msg := range msgs {
+		switch {
+		case !p.sameKey(msg, msgs[large]):
+		case i < large && errs[i] != nil: // The large message must not overtake this one.
+			errs[large] = kafka.ErrBehindFailed
+			return
+		case errors.Is(errs[i], kafka.ErrBehindFailed):
+			indexes, behind = append(indexes, i), append(behind, msg)
+		}
+	}
+	errs[large] = p.large.Publish(ctx, msgs[large:large+1])[0]
+	if errs[large] != nil {
+		return
+	}
+	for n, err := range p.Publisher.Publish(ctx, behind) {
+		errs[indexes[n]] = err
+	}
+}
+
+// sameKey reports whether two messages must stay in order.
+func (p *kafkaPublisher) sameKey(a, b *handler.Message) bool {
+	return len(a.Key) > 0 && bytes.Equal(a.Key, b.Key) && p.topicOf(a) == p.topicOf(b)
 }

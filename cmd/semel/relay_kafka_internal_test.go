@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
@@ -23,8 +24,8 @@ func TestKafkaPublisher_LargeBehindFailed(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
 	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.PolicyViolation, Count: 1})
-	flags := &producerFlags{connection: kafkaFlags{brokers: strings.Join(cluster.ListenAddrs(), ",")}, topic: "all"}
-	target, err := new(invocation).kafkaTarget(flags, outbox.RelayConfig{AttemptTimeout: time.Minute})
+	flags := &producerFlags{connection: kafkaconn.Flags{Brokers: strings.Join(cluster.ListenAddrs(), ",")}, topic: "all"}
+	target, err := kafkaTarget(new(invocation), flags, outbox.RelayConfig{AttemptTimeout: time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, target.close(t.Context())) }()
 	large := make([]byte, 1_200_000)

@@ -7,6 +7,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
@@ -31,7 +32,7 @@ var routingKeys = map[string]func(*handler.Message) string{
 	"aggregate-id":   func(msg *handler.Message) string { return string(msg.Key) },
 }
 
-func (c *invocation) rabbitMQFlags() *rabbitMQFlags {
+func declareRabbitMQ(c *invocation) *rabbitMQFlags {
 	f := &rabbitMQFlags{}
 	c.flags.StringVar(&f.url, "amqp", "", "publish to RabbitMQ at this `URL`, which may list several nodes; prefer $"+amqpVariable+" if it contains a password")
 	c.flags.StringVar(&f.exchange, "exchange", "", "RabbitMQ: the `exchange` of all events (default the default exchange)")
@@ -43,8 +44,8 @@ func (c *invocation) rabbitMQFlags() *rabbitMQFlags {
 
 func (f *rabbitMQFlags) given() bool { return *f != rabbitMQFlags{} }
 
-func (c *invocation) rabbitMQTarget(f *rabbitMQFlags, cfg outbox.RelayConfig) (*target, error) {
-	url, from := address("amqp", f.url, amqpVariable)
+func rabbitMQTarget(c *invocation, f *rabbitMQFlags, cfg outbox.RelayConfig) (*target, error) {
+	url, from := input.Address("amqp", f.url, amqpVariable)
 	if url == "" {
 		return nil, c.usage("no RabbitMQ: give -amqp or set $%s, for example amqp://user@localhost:5672/", amqpVariable)
 	}
@@ -87,8 +88,8 @@ func amqpHosts(url string) (hosts []string, err error) {
 	}
 	for _, node := range nodes {
 		uri, err := amqp.ParseURI(node)
-		if err != nil || isMisreadBrokerURL(node) { // the error holds the URL, and with it the password
-			return nil, errors.New("expected the form amqp://user:password@host:5672/vhost" + escapeAdvice)
+		if err != nil || input.IsMisreadBrokerURL(node) { // the error holds the URL, and with it the password
+			return nil, errors.New("expected the form amqp://user:password@host:5672/vhost" + input.EscapeAdvice)
 		}
 		hosts = append(hosts, uri.Host)
 	}

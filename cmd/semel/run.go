@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // usageError reports an invalid command line. It gives exit code 2.
@@ -37,7 +40,7 @@ func exitCode(err error) int {
 // isFinding reports whether err stands for a finding that is already printed.
 func isFinding(err error) bool { return errors.Is(err, errOver) || errors.Is(err, errProblem) }
 
-// command is either a group of subcommands or an action.
+// command is a node in the tree of commands, such as "dlq" or its subcommand "list".
 type command struct {
 	name string
 
@@ -52,10 +55,16 @@ type command struct {
 	// exits describes the exit codes that have no usual meaning in this command.
 	exits exitCodes
 
-	// A command has either group, its subcommands, or do, its action.
+	// A command has either group, its subcommands, or declare.
 	group []command
-	do    func(ctx context.Context, c *invocation) error
+
+	// declare adds the command's flags to c, and returns the function that runs the command.
+	// It does nothing else, because help and completion call it too.
+	declare func(c *invocation) runFunc
 }
+
+// runFunc runs a command whose command line is parsed.
+type runFunc func(ctx context.Context) error
 
 // asApplication is the help note of commands that change rows.
 const asApplication = "This command changes rows: the database role needs the application privileges, not the read-only operator privileges (\"semel migrate grants\")."
@@ -75,17 +84,17 @@ func commands() []command {
 		{name: "inbox", summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
 		{name: "consumer", summary: "List, pause, resume and retire consumers.", group: consumerCommands()},
 		{name: "calls", summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
-		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), do: showStory},
+		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
 		{name: "audit", summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},
-		{name: "import", synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, do: importIDs},
-		{name: "check", synopsis: " [flags]", summary: "Tell a monitoring system whether anything needs a person.", note: checkNote, exits: monitorCodes("nothing needs a person, or no limit is exceeded", "a concern needs a person, or a limit is exceeded"), do: check},
-		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), do: examine},
-		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), do: recoverLosses},
-		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), do: serveConsole},
-		{name: "passwd", synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, do: passwd},
-		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), do: relay},
+		{name: "import", synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
+		{name: "check", synopsis: " [flags]", summary: "Tell a monitoring system whether anything needs a person.", note: checkNote, exits: monitorCodes("nothing needs a person, or no limit is exceeded", "a concern needs a person, or a limit is exceeded"), declare: check},
+		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
+		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
+		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), declare: serveConsole},
+		{name: "passwd", synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, declare: passwd},
+		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), declare: relay},
 		{name: "completion", summary: "Print a script that completes commands and flags in a shell.", group: completionCommands()},
-		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", do: printVersion},
+		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", declare: printVersion},
 	}
 }
 
@@ -93,7 +102,7 @@ func commands() []command {
 // an error to stderr before returning it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if len(args) > 0 && args[0] == completeRequest {
-		complete(ctx, args[1:], stdout)
+		complete(args[1:], stdout)
 		return nil
 	}
 	if len(args) > 0 && (args[0] == "-version" || args[0] == "--version") {
@@ -101,27 +110,50 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	err := root().run(ctx, "semel", args, stdout, stderr)
 	if err != nil && !errors.Is(err, flag.ErrHelp) && !isFinding(err) {
-		fmt.Fprintf(stderr, "semel: %s\n", printable(err.Error()))
+		fmt.Fprintf(stderr, "semel: %s\n", display.Escape(err.Error()))
 	}
 	return err
 }
 
 func (c command) run(ctx context.Context, path string, args []string, stdout, stderr io.Writer) error {
 	if c.group == nil {
-		return c.do(ctx, newInvocation(c, path, args, stdout, stderr))
+		return c.execute(ctx, newInvocation(path, stdout, stderr), args)
 	}
 	if len(args) == 0 {
 		return &usageError{path, path + " needs a command: " + c.names()}
 	}
 	switch args[0] {
 	case "-h", "-help", "--help", "help":
-		return c.helpFor(ctx, path, args[1:], stdout, stderr)
+		return c.helpFor(path, args[1:], stdout)
 	}
 	sub, err := c.find(path, args[0])
 	if err != nil {
 		return err
 	}
 	return sub.run(ctx, path+" "+sub.name, args[1:], stdout, stderr)
+}
+
+// execute runs a command that is not a group.
+func (c command) execute(ctx context.Context, in *invocation, args []string) error {
+	run := c.declare(in)
+	err := in.parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		c.help(in.path, in.stdout)
+	}
+	if err == nil {
+		err = run(ctx)
+	}
+	if usage, ok := errors.AsType[*usageError](err); ok && c.exits.twoIsFinding {
+		return errors.New(usage.Error()) // exit code 1
+	}
+	return err
+}
+
+// flags returns the flags of a command that is not a group.
+func (c command) flags() *flag.FlagSet {
+	in := newInvocation(c.name, io.Discard, io.Discard)
+	c.declare(in)
+	return in.flags
 }
 
 // find returns the subcommand of this name, or a usage error.
@@ -131,7 +163,7 @@ func (c command) find(path, name string) (command, error) {
 			return sub, nil
 		}
 	}
-	return command{}, &usageError{path, fmt.Sprintf("%s has no command %q; its commands are: %s", path, masked(name), c.names())}
+	return command{}, &usageError{path, fmt.Sprintf("%s has no command %q; its commands are: %s", path, input.Masked(name), c.names())}
 }
 
 func (c command) names() string {

@@ -1,12 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
@@ -19,33 +25,32 @@ func storyCodes() exitCodes {
 	return exitCodes{zero: "the ID was found", one: "nothing was found, or the command failed"}
 }
 
-func showStory(ctx context.Context, c *invocation) error {
+func showStory(c *invocation) runFunc {
 	c.needsDatabase()
+	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
-	arguments, err := c.parse()
-	if err != nil {
-		return err
-	}
-	if len(arguments) != 1 {
-		return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(arguments))
-	}
-	return c.withDatabase(ctx, func(conn *pgx.Conn) error {
-		s, err := findStory(ctx, conn, c.schema, arguments[0])
-		switch {
-		case errors.Is(err, story.ErrBadQuery):
-			return c.usage("%s", err)
-		case err != nil:
+	return func(ctx context.Context) error {
+		if len(c.args) != 1 {
+			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))
+		}
+		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
+			s, err := findStory(ctx, conn, c.schema, c.args[0])
+			switch {
+			case errors.Is(err, story.ErrBadQuery):
+				return c.usage("%s", err)
+			case err != nil:
+				return err
+			case *asJSON:
+				err = output.JSON(c.stdout, wholeStory(s))
+			default:
+				printStory(c.stdout, s)
+			}
+			if err == nil && len(s.Messages)+len(s.Events) == 0 {
+				return fmt.Errorf("nothing found for %.64q: %s%s", input.Masked(c.args[0]), activity.WhyNotFound, activity.PrefixHint(c.args[0]))
+			}
 			return err
-		case *asJSON:
-			err = writeJSON(c.stdout, wholeStory(s))
-		default:
-			printStory(c.stdout, s)
-		}
-		if err == nil && len(s.Messages)+len(s.Events) == 0 {
-			return fmt.Errorf("nothing found for %.64q: %s%s", masked(arguments[0]), activity.WhyNotFound, activity.PrefixHint(arguments[0]))
-		}
-		return err
-	})
+		})
+	}
 }
 
 // findStory reads one snapshot, so that a message cannot move between two queries.
@@ -60,31 +65,31 @@ func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id string) (s *s
 	return s, err
 }
 
-func wholeStory(s *story.Story) object {
-	return object{"messages": objects(s.Messages, storyMessage), "events": objects(s.Events, storyEvent), "limits": append([]string{}, s.Limits...)}
+func wholeStory(s *story.Story) output.Object {
+	return output.Object{"messages": output.Objects(s.Messages, storyMessage), "events": output.Objects(s.Events, storyEvent), "limits": append([]string{}, s.Limits...)}
 }
 
-func storyMessage(m story.Message) object {
-	o := object{
+func storyMessage(m story.Message) output.Object {
+	o := output.Object{
 		"consumer": m.Consumer, "id": m.ID, "state": m.State,
-		"steps": objects(m.Steps, storyStep), "dead_letters": objects(m.Letters, storyLetter), "calls": objects(m.Calls, storyCall),
+		"steps": output.Objects(m.Steps, storyStep), "dead_letters": output.Objects(m.Letters, storyLetter), "calls": output.Objects(m.Calls, storyCall),
 	}
-	o.putText("type", m.Type)
-	o.putText("key", m.Key)
-	o.putText("correlation_id", m.CorrelationID)
-	o.putText("behind", m.Behind)
-	o.putTime("ready_at", m.ReadyAt)
+	o.PutText("type", m.Type)
+	o.PutText("key", m.Key)
+	o.PutText("correlation_id", m.CorrelationID)
+	o.PutText("behind", m.Behind)
+	o.PutTime("ready_at", m.ReadyAt)
 	return o
 }
 
-func storyStep(s story.Step) object {
-	o := object{"kind": s.Kind}
-	o.putTime("at", s.At)
-	o.putText("detail", s.Detail)
-	o.putText("error", s.Error)
-	o.putText("by", s.By)
-	o.putText("note", s.Note)
-	o.putText("process", s.Process)
+func storyStep(s story.Step) output.Object {
+	o := output.Object{"kind": s.Kind}
+	o.PutTime("at", s.At)
+	o.PutText("detail", s.Detail)
+	o.PutText("error", s.Error)
+	o.PutText("by", s.By)
+	o.PutText("note", s.Note)
+	o.PutText("process", s.Process)
 	if s.Attempt != 0 {
 		o["attempt"] = s.Attempt
 	}
@@ -94,38 +99,157 @@ func storyStep(s story.Step) object {
 	return o
 }
 
-func storyLetter(l story.Letter) object {
-	o := object{"id": l.ID, "reason": l.Reason, "state": l.State, "attempts": l.Attempts, "copies": l.Copies}
-	o.putText("owner", l.Owner)
-	o.putText("error", l.Error)
-	o.putText("origin", l.Origin)
-	o.putText("decided_by", l.DecidedBy)
-	o.putTime("created_at", l.CreatedAt)
-	o.putTime("last_failed_at", l.LastFailedAt)
-	o.putTime("resolved_at", l.ResolvedAt)
+func storyLetter(l story.Letter) output.Object {
+	o := output.Object{"id": l.ID, "reason": l.Reason, "state": l.State, "attempts": l.Attempts, "copies": l.Copies}
+	o.PutText("owner", l.Owner)
+	o.PutText("error", l.Error)
+	o.PutText("origin", l.Origin)
+	o.PutText("decided_by", l.DecidedBy)
+	o.PutTime("created_at", l.CreatedAt)
+	o.PutTime("last_failed_at", l.LastFailedAt)
+	o.PutTime("resolved_at", l.ResolvedAt)
 	return o
 }
 
-func storyCall(c story.Call) object {
-	o := object{"step": c.Step, "state": c.State, "idempotency_key": c.IdempotencyKey, "attempts": c.Attempts}
-	o.putText("error", c.Error)
-	o.putText("resolved_by", c.ResolvedBy)
-	o.putTime("created_at", c.CreatedAt)
-	o.putTime("updated_at", c.UpdatedAt)
+func storyCall(c story.Call) output.Object {
+	o := output.Object{"step": c.Step, "state": c.State, "idempotency_key": c.IdempotencyKey, "attempts": c.Attempts}
+	o.PutText("error", c.Error)
+	o.PutText("resolved_by", c.ResolvedBy)
+	o.PutTime("created_at", c.CreatedAt)
+	o.PutTime("updated_at", c.UpdatedAt)
 	return o
 }
 
-func storyEvent(e story.Event) object {
-	o := object{
+func storyEvent(e story.Event) output.Object {
+	o := output.Object{
 		"id": e.ID, "type": e.Type, "aggregate_type": e.AggregateType, "aggregate_id": e.AggregateID,
-		"state": e.State, "attempts": e.Attempts, "steps": objects(e.Steps, storyStep),
+		"state": e.State, "attempts": e.Attempts, "steps": output.Objects(e.Steps, storyStep),
 	}
-	o.putText("correlation_id", e.CorrelationID)
-	o.putText("causation_id", e.CausationID)
-	o.putText("source", e.Source)
-	o.putText("error", e.Error)
-	o.putTime("created_at", e.CreatedAt)
-	o.putTime("published_at", e.PublishedAt)
-	o.putTime("next_attempt_at", e.NextAttemptAt)
+	o.PutText("correlation_id", e.CorrelationID)
+	o.PutText("causation_id", e.CausationID)
+	o.PutText("source", e.Source)
+	o.PutText("error", e.Error)
+	o.PutTime("created_at", e.CreatedAt)
+	o.PutTime("published_at", e.PublishedAt)
+	o.PutTime("next_attempt_at", e.NextAttemptAt)
 	return o
+}
+
+// printStory prints a paragraph for each message and event: its state, its names, its steps.
+func printStory(w io.Writer, s *story.Story) {
+	separator := ""
+	heading := func(format string, texts ...string) {
+		fmt.Fprintf(w, "%s%s\n", separator, cleanf(format, texts...))
+		separator = "\n"
+	}
+	for _, m := range s.Messages {
+		heading("message %s at %s: %s", m.ID, m.Consumer, messageState(&m))
+		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID)
+		printSteps(w, m.Steps)
+		for _, l := range m.Letters {
+			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "copies", fmt.Sprint(l.Copies), "from", l.Origin)
+		}
+		for _, c := range m.Calls {
+			printNames(w, "call", c.Step+" is "+c.State, "attempts", fmt.Sprint(c.Attempts), "key", c.IdempotencyKey, "resolved by", c.ResolvedBy)
+		}
+	}
+	for _, e := range s.Events {
+		heading("event %s: %s", e.ID, eventState(&e))
+		printNames(w, "type", e.Type, "aggregate", e.AggregateType+" "+e.AggregateID, "correlation id", e.CorrelationID, "caused by", e.CausationID, "source", e.Source)
+		printSteps(w, e.Steps)
+	}
+	for _, limit := range s.Limits {
+		heading("Note: %s", limit)
+	}
+}
+
+// cleanf formats the application's texts, each on one line and without terminal codes.
+func cleanf(format string, texts ...string) string {
+	args := make([]any, len(texts))
+	for i, text := range texts {
+		args[i] = output.OneLine(text, output.LineWidth)
+	}
+	return fmt.Sprintf(format, args...)
+}
+
+// printNames prints pairs of a name and a value on one line. It omits empty values.
+func printNames(w io.Writer, pairs ...string) {
+	var parts []string
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			parts = append(parts, cleanf("%s %s", pairs[i], pairs[i+1]))
+		}
+	}
+	if len(parts) > 0 {
+		fmt.Fprintf(w, "  %s\n", strings.Join(parts, ", "))
+	}
+}
+
+func messageState(m *story.Message) string {
+	switch m.State {
+	case "dead":
+		return "dead, waits for an operator"
+	case "ready":
+		return "waits for a worker"
+	case "taken":
+		return "in progress"
+	case "delayed":
+		return "waits for its next attempt at " + output.Time(m.ReadyAt)
+	case "behind":
+		return "waits behind " + cmp.Or(m.Behind, "an earlier message of its key")
+	case "failing":
+		return "failed, and has no outcome yet"
+	}
+	return m.State
+}
+
+func eventState(e *story.Event) string {
+	switch e.State {
+	case "pending":
+		return "not published yet"
+	case "waiting":
+		return fmt.Sprintf("waits for a retry at %s after %s: %s", output.Time(e.NextAttemptAt), display.Count(int64(e.Attempts), "failed attempt"), e.Error)
+	case "quarantined":
+		return "quarantined, waits for an operator"
+	}
+	return e.State
+}
+
+// printSteps prints an error only if it differs from the one before.
+func printSteps(w io.Writer, steps []story.Step) {
+	lastError := ""
+	for _, s := range steps {
+		text := stepText(s)
+		if s.Process != "" {
+			text += cleanf(" in %s", s.Process)
+		}
+		switch s.Error {
+		case "":
+		case lastError:
+			text += ": the same error"
+		default:
+			text, lastError = text+cleanf(": %s", s.Error), s.Error
+		}
+		fmt.Fprintf(w, "  %s  %s\n", output.Time(s.At), text)
+	}
+}
+
+func stepText(s story.Step) string {
+	switch s.Kind {
+	case story.Stored:
+		return "stored in the inbox"
+	case story.AttemptFailed:
+		return fmt.Sprintf("attempt %d failed", s.Attempt)
+	case story.Dead:
+		return cleanf("became dead letter %s (%s)", fmt.Sprint(s.Letter), s.Detail)
+	case story.Decision:
+		return strings.TrimSuffix(cleanf("%s by %s: %s", s.Detail, s.By, s.Note), ": ")
+	case story.Duplicate:
+		return cleanf("came again (%s)", s.Detail)
+	case story.Called:
+		return cleanf("call %s", s.Detail)
+	case story.Handled:
+		return cleanf("%s", s.Detail)
+	}
+	return strings.TrimPrefix(string(s.Kind), "event_")
 }

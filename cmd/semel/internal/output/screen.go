@@ -1,0 +1,53 @@
+package output
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+)
+
+// terminalOf returns the file of w if it is a terminal, and nil otherwise.
+func terminalOf(w io.Writer) *os.File {
+	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return nil
+}
+
+// Line prints one line. On a terminal, it cuts the line to [ScreenWidth].
+func Line(w io.Writer, format string, args ...any) {
+	line := OneLine(strings.TrimRight(fmt.Sprintf(format, args...), " "), math.MaxInt)
+	if terminalOf(w) != nil {
+		line = shorten(line, ScreenWidth)
+	}
+	fmt.Fprintln(w, line)
+}
+
+// shorten cuts the middle, because a wrapped error ends with its root cause.
+func shorten(s string, width int) string {
+	if textWidth(s) <= width {
+		return s
+	}
+	runes := []rune(s)
+	for keep := min(width-len(ellipsis), len(runes)); ; keep-- {
+		s = string(runes[:keep-keep/3]) + ellipsis + string(runes[len(runes)-keep/3:])
+		if textWidth(s) <= width {
+			return s
+		}
+	}
+}
+
+// textWidth estimates terminal columns: East Asian scripts and emoji take two.
+func textWidth(s string) (width int) {
+	for _, r := range s {
+		width++
+		if r >= 0x2600 || r >= 0x1100 && r <= 0x115f {
+			width++
+		}
+	}
+	return width
+}

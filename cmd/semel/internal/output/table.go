@@ -1,0 +1,133 @@
+package output
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+)
+
+const (
+	// ScreenWidth is the number of terminal columns that a fitted table or line takes at most.
+	ScreenWidth = 120
+
+	// CellWidth is the number of characters that a terminal shows of a cell, unless its table is fitted.
+	CellWidth = 60
+
+	columnGap = 2
+	ellipsis  = "..."
+)
+
+// Table collects rows, and prints them in aligned columns. It shortens cells only on a
+// terminal, so that grep finds whole texts in a pipe.
+type Table struct {
+	w        io.Writer
+	onScreen bool
+
+	// rows begins with the titles.
+	rows [][]string
+
+	// shares is nil unless the table is fitted.
+	shares Shares
+}
+
+// Shares has the weights, by title, with which columns divide a screen that is too narrow.
+// A column without a share is never shortened.
+type Shares map[string]int
+
+// NewTable returns a table that [Table.Flush] prints to w.
+func NewTable(w io.Writer, titles ...string) *Table {
+	return &Table{w: w, onScreen: terminalOf(w) != nil, rows: [][]string{titles}}
+}
+
+// Fit limits the table to [ScreenWidth] on a terminal. Call it before [Table.Row].
+func (t *Table) Fit(shares Shares) { t.shares = shares }
+
+// Row adds a row, which must have one cell for each title. It formats cells as [fmt.Sprint] does.
+func (t *Table) Row(cells ...any) {
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = cmp.Or(OneLine(fmt.Sprint(cell), t.cellWidth()), "-")
+	}
+	t.rows = append(t.rows, row)
+}
+
+// ErrorCell fits an error into a cell. It cuts the start, because a wrapped
+// error ends with its cause.
+func (t *Table) ErrorCell(text string) string {
+	runes := []rune(OneLine(text, math.MaxInt))
+	if len(runes) <= t.cellWidth() {
+		return string(runes)
+	}
+	return ellipsis + string(runes[len(runes)-t.cellWidth()+len(ellipsis):])
+}
+
+func (t *Table) cellWidth() int {
+	if t.onScreen && t.shares == nil {
+		return CellWidth
+	}
+	return math.MaxInt
+}
+
+// Flush prints the table.
+func (t *Table) Flush() error {
+	widths := t.widths()
+	mustFit := t.onScreen && t.shares != nil
+	if mustFit {
+		t.narrow(widths)
+	}
+	var out strings.Builder
+	for _, row := range t.rows {
+		padding := 0
+		for i, cell := range row {
+			if mustFit {
+				cell = shorten(cell, widths[i])
+			}
+			out.WriteString(strings.Repeat(" ", padding) + cell)
+			padding = max(widths[i]-textWidth(cell), 0) + columnGap
+		}
+		out.WriteByte('\n')
+	}
+	_, err := io.WriteString(t.w, out.String())
+	return err
+}
+
+// widths returns the width of each column. A fitted table pads no column beyond a screen, also in a pipe.
+func (t *Table) widths() []int {
+	widths := make([]int, len(t.rows[0]))
+	for i := range widths {
+		for _, row := range t.rows {
+			widths[i] = max(widths[i], textWidth(row[i]))
+		}
+		if t.shares != nil {
+			widths[i] = min(widths[i], ScreenWidth)
+		}
+	}
+	return widths
+}
+
+// narrow reduces widths until the table fits. Titles stay whole.
+func (t *Table) narrow(widths []int) {
+	titles, total := t.rows[0], -columnGap
+	for _, width := range widths {
+		total += width + columnGap
+	}
+	for ; total > ScreenWidth; total-- {
+		widest := -1
+		for i, title := range titles {
+			canShrink := t.shares[title] > 0 && widths[i] > len(title)
+			if !canShrink {
+				continue
+			}
+			// Compare the widths per share. Multiplying avoids rounding.
+			if widest < 0 || widths[i]*t.shares[titles[widest]] > widths[widest]*t.shares[title] {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			return
+		}
+		widths[widest]--
+	}
+}

@@ -1,0 +1,97 @@
+package output
+
+import (
+	"encoding/hex"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/semel-go/semel/internal/display"
+)
+
+// OneLine escapes control and invisible characters, and returns one line of at most width characters.
+func OneLine(s string, width int) string {
+	runes := []rune(strings.NewReplacer("\n", `\n`, "\t", `\t`).Replace(display.Escape(s)))
+	if len(runes) > width {
+		runes = append(runes[:width-3], []rune("...")...)
+	}
+	return string(runes)
+}
+
+// The limits of a payload or a result in text output, in bytes.
+const (
+	textBytes = 16 << 10
+	dumpBytes = 512
+)
+
+// Body formats the beginning of bytes as text or, if they are binary, as a hex dump.
+// jsonPath says where the output of -json has them.
+func Body(bytes []byte, jsonPath string) string {
+	if display.IsText(bytes) {
+		return textBody(bytes, jsonPath)
+	}
+	if len(bytes) <= dumpBytes {
+		return hex.Dump(bytes)
+	}
+	return hex.Dump(bytes[:dumpBytes]) + fmt.Sprintf("... %d more bytes; -json has them all\n", len(bytes)-dumpBytes)
+}
+
+func textBody(bytes []byte, jsonPath string) string {
+	if len(bytes) <= textBytes {
+		return strings.TrimSuffix(display.Escape(string(bytes)), "\n") + "\n"
+	}
+	shown := strings.ToValidUTF8(string(bytes[:textBytes]), "") // the cut may split a character
+	return fmt.Sprintf("%s\n... %d more bytes; for the exact bytes, add: -json | jq -j '%s'\n", display.Escape(shown), len(bytes)-len(shown), jsonPath)
+}
+
+// Time formats a time in UTC, to the second.
+func Time(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+
+// LineWidth limits the length of a field in text output. JSON output is
+// complete.
+const LineWidth = 500
+
+// Fields returns a function that prints a labelled value, unless the value is
+// empty.
+func Fields(w io.Writer) func(name, value string) {
+	return func(name, value string) {
+		if value != "" {
+			fmt.Fprintf(w, "%-15s %s\n", name, OneLine(value, LineWidth))
+		}
+	}
+}
+
+// Age formats a duration, truncated for display.
+func Age(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day {
+		return strconv.FormatInt(int64(d/day), 10) + "d"
+	}
+	if d < time.Second {
+		return d.Truncate(time.Millisecond).String()
+	}
+	return d.Truncate(time.Second).String()
+}
+
+// wrapWidth is the length of a wrapped line.
+const wrapWidth = 100
+
+// Wrapped word-wraps text after the prefix first, with a hanging indent.
+func Wrapped(first, text string) string {
+	var b strings.Builder
+	indent := strings.Repeat(" ", len(first))
+	line := first
+	for word := range strings.FieldsSeq(display.Escape(text)) {
+		if line != first && line != indent && len([]rune(line))+1+len([]rune(word)) > wrapWidth {
+			b.WriteString(line + "\n")
+			line = indent
+		}
+		if line != first && line != indent {
+			line += " "
+		}
+		line += word
+	}
+	return b.String() + line + "\n"
+}
