@@ -38,7 +38,8 @@ func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaRig {
 		return err == nil && len(brokers) == len(cluster.Addresses)
 	}, deadline, tick, "the brokers did not join")
 	require.NoError(t, brokertest.CreateTopic(t.Context(), k.admin, k.topic, partitions, map[string]*string{"min.insync.replicas": &minInSync}))
-	k.rig = start(t, setup{transport: &kafkaTopic{name: k.topic, brokers: cluster.Addresses}})
+	address := brokertest.TopicAddress{Brokers: cluster.Addresses, Name: k.topic, Group: k.topic}
+	k.rig = start(t, setup{transport: &kafkaTopic{TopicAddress: address}})
 	k.awaitReplicas()
 	return k
 }

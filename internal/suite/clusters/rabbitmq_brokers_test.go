@@ -29,15 +29,14 @@ func startOnRabbitMQCluster(t *testing.T, leader int, s setup) *rabbitRig {
 	t.Helper()
 	situation(t)
 	cluster := brokertest.NewRabbitMQCluster(t)
-	conn, err := amqp.Dial("amqp://" + cluster.Addresses[leader])
+	address := brokertest.QueueAddress{URL: "amqp://" + cluster.Addresses[leader], Name: "changes"}
+	queue, err := address.Create(brokertest.QueueConfig{
+		SingleActive: true, Arguments: amqp.Table{"x-queue-type": "quorum", "x-queue-leader-locator": "client-local"},
+	})
 	require.NoError(t, err)
-	channel, err := conn.Channel()
-	require.NoError(t, err)
-	queue, err := channel.QueueDeclare("changes", true, false, false, false,
-		amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true, "x-queue-leader-locator": "client-local"})
-	require.NoError(t, err)
-	require.NoError(t, conn.Close())
-	s.transport = &rabbitQueue{name: queue.Name, url: "amqp://guest:guest@" + strings.Join(cluster.Addresses, ",") + "/"}
+	require.NoError(t, queue.Disconnect(t.Context()))
+	address.URL = "amqp://guest:guest@" + strings.Join(cluster.Addresses, ",") + "/"
+	s.transport = &rabbitQueue{address}
 	return &rabbitRig{rig: start(t, s), cluster: cluster}
 }
 

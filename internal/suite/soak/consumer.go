@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -80,14 +81,9 @@ func (c *consumer) renew() (*inbox.Inbox, error) {
 
 func (c *consumer) source() handler.Source {
 	if c.target.Broker == onKafka {
-		return kafka.NewSource(kafka.SourceConfig{Group: c.target.Name, Topics: []string{c.target.Name}},
-			kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-			kgo.Dialer(c.dialer.dial), kgo.SessionTimeout(sessionTimeout))
+		return brokertest.SharedTopic(c.target.Name).Source(kafka.SourceConfig{}, kgo.Dialer(c.dialer.dial), kgo.SessionTimeout(sessionTimeout))
 	}
-	return rabbitmq.NewSource(rabbitmq.SourceConfig{
-		URL: os.Getenv(services.RabbitMQVariable), Queue: c.target.Name,
-		Dial: c.dialer.dial, AMQP: amqp.Config{Heartbeat: heartbeat},
-	})
+	return brokertest.SharedQueue(c.target.Name).Source(rabbitmq.SourceConfig{Dial: c.dialer.dial, AMQP: amqp.Config{Heartbeat: heartbeat}})
 }
 
 // counts are the messages settled since the start of the process.

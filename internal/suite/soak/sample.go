@@ -42,11 +42,11 @@ func (r *runner) measure(ctx context.Context) (s sample, err error) {
 		return s, fmt.Errorf("count the consumer's sessions: %w", err)
 	}
 	for _, stream := range r.streams {
-		lag, err := stream.broker.lag(ctx)
+		lag, err := stream.broker.Waiting(ctx)
 		if err != nil {
 			return s, err
 		}
-		s.lag = append(s.lag, lag)
+		s.lag = append(s.lag, int64(lag))
 	}
 	s.at = time.Since(r.began)
 	s.values = [resourceCount]float64{

@@ -188,7 +188,7 @@ func (r *runner) awaitIdle(ctx context.Context) error {
 func (r *runner) conclude(ctx context.Context, last report) (result, error) {
 	res := result{length: r.cfg.length, disturbances: r.disturbed}
 	for _, s := range r.streams {
-		waiting, err := s.broker.lag(ctx)
+		waiting, err := s.broker.Waiting(ctx)
 		if err != nil {
 			return res, err
 		}
@@ -196,7 +196,7 @@ func (r *runner) conclude(ctx context.Context, last report) (result, error) {
 		if err != nil {
 			return res, err
 		}
-		t.waiting = int(waiting)
+		t.waiting = waiting
 		t.duplicates = int(last.Duplicates[s.target.Broker])
 		if s.target.Broker == onKafka {
 			for _, n := range r.visitors {

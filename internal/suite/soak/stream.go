@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -22,7 +23,7 @@ var queryFiles embed.FS
 type stream struct {
 	target target
 	load   load
-	broker broker
+	broker brokertest.Destination
 	pool   *pgxpool.Pool
 	sql    sqlfiles.Set
 
@@ -46,15 +47,25 @@ func newStream(ctx context.Context, pool *pgxpool.Pool, p target, poisonIn int) 
 	if _, err := pool.Exec(ctx, s.sql("tables")); err != nil {
 		return s, fmt.Errorf("create the table of the effects in schema %q: %w", p.Name, err)
 	}
-	var err error
-	s.broker, err = open(ctx, p)
-	return s, err
+	broker, err := createDestination(ctx, p)
+	if err != nil {
+		return s, fmt.Errorf("prepare %s: %w", p.Broker, err)
+	}
+	s.broker = broker
+	return s, nil
+}
+
+func createDestination(ctx context.Context, p target) (brokertest.Destination, error) {
+	if p.Broker == onKafka {
+		return brokertest.SharedTopic(p.Name).Create(ctx, brokertest.TopicConfig{Partitions: 4})
+	}
+	return brokertest.SharedQueue(p.Name).Create(brokertest.QueueConfig{})
 }
 
 func (s *stream) remove(ctx context.Context) error {
 	if s.broker != nil {
-		if err := s.broker.remove(ctx); err != nil {
-			return fmt.Errorf("delete %q at %s: %w", s.target.Name, s.target.Broker, err)
+		if err := s.broker.Remove(ctx); err != nil {
+			return err
 		}
 	}
 	if _, err := s.pool.Exec(ctx, `DROP SCHEMA IF EXISTS `+pgx.Identifier{s.target.Name}.Sanitize()+` CASCADE`); err != nil {
@@ -124,6 +135,6 @@ func (s *stream) progress(ctx context.Context) (settled, lag int64, err error) {
 	if err := s.pool.QueryRow(ctx, s.sql("settled")).Scan(&settled); err != nil {
 		return 0, 0, fmt.Errorf("count settled messages of %s: %w", s.target.Broker, err)
 	}
-	lag, err = s.broker.lag(ctx)
-	return settled, lag, err
+	waiting, err := s.broker.Waiting(ctx)
+	return settled, int64(waiting), err
 }

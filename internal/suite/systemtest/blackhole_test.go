@@ -30,11 +30,10 @@ func TestBlackHole_AtStart(t *testing.T) {
 	send(t, tp, sent...)
 	start := func() *running {
 		logs := &testkit.Log{}
-		source := kafka.NewSource(kafka.SourceConfig{Group: tp.group, Topics: []string{tp.name}, Logger: logs.Logger(slog.LevelWarn)},
-			kgo.SeedBrokers(tp.brokers...), opt)
+		source := tp.Source(kafka.SourceConfig{Logger: logs.Logger(slog.LevelWarn)}, opt)
 		r := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), source)
 		testkit.Await(t, "a log line that names the broker", func() bool {
-			return logs.Has("level=ERROR", "Kafka cannot be reached; retrying", tp.brokers[0], "check that the brokers run")
+			return logs.Has("level=ERROR", "Kafka cannot be reached; retrying", tp.Brokers[0], "check that the brokers run")
 		})
 		return r
 	}

@@ -2,6 +2,7 @@ package systemtest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -22,9 +24,7 @@ const (
 
 // broker is one topic, or one queue, that belongs to a test.
 type broker interface {
-	// publish sends messages in their order. It returns when the broker has
-	// confirmed all of them.
-	publish(ctx context.Context, msgs ...*handler.Message) error
+	handler.Publisher
 
 	// left returns the number of unacknowledged messages. On RabbitMQ it
 	// excludes those that a consumer holds.
@@ -71,16 +71,12 @@ func eachBroker(t *testing.T, test func(t *testing.T, kind string)) {
 type sourceSpec struct {
 	Kind string
 
-	// Destination names the topic or queue.
-	Destination string
-
 	// Kafka.
-	Brokers []string
-	Group   string
+	Topic   brokertest.TopicAddress
 	Session time.Duration // how soon the group notices a killed member
 
 	// RabbitMQ.
-	URL       string
+	Queue     brokertest.QueueAddress
 	Prefetch  int
 	Exclusive bool
 }
@@ -89,8 +85,7 @@ func (r sourceSpec) source(logger *slog.Logger) handler.Source {
 	if r.Kind == onRabbitMQ {
 		return rabbitmq.NewSource(r.rabbitmq(logger))
 	}
-	return kafka.NewSource(kafka.SourceConfig{Group: r.Group, Topics: []string{r.Destination}, Logger: logger},
-		kgo.SeedBrokers(r.Brokers...),
+	return r.Topic.Source(kafka.SourceConfig{Logger: logger},
 		kgo.SessionTimeout(r.Session),
 		kgo.HeartbeatInterval(r.Session/6),
 		kgo.RebalanceTimeout(20*time.Second),
@@ -98,14 +93,14 @@ func (r sourceSpec) source(logger *slog.Logger) handler.Source {
 }
 
 func (r sourceSpec) rabbitmq(logger *slog.Logger) rabbitmq.SourceConfig {
-	return rabbitmq.SourceConfig{URL: r.URL, Queue: r.Destination, Prefetch: r.Prefetch, Exclusive: r.Exclusive, Logger: logger}
+	return rabbitmq.SourceConfig{URL: r.Queue.URL, Queue: r.Queue.Name, Prefetch: r.Prefetch, Exclusive: r.Exclusive, Logger: logger}
 }
 
 func send(t *testing.T, b broker, msgs ...*handler.Message) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	require.NoError(t, b.publish(ctx, msgs...))
+	require.NoError(t, errors.Join(b.Publish(ctx, msgs)...))
 }
 
 // messages returns n small messages, the first one with number from.

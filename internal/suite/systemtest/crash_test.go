@@ -106,10 +106,9 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			require.Equal(t, o.UsesConfigID, surrogate, "Config.ID is not called again")
 			b.requireEmptyJournal(t)
 			if tt.destination.deliveryLimit > 0 {
-				q := b.broker.(*queue)
-				dropped, err := q.channel.QueueDeclarePassive(q.dropped(), true, false, false, false, nil)
+				dropped, err := b.broker.(*queue).Dropped()
 				require.NoError(t, err)
-				require.Zero(t, dropped.Messages, "dropped by the broker")
+				require.Zero(t, dropped, "dropped by the broker")
 			}
 		})
 	}

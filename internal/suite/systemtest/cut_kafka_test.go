@@ -83,7 +83,7 @@ type cutGroup struct {
 func newCutGroup(t *testing.T, tp *topic, name string, opt kgo.Opt) *cutGroup {
 	t.Helper()
 	own := *tp
-	own.group = fmt.Sprintf("%s-%s-%s", tp.group, name, rand.Text())
+	own.Group = fmt.Sprintf("%s-%s-%s", tp.Group, name, rand.Text())
 	own.configureGroup(t, map[string]time.Duration{ // detect a lost heartbeat quickly
 		"consumer.session.timeout.ms":    6 * time.Second,
 		"consumer.heartbeat.interval.ms": 200 * time.Millisecond,
@@ -91,7 +91,7 @@ func newCutGroup(t *testing.T, tp *topic, name string, opt kgo.Opt) *cutGroup {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
-		_, _ = tp.admin.DeleteGroups(ctx, own.group)
+		_, _ = tp.Admin.DeleteGroups(ctx, own.Group)
 	})
 	return &cutGroup{&own, opt}
 }
@@ -100,7 +100,7 @@ func newCutGroup(t *testing.T, tp *topic, name string, opt kgo.Opt) *cutGroup {
 // advertised address to the proxy.
 func (g *cutGroup) source(addr string) handler.Source {
 	return kafka.NewSource(
-		kafka.SourceConfig{Group: g.topic.group, Topics: []string{g.topic.name}, Logger: slog.New(slog.DiscardHandler)},
+		kafka.SourceConfig{Group: g.topic.Group, Topics: []string{g.topic.Name}, Logger: slog.New(slog.DiscardHandler)},
 		kgo.SeedBrokers(addr),
 		kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, addr)
@@ -117,7 +117,7 @@ func (g *cutGroup) source(addr string) handler.Source {
 func (g *cutGroup) left() (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
-	offsets, err := g.topic.admin.FetchOffsets(ctx, g.topic.group)
+	offsets, err := g.topic.Admin.FetchOffsets(ctx, g.topic.Group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return 0, err
 	}

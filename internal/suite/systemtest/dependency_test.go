@@ -211,7 +211,7 @@ func TestOutage_DependencyUnavailableKeepsOrder(t *testing.T) {
 
 func (q *queue) consumers(t *testing.T) int {
 	t.Helper()
-	state, err := q.channel.QueueDeclarePassive(q.name, true, false, false, false, q.args)
+	state, err := q.Channel.QueueDeclarePassive(q.Name, true, false, false, false, nil)
 	require.NoError(t, err)
 	return state.Consumers
 }

@@ -37,8 +37,8 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 	}{
 		{name: "OffsetsMovedForward", happens: func(t *testing.T, b *lossBundle) {
 			b.sendRound(t)
-			b.moveOffsets(t, b.topic.group, 2*lossRound)
-			b.moveOffsets(t, b.topic.group+".semel", 2*lossRound) // a tool may move all groups of a topic
+			b.moveOffsets(t, b.topic.Group, 2*lossRound)
+			b.moveOffsets(t, b.topic.Group+".semel", 2*lossRound) // a tool may move all groups of a topic
 		}},
 		{name: "OlderVersion", happens: func(t *testing.T, b *lossBundle) {
 			older := b.run(t, b.newInbox(t), untracked{kafka.NewSource(b.source, b.opts...)})
@@ -46,7 +46,7 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 			older.finish(t)
 		}},
 		{name: "OffsetsMovedBack", long: true, happens: func(t *testing.T, b *lossBundle) {
-			b.moveOffsets(t, b.topic.group, 1)
+			b.moveOffsets(t, b.topic.Group, 1)
 		}},
 		{name: "Purge", long: true, happens: func(t *testing.T, b *lossBundle) {
 			b.exec(t, `DELETE FROM processed_messages`)
@@ -59,14 +59,14 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 			b.DB = setupDatabase(t).DB
 		}},
 		{name: "RecreatedTopic", long: true, happens: func(t *testing.T, b *lossBundle) {
-			_, err := b.topic.admin.DeleteTopic(t.Context(), b.topic.name)
+			_, err := b.topic.Admin.DeleteTopic(t.Context(), b.topic.Name)
 			require.NoError(t, err)
 			testkit.Await(t, "the new topic", func() bool {
-				return brokertest.CreateTopic(t.Context(), b.topic.admin, b.topic.name, lossPartitions, nil) == nil
+				return brokertest.CreateTopic(t.Context(), b.topic.Admin, b.topic.Name, lossPartitions, nil) == nil
 			})
-			b.topic.client.PurgeTopicsFromClient(b.topic.name)
+			b.topic.Client.PurgeTopicsFromClient(b.topic.Name)
 			b.sendRound(t)
-			b.moveOffsets(t, b.topic.group, lossRound)
+			b.moveOffsets(t, b.topic.Group, lossRound)
 		}},
 	}
 	for _, tt := range tests {
@@ -92,13 +92,13 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 // moveOffsets sets the offsets of a group, and keeps their metadata as some tools do.
 func (b *lossBundle) moveOffsets(t *testing.T, group string, to int64) {
 	t.Helper()
-	commits, err := b.topic.admin.FetchOffsets(t.Context(), group)
+	commits, err := b.topic.Admin.FetchOffsets(t.Context(), group)
 	require.NoError(t, err)
 	moved := kadm.Offsets{}
 	for partition := range int32(lossPartitions) {
-		moved.Add(kadm.Offset{Topic: b.topic.name, Partition: partition, At: to, LeaderEpoch: -1, Metadata: commits[b.topic.name][partition].Metadata})
+		moved.Add(kadm.Offset{Topic: b.topic.Name, Partition: partition, At: to, LeaderEpoch: -1, Metadata: commits[b.topic.Name][partition].Metadata})
 	}
-	require.NoError(t, b.topic.admin.CommitAllOffsets(t.Context(), group, moved))
+	require.NoError(t, b.topic.Admin.CommitAllOffsets(t.Context(), group, moved))
 }
 
 // untracked is a source that writes neither rows nor marks, like that of an older version.
@@ -210,7 +210,7 @@ func TestLoss_FailedMarksAreRepeated(t *testing.T) {
 	failing.Store(false)
 
 	testkit.Await(t, "the repeated marks", func() bool {
-		marks, err := b.topic.admin.FetchOffsets(t.Context(), "shipping.semel")
+		marks, err := b.topic.Admin.FetchOffsets(t.Context(), "shipping.semel")
 		return err == nil && marks["payments"][0].At == 2*lossRound && marks["payments"][1].At == 2*lossRound
 	})
 	r.finish(t)
@@ -229,7 +229,8 @@ func setupLossOnFake(t *testing.T) (*lossBundle, *kfake.Cluster) {
 	client, err := kgo.NewClient(b.opts...)
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	b.topic = &topic{brokers: cluster.ListenAddrs(), name: "payments", group: "shipping", admin: kadm.NewClient(client)}
+	address := brokertest.TopicAddress{Brokers: cluster.ListenAddrs(), Name: "payments", Group: "shipping"}
+	b.topic = &topic{brokertest.Topic{TopicAddress: address, Admin: kadm.NewClient(client)}}
 	b.source = kafka.SourceConfig{Group: "shipping", Topics: []string{"payments"}, Logger: b.logger()}
 	return b, cluster
 }

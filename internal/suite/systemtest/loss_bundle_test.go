@@ -77,8 +77,8 @@ func newLossBundle(t *testing.T, base *testBundle) *lossBundle {
 		testBundle: base,
 		topic:      tp,
 		config:     inbox.Config{Ordering: inbox.Strict},
-		source:     kafka.SourceConfig{Group: tp.group, Topics: []string{tp.name}, Logger: base.log.Logger(slog.LevelWarn)},
-		opts:       []kgo.Opt{kgo.SeedBrokers(tp.brokers...), kgo.HeartbeatInterval(200 * time.Millisecond)},
+		source:     kafka.SourceConfig{Group: tp.Group, Topics: []string{tp.Name}, Logger: base.log.Logger(slog.LevelWarn)},
+		opts:       []kgo.Opt{kgo.SeedBrokers(tp.Brokers...), kgo.HeartbeatInterval(200 * time.Millisecond)},
 	}
 }
 
@@ -98,7 +98,7 @@ func (b *lossBundle) consume(t *testing.T) *running {
 // sendRound sends lossRound messages to each partition, under two keys each.
 func (b *lossBundle) sendRound(t *testing.T) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.topic.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := b.topic.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	require.NoError(t, err)
 	defer client.Close()
 	var records []*kgo.Record
@@ -106,7 +106,7 @@ func (b *lossBundle) sendRound(t *testing.T) {
 		msg.Key = fmt.Appendf(nil, "account-%d", i%(2*lossPartitions))
 		b.sent = append(b.sent, msg)
 		records = append(records, &kgo.Record{
-			Topic: b.topic.name, Partition: int32(i % lossPartitions), Key: msg.Key, Value: msg.Payload,
+			Topic: b.topic.Name, Partition: int32(i % lossPartitions), Key: msg.Key, Value: msg.Payload,
 			Headers: []kgo.RecordHeader{{Key: handler.HeaderID, Value: []byte(msg.ID)}},
 		})
 	}
@@ -170,7 +170,7 @@ func (b *lossBundle) awaitPause(t *testing.T, from, to int64, consumers ...*runn
 		})
 		for _, l := range r.in.Stats().Losses {
 			require.Equal(t, inbox.Loss{
-				Source: b.topic.group, Topic: b.topic.name, Partition: l.Partition, FromOffset: from, ToOffset: to, Since: l.Since, Until: l.Until,
+				Source: b.topic.Group, Topic: b.topic.Name, Partition: l.Partition, FromOffset: from, ToOffset: to, Since: l.Since, Until: l.Until,
 			}, l)
 			require.True(t, l.Since.Before(l.Until))
 		}

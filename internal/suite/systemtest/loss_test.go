@@ -219,9 +219,9 @@ func TestLoss_PartlyDeleted(t *testing.T) {
 	const deleted = lossRound / 2
 	oldest := kadm.Offsets{}
 	for partition := range int32(lossPartitions) {
-		oldest.AddOffset(b.topic.name, partition, lossRound+deleted, -1)
+		oldest.AddOffset(b.topic.Name, partition, lossRound+deleted, -1)
 	}
-	_, err := b.topic.admin.DeleteRecords(t.Context(), oldest)
+	_, err := b.topic.Admin.DeleteRecords(t.Context(), oldest)
 	require.NoError(t, err)
 
 	b.decide(t, lostcommits.GoBack)

@@ -21,18 +21,18 @@ func (q *queue) redeliver(t *testing.T, n, times int) {
 	total := q.ready(t)
 	for range times {
 		for range n {
-			_, ok, err := q.channel.Get(q.name, false)
+			_, ok, err := q.Channel.Get(q.Name, false)
 			require.NoError(t, err)
 			require.True(t, ok)
 		}
-		require.NoError(t, q.channel.Nack(0, true, true))
+		require.NoError(t, q.Channel.Nack(0, true, true))
 		testkit.Await(t, "the messages to be back", func() bool { return q.ready(t) == total })
 	}
 }
 
 func (q *queue) ready(t *testing.T) int {
 	t.Helper()
-	state, err := q.channel.QueueDeclarePassive(q.name, true, false, false, false, nil)
+	state, err := q.Channel.QueueDeclarePassive(q.Name, true, false, false, false, nil)
 	require.NoError(t, err)
 	return state.Messages
 }

@@ -2,6 +2,7 @@ package systemtest_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"sync"
 	"testing"
@@ -128,7 +129,7 @@ func startLoad(t *testing.T, b broker, next func(from int) []*handler.Message) *
 			case <-ticker.C:
 			}
 			msgs := next(len(l.sent))
-			l.err = b.publish(context.WithoutCancel(ctx), msgs...)
+			l.err = errors.Join(b.Publish(context.WithoutCancel(ctx), msgs)...)
 			l.sent = append(l.sent, ids(msgs)...)
 		}
 	})

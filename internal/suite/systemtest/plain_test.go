@@ -59,14 +59,14 @@ func TestPlainJSON_Kafka(t *testing.T) {
 	}
 	topic.produce(t, records...)
 
-	b.runReadmeConsumer(t, kafka.NewSource(kafka.SourceConfig{Group: topic.group, Topics: []string{topic.name}}, kgo.SeedBrokers(topic.brokers...)))
+	b.runReadmeConsumer(t, kafka.NewSource(kafka.SourceConfig{Group: topic.Group, Topics: []string{topic.Name}}, kgo.SeedBrokers(topic.Brokers...)))
 
 	testkit.Await(t, "all settled", func() bool { return b.scanInt(t, `SELECT count(*) FROM processed_messages`) == plainMessages })
 	require.Equal(t, plainMessages, b.scanInt(t, `SELECT count(*) FROM paid`))
 	require.Equal(t, plainMessages, b.scanInt(t, `SELECT count(DISTINCT id) FROM paid`))
 	require.Empty(t, b.allLetters(t))
 
-	offsets, err := topic.admin.FetchOffsets(t.Context(), topic.group)
+	offsets, err := topic.Admin.FetchOffsets(t.Context(), topic.Group)
 	require.NoError(t, err)
 	require.Equal(t, "semel running consumer=shipping", offsets.Sorted()[0].Metadata, "Run tells the source its consumer")
 }
@@ -82,7 +82,7 @@ func TestPlainJSON_RabbitMQ(t *testing.T) {
 		queue.send(t, amqp.Publishing{Body: plainJSON(i)})
 	}
 
-	b.runReadmeConsumer(t, rabbitmq.NewSource(rabbitmq.SourceConfig{URL: services.RabbitMQ(t), Queue: queue.name}))
+	b.runReadmeConsumer(t, rabbitmq.NewSource(rabbitmq.SourceConfig{URL: services.RabbitMQ(t), Queue: queue.Name}))
 
 	testkit.Await(t, "all dead", func() bool { return b.scanInt(t, `SELECT count(*) FROM dead_letters`) == plainMessages })
 	require.Zero(t, b.scanInt(t, `SELECT count(*) FROM paid`))

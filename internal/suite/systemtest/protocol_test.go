@@ -65,21 +65,20 @@ const (
 
 // source returns a source for tp with short timeouts. opts take precedence.
 func (p protocol) source(tp *topic, config kafka.SourceConfig, opts ...kgo.Opt) *kafka.Source {
-	config.Group, config.Topics = tp.group, []string{tp.name}
 	all := []kgo.Opt{
-		kgo.SeedBrokers(tp.brokers...), p.opt,
+		p.opt,
 		kgo.SessionTimeout(shortSession), kgo.HeartbeatInterval(shortHeartbeat), kgo.RebalanceTimeout(shortRebalance),
 	}
-	return kafka.NewSource(config, append(all, opts...)...)
+	return tp.Source(config, append(all, opts...)...)
 }
 
 // requireUsed requires that the group uses this protocol, because a client can
 // fall back to another.
 func (p protocol) requireUsed(t *testing.T, tp *topic) {
 	t.Helper()
-	groups, err := tp.admin.ListGroups(t.Context())
+	groups, err := tp.Admin.ListGroups(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, p.kind, groups[tp.group].GroupType)
+	require.Equal(t, p.kind, groups[tp.Group].GroupType)
 }
 
 // configureGroup sets the group's broker-side timeouts, and waits until they
@@ -87,7 +86,7 @@ func (p protocol) requireUsed(t *testing.T, tp *topic) {
 func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	t.Helper()
 	group := kmsg.NewIncrementalAlterConfigsRequestResource()
-	group.ResourceType, group.ResourceName = kmsg.ConfigResourceTypeGroupConfig, tp.group
+	group.ResourceType, group.ResourceName = kmsg.ConfigResourceTypeGroupConfig, tp.Group
 	for name, d := range times {
 		config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 		config.Name, config.Value = name, kmsg.StringPtr(strconv.FormatInt(d.Milliseconds(), 10))
@@ -95,7 +94,7 @@ func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, group)
-	resp, err := req.RequestWith(t.Context(), tp.client)
+	resp, err := req.RequestWith(t.Context(), tp.Client)
 	require.NoError(t, err)
 	require.NoError(t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
 
@@ -104,7 +103,7 @@ func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 	ask := kmsg.NewPtrDescribeConfigsRequest()
 	ask.Resources = append(ask.Resources, asked)
 	testkit.Await(t, "the broker to apply the group timeouts", func() bool {
-		resp, err := ask.RequestWith(t.Context(), tp.client)
+		resp, err := ask.RequestWith(t.Context(), tp.Client)
 		require.NoError(t, err)
 		known := 0
 		for _, c := range resp.Resources[0].Configs {
@@ -120,8 +119,8 @@ func (tp *topic) configureGroup(t *testing.T, times map[string]time.Duration) {
 // broker's advertised address.
 func (tp *topic) through(t *testing.T) (kgo.Opt, *faultproxy.Proxy) {
 	t.Helper()
-	require.Len(t, tp.brokers, 1)
-	proxy := faultproxy.New(t, tp.brokers[0])
+	require.Len(t, tp.Brokers, 1)
+	proxy := faultproxy.New(t, tp.Brokers[0])
 	return kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, proxy.Addr())
 	}), proxy

@@ -37,7 +37,7 @@ func TestReconnect_OneEffectEach(t *testing.T) {
 			require.NoError(t, ours.Ack(1<<40, false)) // a tag that the broker does not know
 		}},
 		{name: "QueueDeleted", lost: true, fault: func(t *testing.T, q *queue, _ *faultproxy.Proxy, _ *amqp.Channel) {
-			_, err := q.channel.QueueDelete(q.name, false, false, false)
+			_, err := q.Channel.QueueDelete(q.Name, false, false, false)
 			require.NoError(t, err)
 		}},
 	}
@@ -46,7 +46,7 @@ func TestReconnect_OneEffectEach(t *testing.T) {
 			const total = 400
 			b := setup(t, onRabbitMQ, destination{})
 			queue := b.broker.(*queue)
-			address, err := url.Parse(queue.url)
+			address, err := url.Parse(queue.URL)
 			require.NoError(t, err)
 			proxy := faultproxy.New(t, net.JoinHostPort(address.Hostname(), address.Port()))
 			address.Host = proxy.Addr()
@@ -55,7 +55,7 @@ func TestReconnect_OneEffectEach(t *testing.T) {
 			config.URL = address.String()
 			config.Declare = func(ch *amqp.Channel) error {
 				ours = ch // normally forbidden: kept to provoke a channel error
-				return queue.declare(ch)
+				return queue.Declare(ch)
 			}
 			source := rabbitmq.NewSource(config)
 			running, release := make(chan struct{}, total), make(chan struct{})

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
@@ -35,11 +36,10 @@ func (b *testBundle) writeBacklog(t *testing.T, aggregateType string, n int) {
 }
 
 // recordsIn counts the records of a topic.
-func recordsIn(t *testing.T, admin *kadm.Client, topic string) (n int) {
+func recordsIn(t *testing.T, admin *kadm.Client, topic string) int {
 	t.Helper()
-	ends, err := admin.ListEndOffsets(t.Context(), topic)
+	n, err := brokertest.CountRecords(t.Context(), admin, topic)
 	require.NoError(t, err)
-	ends.Each(func(end kadm.ListedOffset) { n += int(end.Offset) })
 	return n
 }
 
@@ -69,13 +69,13 @@ func TestRelay_KafkaQuota(t *testing.T) {
 	backlog := services.Size(220, 600)
 	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
-	opts := append(kafka.WithinAttempt(attempt), kgo.SeedBrokers(topic.brokers...), kgo.ClientID(limitProducer(t, topic.admin, rate)))
+	opts := append(kafka.WithinAttempt(attempt), kgo.SeedBrokers(topic.Brokers...), kgo.ClientID(limitProducer(t, topic.Admin, rate)))
 	client, err := kgo.NewClient(opts...)
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	b.writeBacklog(t, "order", backlog)
 
-	relay := b.relayWith(t, kafka.NewPublisher(client).To(topic.name), outbox.RelayConfig{Batch: batch, AttemptTimeout: attempt})
+	relay := b.relayWith(t, kafka.NewPublisher(client).To(topic.Name), outbox.RelayConfig{Batch: batch, AttemptTimeout: attempt})
 
 	// A new quota takes effect after a while, and a slow start adds to the allowance.
 	// So the backlog grows until the quota has made an attempt time out.
@@ -85,9 +85,9 @@ func TestRelay_KafkaQuota(t *testing.T) {
 			b.writeBacklog(t, "order", 4*batch)
 			backlog, done = backlog+4*batch, false
 		}
-		return done || recordsIn(t, topic.admin, topic.name) > backlog
+		return done || recordsIn(t, topic.Admin, topic.Name) > backlog
 	})
-	require.Equal(t, backlog, recordsIn(t, topic.admin, topic.name), "each event is written once")
+	require.Equal(t, backlog, recordsIn(t, topic.Admin, topic.Name), "each event is written once")
 	require.Equal(t, backlog, b.events(t)[outbox.StatePublished])
 }
 

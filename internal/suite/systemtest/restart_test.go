@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -59,14 +58,14 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 	select {
 	case <-published:
 	case <-time.After(waitTimeout):
-		require.FailNow(t, "the pending messages were not published", "%v", queue.publisher.Stats().LastError)
+		require.FailNow(t, "the pending messages were not published", "%v", queue.Stats().LastError)
 	}
 
 	b.awaitEffects(t, len(sent))
 	require.Equal(t, rabbitmq.Consuming, source.Stats().State)
 	testkit.Await(t, "the unacknowledged messages to be redelivered", func() bool { return r.in.Stats().Duplicates >= workers })
 	r.finish(t)
-	queue.reopen(t)
+	require.NoError(t, queue.Connect())
 	b.consumeRest(t)
 	b.requireOneEffectEach(t, ids(sent))
 	require.Zero(t, r.in.Stats().FailedAttempts)
@@ -76,28 +75,15 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 // newQueueOn makes a queue on a node that will be killed.
 func newQueueOn(t *testing.T, url string, logger *slog.Logger) *queue {
 	t.Helper()
-	q := &queue{url: url, name: "semel-restart"}
-	q.reopen(t)
-	require.NoError(t, q.declare(q.channel))
-	q.publisher = rabbitmq.NewPublisher(rabbitmq.PublisherConfig{
-		URL: url, RoutingKey: func(*handler.Message) string { return q.name }, Logger: logger,
-	})
+	address := brokertest.QueueAddress{URL: url, Name: "semel-restart"}
+	q, err := address.Create(brokertest.QueueConfig{Publisher: rabbitmq.PublisherConfig{Logger: logger}})
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
-		require.NoError(t, q.publisher.Close(ctx))
+		require.NoError(t, q.Disconnect(ctx))
 	})
-	return q
-}
-
-// reopen opens a new channel for inspecting the queue.
-func (q *queue) reopen(t *testing.T) {
-	t.Helper()
-	conn, err := amqp.Dial(q.url)
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.Close() }) // the node may have been killed since
-	q.channel, err = conn.Channel()
-	require.NoError(t, err)
+	return &queue{q}
 }
 
 // publishUntilConfirmed publishes until the broker has confirmed all, as an
@@ -105,7 +91,7 @@ func (q *queue) reopen(t *testing.T) {
 func (q *queue) publishUntilConfirmed(ctx context.Context, msgs []*handler.Message) {
 	for len(msgs) > 0 && ctx.Err() == nil {
 		var left []*handler.Message
-		for i, err := range q.publisher.Publish(ctx, msgs) {
+		for i, err := range q.Publish(ctx, msgs) {
 			if err != nil {
 				left = append(left, msgs[i])
 			}

@@ -50,16 +50,16 @@ func mixed(n int) (all []*handler.Message, good, dead []string) {
 }
 
 // deadTopic is the name of the topic's dead letter topic, which is not there yet.
-func (tp *topic) deadTopic() string { return tp.name + ".dead" }
+func (tp *topic) deadTopic() string { return tp.Name + ".dead" }
 
 // createDeadTopic makes the dead letter topic.
 func (tp *topic) createDeadTopic(t *testing.T, partitions int32) {
 	t.Helper()
-	require.NoError(t, brokertest.CreateTopic(t.Context(), tp.admin, tp.deadTopic(), partitions, nil))
+	require.NoError(t, brokertest.CreateTopic(t.Context(), tp.Admin, tp.deadTopic(), partitions, nil))
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
-		_, err := tp.admin.DeleteTopic(ctx, tp.deadTopic())
+		_, err := tp.Admin.DeleteTopic(ctx, tp.deadTopic())
 		require.NoError(t, err)
 	})
 }
@@ -129,10 +129,7 @@ func (b *testBundle) awaitHeld(t *testing.T, state outbox.State, reason string) 
 // message under one id, unchanged, with its origin, and in order per key.
 func requirePublishedLetters(t *testing.T, client *kgo.Client, admin *kadm.Client, topic string, sent []*handler.Message, dead []string) {
 	t.Helper()
-	ends, err := admin.ListEndOffsets(t.Context(), topic)
-	require.NoError(t, err)
-	total := 0
-	ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
+	total := recordsIn(t, admin, topic)
 
 	client.AddConsumeTopics(topic)
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
@@ -184,7 +181,7 @@ func requirePublishedLetters(t *testing.T, client *kgo.Client, admin *kadm.Clien
 // reader is a client that reads topics from their beginning.
 func (tp *topic) reader(t *testing.T) *kgo.Client {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(tp.brokers...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	client, err := tp.NewClient(kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client

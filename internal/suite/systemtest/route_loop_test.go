@@ -1,7 +1,6 @@
 package systemtest_test
 
 import (
-	"context"
 	"encoding/base64"
 	"net/http/httptest"
 	"strings"
@@ -17,17 +16,6 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// toBroker publishes every event to the topic or queue that the consumer reads.
-type toBroker struct{ broker }
-
-func (p toBroker) Publish(ctx context.Context, msgs []*handler.Message) []error {
-	errs := make([]error, len(msgs))
-	for i, msg := range msgs {
-		errs[i] = p.publish(ctx, msg)
-	}
-	return errs
-}
-
 // Case C6: the relay published a dead letter's event where its consumer reads. The event
 // died too and gave a new one, without end.
 func TestRoute_LetterReturns(t *testing.T) {
@@ -39,7 +27,7 @@ func TestRoute_LetterReturns(t *testing.T) {
 	}
 	eachBroker(t, func(t *testing.T, kind string) {
 		b := setup(t, kind, destination{})
-		b.relay(t, toBroker{b.broker})
+		b.relay(t, b.broker)
 		b.start(t, unlessPoisoned, cfg)
 		send(t, b.broker, poisoned())
 		b.requireRoutedOnce(t)

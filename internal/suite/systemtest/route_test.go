@@ -38,7 +38,7 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
 	sent, good, dead := mixed(60)
-	b.relay(t, toKafka(t, topic.brokers))
+	b.relay(t, toKafka(t, topic.Brokers))
 	r := b.start(t, unlessPoisoned, inbox.Config{DeadLetterRoute: topic.deadTopic()})
 	send(t, topic, sent...)
 
@@ -54,7 +54,7 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 
 	topic.createDeadTopic(t, 3)
 	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(dead) })
-	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
+	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, dead)
 }
 
 // Case K9: the dead letter topic has fewer partitions than its source, so
@@ -67,7 +67,7 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	topic := b.broker.(*topic)
 	topic.createDeadTopic(t, 2)
 	sent, good, dead := mixed(60)
-	relay := b.relay(t, toKafka(t, topic.brokers))
+	relay := b.relay(t, toKafka(t, topic.Brokers))
 	r := b.start(t, unlessPoisoned, inbox.Config{DeadLetterRoute: topic.deadTopic()})
 	send(t, topic, sent...)
 
@@ -84,7 +84,7 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 		}
 	}
 	require.NotZero(t, beyond, "some came from partitions that the dead letter topic does not have")
-	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, dead)
+	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, dead)
 }
 
 // Case K9: the relay lacks permission to write to the dead letter topic. The
@@ -165,14 +165,14 @@ func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	require.EqualValues(t, poisoned, topic.committed(t)[0])
 
 	b.exec(t, `DROP TRIGGER refuse ON outbox`)
-	b.relay(t, toKafka(t, topic.brokers))
+	b.relay(t, toKafka(t, topic.Brokers))
 	next := b.start(t, unlessPoisoned, cfg)
 	testkit.Await(t, "nothing left", func() bool { return topic.left(t) == 0 })
 	next.finish(t)
 	testkit.Await(t, "the event published", func() bool { return b.events(t)[outbox.StatePublished] == 1 })
 	require.Len(t, b.letters(t), 1)
 	b.requireOneEffectEach(t, slices.Delete(ids(sent), poisoned, poisoned+1))
-	requirePublishedLetters(t, topic.reader(t), topic.admin, topic.deadTopic(), sent, []string{sent[poisoned].ID})
+	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, []string{sent[poisoned].ID})
 }
 
 // A missing dead letter exchange fails the publish attempt. The events are
@@ -182,8 +182,8 @@ func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 
 	b := setup(t, onRabbitMQ, destination{})
 	q := b.broker.(*queue)
-	dead := q.name + ".dead"
-	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: q.url, ExchangeOf: outbox.AggregateType, Logger: b.logger()})
+	dead := q.Name + ".dead"
+	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: q.URL, ExchangeOf: outbox.AggregateType, Logger: b.logger()})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
@@ -202,14 +202,14 @@ func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 	require.Len(t, b.letters(t), len(poisoned))
 	require.Zero(t, b.events(t)[outbox.StatePublished])
 
-	require.NoError(t, q.channel.ExchangeDeclare(dead, amqp.ExchangeFanout, false, true, false, false, nil)) // deleted with its queue
-	_, err := q.channel.QueueDeclare(dead, false, false, true, false, nil)
+	require.NoError(t, q.Channel.ExchangeDeclare(dead, amqp.ExchangeFanout, false, true, false, false, nil)) // deleted with its queue
+	_, err := q.Channel.QueueDeclare(dead, false, false, true, false, nil)
 	require.NoError(t, err)
-	require.NoError(t, q.channel.QueueBind(dead, "", dead, false, nil))
+	require.NoError(t, q.Channel.QueueBind(dead, "", dead, false, nil))
 	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
 	published := map[string]bool{}
 	for {
-		d, ok, err := q.channel.Get(dead, true)
+		d, ok, err := q.Channel.Get(dead, true)
 		require.NoError(t, err)
 		if !ok {
 			break
@@ -217,7 +217,7 @@ func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 		published[d.Headers[dlq.HeaderOriginalID].(string)] = true
 		require.NotEmpty(t, d.MessageId)
 		require.NotContains(t, poisoned, d.MessageId, "the event has its own id")
-		require.Equal(t, []any{q.name, "", q.name, "permanent", "no such warehouse", consumer}, []any{
+		require.Equal(t, []any{q.Name, "", q.Name, "permanent", "no such warehouse", consumer}, []any{
 			d.Headers[dlq.HeaderOriginalQueue], d.Headers[dlq.HeaderOriginalExchange], d.Headers[dlq.HeaderOriginalRoutingKey],
 			d.Headers[dlq.HeaderReason], d.Headers[dlq.HeaderError], d.Headers[dlq.HeaderConsumer],
 		})

@@ -25,22 +25,22 @@ func TestStart_BrokerUnavailable(t *testing.T) {
 		sourceSpec := b.broker.sourceSpec()
 		upstream := ""
 		if kind == onKafka {
-			upstream = sourceSpec.Brokers[0]
+			upstream = sourceSpec.Topic.Brokers[0]
 		} else {
-			address, err := url.Parse(sourceSpec.URL)
+			address, err := url.Parse(sourceSpec.Queue.URL)
 			require.NoError(t, err)
 			upstream = net.JoinHostPort(address.Hostname(), address.Port())
 		}
 		proxy := faultproxy.New(t, upstream)
 		proxy.Refuse(true)
 		if kind == onKafka {
-			sourceSpec.Brokers = []string{proxy.Addr()} // only the seed broker is proxied
+			sourceSpec.Topic.Brokers = []string{proxy.Addr()} // only the seed broker is proxied
 		} else {
-			address, err := url.Parse(sourceSpec.URL)
+			address, err := url.Parse(sourceSpec.Queue.URL)
 			require.NoError(t, err)
 			address.Host = proxy.Addr()
 			address.User = url.UserPassword(address.User.Username(), "guest")
-			sourceSpec.URL = address.String()
+			sourceSpec.Queue.URL = address.String()
 		}
 		sent := messages(0, 10)
 		send(t, b.broker, sent...)

@@ -43,10 +43,10 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 
 			b := setupDatabase(t)
 			good := newTopic(t, destination{partitions: 2})
-			bad, topics := good, []string{good.name}
+			bad, topics := good, []string{good.Name}
 			if tt.twoTopics {
 				bad = newTopic(t, destination{partitions: 2})
-				topics = append(topics, bad.name)
+				topics = append(topics, bad.Name)
 			}
 			all := messages(0, failing+healthy+stored)
 			for i, msg := range all {
@@ -72,8 +72,8 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 				Workers: 2, Ordering: tt.ordering, MaxInFlight: 100, QuickAttempts: 1,
 				Retry: inbox.Retry{Attempts: 1_000_000, Delay: 10 * time.Millisecond, MaxDelay: 100 * time.Millisecond, MaxAge: time.Hour},
 			})
-			r := b.run(t, in, kafka.NewSource(kafka.SourceConfig{Group: good.group, Topics: topics, Logger: slog.New(slog.DiscardHandler)},
-				kgo.SeedBrokers(good.brokers...)))
+			r := b.run(t, in, kafka.NewSource(kafka.SourceConfig{Group: good.Group, Topics: topics, Logger: slog.New(slog.DiscardHandler)},
+				kgo.SeedBrokers(good.Brokers...)))
 			awaitCount(t, "the failing messages to be stored", failing, func() int { return b.waiting(t) })
 
 			for _, msg := range all[failing+healthy:] {

@@ -54,8 +54,8 @@ func setupPurgedTopic(t *testing.T, old, young int) (*testBundle, *topic) {
 func (tp *topic) reset(t *testing.T) {
 	t.Helper()
 	offsets := kadm.Offsets{}
-	offsets.AddOffset(tp.name, 0, 0, -1)
-	require.NoError(t, tp.admin.CommitAllOffsets(t.Context(), tp.group, offsets))
+	offsets.AddOffset(tp.Name, 0, 0, -1)
+	require.NoError(t, tp.Admin.CommitAllOffsets(t.Context(), tp.Group, offsets))
 }
 
 // Case D14: rows were purged, and then Kafka delivered their messages again:
@@ -77,7 +77,7 @@ func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 	require.Len(t, letters, old)
 	for id, letter := range letters {
 		require.Equal(t, dlq.TooOld, letter.Reason, id)
-		require.Equal(t, tp.name, letter.Message.Origin.Topic)
+		require.Equal(t, tp.Name, letter.Message.Origin.Topic)
 		require.False(t, letter.Message.Origin.Time.IsZero())
 	}
 	require.EqualValues(t, old+young, tp.committed(t)[0], "the partition continues")

@@ -59,7 +59,7 @@ func TestTrace_OnlyKafkaDeliveriesHaveAGroup(t *testing.T) {
 
 		testkit.Await(t, "three kinds of steps", func() bool { return len(tracer.seen()) == 3 })
 		require.Equal(t, map[inbox.StepKind]string{
-			inbox.StepDelivery: b.broker.sourceSpec().Group, inbox.StepCall: "", inbox.StepStored: "",
+			inbox.StepDelivery: b.broker.sourceSpec().Topic.Group, inbox.StepCall: "", inbox.StepStored: "",
 		}, tracer.seen())
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
 
 // broker is the topic or queue of one group.
@@ -23,15 +24,15 @@ type broker interface {
 
 // open creates the topic or queue for a group.
 func open(ctx context.Context, s spec, topic string) (broker, error) {
-	var b broker
+	var b direct
 	var err error
 	switch s.broker {
 	case wire.Memory:
-		b = openMemory(topic)
+		return openMemory(topic), nil
 	case wire.Kafka:
-		b, err = openKafka(ctx, topic)
+		b.Destination, err = brokertest.SharedTopic(topic).Create(ctx, brokertest.TopicConfig{Partitions: 4})
 	case wire.RabbitMQ:
-		b, err = openRabbitMQ(ctx, topic, s.topology.single)
+		b.Destination, err = brokertest.SharedQueue(topic).Create(brokertest.QueueConfig{SingleActive: s.topology.single})
 	default:
 		err = fmt.Errorf("unknown broker %q", s.broker)
 	}
@@ -41,13 +42,15 @@ func open(ctx context.Context, s spec, topic string) (broker, error) {
 	return b, nil
 }
 
-// attachDirect implements attach for a broker that children connect to
-// directly.
-func attachDirect() (detach func(), err error) { return func() {}, nil }
+// direct is Kafka or RabbitMQ, to which the children connect by themselves.
+type direct struct{ brokertest.Destination }
+
+func (direct) attach(*exec.Cmd) (detach func(), err error) { return func() {}, nil }
+func (d direct) close(ctx context.Context) error           { return d.Remove(ctx) }
 
 // stored takes the place of a broker for children whose work is in the database already.
 type stored struct{}
 
 func (stored) Publish(context.Context, []*handler.Message) []error { return nil }
-func (stored) attach(*exec.Cmd) (detach func(), err error)         { return attachDirect() }
+func (stored) attach(*exec.Cmd) (detach func(), err error)         { return func() {}, nil }
 func (stored) close(context.Context) error                         { return nil }

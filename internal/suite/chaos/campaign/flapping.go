@@ -14,14 +14,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
-	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
 const (
@@ -81,45 +80,32 @@ func RunFlapping(ctx context.Context, point wire.Point, plant string) (result Fl
 	defer pool.Close()
 
 	f := &flapping{FlapResult: FlapResult{Point: point}, store: newStore(pool, "chaos_flap_"+strings.ToLower(rand.Text()[:8]))}
-	err = onChannel(func(ch *amqp.Channel) (err error) {
-		f.ch = ch
-		if err = f.prepare(ctx); err == nil {
-			err = f.consume(ctx, binary)
-		}
-		return errors.Join(err, finally(ctx, f.remove))
-	})
-	return f.FlapResult, err
+	f.queue, err = brokertest.SharedQueue(f.name).Create(brokertest.QueueConfig{DeliveryLimit: flapLimit})
+	if err != nil {
+		return result, err
+	}
+	if err = f.prepare(ctx); err == nil {
+		err = f.consume(ctx, binary)
+	}
+	return f.FlapResult, errors.Join(err, finally(ctx, f.queue.Remove), finally(ctx, f.drop))
 }
 
 // flapping is one run of [RunFlapping].
 type flapping struct {
 	FlapResult
 	store // its name is also the name of the queue
-	ch    *amqp.Channel
+	queue *brokertest.Queue
 }
 
-func (f *flapping) deadQueue() string { return f.name + "_dead" }
-
 func (f *flapping) prepare(ctx context.Context) error {
-	_, deadErr := f.ch.QueueDeclare(f.deadQueue(), true, false, false, false, nil)
-	_, err := f.ch.QueueDeclare(f.name, true, false, false, false, amqp.Table{
-		"x-queue-type": "quorum", "x-delivery-limit": flapLimit, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": f.deadQueue(),
-	})
-	if err := errors.Join(deadErr, err, f.create(ctx)); err != nil {
+	if err := f.create(ctx); err != nil {
 		return err
 	}
 	msgs := make([]*handler.Message, flapMessages)
 	for i := range msgs {
-		msgs[i] = &handler.Message{ID: strconv.Itoa(i), Type: f.name} // the type is the routing key
+		msgs[i] = &handler.Message{ID: strconv.Itoa(i)}
 	}
-	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: os.Getenv(services.RabbitMQVariable)})
-	return errors.Join(errors.Join(publisher.Publish(ctx, msgs)...), publisher.Close(ctx))
-}
-
-func (f *flapping) remove(ctx context.Context) error {
-	_, err := f.ch.QueueDelete(f.name, false, false, false)
-	_, deadErr := f.ch.QueueDelete(f.deadQueue(), false, false, false)
-	return errors.Join(err, deadErr, f.drop(ctx))
+	return errors.Join(f.queue.Publish(ctx, msgs)...)
 }
 
 // consume runs the consumer until every message has an effect or was dropped.
@@ -146,7 +132,7 @@ func (f *flapping) consume(ctx context.Context, binary string) error {
 func (f *flapping) count(ctx context.Context) error {
 	var effects, messages int
 	err := f.pool.QueryRow(ctx, schema.Qualify(`SELECT count(*), count(DISTINCT message) FROM semel.effects`, f.name)).Scan(&effects, &messages)
-	dead, deadErr := f.ch.QueueDeclarePassive(f.deadQueue(), true, false, false, false, nil)
-	f.Lost, f.Doubled, f.DeadByBroker = flapMessages-messages, effects-messages, dead.Messages
+	dead, deadErr := f.queue.Dropped()
+	f.Lost, f.Doubled, f.DeadByBroker = flapMessages-messages, effects-messages, dead
 	return errors.Join(err, deadErr)
 }

@@ -149,7 +149,7 @@ type fleetProgress struct{ eventsSeen, pendingKills int }
 
 // run writes, kills, and waits until all events are published and read back.
 func (f *fleet) run(ctx context.Context, w *writers) (err error) {
-	readBack := readBackOf(f.config.Broker, f.name)
+	readBack := readBackOf(f.processes.queue)
 	reading, stopReading := context.WithCancel(ctx)
 	var writing, all sync.WaitGroup
 	var enough atomic.Bool

@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
 
 // readBack reads the published events without using Semel's consumers. run
@@ -24,19 +20,20 @@ type readBack interface {
 	complete(ctx context.Context, copies func() int) error
 }
 
-func readBackOf(b wire.Broker, topic string) readBack {
-	if b == wire.RabbitMQ {
-		return rabbitReadBack{topic}
+// readBackOf returns the reader of a fleet's broker, which is Kafka or RabbitMQ.
+func readBackOf(b broker) readBack {
+	destination := b.(direct).Destination
+	if queue, ok := destination.(*brokertest.Queue); ok {
+		return rabbitReadBack{queue}
 	}
-	return kafkaReadBack{topic}
+	return kafkaReadBack{destination.(*brokertest.Topic)}
 }
 
-type kafkaReadBack struct{ topic string }
+type kafkaReadBack struct{ topic *brokertest.Topic }
 
 func (h kafkaReadBack) run(ctx context.Context, see func(seenEvent)) error {
-	client, err := kgo.NewClient(
-		kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-		kgo.ConsumeTopics(h.topic),
+	client, err := h.topic.NewClient(
+		kgo.ConsumeTopics(h.topic.Name),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxWait(100*time.Millisecond),
 	)
@@ -50,7 +47,7 @@ func (h kafkaReadBack) run(ctx context.Context, see func(seenEvent)) error {
 			return nil
 		}
 		if err := fetches.Err(); err != nil {
-			return fmt.Errorf("read topic %q back: %w", h.topic, err)
+			return fmt.Errorf("read topic %q back: %w", h.topic.Name, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			headers := make(map[string]string, len(r.Headers))
@@ -63,59 +60,53 @@ func (h kafkaReadBack) run(ctx context.Context, see func(seenEvent)) error {
 }
 
 func (h kafkaReadBack) complete(ctx context.Context, copies func() int) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...))
+	total, err := brokertest.CountRecords(ctx, h.topic.Admin, h.topic.Name)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, h.topic)
-	if err != nil {
-		return err
-	}
-	total := 0
-	ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
 	return until(ctx, func() (bool, error) { return copies() >= total, nil })
 }
 
-type rabbitReadBack struct{ queue string }
+type rabbitReadBack struct{ queue *brokertest.Queue }
 
 func (h rabbitReadBack) run(ctx context.Context, see func(seenEvent)) error {
-	return onChannel(func(ch *amqp.Channel) error {
-		deliveries, err := ch.Consume(h.queue, "", true, true, false, false, nil)
-		if err != nil {
-			return err
-		}
-		for {
-			select {
-			case <-ctx.Done():
-				return nil
-			case d, ok := <-deliveries:
-				if !ok {
-					return fmt.Errorf("read queue %q back: the channel was closed", h.queue)
-				}
-				headers := make(map[string]string, len(d.Headers))
-				for name, value := range d.Headers {
-					headers[name] = fmt.Sprint(value)
-				}
-				if headers[handler.HeaderID] == "" {
-					headers[handler.HeaderID] = d.MessageId
-				}
-				see(seen(headers, headers[handler.HeaderKey]))
+	ch, err := h.queue.Conn.Channel()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = ch.Close() }()
+	deliveries, err := ch.Consume(h.queue.Name, "", true, true, false, false, nil)
+	if err != nil {
+		return err
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case d, ok := <-deliveries:
+			if !ok {
+				return fmt.Errorf("read queue %q back: the channel was closed", h.queue.Name)
 			}
+			headers := make(map[string]string, len(d.Headers))
+			for name, value := range d.Headers {
+				headers[name] = fmt.Sprint(value)
+			}
+			if headers[handler.HeaderID] == "" {
+				headers[handler.HeaderID] = d.MessageId
+			}
+			see(seen(headers, headers[handler.HeaderKey]))
 		}
-	})
+	}
 }
 
 // complete waits for an empty queue, and then for the deliveries in flight.
 func (h rabbitReadBack) complete(ctx context.Context, copies func() int) error {
-	return onChannel(func(ch *amqp.Channel) error {
-		before := -1
-		return until(ctx, func() (bool, error) {
-			q, err := ch.QueueDeclarePassive(h.queue, true, false, false, false, nil)
-			last := before
-			before = copies()
-			return q.Messages == 0 && before == last, err
-		})
+	before := -1
+	return until(ctx, func() (bool, error) {
+		waiting, err := h.queue.Waiting(ctx)
+		last := before
+		before = copies()
+		return waiting == 0 && before == last, err
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -27,15 +27,12 @@ func source(setup wire.Setup) (handler.OrderedSource, error) {
 	case wire.Memory:
 		return newPipeSource(os.NewFile(wire.MessagesFD, "messages"), os.NewFile(wire.AnswersFD, "answers")), nil
 	case wire.Kafka:
-		return kafka.NewSource(kafka.SourceConfig{Group: setup.Consumer, Topics: []string{setup.Topic}},
-			kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-			kgo.SessionTimeout(sessionTimeout),
-			kgo.HeartbeatInterval(heartbeat),
-			kgo.RebalanceTimeout(rebalanceTimeout)), nil
+		topic := brokertest.SharedTopic(setup.Topic)
+		topic.Group = setup.Consumer
+		return topic.Source(kafka.SourceConfig{},
+			kgo.SessionTimeout(sessionTimeout), kgo.HeartbeatInterval(heartbeat), kgo.RebalanceTimeout(rebalanceTimeout)), nil
 	case wire.RabbitMQ:
-		return rabbitmq.NewSource(rabbitmq.SourceConfig{
-			URL: os.Getenv(services.RabbitMQVariable), Queue: setup.Topic, Prefetch: 30, SingleActiveConsumer: setup.Single,
-		}), nil
+		return brokertest.SharedQueue(setup.Topic).Source(rabbitmq.SourceConfig{Prefetch: 30, SingleActiveConsumer: setup.Single}), nil
 	default:
 		return nil, fmt.Errorf("unknown broker %q", setup.Broker)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -23,18 +22,13 @@ import (
 func publisherTo(setup wire.Setup, trap *trap) (p handler.Publisher, end func(), err error) {
 	switch setup.Broker {
 	case wire.Kafka:
-		client, err := kgo.NewClient(
-			kgo.SeedBrokers(services.SplitBrokers(os.Getenv(services.KafkaVariable))...),
-			kgo.WithHooks(writeHook{trap}),
-		)
+		client, err := brokertest.SharedTopic(setup.Topic).NewClient(kgo.WithHooks(writeHook{trap}))
 		if err != nil {
 			return nil, nil, err
 		}
 		return orderedPublisher{tapped{kafka.NewPublisher(client).To(setup.Topic), trap}}, client.Close, nil
 	case wire.RabbitMQ:
-		p := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{
-			URL:        os.Getenv(services.RabbitMQVariable),
-			RoutingKey: func(*handler.Message) string { return setup.Topic },
+		p := brokertest.SharedQueue(setup.Topic).NewPublisher(rabbitmq.PublisherConfig{
 			Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, addr)
 				return tappedConn{conn, trap}, err
