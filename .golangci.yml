@@ -321,7 +321,6 @@ linters:
           files:
             - "$all"
             - "!$test"
-            - "!**/console/internal/consoletest/*.go"
             - "!**/internal/suite/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/examples/**.go"

@@ -96,12 +96,20 @@ export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/lint-cache
 # The module of the embedded PostgreSQL for inboxtest.
 EMBEDDED := inbox/inboxtest/embedded
 
-# The module that tests goose and golang-migrate.
-MIGRATORS := internal/suite/migrators
+# The module of the examples for other libraries, and that of the suites that need other projects' libraries.
+INTEGRATIONS := examples/integrations
+THIRD_PARTY  := internal/suite/thirdparty
 
-# with_services runs a command with the addresses of the test services.
+# with_services runs the rest of its line with the addresses of the test services.
 SERVICES_ENV = ./.services/env
-with_services = set -a && . $(SERVICES_ENV) && set +a && SEMEL_SERVICES=required
+with_services = set -a && . $(SERVICES_ENV) && SEMEL_SERVICES=required && set +a &&
+
+# These functions take a folder of any module. test_in and lint_in compile only the packages
+# in and below it. tidy_in checks the whole module, and downloads all its dependencies.
+test_in  = cd $(1) && '$(CURDIR)/scripts/gotest.sh' ./... -count=1 -timeout $(TIMEOUT)
+lint_in  = (cd $(1) && '$(CURDIR)/bin/golangci-lint' run --allow-parallel-runners ./...)
+tidy_in  = go -C $(1) mod tidy -diff
+check_in = $(call lint_in,$(1)) && $(call tidy_in,$(1))
 
 RACE_FLAGS = -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARALLEL)
 
@@ -120,7 +128,7 @@ test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs on
 test-full: test-setup ## run all short tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)
 	@$(with_services) scripts/gotest.sh '$(or $(PKG),$(SHIPPED))' $(RACE_FLAGS) -run '$(RUN)'
 	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
-	@$(if $(PKG)$(RUN),,$(with_services) bash -c 'cd $(EMBEDDED) && ../../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)')
+	@$(if $(PKG)$(RUN),,$(with_services) $(call test_in,$(EMBEDDED)))
 
 .PHONY: test-suites
 test-suites: test-setup ## run the system tests and the inbox's model; test the docs, examples, benchmarks and test kits
@@ -132,8 +140,8 @@ test-suites-root:
 	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS)
 
 test-suites-modules:
-	@cd examples && ../scripts/gotest.sh ./... -p 1 -count=1 -timeout $(TIMEOUT)
-	@$(with_services) bash -c 'cd bench && ../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
+	@$(call test_in,examples) -p 1
+	@$(with_services) $(call test_in,bench)
 
 .PHONY: test-setup
 test-setup: services-up
@@ -153,37 +161,32 @@ test-all: ## run make test-full and test-suites with the long tests, and test ev
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
 .PHONY: test-blobstore
 test-blobstore: tools ## test and lint the example of an archive in object storage
-	@cd examples/internal/blobstore && ../../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)
-	@cd examples/internal/blobstore && ../../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C examples/internal/blobstore mod tidy -diff
+	@$(call test_in,$(INTEGRATIONS)/blobstore)
+	@$(call check_in,$(INTEGRATIONS)/blobstore)
 
 # Not in make test-suites or make lint: they would download and compile the SDKs of Stripe and GitHub.
 .PHONY: test-sdk
 test-sdk: tools ## test the webhook presets against the providers' libraries
-	@cd bench/sdk && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)
-	@cd bench/sdk && ../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C bench/sdk mod tidy -diff
+	@$(call test_in,$(THIRD_PARTY)/webhooksdk)
+	@$(call check_in,$(THIRD_PARTY)/webhooksdk)
 
 # Not in make test-suites or make lint: they would download and compile the peers.
 .PHONY: test-peers
 test-peers: services-up tools ## test and lint the module of make bench-peers
-	@$(with_services) bash -c 'cd bench/peers && ../../scripts/gotest.sh ./... -count=1 -timeout $(TIMEOUT)'
-	@cd bench/peers && ../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C bench/peers mod tidy -diff
+	@$(with_services) $(call test_in,bench/peers)
+	@$(call check_in,bench/peers)
 
 # Not in make test-suites or make lint: it would download and compile four more libraries.
 .PHONY: test-orm
 test-orm: services-up tools ## test and lint the examples for GORM, ent, bun, sqlx and sqlc
-	@$(with_services) bash -c 'cd examples/orm && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT)'
-	@cd examples/orm && ../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C examples/orm mod tidy -diff
+	@$(with_services) $(call test_in,$(INTEGRATIONS)/orm)
+	@$(call check_in,$(INTEGRATIONS)/orm)
 
 # Not in make test-suites: it would compile five broker clients and the NATS server.
 .PHONY: test-loops
 test-loops: services-up tools ## test and lint the examples for other broker clients
-	@$(with_services) bash -c 'cd examples/loops && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel $(PARALLEL)'
-	@cd examples/loops && ../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C examples/loops mod tidy -diff
+	@$(with_services) $(call test_in,$(INTEGRATIONS)/loops) -parallel $(PARALLEL)
+	@$(call check_in,$(INTEGRATIONS)/loops)
 
 # Not in make test-suites: it would download and run Debezium.
 .PHONY: test-debezium
@@ -196,21 +199,20 @@ test-debezium: services-up ## publish 10,000 events with Debezium, configured fr
 test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry, and test the alerts
 	@scripts/prometheus.sh
 	@for module in telemetry/prometheus telemetry/otel; do \
-		(cd $$module && ../../bin/golangci-lint run --allow-parallel-runners ./... && go mod tidy -diff) && \
-		($(with_services) bash -c "cd $$module && ../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4") || exit; \
+		$(call check_in,$$module) && ($(with_services) $(call test_in,$$module) -parallel 4) || exit; \
 	done
 	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./internal/suite/alerts -count=1 -timeout $(TIMEOUT)
 
 # Not in make test-suites: it would download and compile both tools.
 .PHONY: test-migrators
 test-migrators: services-up tools ## run the printed migrations with goose and golang-migrate
-	@$(with_services) env -C $(MIGRATORS) ../../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -parallel 4 -run '$(RUN)'
-	@cd $(MIGRATORS) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
+	@$(with_services) $(call test_in,$(THIRD_PARTY)/migrators) -parallel 4 -run '$(RUN)'
+	@$(call lint_in,$(THIRD_PARTY)/migrators)
 
-# Not in CI: tidying downloads the test dependencies of both tools.
+# Not in CI: tidying downloads the module's other libraries, and the test dependencies of all.
 .PHONY: tidy-migrators
 tidy-migrators:
-	@go -C $(MIGRATORS) mod tidy -diff
+	@$(call tidy_in,$(THIRD_PARTY))
 
 .PHONY: test-install
 test-install: services-up ## install all public modules outside the checkout, and run the README's programs
@@ -225,10 +227,8 @@ test-release: services-up ## make the next release in a temporary clone, and ins
 .PHONY: test-console
 test-console: services-up tools ## test the console in Chromium (CONSOLE_FLAGS=-update rewrites the pictures in docs)
 	@scripts/browser.sh
-	@$(with_services) RERUN=0 env -C console/browsertest \
-		../../scripts/gotest.sh . -count=1 -timeout $(TIMEOUT) -run '$(RUN)' -args $(CONSOLE_FLAGS)
-	@cd console/browsertest && ../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go -C console/browsertest mod tidy -diff
+	@$(with_services) export RERUN=0 && $(call test_in,$(THIRD_PARTY)/browser) -run '$(RUN)' -args $(CONSOLE_FLAGS)
+	@$(call check_in,$(THIRD_PARTY)/browser)
 
 .PHONY: test-budget
 test-budget: services-up ## run make test-full and check its time and memory (UNDER="busy slow-disk")
@@ -254,14 +254,7 @@ test-released: services-up ## check that the API, commands, routes and stored da
 .PHONY: lint
 lint: tools ## check style, wording, package layers and go.mod
 	@go test -count=1 ./internal/suite/words
-	@bin/golangci-lint run --allow-parallel-runners ./...
-	@cd examples && ../bin/golangci-lint run --allow-parallel-runners ./...
-	@cd bench && ../bin/golangci-lint run --allow-parallel-runners ./...
-	@cd $(EMBEDDED) && ../../../bin/golangci-lint run --allow-parallel-runners ./...
-	@go mod tidy -diff
-	@go -C examples mod tidy -diff
-	@go -C bench mod tidy -diff
-	@go -C $(EMBEDDED) mod tidy -diff
+	@for module in . examples bench $(EMBEDDED); do $(call check_in,$$module) || exit; done
 
 # Not in make lint: it compiles all dependencies once more.
 .PHONY: vet-macos
@@ -285,16 +278,9 @@ vuln: ## check the public modules and this version of Go for known vulnerabiliti
 
 .PHONY: fmt
 fmt: tools ## format all Go files
-	@bin/golangci-lint fmt
-	@cd examples && ../bin/golangci-lint fmt
-	@cd examples/internal/blobstore && ../../../bin/golangci-lint fmt
-	@cd examples/loops && ../../bin/golangci-lint fmt
-	@cd telemetry/otel && ../../bin/golangci-lint fmt
-	@cd telemetry/prometheus && ../../bin/golangci-lint fmt
-	@cd bench && ../bin/golangci-lint fmt
-	@cd bench/sdk && ../../bin/golangci-lint fmt
-	@cd $(EMBEDDED) && ../../../bin/golangci-lint fmt
-	@cd $(MIGRATORS) && ../../../bin/golangci-lint fmt
+	@for module in . examples $(INTEGRATIONS) $(THIRD_PARTY) bench bench/peers $(EMBEDDED) telemetry/otel telemetry/prometheus; do \
+		(cd $$module && '$(CURDIR)/bin/golangci-lint' fmt) || exit; \
+	done
 
 .PHONY: plants
 plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10 PROOFS=first)

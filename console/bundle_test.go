@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/console/internal/consoletest"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/console/internal/consoletest"
 	"github.com/semel-go/semel/internal/operator/login"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/console/internal/consoletest"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
 const calm = "Nothing needs a person"

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/console/internal/consoletest"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
 func (v *visitor) payload() *page {

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/console/internal/consoletest"
 	"github.com/semel-go/semel/internal/operator/login"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
 // proxy replaces the Host header, as nginx does by default.

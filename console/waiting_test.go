@@ -17,9 +17,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/console/internal/consoletest"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
 func packParcel(msg *handler.Message) { _ = msg.Headers[9] }

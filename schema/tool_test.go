@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The module internal/suite/migrators runs the files with the real tools.
+// The suite internal/suite/thirdparty/migrators runs the files with the real tools.
 func TestTool_Files(t *testing.T) {
 	t.Parallel()
 

@@ -2,7 +2,7 @@
 //
 // The handler's *sql.Tx is the transaction of the claim. Writes through GORM,
 // ent, bun, sqlx or sqlc therefore take effect once, if they use it. Writes
-// through the service's own *sql.DB do not. See examples/orm for each library.
+// through the service's own *sql.DB do not. See examples/integrations/orm for each library.
 //
 //	h := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 //		if _, err := tx.ExecContext(ctx, `INSERT INTO shipments VALUES ($1)`, o.ID); err != nil {

@@ -1,0 +1,43 @@
+package loops_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/examples/integrations/loops/httphandler"
+)
+
+func TestHTTP(t *testing.T) {
+	t.Parallel()
+
+	s := newService(t)
+	srv := httptest.NewServer(httphandler.New(s.open(s.ship)))
+	defer srv.Close()
+	post := func(id, body string) int {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, srv.URL, strings.NewReader(body))
+		require.NoError(t, err)
+		req.Header.Set("Idempotency-Key", id)
+		res, err := srv.Client().Do(req)
+		require.NoError(t, err)
+		require.NoError(t, res.Body.Close())
+		return res.StatusCode
+	}
+
+	require.Equal(t, http.StatusOK, post("a", `{"id": "a"}`))
+	require.Equal(t, http.StatusOK, post("a", `{"id": "a"}`))
+	require.Equal(t, http.StatusOK, post("bad", `{`))
+	require.Equal(t, http.StatusBadRequest, post("", `{}`))
+	require.Equal(t, http.StatusRequestEntityTooLarge, post("large", strings.Repeat(" ", 1<<20+1)))
+	s.failing.Store("b")
+	require.Equal(t, http.StatusServiceUnavailable, post("b", `{"id": "b"}`))
+	s.failing.Store("")
+	require.Eventually(t, func() bool { return post("b", `{"id": "b"}`) == http.StatusOK }, deadline, tick)
+
+	s.requireRows(`SELECT order_id FROM shipments`, "a", "b")
+	s.requireRows(`SELECT aggregateid FROM outbox`, "a", "b")
+	s.requireRows(`SELECT message FROM dead`, "bad")
+}

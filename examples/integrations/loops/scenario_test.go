@@ -1,0 +1,125 @@
+package loops_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/examples/integrations/loops"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/outbox"
+)
+
+const deadline, tick = time.Minute, 50 * time.Millisecond
+
+type broker struct {
+	publish        func(id, payload string)
+	unacknowledged func() int
+}
+
+// service is the user's side of a loop.
+type service struct {
+	t        *testing.T
+	db       *pgtest.DB
+	carrier  *breaker.Breaker
+	failing  atomic.Value // the id for which the carrier is unavailable
+	failures atomic.Int32
+}
+
+func newService(t *testing.T) *service {
+	t.Helper()
+	s := &service{t: t, db: pgtest.New(t), carrier: breaker.New("carrier", breaker.Config{Failures: 1, OpenFor: 200 * time.Millisecond, OpenMax: 200 * time.Millisecond})}
+	_, err := s.db.Pool.Exec(t.Context(), `CREATE TABLE shipments (order_id text NOT NULL)`)
+	require.NoError(t, err)
+	return s
+}
+
+func (s *service) open(h handler.Func) *inbox.Inbox {
+	in, err := inbox.New(s.db.Pool, "shipping", h, inbox.Config{Schema: s.db.Schema})
+	require.NoError(s.t, err)
+	return in
+}
+
+// ship fails after its writes, so that they must roll back.
+func (s *service) ship(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	if err := loops.Ship(outbox.NewWriter(s.db.Schema))(ctx, tx, msg); err != nil {
+		return err
+	}
+	return s.carrier.Do(ctx, func(context.Context) error {
+		if s.failing.Load() != msg.ID {
+			return nil
+		}
+		s.failures.Add(1)
+		return errors.New("carrier unavailable")
+	})
+}
+
+func (s *service) requireRows(query string, want ...string) {
+	s.t.Helper()
+	rows, _ := s.db.Pool.Query(s.t.Context(), query)
+	got, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(s.t, err)
+	require.ElementsMatch(s.t, want, got, query)
+}
+
+// runScenario checks a loop that runs until its context ends. No message is
+// stored, so only the loop and its broker can repeat one.
+func runScenario(t *testing.T, b broker, loop func(context.Context, *service) error) {
+	s := newService(t)
+	start := func() (stop func()) {
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			if err := loop(ctx, s); err != nil && !errors.Is(err, context.Canceled) {
+				t.Error(err)
+			}
+		})
+		t.Cleanup(wg.Wait)
+		return func() { cancel(); wg.Wait() }
+	}
+	publish := func(id string) { b.publish(id, `{"id": "`+id+`"}`) }
+	leaveUnsettled := func(id, next string) {
+		s.failing.Store(id)
+		s.failures.Store(0)
+		publish(id)
+		publish(next)
+		require.Eventually(t, func() bool { return s.failures.Load() >= 2 || b.unacknowledged() == 0 }, deadline, tick)
+		require.Equal(t, 2, b.unacknowledged(), "an unsettled message was acknowledged")
+	}
+	requireShipped := func(orders ...string) {
+		require.Eventually(t, func() bool { return b.unacknowledged() == 0 }, deadline, tick)
+		s.requireRows(`SELECT order_id FROM shipments`, orders...)
+		s.requireRows(`SELECT aggregateid FROM outbox`, orders...)
+		s.requireRows(`SELECT message || ' ' || reason FROM dead`, "bad undecodable", "a mismatch")
+	}
+
+	// A duplicate, a mismatch and a dead letter are acknowledged.
+	publish("a")
+	publish("a")
+	b.publish("a", `{"id": "other"}`)
+	b.publish("bad", `{`)
+	stop := start()
+	requireShipped("a")
+
+	// An unsettled message comes again in the same process.
+	leaveUnsettled("b", "c")
+	s.failing.Store("")
+	requireShipped("a", "b", "c")
+
+	// It also comes again after a restart.
+	leaveUnsettled("d", "e")
+	stop()
+	require.Equal(t, 2, b.unacknowledged(), "the shutdown acknowledged an unsettled message")
+	s.failing.Store("")
+	start()
+	requireShipped("a", "b", "c", "d", "e")
+}

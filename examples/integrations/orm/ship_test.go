@@ -1,0 +1,203 @@
+package orm_test
+
+import (
+	"context"
+	"database/sql"
+	_ "embed"
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/jmoiron/sqlx"
+	"github.com/stretchr/testify/require"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
+	"gorm.io/driver/postgres"
+	"gorm.io/gorm"
+	"gorm.io/gorm/logger"
+
+	withbun "github.com/semel-go/semel/examples/integrations/orm/bun"
+	withent "github.com/semel-go/semel/examples/integrations/orm/ent"
+	withgorm "github.com/semel-go/semel/examples/integrations/orm/gorm"
+	"github.com/semel-go/semel/examples/integrations/orm/sqlcpgx"
+	"github.com/semel-go/semel/examples/integrations/orm/sqlcsql"
+	withsqlx "github.com/semel-go/semel/examples/integrations/orm/sqlx"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/exampledb"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+//go:embed schema.sql
+var tables string
+
+type testBundle struct {
+	pool *pgxpool.Pool
+	db   *sql.DB // the service's own connections
+}
+
+func setup(t *testing.T) *testBundle {
+	t.Helper()
+	services.Postgres(t)
+	pool, done := exampledb.Open()
+	t.Cleanup(done)
+	_, err := pool.Exec(t.Context(), tables)
+	require.NoError(t, err)
+	db := stdlib.OpenDB(*pool.Config().ConnConfig)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
+	return &testBundle{pool: pool, db: db}
+}
+
+func (b *testBundle) gorm(t *testing.T, config *gorm.Config) *gorm.DB {
+	t.Helper()
+	db, err := gorm.Open(postgres.New(postgres.Config{Conn: b.db}), config)
+	require.NoError(t, err)
+	return db
+}
+
+// process delivers an order whose id is the name of the test.
+func (b *testBundle) process(t *testing.T, h handler.Func, want handler.Outcome) {
+	t.Helper()
+	in, err := inbox.New(b.pool, "shipping", h, inbox.Config{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	require.NoError(t, err)
+	outcome, err := in.Process(t.Context(), &handler.Message{ID: t.Name(), Payload: []byte(`{"id": "` + t.Name() + `"}`)})
+	require.NoError(t, err)
+	require.Equal(t, want, outcome)
+}
+
+type effects struct{ shipments, events int }
+
+func (b *testBundle) effects(t *testing.T) (e effects) {
+	t.Helper()
+	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM shipments WHERE order_id = $1),
+		(SELECT count(*) FROM semel.outbox WHERE aggregateid = $1)`, t.Name()).Scan(&e.shipments, &e.events))
+	return e
+}
+
+func TestShip(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+
+	tests := []struct {
+		name string
+		ship handler.Func
+	}{
+		{"GORM", withgorm.Ship(b.gorm(t, &gorm.Config{}))},
+		{"GORMWithPrepareStmt", withgorm.Ship(b.gorm(t, &gorm.Config{PrepareStmt: true}))},
+		{"GORMWithoutDefaultTransaction", withgorm.Ship(b.gorm(t, &gorm.Config{SkipDefaultTransaction: true}))},
+		{"Ent", withent.Ship()},
+		{"Bun", withbun.Ship(bun.NewDB(b.db, pgdialect.New()))},
+		{"Sqlx", withsqlx.Ship(sqlx.NewDb(b.db, "pgx"))},
+		{"SqlcPgx", sqlcpgx.Ship()},
+		{"SqlcSQL", sqlcsql.Ship()},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name+"/Duplicate", func(t *testing.T) {
+			t.Parallel()
+
+			b.process(t, tt.ship, handler.Processed)
+			b.process(t, tt.ship, handler.Duplicate)
+
+			require.Equal(t, effects{shipments: 1, events: 1}, b.effects(t))
+		})
+		t.Run(tt.name+"/Failure", func(t *testing.T) {
+			t.Parallel()
+
+			shipErr := errors.New("not called")
+			b.process(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				shipErr = tt.ship(ctx, tx, msg)
+				return handler.Permanent(errors.New("failure after the writes"))
+			}, handler.Dead)
+
+			require.NoError(t, shipErr)
+			require.Zero(t, b.effects(t))
+		})
+	}
+}
+
+// Case E1: a handler used a GORM session with PrepareStmt. GORM cached a statement of that
+// handler's transaction, which broke later messages and the service's own transactions.
+func TestGORM_SessionWithPrepareStmt(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+
+	type shipment struct{ OrderID string }
+	create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: "prepared"}).Error }
+	tests := []struct {
+		name         string
+		serviceFirst bool
+		work         func(*gorm.DB) error
+	}{
+		{name: "Create", work: create},
+		{name: "ServiceHasTheStatement", serviceFirst: true, work: create},
+		{name: "Exec", work: func(db *gorm.DB) error { return db.Exec(`SELECT 1`).Error }},
+		{name: "Row", work: func(db *gorm.DB) error { return db.Raw(`SELECT 1`).Row().Scan(new(int)) }},
+		{name: "IgnoredError", work: func(db *gorm.DB) error { _ = create(db); return nil }},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			db, prepared := b.gorm(t, &gorm.Config{Logger: logger.Discard}), &gorm.Session{PrepareStmt: true}
+			inService := func() error { return db.Session(prepared).Transaction(tt.work) }
+			h := sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error {
+				db := db.WithContext(ctx)
+				db.Statement.ConnPool = tx
+				return tt.work(db.Session(prepared))
+			})
+			if tt.serviceFirst {
+				require.NoError(t, inService())
+			}
+
+			err := pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error { return h(t.Context(), tx, nil) })
+
+			require.NoError(t, inService())
+			require.ErrorContains(t, err, "remove PrepareStmt")
+		})
+	}
+}
+
+// Each handler rolls one nested transaction back, and commits another.
+func TestNestedTransactions(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+
+	t.Run("GORM", func(t *testing.T) {
+		t.Parallel()
+		type shipment struct{ OrderID string }
+		db := b.gorm(t, &gorm.Config{})
+
+		b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
+			db := db.WithContext(ctx)
+			db.Statement.ConnPool = tx
+			create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: msg.ID}).Error }
+			_ = db.Transaction(func(db *gorm.DB) error { return errors.Join(create(db), errors.New("undo")) })
+			return db.Transaction(create)
+		}), handler.Processed)
+
+		require.Equal(t, effects{shipments: 1}, b.effects(t))
+		require.NoError(t, db.First(&shipment{}).Error, "the service's db keeps its own connections")
+	})
+	t.Run("Ent", func(t *testing.T) {
+		t.Parallel()
+
+		b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
+			client := withent.Client(tx)
+			nested, err := client.Tx(ctx)
+			if err != nil {
+				return err
+			}
+			defer func() { _ = nested.Rollback() }() // a second end must be harmless
+			nested.Shipment.Create().SetOrderID(msg.ID).ExecX(ctx)
+			if err := nested.Rollback(); err != nil {
+				return err
+			}
+			return client.Shipment.Create().SetOrderID("").SaveX(ctx).Update().SetOrderID(msg.ID).Exec(ctx)
+		}), handler.Processed)
+
+		require.Equal(t, effects{shipments: 1}, b.effects(t))
+	})
+}
