@@ -67,7 +67,7 @@ func (s Store) OutboxFigures(ctx context.Context, q Querier, since time.Time, st
 	var f OutboxFigure
 	r, err := s.reader(q), checkStep(step)
 	if err == nil {
-		err = r.each(ctx, r.sql("outbox_figures"), []any{since, int64(step / time.Minute), MaxWaiting},
+		err = r.each(ctx, r.sql("outbox_figures"), []any{MaxWaiting, int64(step / time.Minute), since},
 			[]any{&f.AggregateType, utc{&f.At}, &f.Waiting}, func() { all = append(all, f) })
 	}
 	if err != nil {

@@ -17,13 +17,7 @@ SELECT
 FROM (
     SELECT
         i.seq, coalesce(c.name, '') AS consumer, i.consumer_id, i.message_id, coalesce(i.fingerprint, d.fingerprint) AS fingerprint,
-        CASE
-            WHEN i.parked_at IS NOT NULL THEN 'parked'
-            WHEN i.ready_at IS NULL THEN 'behind'
-            WHEN i.ready_at <= statement_timestamp() THEN 'ready'
-            WHEN i.lease_owner IS NOT NULL THEN 'taken'
-            ELSE 'delayed'
-        END AS state,
+        /* states/message.sql */ AS state,
         i.stored_at, i.ready_at, i.parked_at, i.first_failed_at, i.last_failed_at, i.attempts, i.dead_letter_id,
         CASE
             WHEN i.parked_at IS NOT NULL THEN d.errors

@@ -9,14 +9,7 @@ SELECT
     coalesce(p.message_text, ''),
     CASE p.outcome WHEN 1 THEN 'processed' WHEN 2 THEN 'superseded' WHEN 3 THEN 'skipped' WHEN 4 THEN 'stored' WHEN 5 THEN 'dead' ELSE '' END,
     timestamptz_send(p.processed_at),
-    CASE
-        WHEN i.seq IS NULL THEN ''
-        WHEN i.parked_at IS NOT NULL THEN 'parked'
-        WHEN i.ready_at IS NULL THEN 'behind'
-        WHEN i.ready_at <= now() THEN 'ready'
-        WHEN i.lease_owner IS NOT NULL THEN 'taken'
-        ELSE 'delayed'
-    END,
+    CASE WHEN i.seq IS NULL THEN '' ELSE /* states/message.sql */ END,
     timestamptz_send(i.stored_at),
     timestamptz_send(CASE WHEN i.lease_owner IS NULL AND i.ready_at > now() THEN i.ready_at END),
     coalesce((

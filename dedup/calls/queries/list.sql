@@ -1,8 +1,6 @@
 -- Lists calls, newest first, without results. An empty filter matches all. $3
 -- selects started and unknown calls without an active lease. A lease of over
 -- 300 years can only be a manual edit, so $3 selects that call too.
--- A started call without a lease is shown as unknown if its message was processed,
--- superseded or skipped, because no attempt will finish it.
 -- Locks: nothing. Index: calls_open_idx for started and unknown calls,
 -- calls_pkey for one message, otherwise a table scan.
 SELECT
@@ -13,13 +11,7 @@ SELECT
     c.error, c.resolved_by, d.id, d.state,
     NULL::bytea, c.result_codec
 FROM semel.calls AS c
-CROSS JOIN LATERAL (
-    SELECT CASE
-        WHEN c.state <> 1 OR c.lease_until > clock_timestamp() THEN c.state
-        WHEN (SELECT p.outcome FROM semel.processed_messages AS p WHERE p.consumer_id = c.consumer_id AND p.message_id = c.message_id) IN (1, 2, 3) THEN 4
-        ELSE 1
-    END::smallint AS state
-) AS shown
+CROSS JOIN LATERAL (SELECT /* states/call.sql */ AS state) AS shown
 LEFT JOIN semel.consumers AS n ON n.id = c.consumer_id
 LEFT JOIN semel.dead_letters AS d
     ON d.consumer_id = c.consumer_id

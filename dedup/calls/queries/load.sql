@@ -8,13 +8,7 @@ SELECT
     c.error, c.resolved_by, d.id, d.state,
     c.result, c.result_codec
 FROM semel.calls AS c
-CROSS JOIN LATERAL (
-    SELECT CASE
-        WHEN c.state <> 1 OR c.lease_until > clock_timestamp() THEN c.state
-        WHEN (SELECT p.outcome FROM semel.processed_messages AS p WHERE p.consumer_id = c.consumer_id AND p.message_id = c.message_id) IN (1, 2, 3) THEN 4
-        ELSE 1
-    END::smallint AS state
-) AS shown
+CROSS JOIN LATERAL (SELECT /* states/call.sql */ AS state) AS shown
 LEFT JOIN semel.consumers AS n ON n.id = c.consumer_id
 LEFT JOIN semel.dead_letters AS d
     ON d.consumer_id = c.consumer_id

@@ -1,13 +1,23 @@
 // Package sqlfiles loads the statements that a package embeds.
+//
+// The folder states has the rules that give a row its state, because several packages show
+// those states. A statement includes a rule with a comment such as /* states/call.sql */.
 package sqlfiles
 
 import (
 	"cmp"
 	"embed"
+	"regexp"
 	"sync"
 
 	"github.com/semel-go/semel/schema"
 )
+
+//go:embed states
+var states embed.FS
+
+// include matches the comment that stands for a file of states.
+var include = regexp.MustCompile(`/\* (states/\w+\.sql) \*/`)
 
 // Set returns the statement in queries/name.sql. It panics on an unknown name;
 // TestNames checks every name in the module. It is safe for concurrent use.
@@ -21,12 +31,19 @@ func Load(files embed.FS, schemaName string) Set {
 		if sql, ok := byName.Load(name); ok {
 			return sql.(string)
 		}
-		text, err := files.ReadFile("queries/" + name + ".sql")
-		if err != nil {
-			panic("sqlfiles: no statement in queries/" + name + ".sql")
-		}
-		sql := schema.Qualify(string(text), cmp.Or(schemaName, schema.Default))
+		text := include.ReplaceAllStringFunc(read(files, "queries/"+name+".sql"), func(comment string) string {
+			return read(states, include.FindStringSubmatch(comment)[1])
+		})
+		sql := schema.Qualify(text, cmp.Or(schemaName, schema.Default))
 		byName.Store(name, sql)
 		return sql
 	}
+}
+
+func read(files embed.FS, path string) string {
+	text, err := files.ReadFile(path)
+	if err != nil {
+		panic("sqlfiles: no statement in " + path)
+	}
+	return string(text)
 }

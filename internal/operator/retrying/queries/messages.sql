@@ -2,7 +2,7 @@
 -- Locks nothing. Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx, dead_letters_pkey.
 SELECT
     coalesce(i.message_text, d.message_text, i.message_id::text), coalesce(i.key, d.key), i.attempts, coalesce(i.errors[1], ''),
-    CASE WHEN i.ready_at <= now() THEN 'ready' WHEN i.lease_owner IS NOT NULL THEN 'taken' ELSE 'delayed' END,
+    /* states/message.sql */,
     timestamptz_send(coalesce(i.first_failed_at, i.stored_at)), timestamptz_send(i.ready_at),
     (
         SELECT count(*) FILTER (WHERE b.ready_at IS NULL AND b.parked_at IS NULL)
