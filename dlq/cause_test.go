@@ -52,6 +52,41 @@ func TestGroups_RateOfAYoungCause(t *testing.T) {
 	}
 }
 
+// Case T3: A failed replay made its group grow again, although no letter was new. The rate counts
+// only new letters, and only a group with one in the last minute comes first.
+func TestGroups_FailedReplayIsNoGrowth(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.die(t, 40, "large", "1 day")
+	b.die(t, 30, "replayed", "2 minutes")
+	b.die(t, 20, "growing", "1 day")
+	b.exec(t, `UPDATE semel.dead_letters SET created_at = last_failed_at`)
+	b.exec(t, `UPDATE semel.dead_letters SET last_failed_at = now() WHERE id BETWEEN 41 AND 45 OR id > 70`)
+	b.die(t, 1, "growing", "1 second")
+
+	for _, place := range []string{"in the changes", "in the index"} {
+		var got []string
+		for _, g := range b.groups(t, dlq.Filter{}).List {
+			got = append(got, fmt.Sprintf("%s %.0f", g.Pattern, g.PerMinute))
+		}
+		require.Equal(t, []string{"growing 1", "large 0", "replayed 0"}, got, place)
+		b.exec(t, `SELECT semel.index_dead_letters(1000, 0)`)
+	}
+}
+
+func TestGroups_RateOfAFloodCountsAllLetters(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.die(t, 1500, "flood", "2 minutes")
+	b.die(t, 1000, "flood", "1 second")
+
+	groups := b.groups(t, dlq.Filter{})
+
+	require.InDelta(t, 2500/groups.At.Sub(b.load(t, 1).LastFailedAt).Minutes(), groups.List[0].PerMinute, 0.1)
+}
+
 func TestGroups_OneDeathIsNoFlood(t *testing.T) {
 	t.Parallel()
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,6 +24,9 @@ const (
 
 	// shortestSpan is the least time over which any rate is measured.
 	shortestSpan = 5 * time.Second
+
+	// A group grows until no letter was added to it for growsFor.
+	growsFor = time.Minute
 
 	// busyDelay is the delay of [Store.CatchUp] while another transaction writes the index.
 	busyDelay = 50 * time.Millisecond
@@ -61,8 +65,9 @@ type Group struct {
 	// Owner is the owner of the oldest letter, or "".
 	Owner string
 
-	// PerMinute is the number of deaths a minute, since the first death of the last
-	// 5 to 6 minutes. Fewer than 10 deaths are spread over at least a minute.
+	// PerMinute is the number of new letters a minute, since the first one of the last 5 to
+	// 6 minutes. Fewer than 10 are spread over at least a minute. It is 0 unless the group
+	// grows: it has got a new letter in the last minute. A failed replay adds no letter.
 	PerMinute float64
 
 	// SampleID is the letter that died last, and SampleErrors are its errors.
@@ -105,6 +110,9 @@ func (s Store) Groups(ctx context.Context, q Querier, f Filter) (Groups, error) 
 	if err == nil {
 		err = s.includeTaken(ctx, q, all.List)
 	}
+	if err == nil {
+		err = s.measureGrowth(ctx, q, &all)
+	}
 	if err != nil {
 		return Groups{}, fmt.Errorf("group dead letters: %w", err)
 	}
@@ -122,6 +130,40 @@ func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 	g.ID, g.First, g.Last = formatGroup(id), msgrow.UTC(first), msgrow.UTC(last)
 	g.PerMinute = perMinute(recent, all.At.Sub(since.Time))
 	return g, err
+}
+
+// measureGrowth corrects the rates and the order of the groups. Both come from the index, which
+// knows only the last failure of a letter, and so takes a failed replay for a new letter.
+func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error {
+	var ids []int64
+	byID := map[int64]*Group{}
+	for i, g := range all.List {
+		if id, err := parseGroup(g.ID); err == nil && g.PerMinute > 0 {
+			ids, byID[id] = append(ids, id), &all.List[i]
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	var id, added int64
+	var first, last pgtype.Timestamptz
+	err := pgscan.Each(ctx, q, []any{&id, &added, pgscan.Time(&first), pgscan.Time(&last)}, func() {
+		switch {
+		case added == 0 || all.At.Sub(last.Time) >= growsFor:
+			byID[id].PerMinute = 0
+		case added < examinedLetters: // only the index can count a flood
+			byID[id].PerMinute = perMinute(added, all.At.Sub(first.Time))
+		}
+	}, s.queries().sql("added"), ids, examinedLetters)
+	slices.SortFunc(all.List, growingThenLarge)
+	return err
+}
+
+func growingThenLarge(a, b Group) int {
+	if (a.PerMinute > 0) != (b.PerMinute > 0) {
+		return cmp.Compare(b.PerMinute, a.PerMinute)
+	}
+	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.ID, b.ID))
 }
 
 // perMinute returns the rate of deaths that began span ago.

@@ -63,7 +63,7 @@ func (f *Filter) values() ([]any, error) {
 }
 
 // List returns a page of dead letters, newest first, without payloads and
-// headers.
+// headers. The order is that of [Letter.CreatedAt], which a failed replay does not change.
 func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Letter, error) {
 	ids, args, err := s.page(ctx, q, &f)
 	var letters []Letter

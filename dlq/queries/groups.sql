@@ -1,4 +1,4 @@
--- The first $8 groups of matching dead letters: growing ones, then large ones. $7 is a group, or NULL.
+-- The first $8 groups of matching dead letters: those with recent failures, then large ones. $7 is a group, or NULL.
 -- Each row repeats the number of all groups and letters. Locks nothing. Reads one row for each group.
 -- IS TRUE forces a hash of the kinds, where a generic plan would compare each group with each kind.
 -- BETWEEN keeps the planner from walking the primary key of the entries.
