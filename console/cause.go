@@ -45,7 +45,7 @@ type restart struct {
 	Version string
 }
 
-// Rate is the number of deaths a minute, rounded. It is 0 if they are too few for a rate.
+// Rate is the number of new dead letters a minute, rounded. It is 0 if they are too few for a rate.
 func (c *cause) Rate() int64 {
 	if !health.HasRate(&c.Group) {
 		return 0
@@ -53,8 +53,11 @@ func (c *cause) Rate() int64 {
 	return int64(math.Round(c.PerMinute))
 }
 
-// Growing reports whether messages still die of the cause.
-func (c *cause) Growing() bool { return health.IsGrowing(&c.Group, c.Now) }
+// Growing reports whether further messages still die of the cause.
+func (c *cause) Growing() bool { return health.IsGrowing(&c.Group) }
+
+// FailedJustNow reports whether a message has failed with the cause in the last minute, also in a replay.
+func (c *cause) FailedJustNow() bool { return c.Now.Sub(c.Last) < time.Minute }
 
 // Rejected reports whether the letters died of rejected credentials.
 func (c *cause) Rejected() bool {

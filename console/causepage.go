@@ -68,7 +68,7 @@ func (v causeView) Rest() int64 { return v.All.Count - v.Try.Count }
 
 func (h *Handler) causePage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "dead", "Cause"
-	if r.Figures == nil {
+	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
 	f := dlq.Filter{Group: r.value("id")}
@@ -86,7 +86,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	if slices.ContainsFunc(v.Jobs, jobState.InProgress) {
 		r.Refresh = 2 * refreshQuickly
 	}
-	causes, err := h.readCauses(ctx, r.Figures, groups.List)
+	causes, err := h.readCauses(ctx, r.Snapshot, groups.List)
 	if err != nil {
 		return err
 	}

@@ -41,11 +41,11 @@ func isRange(id string) bool {
 	return slices.ContainsFunc(timeRanges(), func(r timeRange) bool { return r.ID == id })
 }
 
-// figureCaches holds the shared figures for each range. Only their charts differ.
-type figureCaches map[string]*cache[snapshot]
+// snapshotCaches holds the shared snapshot for each range. Only their charts differ.
+type snapshotCaches map[string]*cache[snapshot]
 
-func (h *Handler) newFigureCaches() figureCaches {
-	caches := figureCaches{}
+func (h *Handler) newSnapshotCaches() snapshotCaches {
+	caches := snapshotCaches{}
 	for _, r := range timeRanges() {
 		read := func(ctx context.Context) (*snapshot, error) { return h.readSnapshot(ctx, r) }
 		caches[r.ID] = &cache[snapshot]{read: read, start: h.background.start, maxAge: time.Second}
@@ -53,17 +53,17 @@ func (h *Handler) newFigureCaches() figureCaches {
 	return caches
 }
 
-// of returns the figures for the range that the sender of r has chosen.
-func (c figureCaches) of(r *http.Request) *cache[snapshot] {
+// of returns the snapshot for the range that the sender of r has chosen.
+func (c snapshotCaches) of(r *http.Request) *cache[snapshot] {
 	if cookie, err := r.Cookie(rangeCookie); err == nil && isRange(cookie.Value) {
 		return c[cookie.Value]
 	}
 	return c[usualRange]
 }
 
-func (c figureCaches) expire() {
-	for _, figures := range c {
-		figures.expire()
+func (c snapshotCaches) expire() {
+	for _, snapshots := range c {
+		snapshots.expire()
 	}
 }
 

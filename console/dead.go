@@ -53,7 +53,7 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.Figures == nil {
+	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
 	all := v.Filter
@@ -161,7 +161,7 @@ func choices[T ~string](values []T, chosen T) []T {
 }
 
 func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
-	groups, causes := v.Figures.Groups, v.Figures.Causes
+	groups, causes := v.Snapshot.Groups, v.Snapshot.Causes
 	f := v.Filter
 	if v.Filtered {
 		f.Limit = maxCauses
@@ -169,7 +169,7 @@ func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
 		if err != nil {
 			return err
 		}
-		causes, err = h.readCauses(ctx, v.Figures, groups.List)
+		causes, err = h.readCauses(ctx, v.Snapshot, groups.List)
 	}
 	for _, c := range causes {
 		v.Causes = append(v.Causes, rowOf(c))

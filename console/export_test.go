@@ -2,15 +2,15 @@ package console
 
 import "time"
 
-// Uncached makes each request wait for figures that were read after it began.
+// Uncached makes each request wait for a snapshot that was read after it began.
 func (h *Handler) Uncached() {
 	h.patience = time.Hour
-	for _, figures := range h.figures {
-		figures.maxAge = 0
+	for _, snapshots := range h.snapshots {
+		snapshots.maxAge = 0
 	}
 }
 
-// Impatient makes a page hold the place of every figure that is not there yet.
+// Impatient makes a page hold the place of every count that is not there yet.
 func (h *Handler) Impatient() { h.patience = 0 }
 
 // SearchFor sets the time after which a search in error texts gives up.

@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	// readTimeout bounds a page, and a read of the shared figures.
+	// readTimeout bounds a page, and a read of the shared snapshot.
 	readTimeout = 20 * time.Second
 
 	// actionTimeout bounds an action. Fixing the ids of a large job is slow.
@@ -72,10 +72,10 @@ type Handler struct {
 
 	barrier    *durable.Barrier
 	background background
-	figures    figureCaches
+	snapshots  snapshotCaches
 	checkups   cache[checkup]
 
-	// patience is how long a page waits for a figure before it shows a
+	// patience is how long a page waits for a count before it shows a
 	// placeholder.
 	patience time.Duration
 
@@ -108,7 +108,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		actions:   actions.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 	}
 	h.public, h.publicErr = web.ParseAddress(cfg.PublicURL)
-	h.figures = h.newFigureCaches()
+	h.snapshots = h.newSnapshotCaches()
 	h.checkups = cache[checkup]{read: h.readCheckup, start: h.background.start, maxAge: 5 * time.Minute}
 	return h
 }
@@ -208,7 +208,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	if method == http.MethodGet {
 		ctx, cancel := context.WithTimeout(r.http.Context(), readTimeout)
 		defer cancel()
-		h.addFigures(ctx, r)
+		h.addSnapshot(ctx, r)
 		r.Self, r.Refresh = "./"+segment+"?"+r.http.URL.Query().Encode(), refreshSlowly
 		return serve(ctx, r)
 	}
@@ -218,7 +218,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	// A closed browser tab must not interrupt an action between its steps.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.http.Context()), actionTimeout)
 	defer cancel()
-	h.addFigures(ctx, r)
+	h.addSnapshot(ctx, r)
 	var server durable.Server
 	if err := h.pool.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {
 		return err
@@ -227,10 +227,10 @@ func (h *Handler) serve(r *request, segment string) error {
 	return serve(ctx, r)
 }
 
-// confirm expires the shared figures, and waits until a synchronous standby has the change.
+// confirm expires the shared snapshot, and waits until a synchronous standby has the change.
 // The change's own commit proves nothing, because its wait may have been cancelled.
 func (h *Handler) confirm(ctx context.Context, server durable.Server) error {
-	h.figures.expire()
+	h.snapshots.expire()
 	if err := h.barrier.Wait(ctx, server); err != nil {
 		return &problem{
 			Status: http.StatusServiceUnavailable, Title: "A failover can still undo this action",

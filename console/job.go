@@ -90,12 +90,12 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	if v.Job.InProgress() || job.State == repair.Stopped && v.Job.Pending() > 0 {
 		r.Refresh = refreshQuickly
 	}
-	if f := (dlq.Filter{Group: job.Filter.Group}); f.Group != "" && r.Figures != nil {
+	if f := (dlq.Filter{Group: job.Filter.Group}); f.Group != "" && r.Snapshot != nil {
 		groups, err := h.letters.Groups(ctx, h.pool, f)
 		if err != nil {
 			return err
 		}
-		causes, err := h.readCauses(ctx, r.Figures, groups.List)
+		causes, err := h.readCauses(ctx, r.Snapshot, groups.List)
 		if err != nil {
 			return err
 		}

@@ -117,7 +117,7 @@ func (h *Handler) drive(r *request, id int64) error {
 	ended := make(chan struct{})
 	started := h.background.start(func(ctx context.Context) {
 		defer close(ended)
-		defer h.figures.expire()
+		defer h.snapshots.expire()
 		if _, err := h.repair.Drive(ctx, h.pool, id, nil); err != nil && ctx.Err() == nil {
 			h.cfg.Logger.WarnContext(ctx, "console job interrupted", slog.Int64("job", id), slog.String("error", describe(err)))
 		}

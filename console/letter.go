@@ -63,14 +63,14 @@ func (h *Handler) readPanel(ctx context.Context, f *frame, l *dlq.Letter) (*lett
 		return p, err
 	}
 	group, err := h.letters.GroupOf(ctx, h.pool, l.ID)
-	if err != nil || group == "" || f.Figures == nil {
+	if err != nil || group == "" || f.Snapshot == nil {
 		return p, err
 	}
 	groups, err := h.letters.Groups(ctx, h.pool, dlq.Filter{Group: group})
 	if err != nil {
 		return nil, err
 	}
-	causes, err := h.readCauses(ctx, f.Figures, groups.List)
+	causes, err := h.readCauses(ctx, f.Snapshot, groups.List)
 	if len(causes) > 0 {
 		p.Cause = causes[0]
 	}

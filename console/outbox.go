@@ -72,12 +72,9 @@ func (o *outboxState) addConcerns(concerns []health.Concern) {
 	o.Needing = o.Total.Quarantined + min(waiting, o.Unpublished()) // two concerns may count one event
 }
 
-func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []health.Concern) (*outboxState, error) {
-	status, err := h.outbox.Status(ctx, h.pool)
-	if err != nil {
-		return nil, err
-	}
-	figures, err := h.stories.OutboxFigures(ctx, h.pool, s.Axis.start, s.Axis.Step)
+func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.Overview) (*outboxState, error) {
+	status := overview.Outbox.Status
+	steps, err := h.stories.OutboxFigures(ctx, h.pool, s.Axis.start, s.Axis.Step)
 	if err != nil {
 		return nil, err
 	}
@@ -85,13 +82,13 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, concerns []health
 	for _, k := range status.Kinds {
 		o.Charts[k.AggregateType] = &series{}
 	}
-	for _, f := range figures {
+	for _, f := range steps {
 		o.Chart.add(s.Axis, f.At, f.Waiting)
 		if chart := o.Charts[f.AggregateType]; chart != nil {
 			chart.add(s.Axis, f.At, f.Waiting)
 		}
 	}
-	o.addConcerns(concerns)
+	o.addConcerns(overview.Concerns)
 	for i, p := range s.processes {
 		if p.Consumer == "" && (o.LastRelay == nil || p.SeenAt.After(o.LastRelay.SeenAt)) {
 			o.LastRelay = &s.processes[i]
@@ -116,10 +113,10 @@ type outboxView struct {
 
 func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
 	r.Section, r.Title = "outbox", "Outbox"
-	if r.Figures == nil {
+	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
-	v := outboxView{frame: r.frame, Partial: r.Figures.Outbox.Total.Pending > maxBehind}
+	v := outboxView{frame: r.frame, Partial: r.Snapshot.Outbox.Total.Pending > maxBehind}
 	v.Quarantined, err = h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: maxPanels})
 	if err != nil {
 		return err

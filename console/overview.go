@@ -28,7 +28,7 @@ type overview struct {
 func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "overview", "Overview"
 	v := overview{frame: r.frame}
-	s := r.Figures
+	s := r.Snapshot
 	if s == nil {
 		return r.show("overview", v)
 	}

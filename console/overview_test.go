@@ -2,6 +2,8 @@ package console_test
 
 import (
 	"net/http"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,6 +58,43 @@ func TestOverview_OneLetterHasNoRate(t *testing.T) {
 	cause := overview.follow("Look at this cause")
 
 	require.NotRegexp(t, `(more|1 message|about 1) a minute`, textOf(overview.html+cause.html))
+}
+
+// Case T3: 30 letters died, and two minutes later a try of five failed. The pages said that the
+// cause adds messages, and listed the time of the try above earlier ones.
+func TestOverview_FailedTryIsNoGrowth(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.KillOrders(t, 1, 30)
+	b.Exec(t, `UPDATE dead_letters SET created_at = created_at - interval '2 min', last_failed_at = last_failed_at - interval '2 min'`)
+	b.Work(t)
+	ann := b.visit(t, "ann")
+	ann.get("").follow("Look at this cause").press("Replay 5 messages")
+	b.Await(t, 5, `SELECT count(*) FROM dead_letters WHERE state = 'open' AND last_failed_at > created_at + interval '1 min'`)
+
+	overview := ann.get("").says(http.StatusOK, "30 messages are dead", "none since")
+	cause := overview.follow("Look at this cause").says(http.StatusOK, "Fix the cause first")
+
+	require.NotRegexp(t, `(adds \d+ messages?|more|about \d+) a minute`, textOf(overview.html+cause.html))
+	newestFirst := deathsOn(t, ann.get("dead"))
+	slices.Reverse(newestFirst)
+	for _, oldestFirst := range [][]time.Duration{deathsOn(t, cause), newestFirst} {
+		require.NotEmpty(t, oldestFirst)
+		require.IsNonIncreasing(t, oldestFirst)
+	}
+}
+
+// deathsOn returns the ages of the times in the column "Died". The page omits the date of a recent time.
+func deathsOn(t *testing.T, p *page) (ages []time.Duration) {
+	t.Helper()
+	now := time.Now().UTC().Add(time.Hour) // the database's clock may be ahead
+	for _, cell := range regexp.MustCompile(`<td class="when">.*?(\d\d:\d\d:\d\d)`).FindAllStringSubmatch(p.html, -1) {
+		at, err := time.Parse(time.DateTime, now.AddDate(0, 0, -1).Format(time.DateOnly)+" "+cell[1])
+		require.NoError(t, err)
+		ages = append(ages, now.Sub(at)%(24*time.Hour))
+	}
+	return ages
 }
 
 func TestSearch_ExplainsThePrefixOfWebhooks(t *testing.T) {
@@ -132,7 +171,7 @@ func TestOverview_NamesTheMinuteOfDuplicates(t *testing.T) {
 	b.visit(t, "ann").get("").says(http.StatusOK, "the minute that began at "+time.Unix(minute, 0).UTC().Format("15:04"))
 }
 
-func TestOverview_OutboxFiguresAddUp(t *testing.T) {
+func TestOverview_OutboxCountsAddUp(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -168,7 +207,7 @@ func TestOverview_ErrorIsNotCalm(t *testing.T) {
 	}
 }
 
-func TestOverview_SlowFigureHoldsItsPlace(t *testing.T) {
+func TestOverview_SlowCountHoldsItsPlace(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)

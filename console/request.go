@@ -20,7 +20,7 @@ const (
 	refreshQuickly = 1
 )
 
-// freshFor is the age at which figures turn grey.
+// freshFor is the age at which a snapshot turns grey.
 const freshFor = 15 * time.Second
 
 // frame is the data that all pages share.
@@ -51,34 +51,34 @@ type frame struct {
 	// SignOut is set behind the command's login, which serves the address sign-out.
 	SignOut bool
 
-	// Figures is nil before the first successful read.
-	Figures *snapshot
+	// Snapshot is nil before the first successful read.
+	Snapshot *snapshot
 
-	// Late is set while newer figures are being read.
+	// Late is set while a newer snapshot is being read.
 	Late bool
 
-	// Failure says why the figures could not be read.
+	// Failure says why the snapshot could not be read.
 	Failure string
 }
 
-// Stale reports whether the figures may be wrong.
+// Stale reports whether the snapshot may be wrong.
 func (f *frame) Stale() bool {
-	return f.Figures != nil && (f.Failure != "" || time.Since(f.Figures.read) > freshFor)
+	return f.Snapshot != nil && (f.Failure != "" || time.Since(f.Snapshot.read) > freshFor)
 }
 
-func (h *Handler) addFigures(ctx context.Context, r *request) {
-	f, figures := r.frame, h.figures.of(r.http)
-	state := figures.get(ctx, h.patience)
+func (h *Handler) addSnapshot(ctx context.Context, r *request) {
+	f, snapshots := r.frame, h.snapshots.of(r.http)
+	state := snapshots.get(ctx, h.patience)
 	fresh := state.Value != nil && time.Since(state.Value.read) <= freshFor
 	if state.Late && state.Err == nil && !fresh {
-		state = figures.get(ctx, 10*h.patience) // the page has nothing better to show
+		state = snapshots.get(ctx, 10*h.patience) // the page has nothing better to show
 	}
-	f.Figures, f.Late = state.Value, state.Late
+	f.Snapshot, f.Late = state.Value, state.Late
 	if state.Err != nil {
 		f.Failure = describe(state.Err)
 	}
-	if f.Figures != nil {
-		f.Now = f.Figures.Now.Add(time.Since(f.Figures.read)) // the database's clock
+	if f.Snapshot != nil {
+		f.Now = f.Snapshot.Now.Add(time.Since(f.Snapshot.read)) // the database's clock
 	}
 }
 
@@ -118,7 +118,7 @@ func (r *request) id(name string) (int64, error) {
 	return int64(n), nil
 }
 
-// show renders a page. With figures that could not be read its status is 503,
+// show renders a page. With a snapshot that could not be read its status is 503,
 // so that neither the script nor a monitor takes it for current.
 func (r *request) show(name string, data any) error {
 	if r.Failure != "" && r.Self != "" {

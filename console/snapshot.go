@@ -53,7 +53,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	concerns, groups := health.Judge(state), state.Causes
+	overview, groups := health.Summarize(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()
 	}
@@ -62,7 +62,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	s.Consumers, err = h.readConsumers(ctx, s, state, concerns)
+	s.Consumers, err = h.readConsumers(ctx, s, overview)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	s.Outbox, err = h.readOutbox(ctx, s, concerns)
+	s.Outbox, err = h.readOutbox(ctx, s, overview)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	s.addRows(concerns)
+	s.addRows(overview.Concerns)
 	return s, nil
 }
 
@@ -92,7 +92,7 @@ func (s *snapshot) Consumer(name string) *consumer {
 			return c
 		}
 	}
-	return &consumer{Consumer: &health.Consumer{Name: name}}
+	return &consumer{Summary: &health.Summary{Consumer: &health.Consumer{Name: name}}}
 }
 
 // catchUp sorts the dead letters from before the migration into groups. After a

@@ -65,7 +65,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if r.Figures == nil {
+	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
 	if v.Filter.Search != "" { // a search may read the whole inbox, so it must not repeat by itself
@@ -143,7 +143,7 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 	started := h.background.start(func(ctx context.Context) {
 		var err error
 		result, err = h.waiting.RunNow(ctx, h.pool, selection, by, nil)
-		h.figures.expire()
+		h.snapshots.expire()
 		if err != nil {
 			h.cfg.Logger.WarnContext(ctx, "console could not run a whole group now", slog.String("error", describe(err)))
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
@@ -88,20 +89,21 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 	return &st, nil
 }
 
-// count fills in c and reports whether it stopped at maxCounted.
+// count fills in c and reports whether it stopped at its limit.
 func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bool, err error) {
 	var stored, due int64
 	var oldestReady, oldest float64
 	var next pgtype.Timestamptz
 	columns := []any{&stored, &c.Ready, &due, &c.Taken, &c.Parked, &oldestReady, &oldest, pgscan.Time(&next)}
-	if err := pgscan.Into(ctx, q, columns, s.tables().sql("status"), c.ConsumerID, int64(maxCounted), int64(maxLooked)); err != nil {
+	limit := control.CountLimit(ctx, maxCounted)
+	if err := pgscan.Into(ctx, q, columns, s.tables().sql("status"), c.ConsumerID, limit, min(limit, maxLooked)); err != nil {
 		return false, err
 	}
 	c.Delayed = max(due-c.Taken, 0)
 	c.Behind = max(stored-c.Ready-due-c.Parked, 0)
 	c.OldestReady, c.Oldest = seconds(oldestReady), seconds(oldest)
 	c.NextDue = msgrow.UTC(next)
-	return stored >= maxCounted, nil
+	return stored >= limit, nil
 }
 
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }

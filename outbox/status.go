@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -100,11 +101,12 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 		st.Kinds = append(st.Kinds, k)
 	}
 	targets := []any{&k.AggregateType, &k.Pending, &k.Waiting, &k.Quarantined, &seconds}
-	err := pgscan.Each(ctx, q, targets, addKind, queries.sql("kinds"), queries.maxCounted)
+	limit := control.CountLimit(ctx, int64(queries.maxCounted))
+	err := pgscan.Each(ctx, q, targets, addKind, queries.sql("kinds"), limit)
 	if err != nil {
 		return nil, err
 	}
-	total, limit := st.Total(), int64(queries.maxCounted)
+	total := st.Total()
 	st.AtLeast = total.Pending >= limit || total.Waiting+total.Quarantined >= limit
 
 	st.Relays, err = pgscan.All(ctx, q, decodeRelayStatus, queries.sql("relays"))

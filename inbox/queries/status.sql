@@ -1,5 +1,6 @@
 -- Counts the messages of consumer $1, at most $2 in each state. It reads at most $3 rows
 -- for leases and ages. Ages are capped at 9e9 s, which fits a time.Duration.
+-- Each ORDER BY rules out a table scan, which could pass any number of other rows.
 -- Locks: nothing. Index: inbox_messages_pkey and inbox_messages_consumer_id_ready_at_idx,
 -- alone where the table was vacuumed; inbox_messages_dead_letter_id_idx.
 WITH clock AS MATERIALIZED (
@@ -10,6 +11,7 @@ WITH clock AS MATERIALIZED (
         SELECT
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
+        ORDER BY i.message_id
         LIMIT $2
     ) AS counted
 ), ready AS (
@@ -20,6 +22,7 @@ WITH clock AS MATERIALIZED (
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
             AND i.ready_at <= clock.now
+        ORDER BY i.ready_at
         LIMIT $2
     ) AS counted
 ), due AS (
@@ -30,6 +33,7 @@ WITH clock AS MATERIALIZED (
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
             AND i.ready_at > clock.now
+        ORDER BY i.ready_at
         LIMIT $2
     ) AS counted
 ), parked AS (
@@ -40,6 +44,7 @@ WITH clock AS MATERIALIZED (
         WHERE i.dead_letter_id IS NOT NULL
             AND i.consumer_id = $1
             AND i.parked_at IS NOT NULL
+        ORDER BY i.dead_letter_id
         LIMIT $2
     ) AS held
 ), longest AS (

@@ -86,7 +86,7 @@
 //   - semel.backlog.truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel.backlog.dead_letters{consumer}: Open dead letters.
 //   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox.
-//   - semel.backlog.stored_age{consumer}: Age of the oldest among the first 1,000 ready, delayed and parked messages.
+//   - semel.backlog.stored_age{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
 //   - semel.backlog.ready_age{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel.backlog.events{state}: Unpublished events.
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.

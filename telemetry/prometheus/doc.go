@@ -1,4 +1,4 @@
-// Package prometheus exports the figures of consumers, relays, breakers and the database's
+// Package prometheus exports the metrics of consumers, relays, breakers and the database's
 // backlogs to Prometheus.
 //
 // It is a module of its own; use the version of your library. The file dashboard.json is
@@ -41,7 +41,7 @@
 //   - semel_backlog_truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel_backlog_dead_letters{consumer}: Open dead letters.
 //   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox.
-//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest among the first 1,000 ready, delayed and parked messages.
+//   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
 //   - semel_backlog_ready_age_seconds{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel_backlog_events{state}: Unpublished events.
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
@@ -52,8 +52,8 @@
 //   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //
 // The causes of a pause are database, dependency, stalled and too_old. The causes lost_commits
-// and operator have a series only while they last. A stored message is ready, delayed (also
-// while a worker has it) or blocked (parked, or behind its key). An event is pending, waiting
+// and operator have a series only while they last. A stored message is ready, taken (by a
+// worker), delayed or blocked (parked, or behind its key). An event is pending, waiting
 // (for a retry) or quarantined.
 //
 // A message with the outcome stored counts again with its final outcome. The duration includes
@@ -66,7 +66,7 @@
 // never with sum. One such process for each database is enough.
 //
 // A scrape uses one connection, and concurrent scrapes share its reads. Each count stops at
-// 100,000 rows, except that of indexed dead letters. The table's figures are then lower
+// 100,000 rows, except that of indexed dead letters. The table's counts are then lower
 // bounds, and those of 0 are left out. If a read fails, semel_backlog_up is 0 and the table
 // has no other series.
 //

@@ -1,11 +1,11 @@
-// Package health decides what needs a person. The console, semel check, semel doctor and the
-// metrics all show its result, so they cannot disagree.
+// Package health reads the state of an installation, and decides what needs a person. The
+// command, the console and the metrics are views of that state, so they cannot disagree.
 //
-//	state := concern.NewStore(schemaName).Read(ctx, pool)
-//	for _, c := range concern.Judge(state) {
+//	overview := health.Summarize(health.NewStore(schemaName).Read(ctx, pool))
+//	for _, c := range overview.Concerns {
 //		fmt.Println(c.Severity, c.Summary)
 //	}
 //
-// [Store.Read] only reads, and [Judge] is a pure function. All thresholds stand in judge.go.
-// A part that cannot be read becomes a concern of the kind [Unreadable].
+// [Store.Read] only reads. [Judge] and [Summarize] are pure functions, and all thresholds stand
+// in judge.go. A part that cannot be read becomes a concern of the kind [Unreadable].
 package health

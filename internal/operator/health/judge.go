@@ -45,7 +45,7 @@ const (
 	// relayGrace is how long an event may wait without a relay.
 	relayGrace = 30 * time.Second
 
-	// outageAfter is how long an outage may last. Pauses with at most outageGap between them are one outage.
+	// outageAfter is how long an outage may last. Outages with at most outageGap between them count as one.
 	outageAfter = 5 * time.Minute
 	outageGap   = time.Minute
 
@@ -57,10 +57,10 @@ const (
 	stormPerMinute = 60
 	stormShare     = 5
 
-	// currentFor is how long the figures of a minute, counted from its start, describe the present.
+	// currentFor is how long the counts of a minute, counted from its start, describe the present.
 	currentFor = 2 * time.Minute
 
-	// history is how far back the figures and pauses are read.
+	// history is how far back the counts and outages are read.
 	history = time.Hour
 )
 
@@ -76,7 +76,7 @@ func Judge(s *State) []Concern {
 	j := judge{State: s}
 	for _, c := range s.Consumers {
 		j.losses(c)
-		j.decisions(c)
+		j.leftovers(c)
 		j.progress(c)
 		j.duplicates(c)
 	}
@@ -117,14 +117,14 @@ func (j *judge) losses(c *Consumer) {
 	for i, l := range c.Losses {
 		j.add(personIf(l.State != lostcommits.GoingBack), lost(c, &c.Losses[i]))
 	}
-	// The pause shows a loss also to a role that may not read the losses.
-	if p := c.Pause(); p != nil && p.Cause == activity.LostCommits && len(c.Losses) == 0 {
-		j.add(NeedsPerson, j.pausedByLoss(c, p))
+	// The outage shows a loss also to a role that may not read the losses.
+	if p := c.Outage(); p != nil && p.Cause == activity.LostCommits && len(c.Losses) == 0 {
+		j.add(NeedsPerson, j.stoppedByLoss(c, p))
 	}
 }
 
-// decisions finds what only a person can end.
-func (j *judge) decisions(c *Consumer) {
+// leftovers finds the unknown calls and the dead letters, which only a person can end.
+func (j *judge) leftovers(c *Consumer) {
 	dead := c.Dead
 	if c.UnknownCalls.N > 0 {
 		j.add(NeedsPerson, j.unknownCalls(c))
@@ -159,9 +159,9 @@ func (j *judge) progress(c *Consumer) {
 	j.lag(c)
 }
 
-// outage judges the pause of a consumer's processes, and reports whether it stops all messages.
+// outage judges the outage of a consumer's processes, and reports whether it stops all messages.
 func (j *judge) outage(c *Consumer) (stopsIntake bool) {
-	p := c.Pause()
+	p := c.Outage()
 	switch {
 	case p == nil:
 		return false
@@ -173,20 +173,20 @@ func (j *judge) outage(c *Consumer) (stopsIntake bool) {
 	case IsRejection(p.Error):
 		j.add(NeedsPerson, j.rejected(c, p))
 	default:
-		since := outageStart(c.Pauses, p)
+		since := outageStart(c.Outages, p)
 		j.add(personIf(j.hasLasted(since, outageAfter)), j.waiting(c, p, since))
 	}
 	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
 }
 
-// Pause returns the gravest open pause of the consumer's processes, or nil. Among equals it
+// Outage returns the gravest open outage of the consumer's processes, or nil. Among equals it
 // returns the oldest. It ignores the operator's pause.
-func (c *Consumer) Pause() *story.Pause { return gravest(c.Pauses) }
+func (c *Consumer) Outage() *story.Pause { return gravest(c.Outages) }
 
-func gravest(pauses []story.Pause) *story.Pause {
+func gravest(outages []story.Pause) *story.Pause {
 	var worst *story.Pause
-	for i := range pauses {
-		p := &pauses[i]
+	for i := range outages {
+		p := &outages[i]
 		if !p.EndedAt.IsZero() || gravity(p) == 0 {
 			continue
 		}
@@ -197,7 +197,7 @@ func gravest(pauses []story.Pause) *story.Pause {
 	return worst
 }
 
-// gravity ranks the pauses that need a person at once above those that may end. It is 0 for other causes.
+// gravity ranks the outages that need a person at once above those that may end. It is 0 for other causes.
 func gravity(p *story.Pause) int {
 	switch p.Cause {
 	case activity.LostCommits:
@@ -213,10 +213,10 @@ func gravity(p *story.Pause) int {
 	return 0
 }
 
-// outageStart follows an open pause back through earlier ones with its cause. Otherwise a
+// outageStart follows an open outage back through earlier ones with its cause. Otherwise a
 // breaker that flaps, or a process that restarts, would keep an outage young for ever.
-func outageStart(pauses []story.Pause, open *story.Pause) time.Time {
-	newestFirst := slices.SortedFunc(slices.Values(pauses), func(a, b story.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
+func outageStart(outages []story.Pause, open *story.Pause) time.Time {
+	newestFirst := slices.SortedFunc(slices.Values(outages), func(a, b story.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
 	start := open.BeganAt
 	for _, p := range newestFirst {
 		isSame := p.Cause == open.Cause && p.Dependency == open.Dependency
@@ -238,9 +238,9 @@ func (j *judge) failures(c *Consumer) {
 		j.add(NeedsPerson, failing(c, streak))
 	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
 		j.add(NeedsPerson, failing(c, f.Since))
-	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hasPausedWithin(c, failingAfter):
+	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hadOutageWithin(c, failingAfter):
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
-	case f.Messages.N > 0 && c.Pause() == nil: // otherwise they may only wait for a dependency
+	case f.Messages.N > 0 && c.Outage() == nil: // otherwise they may only wait for a dependency
 		j.add(Recovering, retrying(c))
 	}
 }
@@ -252,9 +252,9 @@ func (c *Consumer) hasRecovered() bool {
 	return !f.Last.IsZero() && f.Last.Sub(f.Since) < failingAfter && c.handledSince(f.Last.Add(time.Minute)) > 0
 }
 
-// hasPausedWithin reports whether a recent pause explains postponed messages.
-func (j *judge) hasPausedWithin(c *Consumer, d time.Duration) bool {
-	return slices.ContainsFunc(c.Pauses, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) })
+// hadOutageWithin reports whether a recent outage explains postponed messages.
+func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
+	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) })
 }
 
 func (c *Consumer) handledSince(t time.Time) (n int64) {
@@ -281,7 +281,7 @@ func (s *State) failingStreak(c *Consumer) time.Time {
 		first, last = m.At, latest(last, m.At)
 		minutes, attempts = minutes+1, attempts+m.FailedAttempts
 	}
-	// The failures that led to a pause are explained by it.
+	// The failures that led to an outage or a pause are explained by it.
 	isCurrent := !s.hasLasted(last, currentFor) && last.After(c.resumedAt())
 	isLong := s.hasLasted(first, failingAfter+time.Minute) // the failures may have begun at that minute's end
 	if minutes < streakMinutes || attempts < streakAttempts || !isCurrent || !isLong {
@@ -290,10 +290,10 @@ func (s *State) failingStreak(c *Consumer) time.Time {
 	return first
 }
 
-// resumedAt returns the end of the last pause of the whole consumer, or zero.
+// resumedAt returns the end of the last pause or outage of the whole consumer, or zero.
 func (c *Consumer) resumedAt() time.Time {
 	at := c.Operator.ResumedAt
-	for _, p := range c.Pauses {
+	for _, p := range c.Outages {
 		if p.Cause != story.PauseDependency {
 			at = latest(at, p.EndedAt)
 		}
@@ -310,14 +310,14 @@ func (j *judge) workers(c *Consumer) {
 	if j.HasNoWorker(c) {
 		limit = stoppedAfter
 	}
-	// After a pause, the workers need time for the messages that it held up.
+	// After a pause or an outage, the workers need time for the messages that it held up.
 	if j.hasLasted(latest(since, c.resumedAt()), limit) {
 		j.add(NeedsPerson, j.noWorker(c, since))
 	}
 }
 
 // lag compares the broker's backlog with that of lagAfter ago. A consumer that catches up
-// needs no person, and after a pause it gets the whole time to begin with that.
+// needs no person, and after a pause or an outage it gets the whole time to begin with that.
 func (j *judge) lag(c *Consumer) {
 	now := j.InBroker(c)
 	var settled int64
@@ -364,10 +364,10 @@ func (s *State) Backlog(c *Consumer) Count {
 }
 
 func (c *Consumer) lacksBroker() bool {
-	return slices.ContainsFunc(c.Pauses, func(p story.Pause) bool { return p.Cause == story.PauseBroker && p.EndedAt.IsZero() })
+	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return p.Cause == story.PauseBroker && p.EndedAt.IsZero() })
 }
 
-// Current returns the highest figures of the current and the previous minute. At is the
+// Current returns the highest counts of the current and the previous minute. At is the
 // minute with the most duplicates.
 func (s *State) Current(c *Consumer) story.Figure {
 	var peak story.Figure
@@ -402,7 +402,7 @@ func (j *judge) duplicates(c *Consumer) {
 			since = m.At
 		}
 	}
-	if j.hasLasted(since, history) { // the storm began before the figures that were read
+	if j.hasLasted(since, history) { // the storm began before the minutes that were read
 		since = time.Time{}
 	}
 	j.add(Recovering, storm(c, n, since))
@@ -424,12 +424,12 @@ func (j *judge) events(o *Outbox) {
 	case o.Relays == 0 && j.hasLasted(oldest, relayGrace):
 		j.add(NeedsPerson, noRelay(o, oldest))
 	case outage != nil:
-		since := outageStart(o.Pauses, outage)
+		since := outageStart(o.Outages, outage)
 		j.add(personIf(isLate || j.hasLasted(since, outageAfter)), noBroker(o, outage, since))
 	case isLate:
 		j.add(NeedsPerson, lateEvents(o))
 	}
 }
 
-// Outage returns the open pause of a relay that cannot reach its broker, or nil.
-func (o *Outbox) Outage() *story.Pause { return gravest(o.Pauses) }
+// Outage returns the open outage of a relay that cannot reach its broker, or nil.
+func (o *Outbox) Outage() *story.Pause { return gravest(o.Outages) }

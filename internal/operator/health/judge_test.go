@@ -22,7 +22,7 @@ func ago(minutes float64) time.Time {
 	return time.Date(2026, 3, 1, 12, 0, 30, 0, time.UTC).Add(-time.Duration(minutes * float64(time.Minute)))
 }
 
-// minutes returns the figures of consecutive minutes that end with the current one. Each pair
+// minutes returns the counts of consecutive minutes that end with the current one. Each pair
 // holds handled messages and failed attempts.
 func minutes(pairs ...[2]int64) (all []story.Figure) {
 	for i, p := range pairs {
@@ -35,7 +35,7 @@ func failures(messages, attempts int64, since time.Time) health.Failures {
 	return health.Failures{Messages: health.Count{N: messages}, Attempts: attempts, Since: since}
 }
 
-func pause(cause story.PauseCause, began, ended time.Time) story.Pause {
+func outageOf(cause story.PauseCause, began, ended time.Time) story.Pause {
 	return story.Pause{Cause: cause, BeganAt: began, EndedAt: ended}
 }
 
@@ -84,8 +84,8 @@ func TestJudge_Consumer(t *testing.T) {
 		{"OneTypeInLongDelays", consumer{Failures: failures(200, 600, ago(4)), Minutes: busy}, "[failing!]"},
 		{"RareTypeFailsAgain", consumer{Failures: repeated, Minutes: busy}, "[failing!]"},
 		{"NoProcessKnowsTheType", consumer{Failures: postponed, Minutes: busy}, "[failing!]"},
-		{"PostponedByAnOutage", consumer{Failures: postponed, Pauses: []story.Pause{pause(story.PauseDependency, ago(4), open)}}, "[outage]"},
-		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Pauses: []story.Pause{pause(story.PauseDependency, ago(4), ago(1))}}, "[failing]"},
+		{"PostponedByAnOutage", consumer{Failures: postponed, Outages: []story.Pause{outageOf(story.PauseDependency, ago(4), open)}}, "[outage]"},
+		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Outages: []story.Pause{outageOf(story.PauseDependency, ago(4), ago(1))}}, "[failing]"},
 		{"FailuresAreNeverStored", consumer{Minutes: allFail}, "[failing!]"},
 		{"BurstOfFailures", consumer{Minutes: minutes([2]int64{500, 0}, [2]int64{0, 900}, [2]int64{0, 900})}, "[]"},
 		{"BurstTouchesThreeMinutes", consumer{Minutes: minutes([2]int64{5, 90}, [2]int64{0, 900}, [2]int64{0, 90})}, "[]"},
@@ -110,26 +110,26 @@ func TestJudge_Consumer(t *testing.T) {
 		{"BusyWorkers", consumer{Running: true, Stored: ready}, "[]"},
 		{"SlowWorkers", consumer{Running: true, Stored: late}, "[no_worker!]"},
 		{"JustResumed", consumer{Running: true, Stored: late, Operator: consumerpause.State{ResumedAt: ago(4)}}, "[]"},
-		{"OutageJustEnded", consumer{Running: true, Stored: late, Pauses: []story.Pause{pause(story.PauseGate, ago(60), ago(4))}}, "[]"},
+		{"OutageJustEnded", consumer{Running: true, Stored: late, Outages: []story.Pause{outageOf(story.PauseGate, ago(60), ago(4))}}, "[]"},
 
 		{"FreshPause", consumer{Operator: consumerpause.State{Since: ago(59)}, Stored: late, Failures: repeated, Blocked: blocked}, "[paused]"},
 		{"ForgottenPause", consumer{Operator: consumerpause.State{Since: ago(60)}}, "[paused!]"},
-		{"ShortOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(4), open)}, Stored: late, Minutes: allFail}, "[outage]"},
-		{"LongOutage", consumer{Pauses: []story.Pause{pause(story.PauseDatabase, ago(5), open)}}, "[outage!]"},
-		{"FlappingOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
-		{"SecondOutage", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(1), open), pause(story.PauseGate, ago(9), ago(3))}}, "[outage]"},
-		{"OutageHidesNoFailure", consumer{Pauses: []story.Pause{pause(story.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
-		{"NoBrokerHidesNoFailure", consumer{Pauses: []story.Pause{pause(story.PauseBroker, ago(5), open)}, Failures: repeated}, "[failing! outage!]"},
-		{"Rejected", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), {Cause: story.PauseGate, Error: "status 401"}}}, "[rejected!]"},
-		{"Stalled", consumer{Pauses: []story.Pause{pause(story.PauseGate, ago(2), open), pause(story.PauseStalled, ago(0), open)}}, "[stalled!]"},
-		{"TooOld", consumer{Pauses: []story.Pause{pause(story.PauseTooOld, ago(0), open)}}, "[too_old!]"},
+		{"ShortOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(4), open)}, Stored: late, Minutes: allFail}, "[outage]"},
+		{"LongOutage", consumer{Outages: []story.Pause{outageOf(story.PauseDatabase, ago(5), open)}}, "[outage!]"},
+		{"FlappingOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(1), open), outageOf(story.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
+		{"SecondOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(1), open), outageOf(story.PauseGate, ago(9), ago(3))}}, "[outage]"},
+		{"OutageHidesNoFailure", consumer{Outages: []story.Pause{outageOf(story.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
+		{"NoBrokerHidesNoFailure", consumer{Outages: []story.Pause{outageOf(story.PauseBroker, ago(5), open)}, Failures: repeated}, "[failing! outage!]"},
+		{"Rejected", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(2), open), {Cause: story.PauseGate, Error: "status 401"}}}, "[rejected!]"},
+		{"Stalled", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(2), open), outageOf(story.PauseStalled, ago(0), open)}}, "[stalled!]"},
+		{"TooOld", consumer{Outages: []story.Pause{outageOf(story.PauseTooOld, ago(0), open)}}, "[too_old!]"},
 
 		{"BlockedKeyComesFirst", consumer{Blocked: blocked, Dead: 129, Failures: repeated}, "[blocked_keys! failing! dead_letters!]"},
 		{"HarmlessKeys", consumer{Blocked: blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a"}}, Total: 128}}, "[]"},
 		{"LettersOfCalls", consumer{Dead: 2, DeadOfCalls: 2, UnknownCalls: health.Count{N: 2}}, "[unknown_calls!]"},
 		{"LettersOfDecidedCalls", consumer{Dead: 2, DeadOfCalls: 2}, "[dead_letters!]"},
 		{"Losses", consumer{Dead: 9, Losses: []lostcommits.Summary{{State: lostcommits.GoingBack}, {State: lostcommits.Resend}, {State: lostcommits.Paused, Left: 5}}}, "[lost_commits! resend! dead_letters! going_back]"},
-		{"OnlyThePauseOfALoss", consumer{Pauses: []story.Pause{pause(activity.LostCommits, ago(0), open)}}, "[lost_commits!]"},
+		{"OnlyTheOutageOfALoss", consumer{Outages: []story.Pause{outageOf(activity.LostCommits, ago(0), open)}}, "[lost_commits!]"},
 		{"Storm", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 240}}}, "[duplicates]"},
 		{"UsualDuplicates", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 241}}}, "[]"},
 	}
@@ -169,14 +169,14 @@ func TestJudge_Outbox(t *testing.T) {
 		return health.Events{Count: health.Count{N: 3}, Oldest: ago(minutes), Since: ago(minutes)}
 	}
 	outage := func(minutes float64) []story.Pause {
-		return []story.Pause{pause(story.PauseBroker, ago(minutes), time.Time{})}
+		return []story.Pause{outageOf(story.PauseBroker, ago(minutes), time.Time{})}
 	}
 	tests := []struct {
 		name string
 		o    outbox
 		want string
 	}{
-		{"Empty", outbox{Pauses: outage(9)}, "[]"},
+		{"Empty", outbox{Outages: outage(9)}, "[]"},
 		{"RelayRestarts", outbox{Pending: events(0.4), Free: events(0.4)}, "[]"},
 		{"NoRelay", outbox{Pending: events(9), Free: events(9)}, "[no_relay!]"},
 		{"Busy", outbox{Relays: 1, Pending: events(4), Free: events(4)}, "[]"},
@@ -185,9 +185,9 @@ func TestJudge_Outbox(t *testing.T) {
 		{"LateBesideAQuarantine", outbox{Relays: 1, Pending: events(60), Free: events(9), Quarantined: events(60)}, "[late_events! quarantine!]"},
 		{"FreshFailure", outbox{Relays: 1, Failing: events(1)}, "[failing_events]"},
 		{"FailingBesideAQuarantine", outbox{Relays: 1, Pending: events(60), Failing: events(3), Quarantined: events(60)}, "[failing_events! quarantine!]"},
-		{"ShortOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Pauses: outage(1)}, "[no_broker]"},
-		{"LongOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Pauses: outage(5)}, "[no_broker!]"},
-		{"OutageWithLateEvents", outbox{Relays: 1, Pending: events(9), Free: events(9), Pauses: outage(1)}, "[no_broker!]"},
+		{"ShortOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Outages: outage(1)}, "[no_broker]"},
+		{"LongOutage", outbox{Relays: 1, Pending: events(1), Free: events(1), Outages: outage(5)}, "[no_broker!]"},
+		{"OutageWithLateEvents", outbox{Relays: 1, Pending: events(9), Free: events(9), Outages: outage(1)}, "[no_broker!]"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -227,7 +227,7 @@ func TestState_Backlog(t *testing.T) {
 		{"HasNoBroker", consumer{Running: true}, "0"},
 		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},
 		{"BrokerDoesNotAnswer", consumer{Running: true, Sample: sample(3)}, "unknown"},
-		{"BrokerNeverAnswered", consumer{Running: true, Pauses: []story.Pause{pause(story.PauseBroker, ago(1), time.Time{})}}, "unknown"},
+		{"BrokerNeverAnswered", consumer{Running: true, Outages: []story.Pause{outageOf(story.PauseBroker, ago(1), time.Time{})}}, "unknown"},
 		{"Stopped", consumer{RanUntil: ago(1), Stored: stored, Sample: sample(1)}, "unknown"},
 		{"NeverReported", consumer{}, "unknown"},
 		{"NeverReportedWithMessages", consumer{Stored: stored}, "at least 2"},

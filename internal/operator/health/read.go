@@ -15,12 +15,14 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
 
@@ -31,10 +33,13 @@ const (
 	// MaxCauses bounds [State.Causes].
 	MaxCauses = 20
 
-	// maxCounted bounds the events, calls and attempts that are read, and maxLooked the
-	// stored messages of one consumer.
-	maxCounted int64 = 100_000
-	maxLooked  int64 = 10_000
+	// maxCounted is the default limit of a count, as in the status of an inbox and an outbox.
+	maxCounted int64 = 1_000_000
+
+	// maxExamined bounds the events, calls and attempts that are examined one by one, and
+	// maxLooked the stored messages of one consumer.
+	maxExamined int64 = 100_000
+	maxLooked   int64 = 10_000
 )
 
 // DB is a pool or a connection. A transaction would not survive a missing privilege.
@@ -42,9 +47,11 @@ type DB = lostcommits.DB
 
 // Store reads the state of one schema. It is safe for concurrent use.
 type Store struct {
+	limit     int64
 	sql       sqlfiles.Set
 	letters   dlq.Store
 	inbox     inbox.Store
+	outbox    outbox.Store
 	blocked   blockedkeys.Finder
 	losses    lostcommits.Store
 	pauses    consumerpause.Store
@@ -55,9 +62,11 @@ type Store struct {
 // NewStore returns the store of a schema, whose name must be valid and not empty. It does no I/O.
 func NewStore(schemaName string) Store {
 	return Store{
+		limit:     maxCounted,
 		sql:       sqlfiles.Load(queryFiles, schemaName),
 		letters:   dlq.NewStore(schemaName),
 		inbox:     inbox.NewStore(schemaName),
+		outbox:    outbox.NewStore(schemaName),
 		blocked:   blockedkeys.NewFinder(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
 		pauses:    consumerpause.NewStore(schemaName),
@@ -66,32 +75,38 @@ func NewStore(schemaName string) Store {
 	}
 }
 
+// WithLimit returns a store whose counts stop at rows, which must be less than a million.
+func (s Store) WithLimit(rows int64) Store {
+	s.limit = rows
+	return s
+}
+
 // Read returns the state. It never fails: a part with an error is listed in [State.Unread].
 // It needs only the operator's privileges, and no prepared statement. If ctx has a deadline,
 // each part gets half of the remaining time, so that a locked table cannot hide the others.
 func (s Store) Read(ctx context.Context, db DB) *State {
 	r := reading{Store: s, db: unprepared{db}, state: &State{At: time.Now().UTC()}, consumers: map[string]*Consumer{}}
 	r.part(ctx, PartConsumers, r.readConsumers)
+	r.part(ctx, PartEvents, r.countEvents, r.readOutboxStatus) // early, because each later part waits for a lock on consumers
 	r.part(ctx, PartLosses, r.readLosses)
 	r.part(ctx, PartActivity, r.readActivity)
-	r.part(ctx, PartCalls, r.readCalls)
-	r.part(ctx, PartLetters, r.readLetters)
-	r.part(ctx, PartEvents, r.readEvents)
-	r.part(ctx, PartMessages, r.readMessages)
+	r.part(ctx, PartCalls, r.countCalls, r.checkCalls)
+	r.part(ctx, PartLetters, r.countLetters, r.readCauses)
+	r.part(ctx, PartMessages, r.countMessages, r.explainMessages)
 	r.state.Consumers = slices.SortedFunc(maps.Values(r.consumers), func(a, b *Consumer) int { return cmp.Compare(a.Name, b.Name) })
 	return r.state
 }
 
 // ReadOutbox returns a state with only the events, and needs only the relay's privileges.
-// It lacks the pauses of relays, so an unavailable broker shows as [LateEvents].
+// It lacks the outages of relays, so an unavailable broker shows as [LateEvents].
 func (s Store) ReadOutbox(ctx context.Context, db DB) *State {
 	r := reading{Store: s, db: unprepared{db}, state: &State{At: time.Now().UTC()}}
 	r.part(ctx, PartEvents, func(ctx context.Context) error {
 		if err := r.readTime(ctx); err != nil {
 			return err
 		}
-		return r.readEvents(ctx)
-	})
+		return r.countEvents(ctx)
+	}, r.readOutboxStatus)
 	return r.state
 }
 
@@ -110,14 +125,26 @@ type reading struct {
 	consumers map[string]*Consumer
 }
 
-func (r *reading) part(ctx context.Context, part Part, read func(context.Context) error) {
+// part runs the steps of a part until one fails. The first step reads its counts, and a
+// further one their details.
+func (r *reading) part(ctx context.Context, part Part, steps ...func(context.Context) error) {
+	ctx = control.WithCountLimit(ctx, r.limit)
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	if err := read(ctx); err != nil {
-		r.state.Unread = append(r.state.Unread, Unread{part, err})
+	for i, step := range steps {
+		if err := step(ctx); err != nil {
+			r.state.Unread = append(r.state.Unread, Unread{Part: part, Err: err, HasCounts: i > 0})
+			return
+		}
+	}
+}
+
+func (r *reading) truncateIf(isTruncated bool, part Part) {
+	if isTruncated && !slices.Contains(r.state.Truncated, part) {
+		r.state.Truncated = append(r.state.Truncated, part)
 	}
 }
 
@@ -159,6 +186,11 @@ func (r *reading) readLosses(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, l := range open {
+		if l.Decision == lostcommits.Undecided {
+			r.consumer(l.Consumer).UndecidedLosses++
+		}
+	}
 	for _, summary := range lostcommits.Summarize(open) {
 		c := r.consumer(summary.Consumer)
 		c.Losses = append(c.Losses, summary)
@@ -171,25 +203,25 @@ func (r *reading) readActivity(ctx context.Context) error {
 		return fmt.Errorf("find the processes of consumers: %w", err)
 	}
 	since := r.state.At.Add(-history)
-	pauses, err := r.stories.Pauses(ctx, r.db, since)
+	outages, err := r.stories.Pauses(ctx, r.db, since)
 	if err != nil {
 		return err
 	}
-	for _, p := range pauses {
+	for _, p := range outages {
 		if p.Consumer == "" {
-			r.state.Outbox.Pauses = append(r.state.Outbox.Pauses, p)
+			r.state.Outbox.Outages = append(r.state.Outbox.Outages, p)
 			continue
 		}
 		c := r.consumer(p.Consumer)
-		c.Pauses = append(c.Pauses, p)
+		c.Outages = append(c.Outages, p)
 	}
-	figures, err := r.stories.Figures(ctx, r.db, since, time.Minute)
+	minutes, err := r.stories.Figures(ctx, r.db, since, time.Minute)
 	if err != nil {
 		return err
 	}
-	for _, f := range figures {
-		c := r.consumer(f.Consumer)
-		c.Minutes = append(c.Minutes, f)
+	for _, m := range minutes {
+		c := r.consumer(m.Consumer)
+		c.Minutes = append(c.Minutes, m)
 	}
 	return r.readLastErrors(ctx)
 }
@@ -200,7 +232,7 @@ func (r *reading) readLastErrors(ctx context.Context) error {
 		if r.state.failingStreak(c).IsZero() {
 			continue
 		}
-		if err := pgscan.Into(ctx, r.db, []any{&c.LastError}, r.sql("last_error"), c.Name, maxCounted); err != nil {
+		if err := pgscan.Into(ctx, r.db, []any{&c.LastError}, r.sql("last_error"), c.Name, maxExamined); err != nil {
 			return fmt.Errorf("find the last error of %.64q: %w", c.Name, err)
 		}
 	}
@@ -222,90 +254,4 @@ func (r *reading) readPresence(ctx context.Context) error {
 		c.Running, c.OnDemand, c.Sample = running, onDemand, sample
 		c.RanUntil, c.RetiredAt = msgrow.UTC(ranUntil), msgrow.UTC(retiredAt)
 	}, r.sql("presence"))
-}
-
-func (r *reading) readCalls(ctx context.Context) error {
-	var name string
-	var id int32
-	var unknown Count
-	var isPartial, foundAny bool
-	err := pgscan.Each(ctx, r.db, []any{&name, &id, &unknown.N, &unknown.AtLeast}, func() {
-		r.consumer(NameOf(name, id)).UnknownCalls = unknown
-		isPartial, foundAny = unknown.AtLeast, foundAny || unknown.N > 0
-	}, r.sql("calls"), maxCounted)
-	if err != nil {
-		return fmt.Errorf("count calls with an unknown outcome: %w", err)
-	}
-	if isPartial && !foundAny {
-		return fmt.Errorf("count calls with an unknown outcome: more than %d calls are open", maxCounted)
-	}
-	return nil
-}
-
-func (r *reading) readLetters(ctx context.Context) error {
-	totals, err := r.letters.Totals(ctx, r.db, dlq.Filter{State: dlq.Open})
-	if err != nil {
-		return err
-	}
-	for _, t := range totals {
-		c := r.consumer(NameOf(t.Consumer, t.ConsumerID))
-		c.Dead += t.Count
-		if t.Reason == dlq.CallUnknown {
-			c.DeadOfCalls += t.Count
-		}
-	}
-	r.state.Causes, err = r.letters.Groups(ctx, r.db, dlq.Filter{Limit: MaxCauses})
-	return err
-}
-
-func (r *reading) readEvents(ctx context.Context) error {
-	o := &r.state.Outbox
-	byState := map[string]*Events{"pending": &o.Pending, "free": &o.Free, "failing": &o.Failing, "quarantined": &o.Quarantined}
-	var state string
-	var e Events
-	var oldest, since pgtype.Timestamptz
-	targets := []any{&state, &e.Count.N, &e.Count.AtLeast, pgscan.Time(&oldest), pgscan.Time(&since), &e.Error, &o.Relays}
-	err := pgscan.Each(ctx, r.db, targets, func() {
-		e.Oldest, e.Since = msgrow.UTC(oldest), msgrow.UTC(since)
-		*byState[state] = e
-	}, r.sql("events"), maxCounted)
-	if err != nil {
-		return fmt.Errorf("count unpublished events: %w", err)
-	}
-	return nil
-}
-
-func (r *reading) readMessages(ctx context.Context) error {
-	status, err := r.inbox.Status(ctx, r.db)
-	if err != nil {
-		return err
-	}
-	for _, stored := range status.Consumers {
-		c := r.consumer(NameOf(stored.Consumer, stored.ConsumerID))
-		c.Stored, c.StoredAtLeast = stored, status.AtLeast
-		if err := r.readFailures(ctx, c); err != nil {
-			return fmt.Errorf("find the failing messages of %.64q: %w", c.Name, err)
-		}
-		if stored.Behind == 0 && !c.StoredAtLeast { // no message waits for another, as always with PerKey
-			continue
-		}
-		c.Blocked, err = r.blocked.List(ctx, r.db, stored.ConsumerID)
-		if err != nil {
-			return fmt.Errorf("list the blocked keys of %.64q: %w", c.Name, err)
-		}
-	}
-	return nil
-}
-
-func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
-	f := &c.Failures
-	var since, repeatedSince, last, postponedSince, lastStored pgtype.Timestamptz
-	targets := []any{
-		&f.Messages.N, &f.Messages.AtLeast, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
-		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
-	}
-	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, maxLooked, repeatedAttempts, repeatedAfter.Microseconds())
-	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
-	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
-	return err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
 
@@ -27,6 +28,9 @@ type State struct {
 
 	// Unread lists the parts whose fields are incomplete.
 	Unread []Unread
+
+	// Truncated lists the parts in which counting stopped at the limit.
+	Truncated []Part
 }
 
 // Part is a part of the state that is read on its own. Its text is a noun for a sentence.
@@ -47,6 +51,9 @@ const (
 type Unread struct {
 	Part Part
 	Err  error
+
+	// HasCounts is set if the counts of the part were read, and only their details are missing.
+	HasCounts bool
 }
 
 // Err returns the error of the first of the parts that could not be read, or nil.
@@ -61,6 +68,27 @@ func (s *State) Err(parts ...Part) error {
 
 // Knows reports whether a part was read.
 func (s *State) Knows(part Part) bool { return s.Err(part) == nil }
+
+// CountErr is like [State.Err], but ignores an error that has left the part its counts.
+func (s *State) CountErr(part Part) error {
+	for _, u := range s.Unread {
+		if u.Part == part && !u.HasCounts {
+			return u.Err
+		}
+	}
+	return nil
+}
+
+// Count returns n, a count of the part, with what is known about the whole part.
+func (s *State) Count(part Part, n int64) Count {
+	switch {
+	case s.CountErr(part) != nil:
+		return Count{Unknown: true}
+	case slices.Contains(s.Truncated, part):
+		return atLeast(n)
+	}
+	return Count{N: n}
+}
 
 // Consumer is the state of one consumer, over all its processes.
 type Consumer struct {
@@ -81,10 +109,11 @@ type Consumer struct {
 	// Operator is the state of the operator's pause.
 	Operator consumerpause.State
 
-	// Pauses holds the pauses of its processes that are open or have ended recently.
-	Pauses []story.Pause
+	// Outages holds the times in which its processes took no messages, by no operator's choice.
+	// They are open or have ended recently.
+	Outages []story.Pause
 
-	// Minutes holds the recent figures, oldest first. It omits minutes without a report.
+	// Minutes holds the recent counts, oldest first. It omits minutes without a report.
 	Minutes []story.Figure
 
 	// Sample is the last count of its backlog. A count that includes the broker is preferred.
@@ -92,7 +121,7 @@ type Consumer struct {
 
 	Stored inbox.ConsumerStatus
 
-	// StoredAtLeast is set if counting stopped for this consumer or another.
+	// StoredAtLeast is set if counting stopped for this consumer.
 	StoredAtLeast bool
 
 	// LastStored is when its latest ready or delayed message was stored, or zero.
@@ -109,8 +138,9 @@ type Consumer struct {
 
 	UnknownCalls Count
 
-	// Losses holds the open losses of commits.
-	Losses []lostcommits.Summary
+	// Losses sums up the open losses of commits. UndecidedLosses counts those that wait for a decision.
+	Losses          []lostcommits.Summary
+	UndecidedLosses int64
 }
 
 // IsRetired reports whether an operator has retired the consumer, and it has not run since.
@@ -155,6 +185,9 @@ type Failures struct {
 
 // Outbox is the state of the unpublished events and their relays.
 type Outbox struct {
+	// Status has the events by aggregate type, and the relays by name. It is nil if [PartEvents] is unread.
+	Status *outbox.Status
+
 	Relays int
 
 	// Pending counts the events without a failure. Free counts those of them that wait behind
@@ -164,8 +197,8 @@ type Outbox struct {
 	// Failing counts the events that wait for another attempt.
 	Failing, Quarantined Events
 
-	// Pauses holds the pauses of relays that are open or have ended recently.
-	Pauses []story.Pause
+	// Outages holds the outages of relays that are open or have ended recently.
+	Outages []story.Pause
 }
 
 // Events describes the events of one state.

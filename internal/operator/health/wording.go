@@ -42,7 +42,7 @@ func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
 	return Concern{Kind: kind, Consumer: c.Name, Since: since, Count: s.Backlog(c), Unit: "waiting", Growing: true}
 }
 
-func (s *State) pausedByLoss(c *Consumer, p *story.Pause) Concern {
+func (s *State) stoppedByLoss(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(LostCommits, c, p.BeganAt)
 	found.Summary, found.Action = c.Name+" has paused: the database has lost its commits", recoverAction
 	return found
@@ -168,7 +168,7 @@ func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 
 func (s *State) deadLetters(c *Consumer, n int64) Concern {
 	found := Concern{
-		Kind: DeadLetters, Consumer: c.Name, Count: Count{N: n}, Unit: "dead",
+		Kind: DeadLetters, Consumer: c.Name, Count: s.Count(PartLetters, n), Unit: "dead",
 		Summary: c.Name + " has " + display.Count(n, "open dead letter"),
 		Action:  "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard",
 	}
@@ -176,7 +176,7 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 		if g.Reason == dlq.CallUnknown && c.UnknownCalls.N > 0 {
 			continue
 		}
-		found.Since, found.Growing = earliest(found.Since, g.First), found.Growing || IsGrowing(&g, s.At)
+		found.Since, found.Growing = earliest(found.Since, g.First), found.Growing || IsGrowing(&g)
 		if found.Error == "" && len(g.SampleErrors) > 0 {
 			found.Error = fmt.Sprintf("%.1000s", g.SampleErrors[0])
 		}
@@ -184,9 +184,8 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 	return found
 }
 
-// IsGrowing reports whether a message died of a cause in the last minute. The
-// rate of a group is an average, so it outlasts a fix by minutes.
-func IsGrowing(g *dlq.Group, now time.Time) bool { return now.Sub(g.Last) < time.Minute }
+// IsGrowing reports whether a cause has got a new dead letter in the last minute.
+func IsGrowing(g *dlq.Group) bool { return g.PerMinute > 0 }
 
 // HasRate reports whether a group's rate is worth showing. A single death already counts
 // as up to one a minute, which would suggest that more will follow.

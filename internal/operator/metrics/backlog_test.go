@@ -2,9 +2,11 @@ package metrics_test
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -88,13 +90,14 @@ func TestBacklog(t *testing.T) {
 		"backlog.unknown_calls shipping": 6, "backlog.unknown_calls idle": 0,
 		"backlog.stored_messages shipping ready": 2, "backlog.stored_messages shipping delayed": 4, "backlog.stored_messages shipping blocked": 6,
 		"backlog.stored_messages idle ready": 0, "backlog.stored_messages idle delayed": 0, "backlog.stored_messages idle blocked": 0,
+		"backlog.stored_messages shipping taken": 0, "backlog.stored_messages idle taken": 0,
 		"backlog.stored_age shipping": 5, "backlog.ready_age shipping": 1, "backlog.stored_age idle": 0, "backlog.ready_age idle": 0,
 		"backlog.events pending": 6, "backlog.events waiting": 4, "backlog.events quarantined": 2,
 		"backlog.event_age pending": 3, "backlog.event_age waiting": 2, "backlog.event_age quarantined": 1,
 	}, got)
 }
 
-// Only the newest letters were counted. One consumer's flood hid the others, and its own figure stood still.
+// Only the newest letters were counted. One consumer's flood hid the others, and its own count stood still.
 func TestBacklog_CountsAllDeadLetters(t *testing.T) {
 	t.Parallel()
 
@@ -158,6 +161,20 @@ func TestBacklog_LockedTable(t *testing.T) {
 	require.Equal(t, 1, strings.Count(log.String(), "table=calls"), "a lasting failure is logged once")
 }
 
+// The state reads these tables for details. The counts of the outbox and the dead letters need none of them.
+func TestBacklog_MissingDetailsHideNoCount(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	fill(t, db, 1)
+	exec(t, db, `ALTER TABLE relays RENAME TO gone; ALTER TABLE dead_letter_jobs RENAME TO gone_too`)
+
+	require.Subset(t, readBacklog(t.Context(), newBacklog(t, db)), map[string]float64{
+		"backlog.up concerns": 0, "backlog.up outbox": 1, "backlog.up dead_letters": 1,
+		"backlog.events pending": 3, "backlog.dead_letters shipping": 2,
+	})
+}
+
 func TestBacklog_MissingSchema(t *testing.T) {
 	t.Parallel()
 
@@ -189,17 +206,42 @@ func TestBacklog_PgBouncer(t *testing.T) {
 	}
 }
 
-// No step of a plan may read much more than the limit, whatever the size of the table.
+// limited records the statements that have the limit among their arguments.
+type limited struct {
+	limit int64
+	sent  []pgx.TraceQueryStartData
+}
+
+func (l *limited) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
+	if slices.ContainsFunc(query.Args, func(arg any) bool { return arg == l.limit }) {
+		l.sent = append(l.sent, query)
+	}
+	return ctx
+}
+
+func (*limited) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+// No step of a count may read much more than the limit, whatever the size of the table.
 func TestBacklog_ReadsBoundedRows(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
 	fill(t, db, services.Size(2_000, 50_000))
-	exec(t, db, `ANALYZE consumers, dead_letters, calls, inbox_messages, outbox`)
+	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000; ANALYZE consumers, dead_letters, calls, inbox_messages, outbox`)
+	counting, config := &limited{limit: 77}, db.Pool.Config()
+	config.ConnConfig.Tracer = counting
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	defer pool.Close()
+	b := metrics.OperatorBacklog(pool, db.Schema, 4*deadline, quiet())
+	b.SetLimit(counting.limit)
 	counts := regexp.MustCompile(`(?:actual rows=|Rows Removed by Filter: )(\d+)`)
 
-	for table, sql := range newBacklog(t, db).Statements() {
-		rows, _ := db.Pool.Query(t.Context(), `EXPLAIN (ANALYZE, TIMING OFF) `+sql, pgx.QueryExecModeExec, 100)
+	readBacklog(t.Context(), b)
+
+	require.Len(t, counting.sent, 6, "two for events, two for stored messages, and one each for calls and dead letters")
+	for _, query := range counting.sent {
+		rows, _ := db.Pool.Query(t.Context(), `EXPLAIN (ANALYZE, TIMING OFF) `+query.SQL, query.Args...)
 		lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		require.NoError(t, err)
 		plan := strings.Join(lines, "\n")
@@ -207,7 +249,7 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 		for _, match := range counts.FindAllStringSubmatch(plan, -1) {
 			n, err := strconv.Atoi(match[1])
 			require.NoError(t, err)
-			require.LessOrEqual(t, n, 1_100, "%s:\n%s", table, plan)
+			require.LessOrEqual(t, n, 1_100, "%s\n%s", query.SQL, plan)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Case G2: A stopped consumer showed a backlog of 0, and its alert resolved. It has a concern
-// until it is retired, and no figure for its broker.
+// until it is retired, and no series for its broker.
 func TestBacklog_LivenessAndLag(t *testing.T) {
 	t.Parallel()
 

@@ -115,7 +115,7 @@ func Catalogue() []Definition {
 		BacklogTruncated: {"semel.backlog.truncated", Maximum, table, "1 if the table's figures are lower bounds."},
 		OpenLetters:      {"semel.backlog.dead_letters", Gauge, consumer, "Open dead letters."},
 		StoredMessages:   {"semel.backlog.stored_messages", Gauge, []string{"consumer", "state"}, "Messages in the inbox."},
-		StoredAge:        {"semel.backlog.stored_age", Age, consumer, "Age of the oldest among the first 1,000 ready, delayed and parked messages."},
+		StoredAge:        {"semel.backlog.stored_age", Age, consumer, "Age of the oldest among the parked messages and the first 10,000 ready and delayed ones."},
 		ReadyAge:         {"semel.backlog.ready_age", Age, consumer, "Longest time that a stored message has waited for a worker."},
 		Events:           {"semel.backlog.events", Gauge, []string{"state"}, "Unpublished events."},
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},

@@ -81,7 +81,7 @@ func (p *Process) Observe(e inbox.Event) {
 	p.letters[Series{DeadLetters, [2]string{e.Consumer, e.Reason}}]++
 }
 
-// Read adds the current figures to s.
+// Read adds the current values to s.
 func (p *Process) Read(s *Snapshot) {
 	p.mu.Lock()
 	consumers, relays, breakers, lists := slices.Collect(maps.Keys(p.consumers)), p.relays, p.breakers, p.lists

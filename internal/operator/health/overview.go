@@ -1,0 +1,101 @@
+package health
+
+import "slices"
+
+// Overview is a state with its concerns, as the console's first page and semel status show it.
+type Overview struct {
+	*State
+
+	// Concerns is the result of [Judge].
+	Concerns []Concern
+
+	// Summaries has the order of [State.Consumers].
+	Summaries []*Summary
+}
+
+// Summary is the line of one consumer in an overview.
+type Summary struct {
+	*Consumer
+
+	// Waiting is [State.Backlog], and Handled is [State.Handled].
+	Waiting, Handled Count
+
+	// OpenLetters counts its open dead letters.
+	OpenLetters Count
+
+	concerns      []Concern
+	hasNoWorker   bool
+	lacksActivity bool
+}
+
+// Summarize judges a state, and sums up each of its consumers.
+func Summarize(s *State) *Overview {
+	o := &Overview{State: s, Concerns: Judge(s)}
+	for _, c := range s.Consumers {
+		summary := &Summary{
+			Consumer: c, Waiting: s.Backlog(c), Handled: s.Handled(c), OpenLetters: s.Count(PartLetters, c.Dead),
+			hasNoWorker: s.HasNoWorker(c), lacksActivity: !s.Knows(PartActivity),
+		}
+		for _, found := range o.Concerns {
+			if found.Consumer == c.Name {
+				summary.concerns = append(summary.concerns, found)
+			}
+		}
+		o.Summaries = append(o.Summaries, summary)
+	}
+	return o
+}
+
+// Condition says in a few words what the consumer does, such as "runs" or "does not run".
+// It may contain the name of a dependency.
+func (c *Summary) Condition() string {
+	switch {
+	case c.IsRetired() && c.Handled.N == 0:
+		return "retired"
+	case c.IsDown():
+		return "does not run"
+	case c.Stopped():
+		return "may not run"
+	case c.has(LostCommits):
+		return "paused: commits are lost"
+	case len(c.Losses) > 0:
+		return "has lost commits"
+	case c.Operator.Paused():
+		return "paused by an operator"
+	case c.Rejected():
+		return "paused: credentials rejected"
+	case c.has(Stalled), c.has(TooOld):
+		return "paused"
+	case c.Outage() != nil:
+		return "waits for " + dependency(c.Outage())
+	case c.needsPerson(Failing):
+		return "messages keep failing"
+	case c.lacksActivity:
+		return "unknown"
+	case c.isActive() && c.has(Failing):
+		return "runs, some messages fail"
+	case c.isActive():
+		return "runs"
+	case c.OnDemand:
+		return "idle"
+	}
+	return "does not report"
+}
+
+// Stopped reports whether the consumer's stored messages have no worker.
+func (c *Summary) Stopped() bool {
+	return c.IsDown() || c.hasNoWorker && (c.IsRetired() || c.has(NoWorker))
+}
+
+// Rejected reports whether a dependency rejects the consumer's credentials.
+func (c *Summary) Rejected() bool { return c.has(Rejected) }
+
+func (c *Summary) isActive() bool { return c.Running || c.Handled.N > 0 }
+
+func (c *Summary) has(kind Kind) bool {
+	return slices.ContainsFunc(c.concerns, func(found Concern) bool { return found.Kind == kind })
+}
+
+func (c *Summary) needsPerson(kind Kind) bool {
+	return slices.ContainsFunc(c.concerns, func(found Concern) bool { return found.Kind == kind && found.Severity == NeedsPerson })
+}

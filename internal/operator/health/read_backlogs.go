@@ -1,0 +1,160 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// This file reads the unfinished work: calls, dead letters, events and stored messages.
+
+func (r *reading) countCalls(ctx context.Context) error {
+	var name string
+	var id int32
+	var unknown Count
+	err := pgscan.Each(ctx, r.db, []any{&name, &id, &unknown.N, &unknown.AtLeast}, func() {
+		r.consumer(NameOf(name, id)).UnknownCalls = unknown
+		r.truncateIf(unknown.AtLeast, PartCalls)
+	}, r.sql("calls"), min(r.limit, maxExamined))
+	if err != nil {
+		return fmt.Errorf("count calls with an unknown outcome: %w", err)
+	}
+	return nil
+}
+
+// checkCalls fails if calls in progress may hide all unknown ones. No concern would show those.
+func (r *reading) checkCalls(context.Context) error {
+	if !slices.Contains(r.state.Truncated, PartCalls) {
+		return nil
+	}
+	for _, c := range r.consumers {
+		if c.UnknownCalls.N > 0 {
+			return nil
+		}
+	}
+	return fmt.Errorf("count calls with an unknown outcome: more than %d calls are open", min(r.limit, maxExamined))
+}
+
+func (r *reading) countLetters(ctx context.Context) error {
+	// While the index of dead letters is incomplete, Totals would read all open letters.
+	totals, err := pgscan.All(ctx, r.db, func(row pgx.CollectableRow) (t dlq.Total, err error) {
+		err = row.Scan(&t.Consumer, &t.ConsumerID, &t.Reason, &t.Count)
+		return t, err
+	}, r.sql("unindexed_letters"), r.limit)
+	if err != nil {
+		return fmt.Errorf("count dead letters: %w", err)
+	}
+	isIndexed := len(totals) == 0
+	if isIndexed {
+		totals, err = r.letters.Totals(ctx, r.db, dlq.Filter{State: dlq.Open})
+	}
+	var all int64
+	for _, t := range totals {
+		c := r.consumer(NameOf(t.Consumer, t.ConsumerID))
+		c.Dead += t.Count
+		if t.Reason == dlq.CallUnknown {
+			c.DeadOfCalls += t.Count
+		}
+		all += t.Count
+	}
+	r.truncateIf(!isIndexed && all >= r.limit, PartLetters)
+	return err
+}
+
+func (r *reading) readCauses(ctx context.Context) (err error) {
+	r.state.Causes, err = r.letters.Groups(ctx, r.db, dlq.Filter{Limit: MaxCauses})
+	return err
+}
+
+// countEvents reads only the table outbox, so its counts outlast a lock on the tables of the relays.
+func (r *reading) countEvents(ctx context.Context) error {
+	o := &r.state.Outbox
+	byState := map[string]*Events{"pending": &o.Pending, "free": &o.Free, "waiting": &o.Failing, "quarantined": &o.Quarantined}
+	var state string
+	var e Events
+	var oldest, since pgtype.Timestamptz
+	targets := []any{&state, &e.Count.N, &e.Count.AtLeast, pgscan.Time(&oldest), pgscan.Time(&since), &e.Error}
+	err := pgscan.Each(ctx, r.db, targets, func() {
+		e.Oldest, e.Since = msgrow.UTC(oldest), msgrow.UTC(since)
+		*byState[state] = e
+		r.truncateIf(e.Count.AtLeast, PartEvents)
+	}, r.sql("events"), min(r.limit, maxExamined))
+	if err != nil {
+		return fmt.Errorf("count unpublished events: %w", err)
+	}
+	// These states share one limit, so one may hide all events of the other.
+	hasMoreFailed := o.Failing.Count.AtLeast || o.Quarantined.Count.AtLeast
+	o.Failing.Count.AtLeast, o.Quarantined.Count.AtLeast = hasMoreFailed, hasMoreFailed
+	return nil
+}
+
+// readOutboxStatus replaces the counts with the sums of the status. It counts further, and the
+// views show its counts by aggregate type beside these.
+func (r *reading) readOutboxStatus(ctx context.Context) error {
+	status, err := r.outbox.Status(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	o, total := &r.state.Outbox, status.Total()
+	o.Status, o.Relays = status, len(status.Relays)
+	hasMoreFailed := total.Waiting+total.Quarantined >= r.limit
+	o.Pending.Count = Count{N: total.Pending, AtLeast: total.Pending >= r.limit}
+	o.Failing.Count = Count{N: total.Waiting, AtLeast: hasMoreFailed}
+	o.Quarantined.Count = Count{N: total.Quarantined, AtLeast: hasMoreFailed}
+	r.state.Truncated = slices.DeleteFunc(r.state.Truncated, func(p Part) bool { return p == PartEvents })
+	r.truncateIf(status.AtLeast, PartEvents)
+	return nil
+}
+
+func (r *reading) countMessages(ctx context.Context) error {
+	status, err := r.inbox.Status(ctx, r.db)
+	if err != nil {
+		return err
+	}
+	for _, stored := range status.Consumers {
+		c := r.consumer(NameOf(stored.Consumer, stored.ConsumerID))
+		c.Stored, c.StoredAtLeast = stored, stored.Total() >= r.limit
+	}
+	r.truncateIf(status.AtLeast, PartMessages)
+	return nil
+}
+
+// explainMessages finds the failures and the blocked keys that hold up stored messages.
+func (r *reading) explainMessages(ctx context.Context) (err error) {
+	for _, c := range r.consumers {
+		if c.Stored.Total() == 0 {
+			continue
+		}
+		if err := r.readFailures(ctx, c); err != nil {
+			return fmt.Errorf("find the failing messages of %.64q: %w", c.Name, err)
+		}
+		if c.Stored.Behind == 0 && !c.StoredAtLeast { // no message waits for another, as always with PerKey
+			continue
+		}
+		c.Blocked, err = r.blocked.List(ctx, r.db, c.Stored.ConsumerID)
+		if err != nil {
+			return fmt.Errorf("list the blocked keys of %.64q: %w", c.Name, err)
+		}
+	}
+	return nil
+}
+
+func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
+	f := &c.Failures
+	var since, repeatedSince, last, postponedSince, lastStored pgtype.Timestamptz
+	targets := []any{
+		&f.Messages.N, &f.Messages.AtLeast, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
+		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
+	}
+	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, min(r.limit, maxLooked), repeatedAttempts, repeatedAfter.Microseconds())
+	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
+	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
+	return err
+}

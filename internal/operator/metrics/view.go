@@ -1,0 +1,141 @@
+package metrics
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/outbox"
+)
+
+// view turns one state into series.
+type view struct {
+	*Snapshot
+	state     *health.State
+	consumers *Labels
+}
+
+// A table is a part of the state, under its released value of the label "table".
+type table struct {
+	name string
+	part health.Part
+	add  func(view)
+}
+
+func allTables() []table {
+	return []table{
+		outboxTable(),
+		{"calls", health.PartCalls, view.addCalls},
+		{"dead_letters", health.PartLetters, view.addLetters},
+		{"inbox_messages", health.PartMessages, view.addMessages},
+		{"losses", health.PartLosses, view.addLosses},
+	}
+}
+
+func outboxTable() table { return table{"outbox", health.PartEvents, view.addEvents} }
+
+// addTable adds nothing if the table could not be counted, and returns the reason.
+func (v view) addTable(t table) error {
+	if err := v.state.CountErr(t.part); err != nil {
+		return err
+	}
+	v.add(BacklogTruncated, flag(slices.Contains(v.state.Truncated, t.part)), t.name)
+	t.add(v)
+	return nil
+}
+
+// addCount omits a lower bound of 0, which would look like an empty backlog.
+func (v view) addCount(m Metric, n health.Count, labels ...string) {
+	if !n.Unknown && (n.N > 0 || !n.AtLeast) {
+		v.add(m, float64(n.N), labels...)
+	}
+}
+
+func (v view) addCalls() {
+	for _, c := range v.state.Consumers {
+		v.addCount(UnknownCalls, v.state.Count(health.PartCalls, c.UnknownCalls.N), v.consumers.Of(c.Name))
+	}
+}
+
+func (v view) addLetters() {
+	for _, c := range v.state.Consumers {
+		v.addCount(OpenLetters, v.state.Count(health.PartLetters, c.Dead), v.consumers.Of(c.Name))
+	}
+}
+
+func (v view) addLosses() {
+	for _, c := range v.state.Consumers {
+		v.add(Losses, float64(c.UndecidedLosses), v.consumers.Of(c.Name))
+	}
+}
+
+func (v view) addMessages() {
+	for _, c := range v.state.Consumers {
+		name, stored := v.consumers.Of(c.Name), &c.Stored
+		v.add(StoredMessages, float64(stored.Ready), name, string(inbox.StateReady))
+		v.add(StoredMessages, float64(stored.Taken), name, string(inbox.StateTaken))
+		v.add(StoredMessages, float64(stored.Delayed), name, string(inbox.StateDelayed))
+		// This released value stands for two states.
+		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")
+		v.add(ReadyAge, stored.OldestReady.Seconds(), name)
+		if stored.Behind > 0 && stored.Behind == stored.Total() { // no index finds the oldest of these
+			v.add(BacklogTruncated, 1, "inbox_messages")
+			continue
+		}
+		v.add(StoredAge, stored.Oldest.Seconds(), name)
+	}
+}
+
+func (v view) addEvents() {
+	o := &v.state.Outbox
+	for state, events := range map[outbox.State]health.Events{
+		outbox.StatePending: o.Pending, outbox.StateWaiting: o.Failing, outbox.StateQuarantined: o.Quarantined,
+	} {
+		if events.Count.AtLeast && events.Count.N == 0 {
+			continue
+		}
+		var age time.Duration
+		if !events.Oldest.IsZero() {
+			age = max(v.state.At.Sub(events.Oldest), 0)
+		}
+		v.add(Events, float64(events.Count.N), string(state))
+		v.add(EventAge, age.Seconds(), string(state))
+	}
+}
+
+// addConcerns adds series also if it returns an error: an unreadable part must not hide the
+// concerns of the others.
+func (v view) addConcerns() error {
+	for _, c := range health.Judge(v.state) {
+		if c.Severity == health.NeedsPerson {
+			v.add(Concerns, 1, string(c.Kind), v.subjectOf(&c))
+		}
+	}
+	if v.state.Knows(health.PartActivity) {
+		v.addPresence()
+	}
+	var errs []error
+	for _, unread := range v.state.Unread {
+		errs = append(errs, unread.Err)
+	}
+	return errors.Join(errs...)
+}
+
+func (v view) subjectOf(c *health.Concern) string {
+	if c.Consumer == "" {
+		return "outbox"
+	}
+	return v.consumers.Of(c.Consumer)
+}
+
+// addPresence adds no series for a consumer that need not run, or for a broker that no process counts.
+func (v view) addPresence() {
+	for _, c := range v.state.Consumers {
+		if c.Running || c.IsDown() {
+			v.add(ConsumerUp, flag(c.Running), v.consumers.Of(c.Name))
+		}
+		v.addCount(BrokerLag, v.state.InBroker(c), v.consumers.Of(c.Name))
+	}
+}
