@@ -73,7 +73,7 @@ func TestSynchronousStandby(t *testing.T) {
 		pair.AwaitReplay(t)
 		pair.Standby.Stop()
 		pair.Primary.Await(t, `SELECT count(*) = 0 FROM pg_stat_replication`)
-		require.Contains(t, oneSpaced(semel(t, pair.URL(), "doctor").stdout), "warning failover: no synchronous standby is connected")
+		require.Contains(t, oneSpaced(semel(t, pair.URL(), "doctor").stdout), "problem failover: no synchronous standby is connected")
 		args := []string{"import", "-from", "old", "-id", "id", "-consumer", "shipping", "-yes"}
 
 		for _, want := range []string{"1 imported", "1 skipped: already on record"} {
@@ -87,7 +87,7 @@ func TestSynchronousStandby(t *testing.T) {
 		r := semel(t, pair.URL(), args...)
 		require.Zero(t, r.code, r.stderr)
 		require.Contains(t, r.stdout, "1 imported")
-		require.Contains(t, oneSpaced(semel(t, pair.URL(), "doctor").stdout), "warning failover: synchronous_standby_names is empty")
+		require.Contains(t, oneSpaced(semel(t, pair.URL(), "doctor").stdout), "not checked failover: synchronous_standby_names is empty")
 	})
 }
 

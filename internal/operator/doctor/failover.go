@@ -3,7 +3,11 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
@@ -14,9 +18,9 @@ type Replication struct {
 	InRecovery bool
 	ReadOnly   bool
 
-	// Synchronous is set if synchronous_standby_names is not empty, and Connected if such a standby may be connected.
-	Synchronous bool
-	Connected   bool
+	// StandbyNames is synchronous_standby_names, and Senders are the clients that it may match.
+	StandbyNames string
+	Senders      []WALSender
 
 	SynchronousCommit string
 
@@ -32,9 +36,12 @@ type Replication struct {
 func ReadReplication(ctx context.Context, db DB, schemaName string) (Replication, error) {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	var r Replication
-	err := db.QueryRow(ctx, sql("failover")).Scan(&r.InRecovery, &r.ReadOnly, &r.Synchronous, &r.Connected, &r.SynchronousCommit, &r.MayWait)
+	err := db.QueryRow(ctx, sql("failover")).Scan(&r.InRecovery, &r.ReadOnly, &r.StandbyNames, &r.SynchronousCommit, &r.MayWait)
 	if err == nil {
 		r.WeakCommit, err = texts(ctx, db, sql("commit_settings"), schemaName, []string{"local", "remote_write"})
+	}
+	if err == nil {
+		r.Senders, err = pgscan.All(ctx, db, pgx.RowToStructByPos[WALSender], sql("wal_senders"))
 	}
 	if err != nil {
 		return Replication{}, fmt.Errorf("read the settings of replication: %w", err)
@@ -57,10 +64,9 @@ func (r Replication) Failover(expected bool) []Finding {
 	case r.ReadOnly:
 		add(Warning, "this connection is read-only", "consumers and relays cannot work with it; the server may be a former primary", toPrimary)
 	}
-	if !r.Synchronous {
+	if r.StandbyNames == "" {
 		if expected {
-			add(Warning, "synchronous_standby_names is empty", "a failover loses the latest commits, whose messages are already acknowledged",
-				"name the standbys that may be promoted in synchronous_standby_names")
+			findings = append(findings, r.withoutStandbyNames())
 		}
 		return findings
 	}
@@ -75,12 +81,27 @@ func (r Replication) Failover(expected bool) []Finding {
 		add(Problem, "this role may not execute pg_logical_emit_message", "Semel waits for the standby with it, so consumers, relays and calls stop",
 			"GRANT EXECUTE on that function, in its form with two texts, to each role that uses Semel")
 	}
-	if !r.Connected {
-		add(Warning, "no synchronous standby is connected", "every commit waits, so consumers and relays pause",
-			"start the standby, and check that its application_name is in synchronous_standby_names")
-	}
-	if len(findings) == 0 && r.SynchronousCommit != "off" { // the durability check reports off
-		add(OK, "commits wait for a synchronous standby", "", "")
+	standbys := judgeStandbys(r.StandbyNames, r.Senders)
+	commitsWait := len(findings) == 0 && r.SynchronousCommit != "off" // the durability check reports off
+	if standbys.Level != OK || commitsWait {
+		findings = append(findings, standbys)
 	}
 	return findings
+}
+
+// withoutStandbyNames returns the finding for a server whose commits wait for no standby. A managed
+// service may still keep them, by replicating the disk. No statement can show that.
+func (r Replication) withoutStandbyNames() Finding {
+	f := Finding{
+		Check: failoverCheck, Level: NotChecked,
+		Found: "synchronous_standby_names is empty, and the doctor cannot see whether the server's disk is replicated",
+		Why:   "a failover keeps the latest commits only if the new primary has a synchronous copy of that disk",
+		Do: "nothing if your provider keeps such a copy, as Cloud SQL with high availability, RDS Multi-AZ and Aurora do; " +
+			"otherwise name the standbys that may be promoted in synchronous_standby_names",
+	}
+	if i := slices.IndexFunc(r.Senders, func(s WALSender) bool { return s.MayBeStandby }); i >= 0 {
+		f.Level = Warning
+		f.Why = fmt.Sprintf("%q replicates asynchronously, so promoting it can lose commits whose messages are already acknowledged", r.Senders[i].Name)
+	}
+	return f
 }
