@@ -179,6 +179,12 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		} else {
 			add(doctor.Settings(consumers)...)
 		}
+		needsGroups := d.cluster != nil && d.topics == "" && d.group == ""
+		if needsGroups && len(recorded) > 0 {
+			if err := doctor.ReadSources(ctx, conn, d.schema, consumers); err != nil {
+				add(doctor.QueryFailed("group", "", err))
+			}
+		}
 		add(doctor.Retries(consumers)...)
 		add(doctor.DeadLetters(consumers)...)
 		if usable {

@@ -1,9 +1,14 @@
 package doctor
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
 // Consumer holds the known configuration of a consumer.
@@ -22,6 +27,11 @@ type Consumer struct {
 	// Retention is the recorded or assumed retention. Negative means forever,
 	// zero unknown.
 	Retention time.Duration
+
+	// Groups holds the Kafka groups that the consumer has recorded, the latest first. HasWebhooks
+	// is set if a webhook preset has stored its retention, which not all presets do. Only [ReadSources] sets them.
+	Groups      []string
+	HasWebhooks bool
 }
 
 // Consumers returns all registered consumers, or the one named by only, which
@@ -58,6 +68,21 @@ func samePool(recorded []dedup.ConsumerSettings, as dedup.ConsumerSettings) (oth
 		}
 	}
 	return others
+}
+
+// ReadSources fills in the Kafka groups and the webhooks that the consumers have recorded.
+func ReadSources(ctx context.Context, db DB, schemaName string, consumers []Consumer) error {
+	var row Consumer
+	sql := sqlfiles.Load(queryFiles, schemaName)
+	err := pgscan.Each(ctx, db, []any{&row.Name, &row.Groups, &row.HasWebhooks}, func() {
+		if i := slices.IndexFunc(consumers, func(c Consumer) bool { return c.Name == row.Name }); i >= 0 {
+			consumers[i].Groups, consumers[i].HasWebhooks = slices.Clone(row.Groups), row.HasWebhooks
+		}
+	}, sql("sources"))
+	if err != nil {
+		return fmt.Errorf("read the Kafka groups of consumers: %w", err)
+	}
+	return nil
 }
 
 // Settings reports consumers with missing or unreadable settings, which most

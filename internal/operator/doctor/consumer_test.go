@@ -8,6 +8,8 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/schema"
 )
 
 func TestConsumers(t *testing.T) {
@@ -59,4 +61,30 @@ func TestSettings(t *testing.T) {
 	findings = doctor.Settings(nil)
 	require.Len(t, findings, 1)
 	require.Equal(t, "no consumer is registered", findings[0].Found)
+}
+
+// An operator's role reads each group once, the latest first.
+func TestReadSources(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	exec(t, db, `
+		INSERT INTO consumers (id, name, provider_retention) VALUES
+			(consumer_id('other'), 'other', NULL), (consumer_id('payments'), 'payments', '32 days'), (consumer_id('shipping'), 'shipping', NULL);
+		INSERT INTO partition_offsets (consumer_id, source, written_at, partition, topic, topic_id, first_offset, next_offset) VALUES
+			(consumer_id('shipping'), 'former', now() - interval '1 day', 0, 'orders', '', 0, 0),
+			(consumer_id('shipping'), 'shop', now() - interval '2 days', 0, 'orders', '', 0, 0),
+			(consumer_id('shipping'), 'shop', now(), 1, 'orders', '', 0, 0),
+			(consumer_id('other'), 'other', now(), 0, 'orders', '', 0, 0)`)
+	consumers := []doctor.Consumer{{Name: "payments"}, {Name: "planned"}, {Name: "shipping"}}
+	_, operator := role(t, db, "", schema.Operator)
+
+	require.NoError(t, doctor.ReadSources(t.Context(), operator, db.Schema, consumers))
+
+	require.Equal(t, []doctor.Consumer{
+		{Name: "payments", Groups: []string{}, HasWebhooks: true}, {Name: "planned"}, {Name: "shipping", Groups: []string{"shop", "former"}},
+	}, consumers)
+
+	_, relay := role(t, db, "", schema.Relay)
+	require.ErrorContains(t, doctor.ReadSources(t.Context(), relay, db.Schema, consumers), "permission denied")
 }

@@ -46,6 +46,8 @@ func TestBrokerBacklogs(t *testing.T) {
 			consumers[0].Settings.MaxBatch = tt.maxBatch
 
 			require.Len(t, brokers.GroupBacklogs(t.Context(), tt.broker, "", consumers), tt.want)
+			consumers[0].Name, consumers[0].Groups = "renamed", []string{"other", "shipping"}
+			require.Len(t, brokers.GroupBacklogs(t.Context(), tt.broker, "", consumers), tt.want, "in a recorded group")
 			require.Equal(t, tt.want, doctor.Count(brokers.Queues(t.Context(), tt.broker, "/", []string{"orders"}, consumers), doctor.Warning))
 		})
 	}

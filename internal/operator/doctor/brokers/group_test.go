@@ -3,11 +3,13 @@ package brokers_test
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
@@ -42,5 +44,65 @@ func TestGroupTopics_SharedGroup(t *testing.T) {
 	require.Contains(t, findings[0].Found, `["billing" "shipping"]`)
 	for _, harmless := range []string{"semel running consumer=shipping", "semel running", "semel drained", "another client"} {
 		require.Empty(t, examine(harmless), harmless)
+	}
+}
+
+// cluster holds the topics that each group has read. It has no topic, so each
+// checked topic gives one finding. Its ACLs deny the group "denied".
+type cluster map[string][]string
+
+func (cluster) DescribeTopicConfigs(context.Context, ...string) (kadm.ResourceConfigs, error) {
+	return nil, kerr.UnknownTopicOrPartition
+}
+
+func (c cluster) FetchOffsets(_ context.Context, group string) (kadm.OffsetResponses, error) {
+	if group == "denied" {
+		return nil, kerr.GroupAuthorizationFailed
+	}
+	offsets := kadm.OffsetResponses{}
+	for _, topic := range c[group] {
+		offsets.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic}})
+	}
+	return offsets, nil
+}
+
+// Case T6: the doctor looked for every consumer in the group of its name, and said "committed no offsets".
+// It examines the recorded groups, and falls back to the name only without them.
+func TestGroupTopics_RecordedGroups(t *testing.T) {
+	t.Parallel()
+
+	kafka := cluster{"shipping": {"labels"}, "shop": {"orders"}, "returns": {"orders", "refunds"}}
+	tests := []struct {
+		name, given string
+		consumer    doctor.Consumer
+		want        []string
+		wantFailed  bool
+	}{
+		{name: "OtherName", consumer: doctor.Consumer{Name: "shipping", Groups: []string{"shop"}}, want: []string{"topic orders"}},
+		{name: "SeveralGroups", consumer: doctor.Consumer{Groups: []string{"shop", "returns"}}, want: []string{"topic orders", "topic refunds"}},
+		{name: "FormerGroupExpired", consumer: doctor.Consumer{Groups: []string{"shop", "gone"}}, want: []string{"topic orders"}},
+		{name: "FormerGroupDenied", consumer: doctor.Consumer{Groups: []string{"shop", "denied"}}, want: []string{"group denied", "topic orders"}},
+		{name: "LatestGroupAbsent", consumer: doctor.Consumer{Groups: []string{"gone", "shop"}}, want: []string{"group gone", "topic orders"}},
+		{name: "LatestGroupDenied", consumer: doctor.Consumer{Groups: []string{"denied"}}, want: []string{"group denied"}, wantFailed: true},
+		{name: "OlderRelease", consumer: doctor.Consumer{Name: "shipping"}, want: []string{"topic labels"}},
+		{name: "NothingKnown", consumer: doctor.Consumer{Name: "mail"}, want: []string{"group "}},
+		{name: "Webhooks", consumer: doctor.Consumer{Name: "payments", HasWebhooks: true}},
+		{name: "WebhooksDenied", consumer: doctor.Consumer{Name: "denied", HasWebhooks: true}, want: []string{"group denied"}},
+		{name: "WebhooksAndOwnLoop", consumer: doctor.Consumer{Name: "shipping", HasWebhooks: true}, want: []string{"topic labels"}},
+		{name: "WebhooksAndKafka", consumer: doctor.Consumer{Groups: []string{"gone"}, HasWebhooks: true}, want: []string{"group gone"}},
+		{name: "Given", given: "shipping", consumer: doctor.Consumer{Groups: []string{"shop"}}, want: []string{"topic labels"}},
+		{name: "GivenAbsent", given: "gone", consumer: doctor.Consumer{HasWebhooks: true}, want: []string{"group gone"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			var got []string
+			for _, f := range brokers.GroupTopics(t.Context(), kafka, tt.given, []doctor.Consumer{tt.consumer}) {
+				got = append(got, fmt.Sprint(f.Check, " ", f.Object))
+				require.Equal(t, tt.wantFailed, f.Failed, f.Found)
+			}
+			require.Equal(t, tt.want, got)
+		})
 	}
 }

@@ -1,7 +1,6 @@
 package brokers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
@@ -44,56 +42,6 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []docto
 		}
 		for _, c := range consumers {
 			findings = append(findings, t.compare(c))
-		}
-	}
-	return findings
-}
-
-// GroupTopics runs [Topics] on the topics that each consumer's group has read.
-// An empty group means the name of the consumer.
-func GroupTopics(ctx context.Context, kafka Kafka, group string, consumers []doctor.Consumer) []doctor.Finding {
-	var findings []doctor.Finding
-	for i, c := range consumers {
-		name := cmp.Or(group, c.Name)
-		offsets, err := kafka.FetchOffsets(ctx, name)
-		if err != nil {
-			findings = append(findings, doctor.CheckFailed("group", name, fmt.Errorf("ask which topics the group reads: %w", err),
-				"check that the brokers are reachable, and grant DESCRIBE on the group; or name the topics with -topics"))
-			continue
-		}
-		var topics []string
-		for topic := range offsets {
-			topics = append(topics, topic)
-		}
-		slices.Sort(topics)
-		groupIsNew := group == "" || i == 0
-		if groupIsNew {
-			findings = append(findings, sharedGroup(name, topics, offsets)...)
-		}
-		if len(topics) == 0 {
-			findings = append(findings, doctor.Finding{
-				Check: "group", Object: name, Level: doctor.NotChecked,
-				Found: "the Kafka group has committed no offsets, so its topics are not known",
-				Why:   "a topic may keep records for longer than consumer " + c.Name + " keeps ids",
-				Do:    "name the topics with -topics, or the group of consumer " + c.Name + " with -consumer and -group",
-			})
-		}
-		findings = append(findings, Topics(ctx, kafka, topics, []doctor.Consumer{c})...)
-	}
-	return findings
-}
-
-// sharedGroup reports each topic that several consumers read in one group.
-func sharedGroup(group string, topics []string, offsets kadm.OffsetResponses) []doctor.Finding {
-	var findings []doctor.Finding
-	for _, topic := range topics {
-		if names := kafkaowner.Consumers(offsets[topic]); len(names) > 1 {
-			findings = append(findings, doctor.Finding{
-				Check: "group", Object: group, Level: doctor.Problem,
-				Found: fmt.Sprintf("the consumers %q read topic %s in the same group", names, topic),
-				Why:   "each consumer gets only part of the messages",
-				Do:    "give each consumer its own SourceConfig.Group, and let each read the topic again",
-			})
 		}
 	}
 	return findings
