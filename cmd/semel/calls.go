@@ -41,6 +41,7 @@ func callsList(c *invocation) runFunc {
 	f := calls.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, or started by a process that has exited")
+	c.offer("state", states...)
 	c.flags.StringVar(&f.Step, "step", "", "filter by `step`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	asJSON := c.flags.Bool("json", false, "print JSON")

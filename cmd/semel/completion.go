@@ -6,10 +6,13 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/dlq"
 )
 
 // completionScripts know no command and no flag. They ask the program, so they stay correct after an upgrade.
@@ -31,7 +34,7 @@ func completionCommands() []command {
 func scriptCommand(shell, file, line string) command {
 	return command{
 		name: shell, summary: "Print the completion script for " + shell + ".",
-		note: fmt.Sprintf("Add this line to %s:\n  %s\nCompletion never connects to a database or a broker.", file, line),
+		note: fmt.Sprintf("Add this line to %s:\n  %s\nCompletion connects to the database only to read the names of consumers, and never to a broker.", file, line),
 		declare: func(c *invocation) runFunc {
 			return func(context.Context) error {
 				script, err := completionScripts.ReadFile("completions/semel." + shell)
@@ -58,25 +61,45 @@ const (
 type candidate struct{ word, description string }
 
 // complete prints the kind of the last word, and then one line for each candidate that begins with that word.
-func complete(words []string, w io.Writer) {
+func complete(ctx context.Context, words []string, w io.Writer) {
 	if len(words) == 0 {
 		words = []string{""}
 	}
+	words, kept := rejoin(words)
 	before, word := words[:len(words)-1], words[len(words)-1]
-	kind, candidates := root().candidates(before, word)
+	kind, candidates := root().candidates(ctx, before, word)
 	fmt.Fprintln(w, kind)
 	for _, c := range candidates {
 		if strings.HasPrefix(c.word, word) {
-			fmt.Fprintf(w, "%s\t%s\n", c.word, output.OneLine(c.description, output.CellWidth))
+			fmt.Fprintf(w, "%s\t%s\n", strings.TrimPrefix(c.word, kept), output.OneLine(c.description, output.CellWidth))
 		}
 	}
 }
 
+// rejoin undoes the way in which bash splits -flag=value and URLs into several words.
+// kept is the beginning of the last word that bash does not replace with a candidate.
+func rejoin(parts []string) (words []string, kept string) {
+	isBreak := func(part string) bool { return part != "" && strings.Trim(part, "=:@") == "" }
+	for i, part := range parts {
+		if i == 0 || !isBreak(part) && !isBreak(parts[i-1]) {
+			words, kept = append(words, part), ""
+			continue
+		}
+		last := &words[len(words)-1]
+		kept = *last
+		*last += part
+		if isBreak(part) {
+			kept = *last
+		}
+	}
+	return words, kept
+}
+
 // candidates returns the words that may follow before, which is the command line after the name of c.
-func (c command) candidates(before []string, word string) (wordKind, []candidate) {
+func (c command) candidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
 	switch {
 	case c.group == nil:
-		return c.flagCandidates(before, word)
+		return c.lineCandidates(ctx, before, word)
 	case len(before) == 0:
 		var all []candidate
 		for _, sub := range c.group {
@@ -84,51 +107,102 @@ func (c command) candidates(before []string, word string) (wordKind, []candidate
 		}
 		return plainWord, append(all, candidate{"help", "Show the help of a command."})
 	case before[0] == "help":
-		return c.candidates(before[1:], word)
+		return c.candidates(ctx, before[1:], word)
 	}
 	sub, err := c.find(c.name, before[0])
 	if err != nil {
 		return plainWord, nil
 	}
-	return sub.candidates(before[1:], word)
+	return sub.candidates(ctx, before[1:], word)
 }
 
-func (c command) flagCandidates(before []string, word string) (wordKind, []candidate) {
-	flags := c.flags()
-	if f := flagOfValue(flags, before, word); f != nil {
-		return valueKind(f), nil
+// lineCandidates completes a flag's value, an argument or a flag of a command that is not a group.
+func (c command) lineCandidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
+	in := c.declared()
+	if name, _, joined := strings.Cut(word, "="); joined {
+		if f := flagWithValue(in.flags, name); f != nil {
+			return valueKind(f), plainCandidates(name+"=", flagValues(ctx, in, before, f))
+		}
 	}
-	if strings.HasPrefix(c.synopsis, " FILE") && !strings.HasPrefix(word, "-") {
+	if last := len(before) - 1; last >= 0 {
+		if f := flagWithValue(in.flags, before[last]); f != nil {
+			return valueKind(f), plainCandidates("", flagValues(ctx, in, before[:last], f))
+		}
+	}
+	switch {
+	case strings.HasPrefix(word, "-"):
+	case strings.HasPrefix(c.synopsis, " FILE"):
 		return fileWord, nil
+	case in.argumentIsConsumer:
+		if names := consumerNames(ctx, in, before); len(names) > 0 && len(in.args) == 0 {
+			return plainWord, plainCandidates("", names)
+		}
 	}
 	if slices.Contains(before, "--") {
 		return plainWord, nil
 	}
+	return plainWord, flagCandidates(in.flags, word)
+}
+
+// flagCandidates returns all flags, with as many dashes as word has.
+func flagCandidates(flags *flag.FlagSet, word string) (all []candidate) {
 	dashes := "-"
 	if strings.HasPrefix(word, "--") {
 		dashes = "--"
 	}
-	var all []candidate
 	flags.VisitAll(func(f *flag.Flag) {
 		_, usage := flag.UnquoteUsage(f)
 		all = append(all, candidate{dashes + f.Name, usage})
 	})
-	return plainWord, all
+	return all
 }
 
-// flagOfValue returns the flag whose value is word, or nil.
-func flagOfValue(flags *flag.FlagSet, before []string, word string) *flag.Flag {
-	name, _, joined := strings.Cut(word, "=")
-	if !joined || !strings.HasPrefix(word, "-") {
-		// Bash passes the sign in -flag=value as a word of its own.
-		before = slices.DeleteFunc(slices.Clone(before), func(w string) bool { return w == "=" })
-		if len(before) == 0 {
-			return nil
-		}
-		name = before[len(before)-1]
+func plainCandidates(prefix string, values []string) (all []candidate) {
+	for _, value := range values {
+		all = append(all, candidate{word: prefix + value})
 	}
-	f := flags.Lookup(strings.TrimLeft(name, "-"))
-	if f == nil || !strings.HasPrefix(name, "-") || isSwitch(f) {
+	return all
+}
+
+// flagValues returns the values to offer for f. before is the command line up to that flag.
+func flagValues(ctx context.Context, in *invocation, before []string, f *flag.Flag) []string {
+	if f.Name == "consumer" {
+		return consumerNames(ctx, in, before)
+	}
+	return in.offers[f.Name]
+}
+
+// namesTimeout is how long the Tab key may block a shell.
+const namesTimeout = time.Second
+
+// plainName matches a name that needs no quotes. Bash inserts a candidate as it is, and would
+// later run a name such as $(command).
+var plainName = regexp.MustCompile(`^[\pL\d_][\pL\d_./-]*$`)
+
+// consumerNames reads the names from the database that the words before name, or from the default one.
+// It returns none after any error, because a message would disturb the line that the operator types.
+func consumerNames(ctx context.Context, in *invocation, before []string) []string {
+	if in.parse(before) != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
+	defer cancel()
+	conn, err := in.connect(ctx)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = conn.Close(ctx) }() // it has only read
+	names, err := dlq.NewStore(in.schema).Consumers(ctx, conn)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !plainName.MatchString(name) })
+}
+
+// flagWithValue returns the flag that word names, or nil if there is none or it takes no value.
+func flagWithValue(flags *flag.FlagSet, word string) *flag.Flag {
+	f := flags.Lookup(strings.TrimLeft(word, "-"))
+	if f == nil || !strings.HasPrefix(word, "-") || isSwitch(f) {
 		return nil
 	}
 	return f

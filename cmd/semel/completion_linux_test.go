@@ -34,6 +34,8 @@ func TestCompletion_InShells(t *testing.T) {
 		{"semel outbox purge -archive arc\t", "<-archive><archive"},
 		{"semel outbox restore arc\tev\t", "<restore><archive/events.jsonl.gz>"},
 		{"semel dlq list -consumer fix\tX", "<-consumer><fixX>"},
+		{"semel dlq list -state disc\t", "<-state><discarded>"},
+		{"semel dlq list -reason=exh\t", "<-reason=exhausted>"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -117,7 +117,7 @@ func consumerResume(c *invocation) runFunc {
 
 func declarePauseChange(c *invocation, verb string, wantPaused bool) *pauseChange {
 	c.needsDatabase()
-	c.takesArguments()
+	c.takesConsumer()
 	return &pauseChange{invocation: c, verb: verb, wantPaused: wantPaused, by: c.byFlag(), confirmed: c.confirmFlags("consumer")}
 }
 
@@ -208,7 +208,7 @@ const retireNote = "A stopped consumer needs a person until it runs again or is 
 
 func consumerRetire(c *invocation) runFunc {
 	c.needsDatabase()
-	c.takesArguments()
+	c.takesConsumer()
 	byFlag := c.byFlag()
 	confirmed := c.confirmFlags("consumer")
 	return func(ctx context.Context) error {

@@ -40,6 +40,7 @@ func dlqList(c *invocation) runFunc {
 	f := dlq.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", string(dlq.Open), "filter by `state`: "+strings.Join(states, ", "))
+	c.offer("state", states...)
 	reason := reasonFlag(c)
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
@@ -48,6 +49,7 @@ func dlqList(c *invocation) runFunc {
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may exceed 120 characters")
+	keys := c.flags.Bool("keys", false, "add the column KEY in a pipe or a file too; a terminal always has it")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 || f.Before < 0 {
@@ -88,7 +90,9 @@ func dlqList(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			return printLetterList(c.stdout, letters, total, f.Before, *wide)
+			// Cells have spaces, so scripts count fields from both ends: a new column would break some in any position.
+			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
+			return printLetterList(c.stdout, letters, total, f.Before, columns)
 		})
 	}
 }
@@ -100,16 +104,12 @@ func withLetters(ctx context.Context, c *invocation, do func(conn *pgx.Conn, sto
 	})
 }
 
-func printLetterList(w io.Writer, letters []dlq.Letter, total, before int64, wide bool) error {
+func printLetterList(w io.Writer, letters []dlq.Letter, total, before int64, columns letterColumns) error {
 	if len(letters) == 0 {
 		fmt.Fprintln(w, "no dead letters")
 		return nil
 	}
-	show := printLetters
-	if wide {
-		show = printWideLetters
-	}
-	if err := show(w, letters); err != nil {
+	if err := columns.print(w, letters); err != nil {
 		return err
 	}
 	if before == 0 && total > int64(len(letters)) {
@@ -118,23 +118,43 @@ func printLetterList(w io.Writer, letters []dlq.Letter, total, before int64, wid
 	return nil
 }
 
-func printLetters(w io.Writer, letters []dlq.Letter) error {
-	t := output.NewTable(w, "ID", "REASON", "ERROR", "CONSUMER", "MESSAGE", "STATE", "OWNER", "LAST FAILED")
-	t.Fit(output.Shares{"REASON": 3, "ERROR": 3, "CONSUMER": 1, "MESSAGE": 1, "OWNER": 1})
+// printLetters prints the table of a preview.
+func printLetters(w io.Writer, letters []dlq.Letter) error { return letterColumns{}.print(w, letters) }
+
+// letterColumns chooses the columns of a table of dead letters.
+type letterColumns struct{ wide, key bool }
+
+func (c letterColumns) print(w io.Writer, letters []dlq.Letter) error {
+	t := output.NewTable(w, c.titles()...)
+	if !c.wide {
+		t.Fit(output.Shares{"REASON": 3, "ERROR": 3, "CONSUMER": 1, "MESSAGE": 1, "OWNER": 1, "KEY": 1})
+	}
 	for i := range letters {
-		l := &letters[i]
-		t.Row(l.ID, l.Reason, firstOf(l.Errors), consumerName(l), l.Message.ID, l.State, l.Owner, output.Time(l.LastFailedAt))
+		t.Row(c.cells(&letters[i])...)
 	}
 	return t.Flush()
 }
 
-func printWideLetters(w io.Writer, letters []dlq.Letter) error {
-	t := output.NewTable(w, "ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR")
-	for i := range letters {
-		l := &letters[i]
-		t.Row(l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, output.Time(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors))
+func (c letterColumns) titles() []string {
+	titles := []string{"ID", "REASON", "ERROR", "CONSUMER", "MESSAGE", "STATE", "OWNER", "LAST FAILED"}
+	if c.wide {
+		titles = []string{"ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR"}
 	}
-	return t.Flush()
+	if c.key {
+		return append(titles, "KEY")
+	}
+	return titles
+}
+
+func (c letterColumns) cells(l *dlq.Letter) []any {
+	cells := []any{l.ID, l.Reason, firstOf(l.Errors), consumerName(l), l.Message.ID, l.State, l.Owner, output.Time(l.LastFailedAt)}
+	if c.wide {
+		cells = []any{l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, output.Time(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors)}
+	}
+	if c.key {
+		return append(cells, string(l.Message.Key))
+	}
+	return cells
 }
 
 func consumerName(l *dlq.Letter) string { return nameOr(l.Consumer, l.ConsumerID) }
@@ -148,6 +168,7 @@ func reasons() []string {
 }
 
 func reasonFlag(c *invocation) *string {
+	c.offer("reason", reasons()...)
 	return c.flags.String("reason", "", "filter by `reason`: "+strings.Join(reasons(), ", "))
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"embed"
 	"fmt"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
 func dlqPurge(c *invocation) runFunc {
@@ -42,13 +44,28 @@ func dlqPurge(c *invocation) runFunc {
 			if p.redactAfter > 0 {
 				fmt.Fprintf(&will, "delete payload and header values of %s that %s more than %s ago\n", which, closed, output.Age(p.redactAfter))
 			}
+			cfg := dlq.PurgeConfig{Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch}
+			p.count = func() ([]tally, error) { return countLetterPurge(ctx, conn, c.schema, cfg) }
 			return p.run(c, will.String(), func(line *output.Progress) ([]tally, error) {
-				done, err := store.Purge(ctx, conn, dlq.PurgeConfig{
-					Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch,
-					Progress: scanProgress(line, "dead letters purged"),
-				})
+				cfg.Progress = scanProgress(line, "dead letters purged")
+				done, err := store.Purge(ctx, conn, cfg)
 				return []tally{{"deleted", done.Deleted}, {"redacted", done.Redacted}}, err
 			})
 		})
 	}
+}
+
+//go:embed queries
+var queryFiles embed.FS
+
+// countLetterPurge counts the letters that a purge would change now. Its tallies have other
+// names than those of a purge, so that a script cannot take them for a result.
+func countLetterPurge(ctx context.Context, conn *pgx.Conn, schemaName string, cfg dlq.PurgeConfig) ([]tally, error) {
+	sql := sqlfiles.Load(queryFiles, schemaName)
+	var toDelete, toRedact int64
+	err := conn.QueryRow(ctx, sql("count_letter_purge"), cfg.MaxAge, cfg.RedactAfter, cfg.Open, cfg.Consumer).Scan(&toDelete, &toRedact)
+	if err != nil {
+		return nil, fmt.Errorf("count the dead letters to purge: %w", err)
+	}
+	return []tally{{"to delete", toDelete}, {"to redact", toRedact}}, nil
 }

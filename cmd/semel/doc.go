@@ -40,7 +40,8 @@
 // A helper of one group is a function in that group's files, not a method of invocation.
 //
 // Shells complete a new flag by themselves. They offer paths if its help text calls
-// the value `file` or `folder`.
+// the value `file` or `folder`. For -consumer they offer the names of consumers.
+// Declare a flag's fixed values with c.offer.
 //
 // # Tests
 //

@@ -55,6 +55,7 @@ func examine(c *invocation) runFunc {
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
 	d.kafka.Declare(c.flags, "also check Kafka topics")
+	c.offer("kafka-login", kafkaconn.Logins()...)
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: the `topics` that the consumers read, a,b,... (default those that the consumer's group has read)")
 	c.flags.StringVar(&d.group, "group", "", "Kafka: the `name` of the group (default the consumer's)")
 	c.flags.StringVar(&d.management, "amqp-management", "", "also check RabbitMQ queues; the `URL` of the management API, http://user@host:15672; prefer $"+managementVariable+" if it contains a password")

@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
 func TestDLQ_ListFitsTheScreen(t *testing.T) {
@@ -28,4 +30,25 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 		require.LessOrEqual(t, utf8.RuneCountInString(line)+strings.Count(line, "語"), 120, line)
 	}
 	require.NotContains(t, onScreen("dlq", "list", "-wide"), strings.Repeat("x", 61))
+}
+
+// Case T7: An operator who listed dead letters could not see which orders they held up. A terminal
+// now shows the key, and a pipe keeps the released columns unless -keys asks for it.
+func TestDLQ_ListShowsTheKey(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	deadLetters(t, db)
+
+	for _, args := range [][]string{{"dlq", "list"}, {"dlq", "list", "-wide"}} {
+		term := semelInTerminal(t, db, "xterm", 120, args...)
+		require.Zero(t, term.wait())
+
+		for _, list := range []string{term.screen(), mustRun(t, db, append(args, "-keys")...)} {
+			require.Regexp(t, `^ID .*  KEY\n`, list)
+			require.Regexp(t, `\n1 .*  order-1\n`, list)
+			require.Regexp(t, `\n3 .*  -\n`, list)
+		}
+		require.NotRegexp(t, `KEY|order-1`, mustRun(t, db, args...))
+	}
 }

@@ -51,7 +51,7 @@ func (c command) help(path string, w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "%s\n\nUsage: %s%s\n\n", c.summary, path, c.synopsis)
-	flags := c.flags()
+	flags := c.declared().flags
 	flags.SetOutput(w)
 	flags.PrintDefaults()
 	if c.note != "" {

@@ -30,6 +30,7 @@ func importIDs(c *invocation) runFunc {
 	c.flags.StringVar(&cfg.Column, "id", "", "`column` with the ids: uuid, text or an integer")
 	c.flags.StringVar(&cfg.Consumer, "consumer", "", "`name` of the consumer, as given to inbox.New")
 	c.flags.StringVar(&cfg.Case, "case", "", "convert ASCII letters to this `case`: upper or lower")
+	c.offer("case", "upper", "lower")
 	c.flags.IntVar(&cfg.Batch, "batch", 1000, "maximum number of ids per transaction")
 	f := c.confirmFlags("counts")
 	return func(ctx context.Context) error {

@@ -98,6 +98,7 @@ func inboxList(c *invocation) runFunc {
 	f := inbox.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
+	c.offer("state", states...)
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	key := c.flags.String("key", "", "only messages of this `key`")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")

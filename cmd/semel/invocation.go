@@ -33,13 +33,19 @@ type invocation struct {
 	args         []string
 	hasArguments bool
 
+	// argumentIsConsumer makes a shell complete the argument with the names of consumers.
+	argumentIsConsumer bool
+
+	// offers holds the fixed values that a shell completes, by the name of their flag.
+	offers map[string][]string
+
 	// needsNoYes is set by a command that changes rows without -yes.
 	needsNoYes bool
 }
 
 // newInvocation declares the flag that all commands share.
 func newInvocation(path string, stdout, stderr io.Writer) *invocation {
-	c := &invocation{path: path, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError)}
+	c := &invocation{path: path, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError), offers: map[string][]string{}}
 	c.flags.SetOutput(io.Discard)
 	c.flags.StringVar(&c.schema, "schema", schema.Default, "`name` of the schema that holds the tables")
 	return c
@@ -47,6 +53,12 @@ func newInvocation(path string, stdout, stderr io.Writer) *invocation {
 
 // takesArguments declares that the command accepts arguments beside its flags.
 func (c *invocation) takesArguments() { c.hasArguments = true }
+
+// takesConsumer declares that the command's one argument is the name of a consumer.
+func (c *invocation) takesConsumer() { c.hasArguments, c.argumentIsConsumer = true, true }
+
+// offer declares the values that a shell completes for a flag. It does not limit the flag to them.
+func (c *invocation) offer(flagName string, values ...string) { c.offers[flagName] = values }
 
 // parse reads the command line. Flags may precede or follow arguments.
 func (c *invocation) parse(words []string) error {

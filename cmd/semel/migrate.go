@@ -181,6 +181,7 @@ func migrationObjects(migrations []schema.Migration) []output.Object {
 
 func migratePrint(c *invocation) runFunc {
 	format := c.flags.String("format", "sql", "`name` of the format: sql, or goose or golang-migrate for one migration file of that tool")
+	c.offer("format", "sql", string(schema.Goose), string(schema.GolangMigrate))
 	down := c.flags.Bool("down", false, "print the down migrations")
 	from := versionFlag(c, "from", "current `version` of the schema (default 0, with -down the newest)")
 	to := versionFlag(c, "to", "target `version` (default the newest, with -down 0)")

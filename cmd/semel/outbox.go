@@ -54,6 +54,7 @@ func outboxList(c *invocation) runFunc {
 	}
 	f, quarantined := declareEventFilter(c)
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
+	c.offer("state", states...)
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 {

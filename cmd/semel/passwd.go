@@ -17,6 +17,7 @@ line of standard input. Add the printed line to the file of "semel console -user
 func passwd(c *invocation) runFunc {
 	c.takesArguments()
 	role := c.flags.String("role", login.View, "the user's `role`: view, or act to also decide and see payloads")
+	c.offer("role", login.View, login.Act)
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s takes one argument, the user's name; it reads the password from the terminal or standard input", c.path)

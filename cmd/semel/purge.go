@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -15,12 +17,15 @@ type purge struct {
 	// redactAfter is zero except in semel dlq purge, which has a flag for it.
 	redactAfter time.Duration
 
+	// count returns the numbers for a dry run. Only semel dlq purge has it.
+	count func() ([]tally, error)
+
 	batch  int
 	yes    bool
 	asJSON bool
 }
 
-// tally is the number of rows that one action changed.
+// tally is the number of rows that one action changed, or would change.
 type tally struct {
 	// done names the action, such as "deleted".
 	done string
@@ -56,7 +61,7 @@ func (p *purge) run(c *invocation, will string, do func(line *output.Progress) (
 		}
 	}
 	if !p.yes {
-		return errNotConfirmed
+		return cmp.Or(p.printCount(c.stdout), errNotConfirmed)
 	}
 	line := c.progressBar(p.asJSON)
 	tallies, err := do(line)
@@ -64,15 +69,30 @@ func (p *purge) run(c *invocation, will string, do func(line *output.Progress) (
 	if err != nil {
 		return err
 	}
+	return p.print(c.stdout, tallies)
+}
+
+func (p *purge) printCount(w io.Writer) error {
+	if p.count == nil {
+		return nil
+	}
+	tallies, err := p.count()
+	if err != nil {
+		return err
+	}
+	return p.print(w, tallies)
+}
+
+func (p *purge) print(w io.Writer, tallies []tally) error {
 	out := output.Object{}
 	for _, t := range tallies {
 		out[strings.ReplaceAll(t.done, " ", "_")] = t.n
 		if !p.asJSON {
-			fmt.Fprintf(c.stdout, "%d %s\n", t.n, t.done)
+			fmt.Fprintf(w, "%d %s\n", t.n, t.done)
 		}
 	}
 	if p.asJSON {
-		return output.JSON(c.stdout, out)
+		return output.JSON(w, out)
 	}
 	return nil
 }

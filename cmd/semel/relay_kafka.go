@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -49,9 +51,11 @@ var compressions = map[string]kgo.CompressionCodec{
 func declareProducer(c *invocation) *producerFlags {
 	f := &producerFlags{}
 	f.connection.Declare(c.flags, "publish to Kafka")
+	c.offer("kafka-login", kafkaconn.Logins()...)
 	c.flags.StringVar(&f.topic, "topic", "", "Kafka: the `topic` of all events (default the aggregate type of each)")
 	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` before the aggregate type in a topic's name")
 	c.flags.StringVar(&f.compression, "kafka-compression", "", "Kafka: compress with this `codec`: none, gzip, snappy, lz4 or zstd (default snappy)")
+	c.offer("kafka-compression", slices.Sorted(maps.Keys(compressions))...)
 	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: the most `bytes` of a batch, and so of an event (default batches of 1 MB; an event of up to 32 MB is sent alone)")
 	return f
 }

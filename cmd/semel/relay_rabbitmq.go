@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -39,6 +41,7 @@ func declareRabbitMQ(c *invocation) *rabbitMQFlags {
 	c.flags.BoolVar(&f.byType, "exchange-by-type", false, "RabbitMQ: publish to the exchange that has the name of an event's aggregate type")
 	c.flags.StringVar(&f.prefix, "exchange-prefix", "", "RabbitMQ: as -exchange-by-type, with this `text` before the aggregate type")
 	c.flags.StringVar(&f.key, "routing-key", "", "RabbitMQ: the event field to use as routing `key`: type, aggregate-type or aggregate-id (default type)")
+	c.offer("routing-key", slices.Sorted(maps.Keys(routingKeys))...)
 	return f
 }
 

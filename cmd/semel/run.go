@@ -102,7 +102,7 @@ func commands() []command {
 // an error to stderr before returning it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if len(args) > 0 && args[0] == completeRequest {
-		complete(args[1:], stdout)
+		complete(ctx, args[1:], stdout)
 		return nil
 	}
 	if len(args) > 0 && (args[0] == "-version" || args[0] == "--version") {
@@ -149,11 +149,11 @@ func (c command) execute(ctx context.Context, in *invocation, args []string) err
 	return err
 }
 
-// flags returns the flags of a command that is not a group.
-func (c command) flags() *flag.FlagSet {
+// declared returns an invocation with the flags of c, for help and completion.
+func (c command) declared() *invocation {
 	in := newInvocation(c.name, io.Discard, io.Discard)
 	c.declare(in)
-	return in.flags
+	return in
 }
 
 // find returns the subcommand of this name, or a usage error.

@@ -4,6 +4,7 @@
 -- Replaying letters stay. So do letters that the inbox refers to, which are the
 -- only copy of their message. Returns the found, deleted and redacted counts; a
 -- concurrent purge can lower the last two.
+-- cmd/semel/queries/count_letter_purge.sql repeats these rules for a dry run.
 -- Locks: the changed rows. A concurrently reopened letter has a new state or
 -- time, so it stays.
 -- Index: none, a TID range scan.

@@ -146,6 +146,9 @@ func (f *Flags) seed(broker string) (string, error) {
 	return host, nil
 }
 
+// Logins returns the values of -kafka-login.
+func Logins() []string { return []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"} }
+
 // loginOptions returns the client's options for SASL.
 func (f *Flags) loginOptions() ([]kgo.Opt, error) {
 	switch {

@@ -10,6 +10,9 @@ import (
 	"golang.org/x/term"
 )
 
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool { return terminalOf(w) != nil }
+
 // terminalOf returns the file of w if it is a terminal, and nil otherwise.
 func terminalOf(w io.Writer) *os.File {
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
@@ -21,7 +24,7 @@ func terminalOf(w io.Writer) *os.File {
 // Line prints one line. On a terminal, it cuts the line to [ScreenWidth].
 func Line(w io.Writer, format string, args ...any) {
 	line := OneLine(strings.TrimRight(fmt.Sprintf(format, args...), " "), math.MaxInt)
-	if terminalOf(w) != nil {
+	if IsTerminal(w) {
 		line = shorten(line, ScreenWidth)
 	}
 	fmt.Fprintln(w, line)

@@ -38,7 +38,7 @@ type Shares map[string]int
 
 // NewTable returns a table that [Table.Flush] prints to w.
 func NewTable(w io.Writer, titles ...string) *Table {
-	return &Table{w: w, onScreen: terminalOf(w) != nil, rows: [][]string{titles}}
+	return &Table{w: w, onScreen: IsTerminal(w), rows: [][]string{titles}}
 }
 
 // Fit limits the table to [ScreenWidth] on a terminal. Call it before [Table.Row].
