@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -143,7 +143,7 @@ func callsShow(c *invocation) runFunc {
 					return err
 				}
 				if len(r.Result) > 0 {
-					c.recordLook(ctx, conn, audit.Decision{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Detail: "result of " + r.Step})
+					warnUnrecorded(c, actions.NewStore(c.schema).LookAtResult(ctx, conn, r.Ref, systemLogin()))
 				}
 				if *asJSON {
 					whole = append(whole, wholeCall(r))

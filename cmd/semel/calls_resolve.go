@@ -10,12 +10,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 const resolveNote = `First ask the provider whether it executed the call.
@@ -46,20 +46,17 @@ func callsResolve(c *invocation) runFunc {
 	return func(ctx context.Context) error {
 		messages := c.args
 		r := calls.Resolution{}
-		decisions := 0
-		for _, d := range []struct {
-			given    bool
-			decision calls.Decision
-		}{{*done, calls.WasDone}, {*notDone, calls.NotDone}, {*retry, calls.Retry}} {
-			if d.given {
-				r.Decision = d.decision
-				decisions++
+		answers := 0
+		for answer, given := range map[calls.Decision]bool{calls.WasDone: *done, calls.NotDone: *notDone, calls.Retry: *retry} {
+			if given {
+				r.Decision = answer
+				answers++
 			}
 		}
 		switch {
 		case len(messages) == 0 || *consumer == "":
 			return c.usage("%s needs -consumer and the ids of messages: see \"semel calls list\"", c.path)
-		case decisions != 1:
+		case answers != 1:
 			return c.usage("give exactly one of -done, -not-done or -retry")
 		case *file != "" && (!*done || len(messages) > 1):
 			return c.usage("-result is for one message, with -done")
@@ -100,39 +97,36 @@ func callsResolve(c *invocation) runFunc {
 
 // resolveCalls previews the calls and, with -yes, resolves them.
 func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
-	d := decision[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
-	d.will, d.did = "mark as done", "marked as done"
+	p := proposal[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
+	p.will, p.did = "mark as done", "marked as done"
 	switch r.Decision {
 	case calls.WasDone:
 		if r.Result != nil {
-			d.will += fmt.Sprintf(", with a result of %d bytes", len(r.Result))
+			p.will += fmt.Sprintf(", with a result of %d bytes", len(r.Result))
 		} else {
-			d.will += ", without a result"
+			p.will += ", without a result"
 		}
 	case calls.NotDone:
-		d.will, d.did = "mark as not done, to be repeated under a new key", "marked as not done"
+		p.will, p.did = "mark as not done, to be repeated under a new key", "marked as not done"
 	case calls.Retry:
-		d.will, d.did = "allow a retry under the same key", "marked for retry"
+		p.will, p.did = "allow a retry under the same key", "marked for retry"
 	}
 	byID := map[string]*calls.Record{}
-	var changed []string
+	var resolved []*calls.Record
 	for i := range records {
 		id := records[i].Message + " " + records[i].Step
 		byID[id] = &records[i]
-		d.chosen = append(d.chosen, id)
+		p.chosen = append(p.chosen, id)
 	}
-	d.print = func() error { return printCalls(c.stdout, records) }
-	d.do = func(ids []string) (_ []string, err error) {
-		changed, err = recordEach(ctx, c, conn, ids, func(tx pgx.Tx, id string) (audit.Decision, bool, error) {
-			ref := byID[id].Ref
-			refs, err := store.Resolve(ctx, tx, r, ref)
-			return audit.Decision{
-				Action: audit.ResolveCall, By: r.By, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID, Detail: ref.Step + ": " + d.did,
-			}, len(refs) > 0, err
-		})
-		return changed, err
+	p.print = func() error { return printCalls(c.stdout, records) }
+	p.apply = func(id string) error {
+		call, err := actions.NewStore(c.schema).ResolveCall(ctx, conn, byID[id].Ref, r, nil)
+		if err == nil {
+			resolved = append(resolved, call)
+		}
+		return err
 	}
-	d.state = func(id string) (string, error) {
+	p.state = func(id string) (string, error) {
 		now, err := store.Load(ctx, conn, byID[id].Ref)
 		if errors.Is(err, calls.ErrNotFound) {
 			return gone, nil
@@ -140,16 +134,16 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		if err != nil {
 			return "", err
 		}
-		d.why[id] = whyNotResolved(now)
+		p.why[id] = whyNotResolved(now)
 		if confirmed.asJSON && now.UnderWay {
 			return now.State.String() + ", under way", nil // fixed value: scripts may compare it
 		}
 		return callState(now), nil
 	}
-	err := decide(c, confirmed, d)
-	for _, id := range changed {
+	err := previewAndApply(c, confirmed, p)
+	for _, call := range resolved {
 		if !confirmed.asJSON {
-			printNextStep(c.stdout, byID[id])
+			printNextStep(c.stdout, call)
 		}
 	}
 	return err

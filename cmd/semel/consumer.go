@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
@@ -228,8 +229,7 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 	if err := c.checkConsumer(ctx, conn, name); err != nil {
 		return err
 	}
-	store := health.NewStore(c.schema)
-	state := store.Read(ctx, conn)
+	state := health.NewStore(c.schema).Read(ctx, conn)
 	if err := state.Err(health.PartConsumers, health.PartActivity, health.PartMessages); err != nil {
 		return err
 	}
@@ -239,11 +239,11 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 	}
 	consumer := state.Consumers[i]
 	if consumer.Running {
-		return fmt.Errorf("retire consumer %q: %w", name, health.ErrRunning)
+		return fmt.Errorf("retire consumer %q: %w", name, actions.ErrRunning)
 	}
 	verb, result := "would retire", errNotConfirmed
 	if confirmed.yes {
-		if err := store.Retire(ctx, conn, name, by); err != nil {
+		if err := actions.NewStore(c.schema).Retire(ctx, conn, name, by); err != nil {
 			return err
 		}
 		verb, result = "retired", nil

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,12 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // Limits of the commands that change many rows.
@@ -27,9 +24,9 @@ const (
 	bulkShown = 20
 )
 
-// decision is a change to events, dead letters, messages or calls that an
-// operator must confirm with -yes.
-type decision[ID comparable] struct {
+// proposal is an action on events, dead letters, messages or calls. The command shows it as a
+// preview, and applies it only with -yes.
+type proposal[ID comparable] struct {
 	// noun is the plural for the rows, such as "events".
 	noun string
 
@@ -50,8 +47,8 @@ type decision[ID comparable] struct {
 	objects []output.Object
 	print   func() error
 
-	// do applies the change and returns the changed ids.
-	do func(ids []ID) ([]ID, error)
+	// apply calls the action for one row. It returns [actions.ErrUnchanged] if the row stays as it is.
+	apply func(id ID) error
 
 	// state returns the current state of a row, or gone.
 	state func(id ID) (state string, err error)
@@ -75,65 +72,79 @@ func willOrWould(confirmed bool) string {
 	return "would"
 }
 
-// decide previews the decision and, with -yes, applies it.
-func decide[ID comparable](c *invocation, f *confirmation, d decision[ID]) error {
-	if len(d.chosen) == 0 && !f.asJSON {
-		fmt.Fprintf(c.stdout, "no %s\n", d.noun)
+// previewAndApply shows the proposal and, with -yes, applies it.
+func previewAndApply[ID comparable](c *invocation, f *confirmation, p proposal[ID]) error {
+	if len(p.chosen) == 0 && !f.asJSON {
+		fmt.Fprintf(c.stdout, "no %s\n", p.noun)
 		return nil
 	}
-	if err := preview(c, f, d); err != nil {
+	if err := preview(c, f, p); err != nil {
 		return err
 	}
-	allSkipped := len(d.skipped) > 0 && len(d.skipped) == len(d.chosen)
+	allSkipped := len(p.skipped) > 0 && len(p.skipped) == len(p.chosen)
 	switch {
 	case !f.yes && allSkipped:
 		return errors.New("nothing was done, and -yes would change nothing")
 	case !f.yes:
 		return errNotConfirmed
 	}
-	changed, err := d.do(d.chosen)
-	return errors.Join(err, report(c, f, d, changed))
+	changed, err := applyEach(p.chosen, p.apply)
+	return errors.Join(err, report(c, f, p, changed))
+}
+
+// applyEach applies an action to one row at a time. It returns the changed rows, also with an error.
+func applyEach[Row any](rows []Row, apply func(Row) error) (changed []Row, err error) {
+	for _, row := range rows {
+		err := apply(row)
+		switch {
+		case err == nil:
+			changed = append(changed, row)
+		case !errors.Is(err, actions.ErrUnchanged):
+			return changed, err
+		}
+	}
+	return changed, nil
 }
 
 // preview shows the rows that -yes changes and, in a dry run, the others.
-func preview[ID comparable](c *invocation, f *confirmation, d decision[ID]) error {
+func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) error {
 	switch {
 	case f.asJSON && f.yes:
 		return nil
 	case f.asJSON:
-		return output.JSON(c.stdout, d.objects)
-	case len(d.skipped) < len(d.chosen):
-		fmt.Fprintf(c.stdout, "%s %s:\n", willOrWould(f.yes), d.will)
-		if err := d.print(); err != nil {
+		return output.JSON(c.stdout, p.objects)
+	case len(p.skipped) < len(p.chosen):
+		fmt.Fprintf(c.stdout, "%s %s:\n", willOrWould(f.yes), p.will)
+		if err := p.print(); err != nil {
 			return err
 		}
 	}
-	if len(d.skipped) > 0 && !f.yes {
-		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", display.Escape(strings.Join(d.skipped, "\n")))
+	if len(p.skipped) > 0 && !f.yes {
+		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", display.Escape(strings.Join(p.skipped, "\n")))
 	}
 	return nil
 }
 
 // report prints the number of changed rows and the reason for each unchanged
 // row.
-func report[ID comparable](c *invocation, f *confirmation, d decision[ID], changed []ID) error {
-	objects := make([]output.Object, 0, len(d.chosen))
+func report[ID comparable](c *invocation, f *confirmation, p proposal[ID], changed []ID) error {
+	objects := make([]output.Object, 0, len(p.chosen))
 	if !f.asJSON {
-		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", len(changed), len(d.chosen), d.did)
+		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", len(changed), len(p.chosen), p.did)
 	}
-	for _, id := range d.chosen {
-		state, err := d.state(id)
+	for _, id := range p.chosen {
+		state, err := p.state(id)
 		if err != nil {
 			return err
 		}
 		done := slices.Contains(changed, id)
 		o := output.Object{"id": id, "changed": done, "state": state}
 		if !done {
-			o.PutText("why", d.why[id])
+			o.PutText("why", p.why[id])
 		}
 		objects = append(objects, o)
 		if !done && !f.asJSON {
-			fmt.Fprintf(c.stdout, "%s is %s: %s\n", display.Escape(fmt.Sprint(id)), state, display.Escape(cmp.Or(d.why[id], d.unchanged)))
+			fmt.Fprintf(c.stdout, "%s is %s: %s\n", display.Escape(fmt.Sprint(id)), state, display.Escape(cmp.Or(p.why[id], p.unchanged)))
 		}
 	}
 	if f.asJSON {
@@ -141,8 +152,8 @@ func report[ID comparable](c *invocation, f *confirmation, d decision[ID], chang
 			return err
 		}
 	}
-	if left := len(d.chosen) - len(changed); left > 0 {
-		return fmt.Errorf("%d of %d %s were not changed", left, len(d.chosen), d.noun)
+	if left := len(p.chosen) - len(changed); left > 0 {
+		return fmt.Errorf("%d of %d %s were not changed", left, len(p.chosen), p.noun)
 	}
 	return nil
 }
@@ -184,35 +195,10 @@ func systemLogin() string {
 	return name
 }
 
-// recordEach applies a decision to one row at a time, in one transaction with its
-// record. It returns the ids for which apply reported a change.
-func recordEach[ID any](ctx context.Context, c *invocation, conn *pgx.Conn, ids []ID, apply func(pgx.Tx, ID) (audit.Decision, bool, error)) (changed []ID, err error) {
-	store := audit.NewStore(c.schema)
-	for _, id := range ids {
-		var applied bool
-		err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) (err error) {
-			var d audit.Decision
-			d, applied, err = apply(tx, id)
-			if err != nil || !applied {
-				return err
-			}
-			return store.Record(ctx, tx, d)
-		})
-		if err != nil {
-			return changed, err
-		}
-		if applied {
-			changed = append(changed, id)
-		}
-	}
-	return changed, nil
-}
-
-// recordLook records that the operator has seen a payload. If that fails, as on a
-// standby server, it only warns: the role can read the payload with SQL too.
-func (c *invocation) recordLook(ctx context.Context, conn *pgx.Conn, d audit.Decision) {
-	d.Action, d.By = audit.Look, systemLogin()
-	if err := audit.NewStore(c.schema).Record(ctx, conn, d); err != nil {
+// warnUnrecorded takes the result of recording a look at a payload. A failure, as on a standby
+// server, only causes a warning: the role can read the payload with SQL too.
+func warnUnrecorded(c *invocation, err error) {
+	if err != nil {
 		fmt.Fprintf(c.stderr, "this look at a payload is not recorded: %s\n", display.Escape(err.Error()))
 	}
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 func dlqCommands() []command {
@@ -210,7 +210,7 @@ func dlqShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			c.recordLook(ctx, conn, audit.Decision{LetterID: id})
+			warnUnrecorded(c, actions.NewStore(c.schema).LookAtLetter(ctx, conn, id, "", systemLogin()))
 			if *asJSON {
 				return output.JSON(c.stdout, withEdits(wholeLetter(l), edits))
 			}

@@ -12,12 +12,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 func dlqReplay(c *invocation) runFunc {
@@ -64,9 +64,9 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		}
 		return store.Replay(ctx, conn, l.ID, r.By)
 	}
-	d := decision[int64]{will: "replay", did: "queued for replay"}
+	p := proposal[int64]{will: "replay", did: "queued for replay"}
 	if reopen {
-		d.will, d.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
+		p.will, p.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
 		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.By) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
@@ -80,7 +80,7 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		return isUndecided(l) && !replaying, err
 	}
 	begun := 0
-	err := decideEach(ctx, c, ids, r.confirmation, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
+	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
 		err := again(conn, l)
 		if err == nil {
 			begun++
@@ -116,8 +116,8 @@ func dlqDiscard(c *invocation) runFunc {
 			return err
 		}
 		store := inbox.NewStore(c.schema)
-		d := decision[int64]{will: "discard without handling", did: "discarded"}
-		return decideEach(ctx, c, ids, r.confirmation, d, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
+		p := proposal[int64]{will: "discard without handling", did: "discarded"}
+		return decideLetters(ctx, c, ids, r.confirmation, p, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
 			return store.Discard(ctx, conn, l.ID, r.By)
 		})
 	}
@@ -144,15 +144,12 @@ func dlqAssign(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		d := decision[int64]{will: fmt.Sprintf("assign to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
+		p := proposal[int64]{will: fmt.Sprintf("assign to %q", *owner), did: fmt.Sprintf("assigned to %q", *owner), unchanged: "a closed dead letter needs no owner"}
 		if *owner == "" {
-			d.will, d.did = "remove the owner of", "unassigned"
+			p.will, p.did = "remove the owner of", "unassigned"
 		}
-		return decideLetters(ctx, c, ids, confirmed, d, ifUndecided, func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error) {
-			return recordEach(ctx, c, conn, ids, func(tx pgx.Tx, id int64) (audit.Decision, bool, error) {
-				assigned, err := store.Assign(ctx, tx, *owner, id)
-				return audit.Decision{Action: audit.Assign, By: name, LetterID: id, Detail: *owner}, len(assigned.Changed) > 0, err
-			})
+		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
+			return actions.NewStore(c.schema).Assign(ctx, conn, l.ID, *owner, name)
 		})
 	}
 }
@@ -182,7 +179,7 @@ func letterID(c *invocation, argument string) (int64, error) {
 	return id, nil
 }
 
-// precondition reports whether a decision would change the letter. It serves the
+// precondition reports whether an action would change the letter. It serves the
 // preview only: the store decides under its locks.
 type precondition func(conn *pgx.Conn, l *dlq.Letter) (bool, error)
 
@@ -192,9 +189,12 @@ func isUndecided(l *dlq.Letter) bool { return l.State == dlq.Open || l.State == 
 
 func isOpenWithPayload(l *dlq.Letter) bool { return l.State == dlq.Open && l.RedactedAt.IsZero() }
 
-// decideLetters previews a decision on dead letters and, with -yes, applies it.
+// letterAction calls the function of an action for one dead letter.
+type letterAction func(conn *pgx.Conn, l *dlq.Letter) error
+
+// decideLetters previews an action on dead letters and, with -yes, applies it.
 // An unknown id fails before any change.
-func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, store dlq.Store, ids []int64) ([]int64, error)) error {
+func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, p proposal[int64], applies precondition, action letterAction) error {
 	return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
 		var letters []dlq.Letter
 		for _, id := range ids {
@@ -209,19 +209,22 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 			l.Message.Payload, l.Message.Headers = nil, nil // bounds memory use
 			o := letterObject(l)
 			o["would_change"] = changes
-			d.objects = append(d.objects, o)
+			p.objects = append(p.objects, o)
 			if changes {
 				letters = append(letters, *l)
 				continue
 			}
-			why := cmp.Or(d.unchanged, whyNot(l))
+			why := cmp.Or(p.unchanged, whyNot(l))
 			o.PutText("why", why)
-			d.skipped = append(d.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
+			p.skipped = append(p.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
-		d.noun, d.chosen = "dead letters", ids
-		d.print = func() error { return printLetters(c.stdout, letters) }
-		d.do = func(ids []int64) ([]int64, error) { return do(conn, store, ids) }
-		d.state = func(id int64) (string, error) {
+		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
+		p.print = func() error { return printLetters(c.stdout, letters) }
+		p.apply = func(id int64) (err error) {
+			p.why[id], err = applyToLetter(ctx, conn, store, id, action)
+			return err
+		}
+		p.state = func(id int64) (string, error) {
 			l, err := store.Load(ctx, conn, id)
 			if errors.Is(err, dlq.ErrNotFound) {
 				return gone, nil
@@ -231,38 +234,28 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 			}
 			return string(l.State), nil
 		}
-		return decide(c, confirmed, d)
+		return previewAndApply(c, confirmed, p)
 	})
 }
 
-// decideEach applies a decision to one dead letter at a time. It skips letters
-// whose state does not allow the change.
-func decideEach(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, d decision[int64], applies precondition, do func(conn *pgx.Conn, l *dlq.Letter) error) error {
-	d.why = make(map[int64]string)
-	return decideLetters(ctx, c, ids, confirmed, d, applies, func(conn *pgx.Conn, store dlq.Store, ids []int64) (changed []int64, err error) {
-		for _, id := range ids {
-			l, err := store.Load(ctx, conn, id)
-			if errors.Is(err, dlq.ErrNotFound) { // purged meanwhile
-				d.why[id] = "it was purged"
-				continue
-			}
-			if err != nil {
-				return changed, err
-			}
-			err = do(conn, l)
-			switch {
-			case err == nil:
-				changed = append(changed, id)
-			case errors.Is(err, inbox.ErrNoDeadLetter) || errors.Is(err, inbox.ErrRedacted):
-				if l, err := store.Load(ctx, conn, id); err == nil {
-					d.why[id] = whyNot(l)
-				}
-			default:
-				return changed, err
-			}
-		}
-		return changed, nil
-	})
+// applyToLetter calls an action for a dead letter. If the letter's state does not allow the
+// action, it returns [actions.ErrUnchanged], and the reason if it knows one.
+func applyToLetter(ctx context.Context, conn *pgx.Conn, store dlq.Store, id int64, action letterAction) (why string, err error) {
+	l, err := store.Load(ctx, conn, id)
+	if errors.Is(err, dlq.ErrNotFound) {
+		return "it was purged", actions.ErrUnchanged
+	}
+	if err != nil {
+		return "", err
+	}
+	err = action(conn, l)
+	if !errors.Is(err, inbox.ErrNoDeadLetter) && !errors.Is(err, inbox.ErrRedacted) {
+		return "", err
+	}
+	if l, err := store.Load(ctx, conn, id); err == nil {
+		why = whyNot(l)
+	}
+	return why, actions.ErrUnchanged
 }
 
 // whyNot explains from its current state why a dead letter cannot be changed.

@@ -46,7 +46,7 @@ func dlqEdit(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		d := decision[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
+		p := proposal[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
 		applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 			if l.Encoded {
 				return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)
@@ -57,7 +57,7 @@ func dlqEdit(c *invocation) runFunc {
 			warnOfPayload(c.stderr, l.Message, payload)
 			return true, warnOfDoneCalls(ctx, c, conn, l)
 		}
-		err = decideEach(ctx, c, ids, confirmed, d, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
+		err = decideLetters(ctx, c, ids, confirmed, p, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
 			return repair.NewStore(c.schema).Edit(ctx, conn, l.ID, payload, name)
 		})
 		if err == nil && !confirmed.asJSON {

@@ -13,7 +13,7 @@
 //   - run.go, help.go: the tree of commands, exit codes and help texts
 //   - invocation.go: the command line
 //   - database.go: the connection to PostgreSQL
-//   - decide.go, purge.go: previews, -yes, and the audit record
+//   - decide.go, purge.go: previews, -yes and -by; the changes are in internal/operator/actions
 //   - message.go: a message with its headers and payload, as text and as JSON
 //   - monitor.go: the probes and metrics of the relay and the console
 //

@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -235,7 +235,7 @@ func inboxShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			c.recordLook(ctx, conn, audit.Decision{ConsumerID: w.ConsumerID, MessageID: w.MessageID, LetterID: w.DeadLetterID})
+			warnUnrecorded(c, actions.NewStore(c.schema).LookAtMessage(ctx, conn, &w.Record, systemLogin()))
 			if *asJSON {
 				return output.JSON(c.stdout, wholeStored(w))
 			}

@@ -3,13 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
@@ -53,39 +54,35 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 			ids = append(ids, id)
 		}
 	}
-	d := decision[string]{
+	p := proposal[string]{
 		noun: "messages", will: "make ready", did: "made ready", chosen: ids, why: make(map[string]string),
 		unchanged: "it only waits for a running consumer",
 	}
 	for _, seq := range seqs {
-		d.chosen = append(d.chosen, fmt.Sprint("seq ", seq))
+		p.chosen = append(p.chosen, fmt.Sprint("seq ", seq))
 	}
 	return withInbox(ctx, c, consumer, func(conn *pgx.Conn, store inbox.Store) error {
 		records, err := loadStored(ctx, conn, store, consumer, ids, seqs)
 		if err != nil {
 			return err
 		}
-		d.objects = storedObjects(records)
-		d.print = func() error { return printStored(c.stdout, records) }
+		p.objects = storedObjects(records)
+		p.print = func() error { return printStored(c.stdout, records) }
 		results := make(map[string]inbox.RunNowResult)
-		d.do = func(names []string) ([]string, error) {
-			return recordEach(ctx, c, conn, names, func(tx pgx.Tx, name string) (audit.Decision, bool, error) {
-				record := &records[slices.Index(names, name)]
-				r, err := store.RunRecordNow(ctx, tx, record)
-				if err != nil {
-					return audit.Decision{}, false, err
-				}
-				results[name], d.why[name] = r, whyNotNow(&r)
-				return audit.Decision{Action: audit.RunNow, By: by, ConsumerID: record.ConsumerID, MessageID: record.MessageID}, r.Changed, nil
-			})
+		p.apply = func(name string) error {
+			r, err := actions.NewStore(c.schema).RunNow(ctx, conn, &records[slices.Index(p.chosen, name)], by)
+			if err == nil || errors.Is(err, actions.ErrUnchanged) {
+				results[name], p.why[name] = r, whyNotNow(&r)
+			}
+			return err
 		}
-		d.state = func(id string) (string, error) {
+		p.state = func(id string) (string, error) {
 			if results[id].State == "" {
 				return gone, nil
 			}
 			return string(results[id].State), nil
 		}
-		return decide(c, confirmed, d)
+		return previewAndApply(c, confirmed, p)
 	})
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -119,7 +119,7 @@ func outboxShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			c.recordLook(ctx, conn, audit.Decision{EventID: r.ID})
+			warnUnrecorded(c, actions.NewStore(c.schema).LookAtEvent(ctx, conn, r.ID, systemLogin()))
 			if *asJSON {
 				return output.JSON(c.stdout, wholeEvent(r))
 			}

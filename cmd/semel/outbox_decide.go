@@ -6,33 +6,30 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/outbox"
 )
 
-// decideFunc applies a decision to an event and returns its id if it changed.
-type decideFunc func(store outbox.Store, ctx context.Context, tx pgx.Tx, id string) ([]string, error)
+// eventAction is a method of [actions.Store] that changes one event.
+type eventAction func(s actions.Store, ctx context.Context, db inbox.DB, id, by string, seen *actions.Seen) error
 
 func outboxRetry(c *invocation) runFunc {
-	d := decision[string]{will: "retry immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
-	return decideEvents(c, d, audit.RetryEvent, func(store outbox.Store, ctx context.Context, tx pgx.Tx, id string) ([]string, error) {
-		return store.Retry(ctx, tx, id)
-	})
+	p := proposal[string]{will: "retry immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}
+	return decideEvents(c, p, actions.Store.RetryEvent)
 }
 
 func outboxDiscard(c *invocation) runFunc {
-	d := decision[string]{will: "discard without publishing", did: "discarded", unchanged: "it cannot be discarded"}
-	return decideEvents(c, d, audit.DiscardEvent, func(store outbox.Store, ctx context.Context, tx pgx.Tx, id string) ([]string, error) {
-		return store.Discard(ctx, tx, id)
-	})
+	p := proposal[string]{will: "discard without publishing", did: "discarded", unchanged: "it cannot be discarded"}
+	return decideEvents(c, p, actions.Store.DiscardEvent)
 }
 
-func decideEvents(c *invocation, d decision[string], action audit.Action, do decideFunc) runFunc {
+func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc {
 	c.needsDatabase()
-	d.noun = "events"
+	p.noun = "events"
 	f, quarantined := declareEventFilter(c)
 	by := c.byFlag()
-	confirmed := c.confirmFlags(d.noun)
+	confirmed := c.confirmFlags(p.noun)
 	c.takesArguments()
 	return func(ctx context.Context) error {
 		ids := c.args
@@ -59,17 +56,12 @@ func decideEvents(c *invocation, d decision[string], action audit.Action, do dec
 				return err
 			}
 			for i := range records {
-				d.chosen = append(d.chosen, records[i].ID)
+				p.chosen = append(p.chosen, records[i].ID)
 			}
-			d.objects = eventObjects(records)
-			d.print = func() error { return printEvents(c.stdout, records) }
-			d.do = func(ids []string) ([]string, error) {
-				return recordEach(ctx, c, conn, ids, func(tx pgx.Tx, id string) (audit.Decision, bool, error) {
-					changed, err := do(store, ctx, tx, id)
-					return audit.Decision{Action: action, By: name, EventID: id}, len(changed) > 0, err
-				})
-			}
-			d.state = func(id string) (string, error) {
+			p.objects = eventObjects(records)
+			p.print = func() error { return printEvents(c.stdout, records) }
+			p.apply = func(id string) error { return action(actions.NewStore(c.schema), ctx, conn, id, name, nil) }
+			p.state = func(id string) (string, error) {
 				r, err := store.Load(ctx, conn, id)
 				if errors.Is(err, outbox.ErrNotFound) {
 					return gone, nil
@@ -79,7 +71,7 @@ func decideEvents(c *invocation, d decision[string], action audit.Action, do dec
 				}
 				return string(r.State), nil
 			}
-			return decide(c, confirmed, d)
+			return previewAndApply(c, confirmed, p)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -18,13 +19,6 @@ against their manifests first. If any file differs, nothing is restored.
 Restored events stay published or discarded, so no relay publishes them again. The next purge deletes
 them, and archives them again if archiving is on. Use -list to view events without restoring them.
 The database role needs the application and relay privileges ("semel migrate grants").`
-
-// restoredFile is an archive file and the result of restoring it.
-type restoredFile struct {
-	name              string
-	archived          *outbox.Archived
-	restored, skipped int
-}
 
 func outboxRestore(c *invocation) runFunc {
 	c.needsDatabase()
@@ -46,8 +40,10 @@ func outboxRestore(c *invocation) runFunc {
 			return listArchived(c.stdout, files, *asJSON)
 		}
 		c.needsNoYes = true
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
-			err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return restoreFiles(ctx, tx, store, files, line) })
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			progress := func(done int) { showFiles(line, done, len(files), "restored") }
+			progress(0)
+			err := actions.NewStore(c.schema).RestoreEvents(ctx, conn, files, progress)
 			line.Clear()
 			if err != nil {
 				return err
@@ -57,28 +53,15 @@ func outboxRestore(c *invocation) runFunc {
 	}
 }
 
-func restoreFiles(ctx context.Context, tx pgx.Tx, store outbox.Store, files []restoredFile, line *output.Progress) (err error) {
-	showFiles(line, 0, len(files), "restored")
-	for i := range files {
-		f := &files[i]
-		f.restored, f.skipped, err = store.Restore(ctx, tx, f.archived)
-		if err != nil {
-			return fmt.Errorf("restore %s: %w", f.name, err)
-		}
-		showFiles(line, i+1, len(files), "restored")
-	}
-	return nil
-}
-
 func showFiles(line *output.Progress, done, total int, verb string) {
 	line.Advance(float64(done)/float64(total), fmt.Sprintf("%d of %s %s", done, display.Count(total, "file"), verb))
 }
 
 // readArchived reads and verifies all files, so that a damaged file prevents
 // any change.
-func readArchived(ctx context.Context, names []string, line *output.Progress) ([]restoredFile, error) {
+func readArchived(ctx context.Context, names []string, line *output.Progress) ([]actions.ArchiveFile, error) {
 	showFiles(line, 0, len(names), "verified")
-	files := make([]restoredFile, len(names))
+	files := make([]actions.ArchiveFile, len(names))
 	for i, name := range names {
 		real, err := filepath.EvalSymlinks(name)
 		if err != nil {
@@ -88,16 +71,16 @@ func readArchived(ctx context.Context, names []string, line *output.Progress) ([
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
-		files[i] = restoredFile{name: name, archived: archived}
+		files[i] = actions.ArchiveFile{Name: name, Archived: archived}
 		showFiles(line, i+1, len(names), "verified")
 	}
 	return files, nil
 }
 
-func listArchived(w io.Writer, files []restoredFile, asJSON bool) error {
+func listArchived(w io.Writer, files []actions.ArchiveFile, asJSON bool) error {
 	var records []outbox.Record
 	for _, f := range files {
-		records = append(records, f.archived.Records()...)
+		records = append(records, f.Archived.Records()...)
 	}
 	if !asJSON {
 		return printEvents(w, records)
@@ -109,18 +92,18 @@ func listArchived(w io.Writer, files []restoredFile, asJSON bool) error {
 	return output.JSON(w, objects)
 }
 
-func printRestored(w io.Writer, files []restoredFile, asJSON bool) error {
+func printRestored(w io.Writer, files []actions.ArchiveFile, asJSON bool) error {
 	objects := make([]output.Object, len(files))
 	for i, f := range files {
-		m := f.archived.Manifest
+		m := f.Archived.Manifest
 		objects[i] = output.Object{
-			"file": f.name, "object": m.Object, "events": m.Events, "restored": f.restored, "skipped": f.skipped,
+			"file": f.Name, "object": m.Object, "events": m.Events, "restored": f.Restored, "skipped": f.Skipped,
 			"first_seq": m.FirstSeq, "last_seq": m.LastSeq, "sha256": m.SHA256,
 		}
 		objects[i].PutTime("archived_at", m.ArchivedAt)
 		objects[i].PutTime("retain_until", m.RetainUntil)
 		if !asJSON {
-			fmt.Fprintf(w, "%s: %s, %d restored, %d already present\n", display.Escape(f.name), display.Count(m.Events, "event"), f.restored, f.skipped)
+			fmt.Fprintf(w, "%s: %s, %d restored, %d already present\n", display.Escape(f.Name), display.Count(m.Events, "event"), f.Restored, f.Skipped)
 		}
 	}
 	if asJSON {

@@ -9,10 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -68,7 +67,9 @@ func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 		}
 	}
 	chosen := r.choose(open)
-	decided, err := r.decide(ctx, conn, chosen)
+	decided, err := applyEach(chosen, func(l lostcommits.Loss) error {
+		return actions.NewStore(r.schema).DecideLoss(ctx, conn, l, r.answer(), r.by)
+	})
 	if err := errors.Join(err, r.print(open, decided)); err != nil {
 		return err
 	}
@@ -104,22 +105,12 @@ func inState(losses []lostcommits.Loss, states ...lostcommits.State) []lostcommi
 	return slices.DeleteFunc(slices.Clone(losses), func(l lostcommits.Loss) bool { return !slices.Contains(states, l.State()) })
 }
 
-// decision returns the answer that the flags give, and its name in the audit.
-func (r *recoverCommand) decision() (lostcommits.Decision, audit.Action) {
+// answer returns the answer to a loss that the flags give.
+func (r *recoverCommand) answer() lostcommits.Decision {
 	if r.accept {
-		return lostcommits.Accept, audit.AcceptLoss
+		return lostcommits.Accept
 	}
-	return lostcommits.GoBack, audit.GoBack
-}
-
-// decide returns the losses that it has changed, also after an error.
-func (r *recoverCommand) decide(ctx context.Context, conn *pgx.Conn, chosen []lostcommits.Loss) ([]lostcommits.Loss, error) {
-	store := lostcommits.NewStore(r.schema)
-	answer, action := r.decision()
-	return recordEach(ctx, r.invocation, conn, chosen, func(tx pgx.Tx, l lostcommits.Loss) (audit.Decision, bool, error) {
-		applied, err := store.Decide(ctx, tx, l.ID, answer, r.by)
-		return audit.Decision{Action: action, By: r.by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}, applied, err
-	})
+	return lostcommits.GoBack
 }
 
 // explainUnchanged returns an error if a run without a change leaves the operator something to do.
@@ -181,7 +172,7 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss) error {
 func (r *recoverCommand) stillOpen(open, decided []lostcommits.Loss) (left []lostcommits.Loss) {
 	for _, l := range open {
 		if isAmong(l, decided) {
-			l.Decision, _ = r.decision()
+			l.Decision = r.answer()
 		}
 		if l.Decision != lostcommits.Accept {
 			left = append(left, l)
@@ -258,7 +249,7 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 func (r *recoverCommand) lossObject(l lostcommits.Loss, decided []lostcommits.Loss) output.Object {
 	state, changed := l.State(), isAmong(l, decided)
 	if changed {
-		l.Decision, _ = r.decision()
+		l.Decision = r.answer()
 	}
 	o := output.Object{"id": uuidText(l.ID.Bytes), "consumer": l.Consumer, "state": state, "changed": changed}
 	o.PutText("decision", string(l.Decision))
@@ -270,12 +261,4 @@ func (r *recoverCommand) lossObject(l lostcommits.Loss, decided []lostcommits.Lo
 		o["first_offset"], o["last_offset"], o["records"] = g.To-g.Left(), g.To-1, g.Left()
 	}
 	return o
-}
-
-// lossDetail describes a loss in the record of a decision.
-func lossDetail(l lostcommits.Loss) string {
-	if l.Gap == nil {
-		return fmt.Sprintf("%s to %s", output.Time(l.Since), output.Time(l.Until))
-	}
-	return fmt.Sprintf("group %s, topic %s, partition %d, offsets %s", l.Source, l.Gap.Topic, l.Gap.Number, offsetsLeft(l.Gap))
 }

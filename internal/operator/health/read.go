@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
@@ -47,31 +46,29 @@ type DB = lostcommits.DB
 
 // Store reads the state of one schema. It is safe for concurrent use.
 type Store struct {
-	limit     int64
-	sql       sqlfiles.Set
-	letters   dlq.Store
-	inbox     inbox.Store
-	outbox    outbox.Store
-	blocked   blockedkeys.Finder
-	losses    lostcommits.Store
-	pauses    consumerpause.Store
-	stories   story.Store
-	decisions audit.Store
+	limit   int64
+	sql     sqlfiles.Set
+	letters dlq.Store
+	inbox   inbox.Store
+	outbox  outbox.Store
+	blocked blockedkeys.Finder
+	losses  lostcommits.Store
+	pauses  consumerpause.Store
+	stories story.Store
 }
 
 // NewStore returns the store of a schema, whose name must be valid and not empty. It does no I/O.
 func NewStore(schemaName string) Store {
 	return Store{
-		limit:     maxCounted,
-		sql:       sqlfiles.Load(queryFiles, schemaName),
-		letters:   dlq.NewStore(schemaName),
-		inbox:     inbox.NewStore(schemaName),
-		outbox:    outbox.NewStore(schemaName),
-		blocked:   blockedkeys.NewFinder(schemaName),
-		losses:    lostcommits.NewStore(schemaName),
-		pauses:    consumerpause.NewStore(schemaName),
-		stories:   story.NewStore(schemaName),
-		decisions: audit.NewStore(schemaName),
+		limit:   maxCounted,
+		sql:     sqlfiles.Load(queryFiles, schemaName),
+		letters: dlq.NewStore(schemaName),
+		inbox:   inbox.NewStore(schemaName),
+		outbox:  outbox.NewStore(schemaName),
+		blocked: blockedkeys.NewFinder(schemaName),
+		losses:  lostcommits.NewStore(schemaName),
+		pauses:  consumerpause.NewStore(schemaName),
+		stories: story.NewStore(schemaName),
 	}
 }
 

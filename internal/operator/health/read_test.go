@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit"
@@ -231,7 +232,7 @@ func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	store := health.NewStore(b.Schema)
+	store := actions.NewStore(b.Schema)
 	scenes.StoppedSinceYesterday(t, b.DB)
 	application, _ := asRole(t, b, schema.Application)
 	require.ErrorIs(t, store.Retire(t.Context(), application, "billing", "ann"), consumerpause.ErrNoConsumer)
@@ -240,7 +241,7 @@ func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
 
 	stop := scenes.Run(t, scenes.NewInbox(t, b.DB, inbox.Config{}, func(*handler.Message) error { return nil }).Work)
 	testkit.Await(t, "a running consumer", func() bool { return read(t, b.DB).Consumers[0].Running })
-	require.ErrorIs(t, store.Retire(t.Context(), application, scenes.Consumer, "ben"), health.ErrRunning)
+	require.ErrorIs(t, store.Retire(t.Context(), application, scenes.Consumer, "ben"), actions.ErrRunning)
 	stop()
 	b.Exec(t, `UPDATE activity_processes SET seen_at = seen_at - interval '1 h'; UPDATE consumers SET retired_at = retired_at - interval '1 h'`)
 
