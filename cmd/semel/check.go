@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,30 +141,16 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 const checkNote = "Without a limit, it judges all concerns, as the console and the alerts do: failing and stopped consumers, " +
 	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those."
 
-// concernsTimeout bounds the read of the concerns, so that a locked table gives an answer too.
-const concernsTimeout = time.Minute
-
 // errUnjudged means that no concern needs a person, but some could not be read.
 var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
 
-// readConcerns uses a pool, because a part that times out loses its connection.
-func readConcerns(ctx context.Context, c *invocation) ([]health.Concern, error) {
-	ctx, cancel := context.WithTimeout(ctx, concernsTimeout)
-	defer cancel()
-	pool, err := c.openPool(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer pool.Close()
-	return health.Judge(health.NewStore(c.schema).Read(ctx, pool)), nil
-}
-
 // checkConcerns returns errProblem if a concern needs a person.
 func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
-	concerns, err := readConcerns(ctx, c)
-	if err := cmp.Or(context.Cause(ctx), err); err != nil {
+	o, err := readOverview(ctx, c, overviewTimeout)
+	if err != nil {
 		return err
 	}
+	concerns := o.Concerns
 	verdict := verdictOn(concerns)
 	if asJSON {
 		if err := output.JSON(c.stdout, output.Object{"ok": verdict == nil, "concerns": output.Objects(concerns, concernObject)}); err != nil {

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -16,7 +18,7 @@ import (
 
 func consumerCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List the consumers, and who has paused them.", declare: consumerList},
+		{name: "list", synopsis: " [flags]", summary: "List the consumers with their condition, and who has paused them.", declare: consumerList},
 		{
 			name: "pause", synopsis: " NAME [-why REASON] -yes [flags]", summary: "Pause a consumer in all its processes.", note: pauseNote,
 			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,
@@ -32,33 +34,52 @@ func consumerCommands() []command {
 	}
 }
 
+// listTimeout is short, because the list is useful without the counts of a locked table.
+const listTimeout = 10 * time.Second
+
 func consumerList(c *invocation) runFunc {
 	c.needsDatabase()
+	wide := c.flags.Bool("wide", false, "add the columns CONDITION, WAITING and DEAD in a pipe or a file too; a terminal always has them")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
-		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			states, err := consumerpause.NewStore(c.schema).List(ctx, conn)
-			switch {
-			case err != nil:
+		return c.withSchema(ctx, func(*pgx.Conn) error {
+			o, err := readOverview(ctx, c, listTimeout)
+			if err != nil {
 				return err
-			case *asJSON:
-				return output.JSON(c.stdout, output.Objects(states, consumerObject))
-			case len(states) == 0:
-				fmt.Fprintln(c.stdout, "no consumers")
-				return nil
 			}
-			t := output.NewTable(c.stdout, "CONSUMER", "STATE", "SINCE", "BY", "WHY")
-			t.Fit(output.Shares{"CONSUMER": 2, "BY": 1, "WHY": 2})
-			for _, s := range states {
-				state, since := "not paused", ""
-				if s.Paused() {
-					state, since = "paused", output.Time(s.Since)
-				}
-				t.Row(s.Consumer, state, since, s.By, s.Reason)
+			if err := o.Err(health.PartConsumers); err != nil {
+				return err
 			}
-			return t.Flush()
+			registered := slices.DeleteFunc(o.Summaries, func(s *health.Summary) bool { return s.Operator.Consumer == "" })
+			if *asJSON {
+				return output.JSON(c.stdout, output.Objects(registered, func(s *health.Summary) output.Object { return summaryObject(o, s) }))
+			}
+			return printConsumerList(c.stdout, registered, *wide || output.IsTerminal(c.stdout))
 		})
 	}
+}
+
+// printConsumerList prints only the released columns unless wide is set, because scripts read them.
+func printConsumerList(w io.Writer, consumers []*health.Summary, wide bool) error {
+	if len(consumers) == 0 {
+		fmt.Fprintln(w, "no consumers")
+		return nil
+	}
+	titles := []string{"CONSUMER", "STATE", "SINCE", "BY", "WHY"}
+	if wide {
+		titles = append(titles, "CONDITION", "WAITING", "DEAD")
+	}
+	t := output.NewTable(w, titles...)
+	t.Fit(output.Shares{"CONSUMER": 2, "BY": 1, "WHY": 2, "CONDITION": 2})
+	for _, c := range consumers {
+		state, since := "not paused", ""
+		if c.Operator.Paused() {
+			state, since = "paused", output.Time(c.Operator.Since)
+		}
+		cells := []any{c.Name, state, since, c.Operator.By, c.Operator.Reason, c.Condition(), c.Waiting, c.OpenLetters}
+		t.Row(cells[:len(titles)]...)
+	}
+	return t.Flush()
 }
 
 func consumerObject(s consumerpause.State) output.Object {

@@ -22,6 +22,9 @@ import (
 // chartSpan is the age of the oldest minute in the description of a group.
 const chartSpan = 6 * time.Hour
 
+// recentFor is how long after its last failure a group is called recent.
+const recentFor = 5 * time.Minute
+
 var (
 	groupID     = regexp.MustCompile(`^[0-9a-f]{12}$`)
 	errBadGroup = errors.New("a group is 12 hexadecimal digits, see \"semel dlq groups\"")
@@ -70,7 +73,7 @@ func dlqGroups(c *invocation) runFunc {
 				return err
 			}
 			if groups.Incomplete {
-				fmt.Fprintln(c.stderr, "old dead letters are missing from these figures: run this command once on a server that accepts writes")
+				fmt.Fprintln(c.stderr, "old dead letters are missing from these counts: run this command once on a server that accepts writes")
 			}
 			switch {
 			case f.Group != "" && groups.Total == 0:
@@ -108,7 +111,7 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 	fmt.Fprintf(w, "%s in %s\n", display.Count(groups.Letters, "open dead letter"), display.Count(groups.Total, "group"))
 	for i := range groups.List {
 		fmt.Fprintln(w)
-		printGroup(w, &groups.List[i])
+		printGroup(w, &groups.List[i], groups.At)
 	}
 	if more := groups.Total - int64(len(groups.List)); more > 0 {
 		fmt.Fprintf(w, "\nand %d more: raise -limit, or add a filter\n", more)
@@ -116,16 +119,20 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\nafter a fix: semel dlq replay -group GROUP -try 5\n")
 }
 
-func printGroup(w io.Writer, g *dlq.Group) {
-	trend := "ended"
+// trendOf says whether a group grows, and otherwise whether one of its letters has failed recently.
+func trendOf(g *dlq.Group, now time.Time) string {
 	switch {
 	case health.HasRate(g):
-		trend = fmt.Sprintf("%.1f more a minute", g.PerMinute)
-	case g.PerMinute > 0:
-		trend = "recent"
+		return fmt.Sprintf("%.1f more a minute", g.PerMinute)
+	case now.Sub(g.Last) < recentFor:
+		return "recent"
 	}
+	return "ended"
+}
+
+func printGroup(w io.Writer, g *dlq.Group, now time.Time) {
 	output.Line(w, "%s  %s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Reason, g.Type)
-	output.Line(w, "  %d open, %s to %s, %s", g.Count, output.Time(g.First), output.Time(g.Last), trend)
+	output.Line(w, "  %d open, %s to %s, %s", g.Count, output.Time(g.First), output.Time(g.Last), trendOf(g, now))
 	output.Line(w, "  error   %s", g.Pattern)
 	output.Line(w, "  sample  %d: %s", g.SampleID, firstOf(g.SampleErrors))
 }
@@ -137,7 +144,7 @@ func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.S
 		return err
 	}
 	if !asJSON {
-		printGroup(w, g)
+		printGroup(w, g, groups.At)
 		atLeast := ""
 		if f.BehindIsPartial {
 			atLeast = "at least "

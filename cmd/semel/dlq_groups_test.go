@@ -45,3 +45,17 @@ func TestDLQ_OneLetterHasNoRate(t *testing.T) {
 
 	require.Contains(t, mustRun(t, s.db, "dlq", "groups"), "Z, recent\n")
 }
+
+// Case T3: 30 letters died two minutes ago, and a try of five has just failed. The group was
+// shown with "12.0 more a minute", although no letter was new.
+func TestDLQ_FailedTryIsNoGrowth(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.exec(t, `
+		INSERT INTO dead_letters (consumer_id, message_id, reason, created_at, last_failed_at)
+		SELECT 1, gen_random_uuid(), 'exhausted', now() - interval '2 min', now() - CASE WHEN n > 5 THEN interval '2 min' ELSE '0' END
+		FROM generate_series(1, 30) AS n`)
+
+	require.Contains(t, mustRun(t, s.db, "dlq", "groups"), "Z, recent\n")
+}

@@ -190,10 +190,10 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
-			if concerns, err := readConcerns(ctx, d.invocation); err != nil {
+			if o, err := readOverview(ctx, d.invocation, overviewTimeout); err != nil {
 				add(doctor.QueryFailed("concern", "", err))
 			} else {
-				add(doctor.Concerns(concerns, d.consumer)...)
+				add(doctor.Concerns(o.Concerns, d.consumer)...)
 			}
 			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
 			add(doctor.InboxBacklogs(ctx, conn, d.schema, consumers)...)

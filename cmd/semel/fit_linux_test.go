@@ -52,3 +52,12 @@ func TestDLQ_ListShowsTheKey(t *testing.T) {
 		require.NotRegexp(t, `KEY|order-1`, mustRun(t, db, args...))
 	}
 }
+
+func TestConsumer_ListIsWideInATerminal(t *testing.T) {
+	t.Parallel()
+
+	term := semelInTerminal(t, badDay(t), "xterm", 120, "consumer", "list")
+
+	require.Zero(t, term.wait())
+	require.Regexp(t, `\nshipping +not paused .* does not run +unknown +3`, term.screen())
+}

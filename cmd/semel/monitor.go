@@ -139,7 +139,7 @@ func (m *monitor) routes(running, serving context.Context) http.Handler {
 	registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newFigureCollector(func(s *metrics.Snapshot) { m.read(serving, s) }),
+		newMetricCollector(func(s *metrics.Snapshot) { m.read(serving, s) }),
 	)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
@@ -187,9 +187,9 @@ func (m *monitor) check(ctx context.Context, w *watched) error {
 	return err
 }
 
-// figureCollector exports figures under the names of the module telemetry/prometheus.
+// metricCollector exports metrics under the names of the module telemetry/prometheus.
 // The command cannot import that module, because the module requires the library.
-type figureCollector struct {
+type metricCollector struct {
 	read func(*metrics.Snapshot)
 
 	// families is indexed by metrics.Metric.
@@ -202,8 +202,8 @@ type family struct {
 	labels    int
 }
 
-func newFigureCollector(read func(*metrics.Snapshot)) *figureCollector {
-	c := &figureCollector{read: read}
+func newMetricCollector(read func(*metrics.Snapshot)) *metricCollector {
+	c := &metricCollector{read: read}
 	for _, d := range metrics.Catalogue() {
 		name, valueType := strings.ReplaceAll(d.Name, ".", "_"), prometheus.GaugeValue
 		switch d.Kind {
@@ -218,14 +218,14 @@ func newFigureCollector(read func(*metrics.Snapshot)) *figureCollector {
 }
 
 // Describe implements [prometheus.Collector].
-func (c *figureCollector) Describe(ch chan<- *prometheus.Desc) {
+func (c *metricCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, f := range c.families {
 		ch <- f.desc
 	}
 }
 
 // Collect implements [prometheus.Collector].
-func (c *figureCollector) Collect(ch chan<- prometheus.Metric) {
+func (c *metricCollector) Collect(ch chan<- prometheus.Metric) {
 	s := metrics.NewSnapshot()
 	c.read(s)
 	for series, value := range s.Values {

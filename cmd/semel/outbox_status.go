@@ -47,7 +47,8 @@ func outboxStatus(c *invocation) runFunc {
 	}
 }
 
-func printOutboxStatus(w io.Writer, st *outbox.Status, slots []outbox.SlotStatus) error {
+// printKinds prints the unpublished events by aggregate type.
+func printKinds(w io.Writer, st *outbox.Status) error {
 	if len(st.Kinds) == 0 {
 		fmt.Fprintln(w, "no unpublished events")
 	} else {
@@ -65,6 +66,13 @@ func printOutboxStatus(w io.Writer, st *outbox.Status, slots []outbox.SlotStatus
 	}
 	if st.AtLeast {
 		fmt.Fprintln(w, "\ncounting stopped early: these are lower bounds")
+	}
+	return nil
+}
+
+func printOutboxStatus(w io.Writer, st *outbox.Status, slots []outbox.SlotStatus) error {
+	if err := printKinds(w, st); err != nil {
+		return err
 	}
 	fmt.Fprintln(w)
 	switch {

@@ -78,6 +78,7 @@ func root() command {
 
 func commands() []command {
 	return []command{
+		{name: "status", synopsis: " [flags]", summary: "Show the overview: concerns, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
 		{name: "migrate", summary: "Create and change the tables.", group: migrateCommands()},
 		{name: "dlq", summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
 		{name: "outbox", summary: "Manage the events in the outbox.", group: outboxCommands()},

@@ -79,7 +79,7 @@ func (s *State) CountErr(part Part) error {
 	return nil
 }
 
-// Count returns n, a count of the part, with what is known about the whole part.
+// Count returns n, a count of the part. It is a lower bound or unknown if the part is truncated or not counted.
 func (s *State) Count(part Part, n int64) Count {
 	switch {
 	case s.CountErr(part) != nil:

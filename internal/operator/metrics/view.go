@@ -24,12 +24,14 @@ type table struct {
 	add  func(view)
 }
 
+const messagesTable = "inbox_messages"
+
 func allTables() []table {
 	return []table{
 		outboxTable(),
 		{"calls", health.PartCalls, view.addCalls},
 		{"dead_letters", health.PartLetters, view.addLetters},
-		{"inbox_messages", health.PartMessages, view.addMessages},
+		{messagesTable, health.PartMessages, view.addMessages},
 		{"losses", health.PartLosses, view.addLosses},
 	}
 }
@@ -81,7 +83,7 @@ func (v view) addMessages() {
 		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")
 		v.add(ReadyAge, stored.OldestReady.Seconds(), name)
 		if stored.Behind > 0 && stored.Behind == stored.Total() { // no index finds the oldest of these
-			v.add(BacklogTruncated, 1, "inbox_messages")
+			v.add(BacklogTruncated, 1, messagesTable)
 			continue
 		}
 		v.add(StoredAge, stored.Oldest.Seconds(), name)

@@ -22,7 +22,7 @@ const prompt = "\n$ "
 
 var (
 	heading  = regexp.MustCompile(`(?m)^## (.+)$`)
-	readOnly = regexp.MustCompile(`^(semel (check|doctor|calls (list|show)|(dlq|inbox|outbox) (list|show|status)|migrate (status|grants))|psql|find)\b`)
+	readOnly = regexp.MustCompile(`^(semel (status|check|doctor|calls (list|show)|(dlq|inbox|outbox) (list|show|status)|migrate (status|grants))|psql|find)\b`)
 )
 
 // Each section's commands run on a database that has its symptom. Their output

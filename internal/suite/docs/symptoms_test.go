@@ -24,6 +24,7 @@ import (
 var symptoms = map[string]func(*testing.T, *testBundle){
 	"What needs a person": func(t *testing.T, b *testBundle) {
 		t.Helper()
+		b.cfg.Activity = inbox.ActivityOff // otherwise its condition changes with its first report
 		b.addDeadLetters(t, "evt_1")
 	},
 	"A consumer does not run": func(t *testing.T, b *testBundle) {
@@ -77,6 +78,7 @@ var symptoms = map[string]func(*testing.T, *testBundle){
 	},
 	"A consumer must stop for a while": func(t *testing.T, b *testBundle) {
 		t.Helper()
+		b.cfg.Activity = inbox.ActivityOff // otherwise its condition changes with its first report
 		b.fixed.Store(true)
 		b.process(t, handler.Processed, orderPaid("evt_1"))
 	},

@@ -1,0 +1,225 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/health"
+)
+
+const statusNote = "It shows the overview of the console: concerns, causes of dead letters, running jobs, consumers and unpublished events. " +
+	"For an exit code that tells whether a person is needed, use \"semel check\". For the settings, use \"semel doctor\"."
+
+func statusCodes() exitCodes {
+	return exitCodes{zero: "everything was read, also if a concern needs a person", one: "a part could not be read, or the command failed"}
+}
+
+// overviewTimeout bounds the read of the state, so that a locked table gives an answer too.
+const overviewTimeout = time.Minute
+
+// readOverview uses a pool, because a part that times out loses its connection.
+func readOverview(ctx context.Context, c *invocation, timeout time.Duration) (*health.Overview, error) {
+	timed, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	pool, err := c.openPool(timed)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	defer pool.Close()
+	return health.Summarize(health.NewStore(c.schema).Read(timed, pool)), context.Cause(ctx)
+}
+
+func status(c *invocation) runFunc {
+	c.needsDatabase()
+	asJSON := c.flags.Bool("json", false, "print JSON")
+	return func(ctx context.Context) error {
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			o, err := readOverview(ctx, c, overviewTimeout)
+			if err != nil {
+				return err
+			}
+			jobs, err := runningJobs(ctx, c, conn, o)
+			if err != nil {
+				return err
+			}
+			if *asJSON {
+				err = output.JSON(c.stdout, overviewObject(o, jobs))
+			} else {
+				err = printOverview(c.stdout, o, jobs)
+			}
+			if err == nil && len(o.Unread) > 0 {
+				return errUnjudged
+			}
+			return err
+		})
+	}
+}
+
+// runningJobs returns none if the dead letters could not be read, because the jobs would fail for the same reason.
+func runningJobs(ctx context.Context, c *invocation, conn *pgx.Conn, o *health.Overview) ([]repair.Job, error) {
+	if !o.Knows(health.PartLetters) {
+		return nil, nil
+	}
+	return repair.NewStore(c.schema).Jobs(ctx, conn, repair.JobFilter{State: repair.Running})
+}
+
+func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
+	fmt.Fprintf(w, "%s  %s\n", output.Time(o.At), headline(o))
+	if len(o.Concerns) > 0 {
+		fmt.Fprintln(w)
+	}
+	for i := range o.Concerns {
+		printConcern(w, &o.Concerns[i])
+	}
+	if len(jobs) > 0 {
+		fmt.Fprintln(w)
+		if err := printJobs(w, false, jobs...); err != nil {
+			return err
+		}
+	}
+	for _, section := range []func(io.Writer, *health.Overview) error{printCauses, printConsumers, printBacklog} {
+		if err := section(w, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func headline(o *health.Overview) string {
+	needed := 0
+	for _, c := range o.Concerns {
+		if c.Severity == health.NeedsPerson {
+			needed++
+		}
+	}
+	switch {
+	case needed == 1:
+		return "1 concern needs a person"
+	case needed > 1:
+		return fmt.Sprintf("%d concerns need a person", needed)
+	case len(o.Unread) > 0:
+		return "not everything could be checked"
+	}
+	return "nothing needs a person"
+}
+
+func printCauses(w io.Writer, o *health.Overview) error {
+	if len(o.Causes.List) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := output.NewTable(w, "GROUP", "CONSUMER", "DEAD", "TREND", "ERROR")
+	t.Fit(output.Shares{"CONSUMER": 1, "ERROR": 3})
+	for _, g := range o.Causes.List {
+		t.Row(g.ID, health.NameOf(g.Consumer, g.ConsumerID), g.Count, trendOf(&g, o.Causes.At), firstOf(g.SampleErrors))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	if o.Causes.Incomplete || o.Causes.Total > int64(len(o.Causes.List)) {
+		fmt.Fprintln(w, `there are more causes: see "semel dlq groups"`)
+	}
+	return nil
+}
+
+func printConsumers(w io.Writer, o *health.Overview) error {
+	if len(o.Summaries) == 0 {
+		if o.Knows(health.PartConsumers) {
+			fmt.Fprintln(w, "\nno consumer has started yet")
+		}
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := output.NewTable(w, "CONSUMER", "CONDITION", "HANDLED/MIN", "WAITING", "DEAD", "OLDEST")
+	t.Fit(output.Shares{"CONSUMER": 1, "CONDITION": 1})
+	for _, c := range o.Summaries {
+		oldest := ""
+		if c.Stored.Oldest > 0 {
+			oldest = output.Age(c.Stored.Oldest)
+		}
+		t.Row(c.Name, c.Condition(), c.Handled, c.Waiting, c.OpenLetters, oldest)
+	}
+	return t.Flush()
+}
+
+// printBacklog prints nothing if the events could not be read. A concern says so.
+func printBacklog(w io.Writer, o *health.Overview) error {
+	st := o.Outbox.Status
+	if st == nil {
+		return nil
+	}
+	fmt.Fprintln(w)
+	if err := printKinds(w, st); err != nil {
+		return err
+	}
+	if len(st.Relays) == 0 {
+		fmt.Fprintln(w, "no Semel relay runs")
+		return nil
+	}
+	names := make([]string, len(st.Relays))
+	for i, r := range st.Relays {
+		names[i] = r.Name
+	}
+	output.Line(w, "%s: %s", display.Count(int64(len(names)), "running relay"), strings.Join(names, ", "))
+	return nil
+}
+
+// overviewObject has null for each count and each part that is unknown.
+func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
+	out := output.Object{
+		"ok":        verdictOn(o.Concerns) == nil,
+		"concerns":  output.Objects(o.Concerns, concernObject),
+		"consumers": output.Objects(o.Summaries, func(c *health.Summary) output.Object { return summaryObject(o, c) }),
+		"groups":    nil,
+		"jobs":      nil,
+		"outbox":    nil,
+	}
+	out.PutTime("at", o.At)
+	if o.Knows(health.PartLetters) {
+		out["groups"] = output.Objects(o.Causes.List, func(g dlq.Group) output.Object { return groupObject(&g) })
+		out["jobs"] = output.Objects(jobs, func(j repair.Job) output.Object { return jobObject(&j) })
+	}
+	if o.Outbox.Status != nil {
+		events := statusObject(o.Outbox.Status)
+		delete(events, "rows") // only an estimate
+		out["outbox"] = events
+	}
+	return out
+}
+
+// summaryObject adds to the released object of a consumer.
+func summaryObject(o *health.Overview, c *health.Summary) output.Object {
+	pause := c.Operator
+	pause.Consumer = c.Name // one that is not registered has no pause
+	out := consumerObject(pause)
+	out.PutText("condition", c.Condition())
+	putCount(out, "handled_per_minute", c.Handled)
+	putCount(out, "waiting", c.Waiting)
+	putCount(out, "dead", c.OpenLetters)
+	putCount(out, "unknown_calls", o.Count(health.PartCalls, c.UnknownCalls.N))
+	out["stored"] = nil
+	if s := &c.Stored; o.CountErr(health.PartMessages) == nil {
+		out["stored"] = output.Object{"ready": s.Ready, "taken": s.Taken, "delayed": s.Delayed, "behind": s.Behind, "parked": s.Parked, "at_least": c.StoredAtLeast}
+	}
+	return out
+}
+
+// putCount sets null for an unknown count, and adds name_at_least to a lower bound.
+func putCount(o output.Object, name string, n health.Count) {
+	o[name] = n.N
+	if n.Unknown {
+		o[name] = nil
+	} else if n.AtLeast {
+		o[name+"_at_least"] = true
+	}
+}
