@@ -47,8 +47,9 @@ build() {
 }
 
 # step runs binary $2 on the database for check $1. It leaves the output in $tmp/out.
+# A program finds the command semel in its PATH.
 step() {
-	DATABASE_URL=$url "$tmp/$2" "${@:3}" >"$tmp/out" 2>"$tmp/log" || verdict "$1" "${*:2}: $(cat "$tmp/log")"
+	PATH=$tmp:$PATH DATABASE_URL=$url "$tmp/$2" "${@:3}" >"$tmp/out" 2>"$tmp/log" || verdict "$1" "${*:2}: $(cat "$tmp/log")"
 }
 
 # new_database sets url to an empty database. The programs use the default schema, so they cannot share one.
@@ -83,18 +84,24 @@ commands() {
 	done
 }
 
+# export_api writes the API of the module in folder $1 to file $2.
+export_api() {
+	(cd "$1" && "$apidiff" -m -w "$2" "$(go list -m)")
+}
+
 # The path of an api.gz within its release is the folder of its module.
 check_api() {
-	local record name
+	local record name module current
 	scripts/tools.sh apidiff
 	(cd "$records" && find -- * -name api.gz | sort) >"$tmp/apis"
 	while read -r record; do
 		name=${record%/api.gz}
+		module=$(dirname "${record#*/}")
+		# Loading a module takes most of the time, so all releases share one export.
+		current=$tmp/api-${module//\//-}
+		[ -f "$current" ] || export_api "$module" "$current" 2>"$tmp/log" || verdict "$name api" "apidiff: $(cat "$tmp/log")"
 		gzip -dc "$records/$record" >"$tmp/api"
-		(
-			cd "$(dirname "${record#*/}")"
-			"$apidiff" -m -incompatible "$tmp/api" "$(go list -m)"
-		) >"$tmp/changes" 2>"$tmp/log" || verdict "$name api" "apidiff: $(cat "$tmp/log")"
+		"$apidiff" -m -incompatible "$tmp/api" "$current" >"$tmp/changes" 2>"$tmp/log" || verdict "$name api" "apidiff: $(cat "$tmp/log")"
 		# schema.Version rises with each migration.
 		verdict "$name api" "$(awk '!(/^- \.\/schema\.Version: value changed from / && $NF > $(NF - 2))' "$tmp/changes")"
 	done <"$tmp/apis"
@@ -146,7 +153,7 @@ check_data() {
 record_api() {
 	local module
 	for module in "${public_modules[@]}"; do
-		(cd "$module" && GOFLAGS=-trimpath "$apidiff" -m -w "$tmp/api.zip" "$(go list -m)")
+		export_api "$module" "$tmp/api.zip"
 		# apidiff ignores internal packages, which are half of its file. Status 12: there are none.
 		zip -dq "$tmp/api.zip" '*/internal/*' >/dev/null || [ $? = 12 ]
 		mkdir -p "$1/$module"
@@ -189,6 +196,8 @@ record() {
 	mkdir "$new"
 	cd "$caller"
 	cd "$tree"
+	# Export data and the stacks of panics would otherwise hold the paths of this machine.
+	export GOFLAGS=-trimpath
 
 	build semel ./cmd/semel
 	commands | sort >"$new/cli.txt"

@@ -1,0 +1,4053 @@
+-- made by 'released seed' at de8d662
+--
+-- PostgreSQL database dump
+--
+
+
+-- Dumped from database version 15.18 (Debian 15.18-0+deb12u1)
+-- Dumped by pg_dump version 15.18 (Debian 15.18-0+deb12u1)
+
+SET statement_timeout = 0;
+SET lock_timeout = 0;
+SET idle_in_transaction_session_timeout = 0;
+SET client_encoding = 'UTF8';
+SET standard_conforming_strings = on;
+SELECT pg_catalog.set_config('search_path', '', false);
+SET check_function_bodies = false;
+SET xmloption = content;
+SET client_min_messages = warning;
+SET row_security = off;
+
+--
+-- Name: semel; Type: SCHEMA; Schema: -; Owner: -
+--
+
+CREATE SCHEMA semel;
+
+
+--
+-- Name: activity_figures_purged(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.activity_figures_purged() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET jit TO 'off'
+    AS $$
+BEGIN
+    UPDATE "semel".consumers AS c
+    SET counted_at = d.minute, counted_backlog = d.backlog
+    FROM (
+        SELECT DISTINCT ON (consumer_id) consumer_id, minute, coalesce(waiting, 0) + in_broker AS backlog
+        FROM deleted
+        WHERE in_broker IS NOT NULL
+        ORDER BY consumer_id, minute DESC
+    ) AS d
+    WHERE c.id = d.consumer_id
+        AND (c.counted_at IS NULL OR c.counted_at < d.minute)
+        AND NOT EXISTS (
+            SELECT
+            FROM "semel".activity_figures AS f
+            WHERE f.consumer_id = d.consumer_id AND f.minute > d.minute AND f.in_broker IS NOT NULL
+        );
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: activity_processes_purged(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.activity_processes_purged() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET jit TO 'off'
+    AS $$
+BEGIN
+    UPDATE "semel".consumers AS c
+    SET ran_until = greatest(c.ran_until, d.seen_at)
+    FROM (SELECT consumer_id, max(seen_at) AS seen_at FROM deleted WHERE NOT on_demand GROUP BY consumer_id) AS d
+    WHERE c.id = d.consumer_id
+        AND NOT EXISTS (
+            SELECT
+            FROM "semel".activity_processes AS p
+            WHERE p.consumer_id = d.consumer_id AND p.seen_at > d.seen_at AND NOT p.on_demand
+        );
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: as_text(bytea); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.as_text(bytes bytea) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT
+    SET search_path TO 'pg_catalog'
+    AS $$
+BEGIN
+    RETURN convert_from(bytes, 'UTF8');
+EXCEPTION
+    WHEN character_not_in_repertoire OR untranslatable_character THEN
+        RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: FUNCTION as_text(bytes bytea); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.as_text(bytes bytea) IS 'The bytes as text, NULL where they are none.';
+
+
+--
+-- Name: call_state_name(smallint); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.call_state_name(state smallint) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path TO 'pg_catalog'
+    RETURN CASE state WHEN 1 THEN 'started'::text WHEN 2 THEN 'done'::text WHEN 3 THEN 'failed'::text WHEN 4 THEN 'unknown'::text WHEN 5 THEN 'ready'::text ELSE ('state '::text || state) END;
+
+
+--
+-- Name: FUNCTION call_state_name(state smallint); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.call_state_name(state smallint) IS 'What has become of a call: started (nobody has told its end yet), done, failed (the provider or a person said so), unknown (a person has to look), ready (it may be made under its key: nothing was sent, or a person wants it again).';
+
+
+--
+-- Name: consumer_id(text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.consumer_id(name text) RETURNS integer
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN ((('x'::text || encode(SUBSTRING(sha256((int4send(octet_length(convert_to(name, 'UTF8'::name))) || convert_to(name, 'UTF8'::name))) FROM 1 FOR 4), 'hex'::text)))::bit(32))::integer;
+
+
+--
+-- Name: FUNCTION consumer_id(name text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.consumer_id(name text) IS 'The id of the consumer of this name.';
+
+
+--
+-- Name: dead_letter_deltas(bigint[]); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.dead_letter_deltas(ids bigint[]) RETURNS TABLE(id bigint, count integer, kind_id bigint, group_id bigint, died_at timestamp with time zone, consumer_id integer, reason text, message_type text, state text, owner text)
+    LANGUAGE plpgsql STABLE ROWS 100
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET jit TO 'off'
+    SET plan_cache_mode TO 'force_generic_plan'
+    AS $$
+BEGIN
+    RETURN QUERY
+    SELECT
+        d.id, 1,
+        ('x' || encode(substring(sha256(convert_to(ARRAY[
+            d.consumer_id::text, d.reason, coalesce(d.message_type, ''), d.state, coalesce(d.owner, '')
+        ]::text, 'UTF8')) FOR 8), 'hex'))::bit(64)::bigint,
+        CASE WHEN d.state = 'open' THEN ('x' || encode(substring(sha256(convert_to(ARRAY[
+            d.consumer_id::text, d.reason, coalesce(d.message_type, ''), "semel".error_cause(d.errors)
+        ]::text, 'UTF8')) FOR 6), 'hex'))::bit(48)::bigint END,
+        least(greatest(d.last_failed_at, '1000-01-01Z'), '9999-01-01Z'),
+        d.consumer_id, d.reason, coalesce(d.message_type, ''), d.state, coalesce(d.owner, '')
+    FROM "semel".dead_letters AS d
+    WHERE d.id = ANY (ids)
+    UNION ALL
+    SELECT e.id, -1, e.kind_id, e.group_id, e.died_at, k.consumer_id, k.reason, k.message_type, k.state, k.owner
+    FROM "semel".dead_letter_entries AS e
+    CROSS JOIN LATERAL (SELECT * FROM "semel".dead_letter_kinds AS n WHERE n.id = e.kind_id LIMIT 1) AS k
+    WHERE e.id = ANY (ids);
+END
+$$;
+
+
+--
+-- Name: FUNCTION dead_letter_deltas(ids bigint[]); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.dead_letter_deltas(ids bigint[]) IS 'The corrections of the index for some dead letters: each current letter counts 1, and each stored entry -1.';
+
+
+--
+-- Name: dead_letters_changed(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.dead_letters_changed() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+DECLARE
+    lowest  bigint;
+    highest bigint;
+BEGIN
+    IF TG_OP = 'TRUNCATE' THEN -- an inner TRUNCATE would fail if the outer one names these tables too
+        DELETE FROM "semel".dead_letter_changes;
+        DELETE FROM "semel".dead_letter_backlog;
+        DELETE FROM "semel".dead_letter_entries;
+        DELETE FROM "semel".dead_letter_kinds;
+        DELETE FROM "semel".dead_letter_groups;
+        DELETE FROM "semel".dead_letter_minutes;
+        RETURN NULL;
+    END IF;
+    WITH added AS (
+        INSERT INTO "semel".dead_letter_changes (letter_id) SELECT id FROM changed RETURNING seq
+    )
+    SELECT min(seq), max(seq) INTO lowest, highest FROM added;
+    IF highest / 128 > (lowest - 1) / 128 THEN
+        BEGIN
+            PERFORM "semel".index_dead_letters(highest - lowest + 2000, 0);
+        EXCEPTION
+            WHEN serialization_failure THEN
+                NULL; -- a later writer has a newer snapshot
+            WHEN OTHERS THEN -- the letter must be written; readers stay exact, but get slower
+                RAISE WARNING 'dead letters not indexed: % (SQLSTATE %)', SQLERRM, SQLSTATE;
+        END;
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: dead_letters_decided(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.dead_letters_decided() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+BEGIN
+    INSERT INTO "semel".decisions (action, decided_by, consumer_id, message_id, dead_letter_id)
+    VALUES (
+        CASE WHEN NEW.state = 'discarded' THEN 'discard' WHEN OLD.state = 'discarded' THEN 'reopen' ELSE 'replay' END,
+        NEW.decided_by, NEW.consumer_id, NEW.message_id, NEW.id
+    );
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: dead_letters_purged(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.dead_letters_purged() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET jit TO 'off'
+    AS $$
+BEGIN
+    IF TG_OP = 'UPDATE' THEN
+        UPDATE "semel".dead_letter_edits SET payload = NULL, key_id = NULL, redacted = true WHERE dead_letter_id = NEW.id;
+    ELSIF TG_OP = 'DELETE' THEN
+        DELETE FROM "semel".dead_letter_edits WHERE dead_letter_id = ANY (ARRAY(SELECT id FROM deleted));
+    ELSE
+        DELETE FROM "semel".dead_letter_edits;
+        DELETE FROM "semel".dead_letter_jobs;
+        DELETE FROM "semel".dead_letter_job_items;
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: dead_letters_replayed(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.dead_letters_replayed() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET jit TO 'off'
+    AS $$
+BEGIN
+    UPDATE "semel".dead_letter_job_items AS w
+    SET result = CASE NEW.state
+        WHEN 'open' THEN 'died_again'
+        WHEN 'discarded' THEN 'skipped'
+        ELSE coalesce((
+            SELECT CASE p.outcome WHEN 2 THEN 'superseded' WHEN 3 THEN 'skipped' END
+            FROM "semel".processed_messages AS p
+            WHERE p.consumer_id = NEW.consumer_id AND p.message_id = w.waiting_as
+        ), 'handled')
+    END
+    WHERE w.job_id = ANY (ARRAY(
+            SELECT j.id
+            FROM "semel".dead_letter_jobs AS j
+            WHERE j.action = 'replay' AND j.last_id >= NEW.id AND j.started > j.handled + j.superseded + j.skipped + j.died_again
+        ))
+        AND w.letter_id = NEW.id
+        AND num_nonnulls(w.waiting_as) = 1
+        AND w.result IS NULL;
+    RETURN NULL;
+END
+$$;
+
+
+--
+-- Name: error_cause(text[]); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.error_cause(errors text[]) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET standard_conforming_strings TO 'on'
+    AS $_$
+DECLARE
+    standard CONSTANT text := '^(?:archive/(?:tar|zip)|bufio|bytes|compress|container/(?:heap|list|ring)|context|crypto|database/sql'
+        '|encoding|errors|expvar|flag|fmt|hash|html|image|internal|io|iter|log|maps|math|mime|net|os|path|reflect|regexp|runtime'
+        '|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode|unique|vendor|weak)(?:/|\.[^/]*$)';
+    error    text COLLATE "C";
+    frames   text COLLATE "C";
+    frame    text COLLATE "C";
+BEGIN
+    FOREACH error IN ARRAY coalesce(errors, '{}') LOOP
+        frames := replace(error, E'\nruntime.Goexit(', E'\npanic(');
+        CONTINUE WHEN frames IS NULL OR strpos(frames, E'\npanic(') = 0;
+        FOREACH frame IN ARRAY (string_to_array(split_part(frames, E'\npanic(', -1), E'\n'))[2:] LOOP
+            CONTINUE WHEN starts_with(frame, E'\t') OR right(frame, 1) <> ')' OR frame ~ standard;
+            RETURN 'panic in ' || left(regexp_replace(frame, '\([^()]*\)$', ''), 300) || ': '
+                || "semel".error_pattern(split_part(coalesce(errors[1], '') COLLATE "C", E'\ngoroutine ', 1));
+        END LOOP;
+    END LOOP;
+    RETURN "semel".error_pattern(coalesce(errors[1], ''));
+END
+$_$;
+
+
+--
+-- Name: FUNCTION error_cause(errors text[]); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.error_cause(errors text[]) IS 'The pattern of the outermost error of a chain. If the chain has the stack of a panic, its function comes first.';
+
+
+--
+-- Name: error_pattern(text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.error_pattern(error text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET standard_conforming_strings TO 'on'
+    AS $$
+DECLARE
+    keep  CONSTANT text := E'\001\\&\001';
+    rest  text COLLATE "C" := replace(left(error, 1000), chr(1), ' ');
+    parts text[] COLLATE "C";
+    rule  text[];
+BEGIN
+    FOREACH rule SLICE 1 IN ARRAY ARRAY[
+        -- hint, expression, replacement
+        ['@', '[\w.+-]+@[\w.-]+', '*'],
+        ['[', '\[[\da-f]*:[\da-f:.]+\]', '*'],
+        ['?', '\?\w+=[^\s"]*', '*'],
+        ['_', '[a-z]+_[a-z]*[A-Z][A-Za-z]{8}\w*', '*'], -- an id without a digit
+        ['', '\m[A-Z][a-z][a-z],? (?:[A-Z][a-z][a-z] +\d|\d\d [A-Z][a-z][a-z] \d)', '0'], -- a date with names
+        ['SQLSTATE', 'SQLSTATE \w{5}', keep],
+        ['Error ', 'Error \d{4} \(\w{5}\)', keep],
+        ['exit status', 'exit status \d+', keep],
+        ['HTTP', 'HTTP(?:/[\d.]+)?[ :]+[1-5]\d\d\M', keep],
+        ['tatus', '[Ss]tatus[ :="]+[1-5]\d\d\M', keep],
+        ['ode', '[Cc]ode[ :="]+[1-5]\d\d\M', keep],
+        ['ed ', '(?:return|answer|respond)ed (?:with )?[1-5]\d\d\M', keep],
+        ['', '\m[45]\d\d [A-Z][a-z]', keep],
+        ['column "', 'column "\w+"', keep],
+        ['constraint "', 'constraint "\w+"', keep],
+        ['relation "', 'relation "\w+"', keep],
+        ['int', '\mu?int\d\d?\M', keep],
+        ['float', '\mfloat\d\d\M', keep],
+        ['x509', 'x509', keep],
+        ['UTF', 'UTF-?8', keep]
+    ] LOOP
+        IF strpos(rest, rule[1]) > 0 THEN
+            rest := regexp_replace(rest, rule[2], rule[3], 'g');
+        END IF;
+    END LOOP;
+    parts := string_to_array(rest, chr(1));
+    FOR i IN 1 .. cardinality(parts) BY 2 LOOP
+        parts[i] := regexp_replace(parts[i], '[\w-]*\d[\w\u00b5-]*', '*', 'g');
+    END LOOP;
+    RETURN left(regexp_replace(array_to_string(parts, ''), '\*(?:[ .,:/+]*\*)+', '*', 'g'), 500);
+END
+$$;
+
+
+--
+-- Name: FUNCTION error_pattern(error text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.error_pattern(error text) IS 'The start of an error text, with * for its ids, numbers, times and addresses.';
+
+
+--
+-- Name: fingerprint(text, bytea); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.fingerprint(type text, payload bytea) RETURNS bigint
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN ((('x'::text || encode(SUBSTRING(sha256((((int4send(octet_length(convert_to(COALESCE(type, ''::text), 'UTF8'::name))) || convert_to(COALESCE(type, ''::text), 'UTF8'::name)) || int4send(octet_length(COALESCE(payload, '\x'::bytea)))) || COALESCE(payload, '\x'::bytea))) FROM 1 FOR 8), 'hex'::text)))::bit(64))::bigint;
+
+
+--
+-- Name: FUNCTION fingerprint(type text, payload bytea); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.fingerprint(type text, payload bytea) IS 'The hash that tells two payloads of one id apart. NULL counts as empty.';
+
+
+--
+-- Name: index_dead_letters(bigint, integer); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.index_dead_letters(max_changes bigint, max_backlog integer) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET jit TO 'off'
+    SET plan_cache_mode TO 'force_generic_plan'
+    AS $$
+DECLARE
+    bound         bigint;
+    ids           bigint[] := '{}';
+    empty_kinds   tid[];
+    empty_groups  tid[];
+    empty_minutes tid[];
+BEGIN
+    IF NOT pg_try_advisory_xact_lock(pg_typeof(NULL::"semel".dead_letter_changes)::oid::int, 0) THEN
+        RETURN false;
+    END IF;
+    -- This write fails if the snapshot is older than the commit of the previous holder.
+    INSERT INTO "semel".dead_letter_backlog AS b DEFAULT VALUES
+    ON CONFLICT (id) DO UPDATE SET below = b.below
+    RETURNING b.below INTO bound;
+
+    IF bound IS NOT NULL AND max_backlog > 0 THEN
+        ids := ARRAY(SELECT d.id FROM "semel".dead_letters AS d WHERE d.id < bound ORDER BY d.id DESC LIMIT max_backlog);
+        UPDATE "semel".dead_letter_backlog SET below = ids[max_backlog];
+    END IF;
+    WITH taken AS (
+        DELETE FROM "semel".dead_letter_changes
+        WHERE seq = ANY (ARRAY(SELECT c.seq FROM "semel".dead_letter_changes AS c ORDER BY c.seq LIMIT max_changes))
+        RETURNING letter_id
+    )
+    SELECT ids || array_agg(letter_id) INTO ids FROM taken;
+
+    WITH deltas AS MATERIALIZED (
+        SELECT * FROM "semel".dead_letter_deltas(ids)
+    ), written AS (
+        INSERT INTO "semel".dead_letter_entries (id, kind_id, died_at, group_id)
+        SELECT id, kind_id, died_at, group_id FROM deltas WHERE count > 0
+        ON CONFLICT (id) DO UPDATE SET kind_id = excluded.kind_id, died_at = excluded.died_at, group_id = excluded.group_id
+    ), removed AS (
+        DELETE FROM "semel".dead_letter_entries
+        WHERE id = ANY (ARRAY(SELECT id FROM deltas GROUP BY id HAVING sum(count) < 0))
+    ), kinds AS (
+        INSERT INTO "semel".dead_letter_kinds AS t (id, consumer_id, reason, message_type, state, owner, count)
+        SELECT kind_id, consumer_id, reason, message_type, state, owner, sum(count) FROM deltas GROUP BY 1, 2, 3, 4, 5, 6
+        ON CONFLICT (id) DO UPDATE SET count = t.count + excluded.count
+        RETURNING t.ctid AS place, t.count
+    ), groups AS (
+        INSERT INTO "semel".dead_letter_groups AS t (group_id, kind_id, count)
+        SELECT group_id, kind_id, sum(count) FROM deltas WHERE group_id IS NOT NULL GROUP BY 1, 2
+        ON CONFLICT (group_id, kind_id) DO UPDATE SET count = t.count + excluded.count
+        RETURNING t.ctid AS place, t.count
+    ), minutes AS (
+        INSERT INTO "semel".dead_letter_minutes AS t (group_id, minute, count)
+        SELECT group_id, date_trunc('minute', died_at, 'UTC'), sum(count) FROM deltas WHERE group_id IS NOT NULL GROUP BY 1, 2
+        ON CONFLICT (group_id, minute) DO UPDATE SET count = t.count + excluded.count
+        RETURNING t.ctid AS place, t.count
+    )
+    SELECT
+        ARRAY(SELECT place FROM kinds WHERE count = 0),
+        ARRAY(SELECT place FROM groups WHERE count = 0),
+        ARRAY(SELECT place FROM minutes WHERE count = 0)
+    INTO empty_kinds, empty_groups, empty_minutes;
+
+    DELETE FROM "semel".dead_letter_kinds WHERE ctid = ANY (empty_kinds);
+    DELETE FROM "semel".dead_letter_groups WHERE ctid = ANY (empty_groups);
+    DELETE FROM "semel".dead_letter_minutes WHERE ctid = ANY (empty_minutes);
+    RETURN true;
+END
+$$;
+
+
+--
+-- Name: FUNCTION index_dead_letters(max_changes bigint, max_backlog integer); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.index_dead_letters(max_changes bigint, max_backlog integer) IS 'Moves changes, and letters that are older than the index, into the index. False: another transaction is doing so. It changes no dead letter.';
+
+
+--
+-- Name: message_id(text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.message_id(id text) RETURNS uuid
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN CASE WHEN (id ~ '^[0-9a-f]{8}-[0-9a-f]{4}-[0-79a-f][0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}$'::text) THEN (id)::uuid ELSE (SELECT (encode(set_byte(set_byte(h.h, 6, ((get_byte(h.h, 6) & 15) | 128)), 8, ((get_byte(h.h, 8) & 63) | 128)), 'hex'::text))::uuid AS encode FROM SUBSTRING(sha256((int4send(octet_length(convert_to(message_id.id, 'UTF8'::name))) || convert_to(message_id.id, 'UTF8'::name))) FROM 1 FOR 16) h(h)) END;
+
+
+--
+-- Name: FUNCTION message_id(id text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.message_id(id text) IS 'The uuid under which a message of this id is claimed.';
+
+
+--
+-- Name: outbox_lock(text, text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.outbox_lock(aggregate_type text, aggregate_id text) RETURNS void
+    LANGUAGE sql
+    RETURN pg_advisory_xact_lock(((('x'::text || encode(SUBSTRING(sha256((((((int4send(12) || convert_to('semel.outbox'::text, 'UTF8'::name)) || int4send(octet_length(convert_to(COALESCE(aggregate_type, ''::text), 'UTF8'::name)))) || convert_to(COALESCE(aggregate_type, ''::text), 'UTF8'::name)) || int4send(octet_length(convert_to(COALESCE(aggregate_id, ''::text), 'UTF8'::name)))) || convert_to(COALESCE(aggregate_id, ''::text), 'UTF8'::name))) FROM 1 FOR 8), 'hex'::text)))::bit(64))::bigint);
+
+
+--
+-- Name: FUNCTION outbox_lock(aggregate_type text, aggregate_id text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.outbox_lock(aggregate_type text, aggregate_id text) IS 'Makes other writers of this aggregate wait until the transaction ends. Take it before what the event tells of is read.';
+
+
+--
+-- Name: outbox_new_id(); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.outbox_new_id() RETURNS uuid
+    LANGUAGE sql PARALLEL SAFE
+    RETURN (SELECT (encode(OVERLAY(uuid_send(gen_random_uuid()) PLACING int8send(((((now.us / 1000) << 16) | (28672)::bigint) | (((now.us % (1000)::bigint) * 4096) / 1000))) FROM 1 FOR 8), 'hex'::text))::uuid AS encode FROM (SELECT ((EXTRACT(epoch FROM clock_timestamp()) * (1000000)::numeric))::bigint AS us) now);
+
+
+--
+-- Name: FUNCTION outbox_new_id(); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.outbox_new_id() IS 'An id for an event: a UUID of version 7, so that ids of later events are higher.';
+
+
+--
+-- Name: outbox_write_bytes(text, text, text, bytea, jsonb, uuid, bigint); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.outbox_write_bytes(aggregate_type text, aggregate_id text, event_type text, payload bytea, headers jsonb DEFAULT '{}'::jsonb, id uuid DEFAULT NULL::uuid, version bigint DEFAULT NULL::bigint) RETURNS uuid
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog'
+    SET standard_conforming_strings TO 'on'
+    AS $_$
+DECLARE
+    event   uuid := coalesce(id, "semel".outbox_new_id());
+    names   text[];
+    bytes   bytea[];
+    problem text;
+    remedy  text;
+BEGIN
+    headers := coalesce(headers, '{}');
+    IF jsonb_typeof(headers) <> 'object' THEN
+        RAISE EXCEPTION 'unusable event: headers is no JSON object'
+            USING ERRCODE = 'invalid_parameter_value', HINT = 'Give each header as a member of one object: {"tenant": "7"}.';
+    END IF;
+
+    -- Sizes and blanks are those of the bytes, whatever the encoding and the
+    -- collation of the database: the hex digits are those of all white space in UTF-8.
+    SELECT
+        f.field || CASE WHEN f.size > 255 THEN format(' has %s bytes, at most 255 are allowed', f.size) ELSE ' is empty' END,
+        CASE WHEN f.size > 255 THEN 'Shorten it, or put it into the payload.' ELSE 'Say it: consumers need it.' END
+    INTO problem, remedy
+    FROM (
+        SELECT t.field, t.required, octet_length(convert_to(t.value, 'UTF8')) AS size, encode(convert_to(t.value, 'UTF8'), 'hex') AS hex
+        FROM (
+            VALUES
+                ('aggregate_type', aggregate_type, true),
+                ('aggregate_id', aggregate_id, true),
+                ('event_type', event_type, true),
+                ('header content-type', headers ->> 'content-type', false),
+                ('header correlation-id', headers ->> 'correlation-id', false),
+                ('header causation-id', headers ->> 'causation-id', false),
+                ('header source', headers ->> 'source', false)
+            UNION ALL
+            SELECT 'the name of a header', n.name, true
+            FROM jsonb_object_keys(headers) AS n (name)
+        ) AS t (field, value, required)
+    ) AS f
+    WHERE f.size > 255
+       OR f.required AND (f.hex IS NULL OR f.hex ~ '^(09|0a|0b|0c|0d|20|c285|c2a0|e19a80|e2808[0-9a]|e280a[89f]|e2819f|e38080)*$')
+    LIMIT 1;
+
+    IF problem IS NULL THEN
+        SELECT
+            format('header %s ', quote_ident(left(h.name, 64))) || CASE
+                WHEN jsonb_typeof(h.value) IN ('array', 'object') THEN 'is a JSON ' || jsonb_typeof(h.value)
+                WHEN h.name = 'occurred-at' THEN 'is no time'
+                WHEN h.name = o.name THEN 'is not for the writer to set'
+                ELSE 'is one of ours in other letters'
+            END,
+            CASE
+                WHEN jsonb_typeof(h.value) IN ('array', 'object') THEN 'A header is text: put this into the payload, or give its text as a string.'
+                WHEN h.name = 'occurred-at' THEN 'Write it as RFC 3339 does: 2026-03-01T12:00:00Z.'
+                WHEN h.name = o.name THEN o.remedy
+                ELSE format('Write %s.', o.name)
+            END
+        INTO problem, remedy
+        FROM jsonb_each(headers) AS h (name, value)
+        LEFT JOIN (
+            VALUES
+                ('message-id', 'It is the parameter id.'),
+                ('message-type', 'It is the parameter event_type.'),
+                ('message-key', 'It is the parameter aggregate_id.'),
+                ('message-version', 'It is the parameter version.'),
+                ('publish-attempt', 'The relay counts.'),
+                ('content-type', NULL),
+                ('correlation-id', NULL),
+                ('causation-id', NULL),
+                ('source', NULL),
+                ('occurred-at', NULL)
+        ) AS o (name, remedy) ON o.name = lower(h.name COLLATE "C")
+        WHERE jsonb_typeof(h.value) IN ('array', 'object')
+           OR o.remedy IS NOT NULL
+           OR o.name <> h.name
+           OR h.name = 'occurred-at' AND (headers ->> 'occurred-at')
+                !~ '^(?!0000)\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)$'
+        LIMIT 1;
+    END IF;
+
+    IF problem IS NULL AND octet_length(payload) > 16777216 THEN
+        problem := format('the payload has %s bytes, at most 16777216 are allowed', octet_length(payload));
+        remedy := 'Put it elsewhere and send where it is.';
+    END IF;
+    IF problem IS NOT NULL THEN
+        RAISE EXCEPTION 'unusable event: %', problem USING ERRCODE = 'invalid_parameter_value', HINT = remedy;
+    END IF;
+
+    SELECT array_agg(h.name), array_agg(convert_to(h.value, 'UTF8'))
+    INTO names, bytes
+    FROM jsonb_each_text(headers) AS h (name, value)
+    WHERE h.name NOT IN ('content-type', 'correlation-id', 'causation-id', 'source', 'occurred-at');
+
+    -- First the aggregate, then its number: seq is drawn by the next statement.
+    PERFORM "semel".outbox_lock(aggregate_type, aggregate_id);
+    INSERT INTO "semel".outbox (
+        id, aggregatetype, aggregateid, type, version, payload, content_type, occurred_at,
+        correlation_id, causation_id, source, header_names, header_values
+    )
+    VALUES (
+        event, aggregate_type, aggregate_id, event_type, nullif(version, 0), payload,
+        nullif(headers ->> 'content-type', ''), (headers ->> 'occurred-at')::timestamptz,
+        nullif(headers ->> 'correlation-id', ''), nullif(headers ->> 'causation-id', ''), nullif(headers ->> 'source', ''),
+        names, bytes
+    );
+    RETURN event;
+END
+$_$;
+
+
+--
+-- Name: FUNCTION outbox_write_bytes(aggregate_type text, aggregate_id text, event_type text, payload bytea, headers jsonb, id uuid, version bigint); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.outbox_write_bytes(aggregate_type text, aggregate_id text, event_type text, payload bytea, headers jsonb, id uuid, version bigint) IS 'Writes an event in the transaction of its caller, with any bytes as its payload. NULL is a tombstone. Returns its id.';
+
+
+--
+-- Name: outbox_write(text, text, text, jsonb, jsonb, uuid, bigint); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.outbox_write(aggregate_type text, aggregate_id text, event_type text, payload jsonb, headers jsonb DEFAULT '{}'::jsonb, id uuid DEFAULT NULL::uuid, version bigint DEFAULT NULL::bigint) RETURNS uuid
+    LANGUAGE sql
+    RETURN semel.outbox_write_bytes(aggregate_type, aggregate_id, event_type, convert_to((payload)::text, 'UTF8'::name), ((CASE WHEN (payload IS NULL) THEN '{}'::text ELSE '{"content-type": "application/json"}'::text END)::jsonb || COALESCE(headers, '{}'::jsonb)), id, version);
+
+
+--
+-- Name: FUNCTION outbox_write(aggregate_type text, aggregate_id text, event_type text, payload jsonb, headers jsonb, id uuid, version bigint); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.outbox_write(aggregate_type text, aggregate_id text, event_type text, payload jsonb, headers jsonb, id uuid, version bigint) IS 'Writes an event in the transaction of its caller. Headers: {"tenant": "7"}; content-type, correlation-id, causation-id, source and occurred-at are what they are on the wire. Returns its id.';
+
+
+--
+-- Name: outcome_name(smallint); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.outcome_name(outcome smallint) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN CASE outcome WHEN 1 THEN 'processed'::text WHEN 2 THEN 'superseded'::text WHEN 3 THEN 'skipped'::text WHEN 4 THEN 'stored'::text WHEN 5 THEN 'dead'::text ELSE ('outcome '::text || outcome) END;
+
+
+--
+-- Name: FUNCTION outcome_name(outcome smallint); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.outcome_name(outcome smallint) IS 'What the number of an outcome means.';
+
+
+--
+-- Name: record_look(text, integer, uuid, bigint, uuid, text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.record_look(decided_by text, consumer_id integer, message_id uuid, dead_letter_id bigint, event_id uuid, detail text) RETURNS void
+    LANGUAGE sql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $_$
+    INSERT INTO "semel".decisions (action, decided_by, consumer_id, message_id, dead_letter_id, event_id, detail)
+    VALUES ('look', left($1, 255), $2, $3, $4, $5, left($6, 1000))
+$_$;
+
+
+--
+-- Name: FUNCTION record_look(decided_by text, consumer_id integer, message_id uuid, dead_letter_id bigint, event_id uuid, detail text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.record_look(decided_by text, consumer_id integer, message_id uuid, dead_letter_id bigint, event_id uuid, detail text) IS 'Records a look at a payload, also for a role that may only read.';
+
+
+--
+-- Name: shard(text, text); Type: FUNCTION; Schema: semel; Owner: -
+--
+
+CREATE FUNCTION semel.shard(aggregatetype text, aggregateid text) RETURNS smallint
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN (get_byte(sha256((((int4send(octet_length(convert_to(aggregatetype, 'UTF8'::name))) || convert_to(aggregatetype, 'UTF8'::name)) || int4send(octet_length(convert_to(aggregateid, 'UTF8'::name)))) || convert_to(aggregateid, 'UTF8'::name))), 0))::smallint;
+
+
+--
+-- Name: FUNCTION shard(aggregatetype text, aggregateid text); Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON FUNCTION semel.shard(aggregatetype text, aggregateid text) IS 'The shard of an aggregate, 0 to 255.';
+
+
+SET default_tablespace = '';
+
+SET default_table_access_method = heap;
+
+--
+-- Name: activity_figures; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.activity_figures (
+    minute timestamp with time zone NOT NULL,
+    keep_until timestamp with time zone DEFAULT (now() + '7 days'::interval) NOT NULL,
+    handled bigint DEFAULT 0 NOT NULL,
+    duplicates bigint DEFAULT 0 NOT NULL,
+    dead bigint DEFAULT 0 NOT NULL,
+    failed bigint DEFAULT 0 NOT NULL,
+    unrecorded bigint DEFAULT 0 NOT NULL,
+    waiting bigint,
+    in_broker bigint,
+    consumer_id integer NOT NULL
+)
+WITH (fillfactor='90');
+
+
+--
+-- Name: TABLE activity_figures; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.activity_figures IS 'The counts of each consumer and minute, summed over its processes.';
+
+
+--
+-- Name: COLUMN activity_figures.failed; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_figures.failed IS 'Failed attempts.';
+
+
+--
+-- Name: COLUMN activity_figures.unrecorded; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_figures.unrecorded IS 'Rows that are missing in activity_messages, because a buffer was full.';
+
+
+--
+-- Name: COLUMN activity_figures.waiting; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_figures.waiting IS 'A sample of the stored messages, at most 100,000. NULL is unknown.';
+
+
+--
+-- Name: activity_messages; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.activity_messages (
+    at timestamp with time zone NOT NULL,
+    keep_until timestamp with time zone DEFAULT (now() + '7 days'::interval) NOT NULL,
+    message_id uuid NOT NULL,
+    process_id uuid,
+    consumer_id integer NOT NULL,
+    attempt integer DEFAULT 0 NOT NULL,
+    outcome text NOT NULL,
+    message_text text,
+    message_type text,
+    key bytea,
+    correlation_id text,
+    error text,
+    id bigint NOT NULL
+);
+
+
+--
+-- Name: TABLE activity_messages; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.activity_messages IS 'Failed attempts, and with ActivityAll every outcome. It holds no payloads.';
+
+
+--
+-- Name: COLUMN activity_messages.outcome; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_messages.outcome IS 'The name of an outcome, or failed for an attempt.';
+
+
+--
+-- Name: activity_messages_id_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.activity_messages ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.activity_messages_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: activity_outbox; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.activity_outbox (
+    minute timestamp with time zone NOT NULL,
+    keep_until timestamp with time zone DEFAULT (now() + '7 days'::interval) NOT NULL,
+    waiting bigint NOT NULL,
+    aggregatetype text NOT NULL
+);
+
+
+--
+-- Name: TABLE activity_outbox; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.activity_outbox IS 'A sample of the unpublished events of each minute in which a relay ran.';
+
+
+--
+-- Name: activity_pauses; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.activity_pauses (
+    began_at timestamp with time zone NOT NULL,
+    ended_at timestamp with time zone,
+    keep_until timestamp with time zone DEFAULT (now() + '7 days'::interval) NOT NULL,
+    number bigint NOT NULL,
+    process_id uuid NOT NULL,
+    cause text NOT NULL,
+    dependency text DEFAULT ''::text NOT NULL,
+    error text DEFAULT ''::text NOT NULL
+);
+
+
+--
+-- Name: TABLE activity_pauses; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.activity_pauses IS 'The times in which a process waited for the database, a dependency or a broker.';
+
+
+--
+-- Name: COLUMN activity_pauses.ended_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_pauses.ended_at IS 'NULL if the pause continues, or if its process crashed.';
+
+
+--
+-- Name: activity_processes; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.activity_processes (
+    started_at timestamp with time zone NOT NULL,
+    seen_at timestamp with time zone NOT NULL,
+    stopped_at timestamp with time zone,
+    keep_until timestamp with time zone DEFAULT (now() + '7 days'::interval) NOT NULL,
+    writes bigint DEFAULT 0 NOT NULL,
+    id uuid NOT NULL,
+    consumer_id integer,
+    on_demand boolean DEFAULT false NOT NULL,
+    name text NOT NULL,
+    version text DEFAULT ''::text NOT NULL,
+    in_broker jsonb
+)
+WITH (fillfactor='50');
+
+
+--
+-- Name: TABLE activity_processes; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.activity_processes IS 'One row for each start of a consumer or a relay.';
+
+
+--
+-- Name: COLUMN activity_processes.writes; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_processes.writes IS 'The number of the last write. A repeated write is recognized by it, and counts once.';
+
+
+--
+-- Name: COLUMN activity_processes.consumer_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_processes.consumer_id IS 'NULL for a relay.';
+
+
+--
+-- Name: COLUMN activity_processes.on_demand; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_processes.on_demand IS 'The program calls only Process or Store, so it writes nothing while it is idle.';
+
+
+--
+-- Name: COLUMN activity_processes.in_broker; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.activity_processes.in_broker IS 'The backlog of each queue or partition that the process reads.';
+
+
+--
+-- Name: archive_batches; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.archive_batches (
+    begun_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    archived_at timestamp with time zone,
+    retain_until timestamp with time zone,
+    verified_at timestamp with time zone,
+    done_at timestamp with time zone,
+    first_seq bigint,
+    last_seq bigint,
+    id uuid NOT NULL,
+    events integer,
+    object text,
+    sha256 bytea,
+    event_ids uuid[],
+    CONSTRAINT archive_batches_named CHECK ((num_nulls(archived_at, retain_until, first_seq, last_seq, events, object, sha256) = ANY (ARRAY[0, 7])))
+);
+
+
+--
+-- Name: TABLE archive_batches; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.archive_batches IS 'What goes to the archive before it is purged, one row an object. Rows that are done stay: they say what is in the archive.';
+
+
+--
+-- Name: COLUMN archive_batches.archived_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.archived_at IS 'When it was committed which events go into the object, before anything was written there. NULL: not yet.';
+
+
+--
+-- Name: COLUMN archive_batches.retain_until; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.retain_until IS 'Until when the object must stay in the archive. Nothing here deletes it afterwards.';
+
+
+--
+-- Name: COLUMN archive_batches.verified_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.verified_at IS 'When the object was read back and found to be right. No event is deleted before.';
+
+
+--
+-- Name: COLUMN archive_batches.done_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.done_at IS 'When its events were deleted.';
+
+
+--
+-- Name: COLUMN archive_batches.sha256; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.sha256 IS 'Of the uncompressed lines of the object.';
+
+
+--
+-- Name: COLUMN archive_batches.event_ids; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.archive_batches.event_ids IS 'The events that are in the object, until they are deleted.';
+
+
+--
+-- Name: attempt_journal; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.attempt_journal (
+    started_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    message_id uuid NOT NULL,
+    consumer_id integer NOT NULL,
+    attempts integer DEFAULT 1 NOT NULL
+);
+
+
+--
+-- Name: TABLE attempt_journal; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.attempt_journal IS 'Attempts that began and have not ended, of messages that may have been under way when a process died. Others leave no row here.';
+
+
+--
+-- Name: COLUMN attempt_journal.attempts; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.attempt_journal.attempts IS 'How many began. Whoever finds a row here sees that so many of them killed their process.';
+
+
+--
+-- Name: calls; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.calls (
+    created_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    updated_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    lease_until timestamp with time zone,
+    deadline timestamp with time zone,
+    sent_first_at timestamp with time zone,
+    epoch bigint DEFAULT 1 NOT NULL,
+    message_id uuid NOT NULL,
+    lease_owner uuid,
+    consumer_id integer NOT NULL,
+    generation integer DEFAULT 1 NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    state smallint DEFAULT 1 NOT NULL,
+    step text NOT NULL,
+    message_text text,
+    idempotency_key text NOT NULL,
+    result bytea,
+    result_codec text,
+    error text,
+    resolved_by text,
+    CONSTRAINT calls_epoch_check CHECK (((epoch >= 1) AND (epoch <= '4611686018427387904'::bigint))),
+    CONSTRAINT calls_times_check CHECK (((LEAST(created_at, lease_until, deadline, sent_first_at) >= '1000-01-01 00:00:00+00'::timestamp with time zone) AND (updated_at >= '2000-01-01 00:00:00+00'::timestamp with time zone) AND (GREATEST(created_at, updated_at, lease_until, deadline, sent_first_at) <= '9999-01-01 00:00:00+00'::timestamp with time zone)))
+)
+WITH (autovacuum_vacuum_scale_factor='0.05', autovacuum_analyze_scale_factor='0.05');
+
+
+--
+-- Name: TABLE calls; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.calls IS 'Calls to the outside that messages made, one row a step: the intent before, the result after.';
+
+
+--
+-- Name: COLUMN calls.lease_until; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.lease_until IS 'Until when lease_owner has the call in hand. NULL: nobody has.';
+
+
+--
+-- Name: COLUMN calls.deadline; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.deadline IS 'When the last attempt has ended for certain, also one of a process that died.';
+
+
+--
+-- Name: COLUMN calls.sent_first_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.sent_first_at IS 'When the provider first saw this idempotency key, at the earliest: it forgets it some time after.';
+
+
+--
+-- Name: COLUMN calls.epoch; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.epoch IS 'Rises with each owner: what an earlier one writes is refused.';
+
+
+--
+-- Name: COLUMN calls.generation; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.generation IS 'Part of the idempotency key. It rises only after a failure that the provider has told, and by a person''s decision.';
+
+
+--
+-- Name: COLUMN calls.state; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.state IS 'A number, see call_state_name(smallint).';
+
+
+--
+-- Name: COLUMN calls.message_text; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.message_text IS 'The message''s id as the producer wrote it, where it is no UUID.';
+
+
+--
+-- Name: COLUMN calls.result_codec; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.result_codec IS 'The key under which the result was encoded. NULL: it stands as it came.';
+
+
+--
+-- Name: COLUMN calls.error; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.error IS 'What the last attempt said. Of a call that is done: why its result was not kept.';
+
+
+--
+-- Name: COLUMN calls.resolved_by; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.calls.resolved_by IS 'Who decided on it last, empty if nobody knows who. NULL: no person has.';
+
+
+--
+-- Name: consumers; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.consumers (
+    id integer NOT NULL,
+    name text NOT NULL,
+    created_at timestamp with time zone DEFAULT now() NOT NULL,
+    purged_before timestamp with time zone,
+    purging_at timestamp with time zone,
+    settings jsonb,
+    settings_at timestamp with time zone,
+    provider_retention interval,
+    paused_at timestamp with time zone,
+    resumed_at timestamp with time zone,
+    paused_by text,
+    pause_reason text,
+    ran_until timestamp with time zone,
+    counted_at timestamp with time zone,
+    counted_backlog bigint,
+    retired_at timestamp with time zone,
+    CONSTRAINT consumers_paused_at_check CHECK (isfinite(paused_at)),
+    CONSTRAINT consumers_provider_retention_check CHECK (((provider_retention >= '00:00:00'::interval) AND (provider_retention <= '100 years'::interval))),
+    CONSTRAINT consumers_purged_before_check CHECK (isfinite(purged_before)),
+    CONSTRAINT consumers_resumed_at_check CHECK (isfinite(resumed_at)),
+    CONSTRAINT consumers_retired_at_check CHECK (isfinite(retired_at))
+);
+
+
+--
+-- Name: TABLE consumers; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.consumers IS 'Names of the logical subscribers, for people and for the collision check.';
+
+
+--
+-- Name: COLUMN consumers.id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.id IS 'Hash of the name, see consumer_id(text); the same in every process.';
+
+
+--
+-- Name: COLUMN consumers.purged_before; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.purged_before IS 'The latest processed_at that a purge has deleted. An older message may have been handled: nobody knows any more.';
+
+
+--
+-- Name: COLUMN consumers.purging_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.purging_at IS 'When a consumer last began to purge, or was still at it: the next one of them begins only hours later.';
+
+
+--
+-- Name: COLUMN consumers.settings; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.settings IS 'How the consumer was configured when it last started: what semel doctor compares. Durations are seconds.';
+
+
+--
+-- Name: COLUMN consumers.provider_retention; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.provider_retention IS 'The longest retention that a webhook preset has asked for. It extends the default retention, and no program lowers it.';
+
+
+--
+-- Name: COLUMN consumers.paused_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.paused_at IS 'When an operator paused the consumer. NULL: it is not paused.';
+
+
+--
+-- Name: COLUMN consumers.resumed_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.resumed_at IS 'When its last pause ended. Messages that waited until then are not late.';
+
+
+--
+-- Name: COLUMN consumers.ran_until; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.ran_until IS 'The last sign of life of Run or Work, once a purge has deleted it from activity_processes.';
+
+
+--
+-- Name: COLUMN consumers.counted_backlog; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.counted_backlog IS 'The last sample that included the broker, once a purge has deleted it from activity_figures.';
+
+
+--
+-- Name: COLUMN consumers.retired_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.consumers.retired_at IS 'When an operator said that the consumer need not run. A later sign of life overrules it.';
+
+
+--
+-- Name: dead_letters; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letters (
+    id bigint NOT NULL,
+    consumer_id integer NOT NULL,
+    message_id uuid NOT NULL,
+    fingerprint bigint,
+    reason text NOT NULL,
+    state text DEFAULT 'open'::text NOT NULL,
+    owner text,
+    count bigint DEFAULT 1 NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    first_failed_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    last_failed_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    errors text[] DEFAULT '{}'::text[] NOT NULL,
+    message_text text,
+    raw_id bytea,
+    message_type text,
+    key bytea,
+    message_version bigint,
+    correlation_id text,
+    causation_id text,
+    source text,
+    content_type text,
+    occurred_at timestamp with time zone,
+    payload bytea,
+    header_names text[],
+    header_values bytea[],
+    header_tags text,
+    origin_transport text,
+    origin_topic text,
+    origin_partition integer,
+    origin_offset bigint,
+    origin_position text,
+    origin_exchange text,
+    origin_routing_key text,
+    origin_time timestamp with time zone,
+    origin_redelivered boolean DEFAULT false NOT NULL,
+    altered text,
+    created_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    resolved_at timestamp with time zone,
+    redacted_at timestamp with time zone,
+    decided_by text,
+    CONSTRAINT dead_letters_count_check CHECK (((count >= 1) AND (count <= '4611686018427387904'::bigint))),
+    CONSTRAINT dead_letters_errors_check CHECK (
+CASE
+    WHEN (array_ndims(errors) > 1) THEN false
+    ELSE (array_position(errors, NULL::text) IS NULL)
+END),
+    CONSTRAINT dead_letters_mismatch_check CHECK (((reason <> 'mismatch'::text) OR (fingerprint IS NOT NULL))),
+    CONSTRAINT dead_letters_redacted_at_check CHECK (((redacted_at >= '1000-01-01 00:00:00+00'::timestamp with time zone) AND (redacted_at <= '9999-01-01 00:00:00+00'::timestamp with time zone))),
+    CONSTRAINT dead_letters_resolved_at_check CHECK (((resolved_at IS NOT NULL) OR (state <> ALL (ARRAY['resolved'::text, 'discarded'::text])))),
+    CONSTRAINT dead_letters_state_check CHECK ((state = ANY (ARRAY['open'::text, 'replaying'::text, 'resolved'::text, 'discarded'::text])))
+);
+
+
+--
+-- Name: TABLE dead_letters; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letters IS 'Messages that wait for a person, as they came. The view dead shows them readably.';
+
+
+--
+-- Name: COLUMN dead_letters.message_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.message_id IS 'The id its claim was made under: a surrogate where the message has no usable id.';
+
+
+--
+-- Name: COLUMN dead_letters.reason; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.reason IS 'bad_id, undecodable, unknown_type, too_large, permanent, exhausted, mismatch, too_old or crashed.';
+
+
+--
+-- Name: COLUMN dead_letters.state; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.state IS 'open: waits for a person. replaying: being handled again. resolved: handled after all. discarded: a person decided against it.';
+
+
+--
+-- Name: COLUMN dead_letters.owner; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.owner IS 'Who looks after it.';
+
+
+--
+-- Name: COLUMN dead_letters.count; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.count IS 'How many copies came.';
+
+
+--
+-- Name: COLUMN dead_letters.errors; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.errors IS 'The chain of errors of the last attempt, outermost first.';
+
+
+--
+-- Name: COLUMN dead_letters.message_text; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.message_text IS 'The id as the producer wrote it, where it is text.';
+
+
+--
+-- Name: COLUMN dead_letters.raw_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.raw_id IS 'The id as it came, where it is no text (NUL, not UTF-8).';
+
+
+--
+-- Name: COLUMN dead_letters.payload; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.payload IS 'The body as it came. NULL is a tombstone, which differs from an empty body.';
+
+
+--
+-- Name: COLUMN dead_letters.header_values; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.header_values IS 'Beside header_names. NULL is a header without a value.';
+
+
+--
+-- Name: COLUMN dead_letters.header_tags; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.header_tags IS 'The AMQP type of each header, one character each, - where it has none. NULL: no header has one.';
+
+
+--
+-- Name: COLUMN dead_letters.origin_position; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.origin_position IS 'The one place of the message in its source; partition and offset mean nothing without it.';
+
+
+--
+-- Name: COLUMN dead_letters.altered; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.altered IS 'What had to be changed so that it could be stored. NULL: all is as it came.';
+
+
+--
+-- Name: COLUMN dead_letters.resolved_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.resolved_at IS 'When it was resolved or discarded.';
+
+
+--
+-- Name: COLUMN dead_letters.redacted_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.redacted_at IS 'When payload and header values were deleted. The rest stays.';
+
+
+--
+-- Name: COLUMN dead_letters.decided_by; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letters.decided_by IS 'Who replayed or discarded it last.';
+
+
+--
+-- Name: dead; Type: VIEW; Schema: semel; Owner: -
+--
+
+CREATE VIEW semel.dead AS
+ SELECT d.id,
+    COALESCE(c.name, ('consumer '::text || d.consumer_id)) AS consumer,
+    COALESCE(d.message_text, (d.raw_id)::text) AS message,
+    d.message_type,
+    d.reason,
+    d.state,
+    d.owner,
+    d.count,
+    d.attempts,
+    d.first_failed_at,
+    d.last_failed_at,
+    d.errors,
+    semel.as_text(d.key) AS key,
+    d.correlation_id,
+    d.origin_transport,
+    d.origin_topic,
+    d.origin_position,
+    d.altered,
+    octet_length(d.payload) AS payload_bytes,
+    semel.as_text(d.payload) AS payload
+   FROM (semel.dead_letters d
+     LEFT JOIN semel.consumers c ON ((c.id = d.consumer_id)));
+
+
+--
+-- Name: VIEW dead; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON VIEW semel.dead IS 'The dead letters for people: names, and the payload where it is text.';
+
+
+--
+-- Name: dead_letter_backlog; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_backlog (
+    id boolean DEFAULT true NOT NULL,
+    below bigint,
+    CONSTRAINT dead_letter_backlog_id_check CHECK (id)
+);
+
+
+--
+-- Name: TABLE dead_letter_backlog; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_backlog IS 'At most one row: dead letters with a smaller id may be missing from the index. NULL: the index is complete.';
+
+
+--
+-- Name: dead_letter_changes; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_changes (
+    seq bigint NOT NULL,
+    letter_id bigint NOT NULL
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='5000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
+
+
+--
+-- Name: TABLE dead_letter_changes; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_changes IS 'Dead letters that were written or deleted after they were last indexed.';
+
+
+--
+-- Name: dead_letter_changes_seq_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.dead_letter_changes ALTER COLUMN seq ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.dead_letter_changes_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: dead_letter_edits; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_edits (
+    dead_letter_id bigint NOT NULL,
+    id bigint NOT NULL,
+    edited_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    redacted boolean DEFAULT false NOT NULL,
+    edited_by text,
+    key_id text,
+    payload bytea
+);
+
+
+--
+-- Name: TABLE dead_letter_edits; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_edits IS 'The payload of a dead letter before each edit. It is redacted and deleted with its letter.';
+
+
+--
+-- Name: COLUMN dead_letter_edits.key_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_edits.key_id IS 'The key of the codec. NULL: the payload is not encoded.';
+
+
+--
+-- Name: dead_letter_edits_id_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.dead_letter_edits ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.dead_letter_edits_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: dead_letter_entries; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_entries (
+    id bigint NOT NULL,
+    kind_id bigint NOT NULL,
+    died_at timestamp with time zone NOT NULL,
+    group_id bigint
+)
+WITH (autovacuum_vacuum_scale_factor='0.02');
+
+
+--
+-- Name: TABLE dead_letter_entries; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_entries IS 'The kind of each dead letter, and the group of each open one.';
+
+
+--
+-- Name: dead_letter_groups; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_groups (
+    group_id bigint NOT NULL,
+    kind_id bigint NOT NULL,
+    count bigint NOT NULL
+);
+
+
+--
+-- Name: TABLE dead_letter_groups; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_groups IS 'The number of entries of each group and kind. A group is a combination of consumer, reason, type and error pattern.';
+
+
+--
+-- Name: dead_letter_job_items; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_job_items (
+    job_id bigint NOT NULL,
+    letter_id bigint NOT NULL,
+    waiting_as uuid,
+    refused boolean DEFAULT false NOT NULL,
+    result text
+);
+
+
+--
+-- Name: TABLE dead_letter_job_items; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_job_items IS 'The dead letters of each job.';
+
+
+--
+-- Name: COLUMN dead_letter_job_items.waiting_as; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_job_items.waiting_as IS 'The id under which the replay is claimed, until the job has counted its result.';
+
+
+--
+-- Name: COLUMN dead_letter_job_items.result; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_job_items.result IS 'How the replay ended: handled, superseded, skipped or died_again. Later changes of the letter do not change it.';
+
+
+--
+-- Name: inbox_messages; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.inbox_messages (
+    seq bigint NOT NULL,
+    stored_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    ready_at timestamp with time zone,
+    parked_at timestamp with time zone,
+    first_failed_at timestamp with time zone,
+    last_failed_at timestamp with time zone,
+    occurred_at timestamp with time zone,
+    origin_time timestamp with time zone,
+    key_hash bigint,
+    fingerprint bigint,
+    dead_letter_id bigint,
+    message_version bigint,
+    origin_offset bigint,
+    message_id uuid NOT NULL,
+    lease_owner uuid,
+    consumer_id integer NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    place bigint,
+    origin_partition integer,
+    origin_redelivered boolean DEFAULT false NOT NULL,
+    message_text text,
+    raw_id bytea,
+    message_type text,
+    key bytea,
+    correlation_id text,
+    causation_id text,
+    source text,
+    content_type text,
+    payload bytea,
+    header_names text[],
+    header_values bytea[],
+    header_tags text,
+    origin_transport text,
+    origin_topic text,
+    origin_position text,
+    origin_exchange text,
+    origin_routing_key text,
+    altered text,
+    errors text[],
+    CONSTRAINT inbox_messages_finite_times_check CHECK ((isfinite(ready_at) AND isfinite(stored_at) AND isfinite(first_failed_at)))
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='5000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='100000', autovacuum_analyze_scale_factor='0.05', autovacuum_vacuum_cost_delay='0', toast_tuple_target='3072');
+ALTER TABLE ONLY semel.inbox_messages ALTER COLUMN payload SET COMPRESSION lz4;
+
+
+--
+-- Name: TABLE inbox_messages; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.inbox_messages IS 'Messages that are handled later: stored, waiting for their next attempt, waiting behind one of their key, parked. The view stored shows their state.';
+
+
+--
+-- Name: COLUMN inbox_messages.seq; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.seq IS 'Drawn while the writer holds the key''s lock: for each key the order of commits.';
+
+
+--
+-- Name: COLUMN inbox_messages.ready_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.ready_at IS 'From when on a worker may take it; while one has it, until when. NULL: parked, or behind one of its key.';
+
+
+--
+-- Name: COLUMN inbox_messages.parked_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.parked_at IS 'It is dead, and holds its key until a person has replayed or discarded it.';
+
+
+--
+-- Name: COLUMN inbox_messages.first_failed_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.first_failed_at IS 'The maximum age counts from here.';
+
+
+--
+-- Name: COLUMN inbox_messages.key_hash; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.key_hash IS 'Hash of the key: an index entry must not be as long as a key may be. Two keys that share one wait for each other, no more.';
+
+
+--
+-- Name: COLUMN inbox_messages.fingerprint; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.fingerprint IS 'As in processed_messages.';
+
+
+--
+-- Name: COLUMN inbox_messages.dead_letter_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.dead_letter_id IS 'The dead letter that holds the message. Then its columns here are empty, so that there is one copy of it.';
+
+
+--
+-- Name: COLUMN inbox_messages.lease_owner; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.lease_owner IS 'The worker that took it. Where ready_at is over, that one died or froze.';
+
+
+--
+-- Name: COLUMN inbox_messages.place; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.place IS 'Its number in its key, from the one that the key began with.';
+
+
+--
+-- Name: COLUMN inbox_messages.raw_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.raw_id IS 'The id as it came, where it is no text (NUL, not UTF-8).';
+
+
+--
+-- Name: COLUMN inbox_messages.header_values; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.header_values IS 'Beside header_names. NULL is a header without a value.';
+
+
+--
+-- Name: COLUMN inbox_messages.header_tags; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.header_tags IS 'The AMQP type of each header, one character each, - where it has none. NULL: no header has one.';
+
+
+--
+-- Name: COLUMN inbox_messages.altered; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.altered IS 'What had to be changed so that it could be stored. NULL: all is as it came.';
+
+
+--
+-- Name: COLUMN inbox_messages.errors; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.inbox_messages.errors IS 'The chain of errors of the last attempt, outermost first.';
+
+
+--
+-- Name: processed_messages; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.processed_messages (
+    processed_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    fingerprint bigint,
+    message_id uuid NOT NULL,
+    consumer_id integer NOT NULL,
+    outcome smallint NOT NULL,
+    message_text text,
+    variant text
+);
+
+
+--
+-- Name: TABLE processed_messages; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.processed_messages IS 'One row per consumer and message with an outcome. Its primary key is what makes effects happen once. The view processed shows it with names.';
+
+
+--
+-- Name: COLUMN processed_messages.processed_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.processed_at IS 'The clock at the claim; retention counts from here.';
+
+
+--
+-- Name: COLUMN processed_messages.fingerprint; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.fingerprint IS 'Hash of type and payload, see fingerprint(text, bytea). NULL is unknown and matches everything.';
+
+
+--
+-- Name: COLUMN processed_messages.message_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.message_id IS 'The message''s id, or the hash of an id that is no UUID, see message_id(text).';
+
+
+--
+-- Name: COLUMN processed_messages.outcome; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.outcome IS 'A number, see outcome_name(smallint).';
+
+
+--
+-- Name: COLUMN processed_messages.message_text; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.message_text IS 'The id as the producer wrote it, where it is no UUID.';
+
+
+--
+-- Name: COLUMN processed_messages.variant; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.processed_messages.variant IS 'The shape of the payload, such as a Stripe API version. Fingerprints of two different variants are not compared. NULL is unknown.';
+
+
+--
+-- Name: dead_letter_job_results; Type: VIEW; Schema: semel; Owner: -
+--
+
+CREATE VIEW semel.dead_letter_job_results AS
+ SELECT w.job_id,
+    w.letter_id,
+    COALESCE(w.result, ( SELECT
+                CASE d.state
+                    WHEN 'open'::text THEN 'died_again'::text
+                    WHEN 'discarded'::text THEN 'skipped'::text
+                    WHEN 'resolved'::text THEN ( SELECT
+                            CASE p.outcome
+                                WHEN 2 THEN 'superseded'::text
+                                WHEN 3 THEN 'skipped'::text
+                                ELSE NULL::text
+                            END AS "case"
+                       FROM semel.processed_messages p
+                      WHERE ((p.consumer_id = d.consumer_id) AND (p.message_id = w.waiting_as)))
+                    ELSE COALESCE(( SELECT
+                            CASE
+                                WHEN (i.attempts > 0) THEN 'failing'::text
+                                WHEN ((i.lease_owner IS NULL) AND (i.ready_at <= now())) THEN 'ready'::text
+                                ELSE NULL::text
+                            END AS "case"
+                       FROM semel.inbox_messages i
+                      WHERE ((i.consumer_id = d.consumer_id) AND (i.message_id = w.waiting_as))), 'waiting'::text)
+                END AS "coalesce"
+           FROM semel.dead_letters d
+          WHERE (d.id = w.letter_id)), 'handled'::text) AS result
+   FROM semel.dead_letter_job_items w
+  WHERE (w.waiting_as IS NOT NULL);
+
+
+--
+-- Name: VIEW dead_letter_job_results; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON VIEW semel.dead_letter_job_results IS 'The state of each replay whose result its job has not counted yet. A purged letter counts as handled.';
+
+
+--
+-- Name: dead_letter_jobs; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_jobs (
+    id bigint NOT NULL,
+    action text NOT NULL,
+    state text DEFAULT 'running'::text NOT NULL,
+    cause text DEFAULT ''::text NOT NULL,
+    filter jsonb NOT NULL,
+    filter_hash bytea NOT NULL,
+    selection_hash bytea NOT NULL,
+    decided_by text NOT NULL,
+    stopped_by text DEFAULT ''::text NOT NULL,
+    owner text NOT NULL,
+    rate numeric NOT NULL,
+    max_failures bigint NOT NULL,
+    accepted_failures bigint DEFAULT 0 NOT NULL,
+    try bigint NOT NULL,
+    try_wait interval NOT NULL,
+    trying boolean NOT NULL,
+    total bigint DEFAULT 0 NOT NULL,
+    started bigint DEFAULT 0 NOT NULL,
+    refused bigint DEFAULT 0 NOT NULL,
+    handled bigint DEFAULT 0 NOT NULL,
+    superseded bigint DEFAULT 0 NOT NULL,
+    skipped bigint DEFAULT 0 NOT NULL,
+    died_again bigint DEFAULT 0 NOT NULL,
+    last_id bigint DEFAULT 0 NOT NULL,
+    next_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    created_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    driven_at timestamp with time zone,
+    ended_at timestamp with time zone,
+    CONSTRAINT dead_letter_jobs_action_check CHECK ((action = ANY (ARRAY['replay'::text, 'discard'::text, 'assign'::text]))),
+    CONSTRAINT dead_letter_jobs_state_check CHECK ((state = ANY (ARRAY['running'::text, 'stopped'::text, 'done'::text])))
+);
+
+
+--
+-- Name: TABLE dead_letter_jobs; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_jobs IS 'One decision on a fixed list of dead letters, with its progress.';
+
+
+--
+-- Name: COLUMN dead_letter_jobs.accepted_failures; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_jobs.accepted_failures IS 'The failures before an operator resumed the job. They do not stop it again.';
+
+
+--
+-- Name: COLUMN dead_letter_jobs.last_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_jobs.last_id IS 'The letters up to this id are started or refused.';
+
+
+--
+-- Name: COLUMN dead_letter_jobs.next_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.dead_letter_jobs.next_at IS 'When the rate allows the next letters. The wait of a try counts from here.';
+
+
+--
+-- Name: dead_letter_jobs_id_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.dead_letter_jobs ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.dead_letter_jobs_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: dead_letter_kinds; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_kinds (
+    id bigint NOT NULL,
+    count bigint NOT NULL,
+    consumer_id integer NOT NULL,
+    reason text NOT NULL,
+    message_type text NOT NULL,
+    state text NOT NULL,
+    owner text NOT NULL
+);
+
+
+--
+-- Name: TABLE dead_letter_kinds; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_kinds IS 'The number of entries of each kind: a combination of consumer, reason, type, state and owner.';
+
+
+--
+-- Name: dead_letter_minutes; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.dead_letter_minutes (
+    group_id bigint NOT NULL,
+    minute timestamp with time zone NOT NULL,
+    count bigint NOT NULL
+);
+
+
+--
+-- Name: TABLE dead_letter_minutes; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.dead_letter_minutes IS 'The number of entries of each group, by the minute of their last failure.';
+
+
+--
+-- Name: dead_letters_id_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.dead_letters ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.dead_letters_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: decisions; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.decisions (
+    id bigint NOT NULL,
+    decided_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    dead_letter_id bigint,
+    message_id uuid,
+    event_id uuid,
+    consumer_id integer,
+    action text NOT NULL,
+    decided_by text,
+    db_role text DEFAULT SESSION_USER NOT NULL,
+    detail text
+);
+
+
+--
+-- Name: TABLE decisions; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.decisions IS 'Each decision of an operator, and each look at a payload. A row outlives its message.';
+
+
+--
+-- Name: COLUMN decisions.action; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.decisions.action IS 'replay, discard, reopen, assign, edit, retry_event, discard_event, resolve_call or look.';
+
+
+--
+-- Name: decisions_id_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.decisions ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.decisions_id_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: outbox; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.outbox (
+    seq bigint NOT NULL,
+    created_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    published_at timestamp with time zone,
+    next_attempt_at timestamp with time zone,
+    quarantined_at timestamp with time zone,
+    discarded_at timestamp with time zone,
+    first_failed_at timestamp with time zone,
+    occurred_at timestamp with time zone,
+    version bigint,
+    lease_epoch bigint,
+    id uuid NOT NULL,
+    attempts integer DEFAULT 0 NOT NULL,
+    lease_attempts integer DEFAULT 0 NOT NULL,
+    shard smallint GENERATED ALWAYS AS (semel.shard(aggregatetype, aggregateid)) STORED NOT NULL,
+    aggregatetype text NOT NULL,
+    aggregateid text NOT NULL,
+    type text NOT NULL,
+    payload bytea,
+    content_type text,
+    correlation_id text,
+    causation_id text,
+    source text,
+    header_names text[],
+    header_values bytea[],
+    header_tags text,
+    last_error text
+)
+WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='10000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='100000', autovacuum_analyze_scale_factor='0.05', autovacuum_vacuum_cost_delay='0');
+
+
+--
+-- Name: TABLE outbox; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.outbox IS 'Events that are written with the change they tell of, and published by a relay. The view events shows their state.';
+
+
+--
+-- Name: COLUMN outbox.seq; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.seq IS 'Drawn while the writer holds the aggregate: the order of its events. It is no order of commits.';
+
+
+--
+-- Name: COLUMN outbox.published_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.published_at IS 'When a relay noted that the broker had confirmed it.';
+
+
+--
+-- Name: COLUMN outbox.next_attempt_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.next_attempt_at IS 'Set after a failed attempt: it, and what follows of its aggregate, waits until then.';
+
+
+--
+-- Name: COLUMN outbox.quarantined_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.quarantined_at IS 'The relay gave up on it. It holds its aggregate until a person retries or discards it.';
+
+
+--
+-- Name: COLUMN outbox.discarded_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.discarded_at IS 'A person decided that it is never published.';
+
+
+--
+-- Name: COLUMN outbox.first_failed_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.first_failed_at IS 'The maximum age counts from here.';
+
+
+--
+-- Name: COLUMN outbox.version; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.version IS 'The sequence number of the aggregate, as its writer gave it.';
+
+
+--
+-- Name: COLUMN outbox.attempts; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.attempts IS 'Failed attempts in the whole life of the event.';
+
+
+--
+-- Name: COLUMN outbox.lease_attempts; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.lease_attempts IS 'Failed attempts under the lease of lease_epoch. The pause before the next one grows with them.';
+
+
+--
+-- Name: COLUMN outbox.header_values; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.header_values IS 'Beside header_names. NULL is a header without a value.';
+
+
+--
+-- Name: COLUMN outbox.header_tags; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.outbox.header_tags IS 'The AMQP type of each header, one character each, - where it has none. NULL: no header has one.';
+
+
+--
+-- Name: events; Type: VIEW; Schema: semel; Owner: -
+--
+
+CREATE VIEW semel.events AS
+ SELECT o.seq,
+    o.id,
+        CASE
+            WHEN (o.published_at IS NOT NULL) THEN 'published'::text
+            WHEN (o.discarded_at IS NOT NULL) THEN 'discarded'::text
+            WHEN (o.quarantined_at IS NOT NULL) THEN 'quarantined'::text
+            WHEN (o.next_attempt_at IS NOT NULL) THEN 'waiting'::text
+            ELSE 'pending'::text
+        END AS state,
+    o.aggregatetype,
+    o.aggregateid,
+    o.type,
+    o.version,
+    o.created_at,
+    o.published_at,
+    o.next_attempt_at,
+    o.quarantined_at,
+    o.attempts,
+    o.last_error,
+    o.correlation_id,
+    o.causation_id,
+    o.shard,
+    octet_length(o.payload) AS payload_bytes,
+    semel.as_text(o.payload) AS payload
+   FROM semel.outbox o;
+
+
+--
+-- Name: VIEW events; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON VIEW semel.events IS 'The events for people: their state by name, and the payload where it is text.';
+
+
+--
+-- Name: inbox_messages_seq_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.inbox_messages ALTER COLUMN seq ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.inbox_messages_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: key_versions; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.key_versions (
+    version bigint NOT NULL,
+    previous bigint,
+    known_from bigint NOT NULL,
+    gaps bigint DEFAULT 0 NOT NULL,
+    updated_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    message_id uuid NOT NULL,
+    key_id uuid NOT NULL,
+    consumer_id integer NOT NULL,
+    kind text DEFAULT ''::text NOT NULL,
+    key bytea NOT NULL
+)
+WITH (fillfactor='80', autovacuum_vacuum_scale_factor='0.05');
+
+
+--
+-- Name: TABLE key_versions; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.key_versions IS 'The highest version that each consumer handled of each entity: what is older is superseded.';
+
+
+--
+-- Name: COLUMN key_versions.version; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.version IS 'A sequence number, or microseconds since 1970 where versions are times.';
+
+
+--
+-- Name: COLUMN key_versions.previous; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.previous IS 'The version before it.';
+
+
+--
+-- Name: COLUMN key_versions.known_from; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.known_from IS 'Versions up to this one were never waited for.';
+
+
+--
+-- Name: COLUMN key_versions.gaps; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.gaps IS 'Versions that were passed over and have not come since, where they are counted.';
+
+
+--
+-- Name: COLUMN key_versions.message_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.message_id IS 'The message that brought the version.';
+
+
+--
+-- Name: COLUMN key_versions.key_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.key_id IS 'Hash of kind and key: an index entry must not be as long as a key may be.';
+
+
+--
+-- Name: COLUMN key_versions.kind; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.key_versions.kind IS 'What the entity is, where a consumer hears of several kinds.';
+
+
+--
+-- Name: losses; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.losses (
+    id uuid DEFAULT gen_random_uuid() NOT NULL,
+    lost_since timestamp with time zone NOT NULL,
+    lost_until timestamp with time zone NOT NULL,
+    noticed_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    decided_at timestamp with time zone,
+    from_offset bigint,
+    to_offset bigint,
+    consumer_id integer NOT NULL,
+    partition integer,
+    source text NOT NULL,
+    topic text,
+    topic_id text,
+    decision text,
+    decided_by text,
+    CONSTRAINT losses_decision_check CHECK (((decision = 'accept'::text) OR ((decision = 'go_back'::text) AND (to_offset IS NOT NULL)))),
+    CONSTRAINT losses_gap_check CHECK ((num_nulls(topic, topic_id, partition, from_offset, to_offset) = ANY (ARRAY[0, 5]))),
+    CONSTRAINT losses_times_check CHECK ((isfinite(lost_since) AND isfinite(lost_until) AND isfinite(noticed_at) AND isfinite(decided_at)))
+);
+
+
+--
+-- Name: TABLE losses; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.losses IS 'Each loss of commits that a consumer has noticed, and the decision on it.';
+
+
+--
+-- Name: COLUMN losses.from_offset; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.losses.from_offset IS 'The first offset to read again. NULL: the source cannot go back.';
+
+
+--
+-- Name: COLUMN losses.to_offset; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.losses.to_offset IS 'The offset after the gap. The loss is open until partition_offsets reaches it.';
+
+
+--
+-- Name: COLUMN losses.source; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.losses.source IS 'The Kafka group. It is empty for the sources that cannot go back.';
+
+
+--
+-- Name: COLUMN losses.decision; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.losses.decision IS 'go_back or accept. NULL: an operator must decide.';
+
+
+--
+-- Name: objects; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.objects (
+    name text NOT NULL,
+    data bytea NOT NULL
+);
+
+
+--
+-- Name: outbox_seq_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+ALTER TABLE semel.outbox ALTER COLUMN seq ADD GENERATED ALWAYS AS IDENTITY (
+    SEQUENCE NAME semel.outbox_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1
+);
+
+
+--
+-- Name: partition_offsets; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.partition_offsets (
+    written_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    first_offset bigint NOT NULL,
+    next_offset bigint NOT NULL,
+    consumer_id integer NOT NULL,
+    partition integer NOT NULL,
+    source text NOT NULL,
+    topic text NOT NULL,
+    topic_id text NOT NULL
+)
+WITH (fillfactor='50');
+
+
+--
+-- Name: TABLE partition_offsets; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.partition_offsets IS 'How far each Kafka partition is settled. It is never purged: a missing or lower row means lost commits.';
+
+
+--
+-- Name: COLUMN partition_offsets.first_offset; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.partition_offsets.first_offset IS 'The offset at which the row began.';
+
+
+--
+-- Name: COLUMN partition_offsets.next_offset; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.partition_offsets.next_offset IS 'The records before this offset are settled, or an operator has skipped them. It never decreases.';
+
+
+--
+-- Name: COLUMN partition_offsets.source; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.partition_offsets.source IS 'The consumer group.';
+
+
+--
+-- Name: COLUMN partition_offsets.topic_id; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.partition_offsets.topic_id IS 'Tells topics of one name apart. It is the id of the cluster if the brokers have no topic ids.';
+
+
+--
+-- Name: postings; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.postings (
+    seq bigint NOT NULL,
+    id text NOT NULL,
+    key text NOT NULL,
+    payload text NOT NULL
+);
+
+
+--
+-- Name: postings_seq_seq; Type: SEQUENCE; Schema: semel; Owner: -
+--
+
+CREATE SEQUENCE semel.postings_seq_seq
+    START WITH 1
+    INCREMENT BY 1
+    NO MINVALUE
+    NO MAXVALUE
+    CACHE 1;
+
+
+--
+-- Name: postings_seq_seq; Type: SEQUENCE OWNED BY; Schema: semel; Owner: -
+--
+
+ALTER SEQUENCE semel.postings_seq_seq OWNED BY semel.postings.seq;
+
+
+--
+-- Name: processed; Type: VIEW; Schema: semel; Owner: -
+--
+
+CREATE VIEW semel.processed AS
+ SELECT COALESCE(c.name, ('consumer '::text || p.consumer_id)) AS consumer,
+    COALESCE(p.message_text, (p.message_id)::text) AS message,
+    semel.outcome_name(p.outcome) AS outcome,
+    p.processed_at,
+    p.consumer_id,
+    p.message_id,
+    p.fingerprint
+   FROM (semel.processed_messages p
+     LEFT JOIN semel.consumers c ON ((c.id = p.consumer_id)));
+
+
+--
+-- Name: VIEW processed; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON VIEW semel.processed IS 'What was handled, with the names of consumers, ids and outcomes.';
+
+
+--
+-- Name: relay_leases; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.relay_leases (
+    expires_at timestamp with time zone DEFAULT '-infinity'::timestamp with time zone NOT NULL,
+    epoch bigint DEFAULT 0 NOT NULL,
+    owner uuid,
+    lo smallint NOT NULL,
+    hi smallint NOT NULL,
+    purging_at timestamp with time zone DEFAULT now() NOT NULL,
+    CONSTRAINT relay_leases_epoch_check CHECK (((epoch >= 0) AND (epoch <= '4611686018427387904'::bigint))),
+    CONSTRAINT relay_leases_lo_check CHECK ((lo = ((lo)::integer & 252)))
+)
+WITH (fillfactor='50');
+
+
+--
+-- Name: TABLE relay_leases; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.relay_leases IS 'Which relay owns which shards, until when.';
+
+
+--
+-- Name: COLUMN relay_leases.epoch; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.relay_leases.epoch IS 'Rises when the owner changes, and so rejects what the one before still wanted to note.';
+
+
+--
+-- Name: COLUMN relay_leases.lo; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.relay_leases.lo IS 'The first shard of the range; the shards of an aggregate are in the range whose lo is shard & 252.';
+
+
+--
+-- Name: COLUMN relay_leases.purging_at; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.relay_leases.purging_at IS 'On the row of the first shards: when a relay last began to purge the outbox, or was still at it. The next one begins only hours later.';
+
+
+--
+-- Name: relays; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.relays (
+    alive_until timestamp with time zone NOT NULL,
+    started_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    id uuid NOT NULL,
+    name text NOT NULL
+);
+
+
+--
+-- Name: TABLE relays; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.relays IS 'The relays that run, one row for each start of one.';
+
+
+--
+-- Name: COLUMN relays.name; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.relays.name IS 'Host and process, for people.';
+
+
+--
+-- Name: schema_migrations; Type: TABLE; Schema: semel; Owner: -
+--
+
+CREATE TABLE semel.schema_migrations (
+    version integer NOT NULL,
+    name text NOT NULL,
+    oldest_binary integer NOT NULL,
+    applied_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+);
+
+
+--
+-- Name: TABLE schema_migrations; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON TABLE semel.schema_migrations IS 'Migrations that have been applied to this schema.';
+
+
+--
+-- Name: COLUMN schema_migrations.oldest_binary; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON COLUMN semel.schema_migrations.oldest_binary IS 'The oldest schema version a program may have been built for and still run beside this migration.';
+
+
+--
+-- Name: stored; Type: VIEW; Schema: semel; Owner: -
+--
+
+CREATE VIEW semel.stored AS
+ SELECT i.seq,
+    COALESCE(c.name, ('consumer '::text || i.consumer_id)) AS consumer,
+    COALESCE(i.message_text, d.message_text, (i.message_id)::text) AS message,
+    COALESCE(i.message_type, d.message_type) AS message_type,
+        CASE
+            WHEN (i.parked_at IS NOT NULL) THEN 'parked'::text
+            WHEN (i.ready_at IS NULL) THEN 'behind'::text
+            WHEN (i.ready_at <= clock_timestamp()) THEN 'ready'::text
+            WHEN (i.lease_owner IS NOT NULL) THEN 'taken'::text
+            ELSE 'delayed'::text
+        END AS state,
+    semel.as_text(COALESCE(i.key, d.key)) AS key,
+    i.ready_at,
+    i.attempts,
+    i.stored_at,
+    i.parked_at,
+    i.first_failed_at,
+    i.last_failed_at,
+    i.errors,
+    i.dead_letter_id,
+    i.consumer_id,
+    i.message_id,
+    COALESCE(i.correlation_id, d.correlation_id) AS correlation_id,
+    octet_length(COALESCE(i.payload, d.payload)) AS payload_bytes,
+    semel.as_text(COALESCE(i.payload, d.payload)) AS payload
+   FROM ((semel.inbox_messages i
+     LEFT JOIN semel.consumers c ON ((c.id = i.consumer_id)))
+     LEFT JOIN semel.dead_letters d ON ((d.id = i.dead_letter_id)));
+
+
+--
+-- Name: VIEW stored; Type: COMMENT; Schema: semel; Owner: -
+--
+
+COMMENT ON VIEW semel.stored IS 'The messages of the inbox for people: names, their state, and the payload where it is text.';
+
+
+--
+-- Name: postings seq; Type: DEFAULT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.postings ALTER COLUMN seq SET DEFAULT nextval('semel.postings_seq_seq'::regclass);
+
+
+--
+-- Data for Name: activity_figures; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.activity_figures (minute, keep_until, handled, duplicates, dead, failed, unrecorded, waiting, in_broker, consumer_id) FROM stdin;
+2026-12-27 11:35:00+00	2027-01-03 11:35:24.222454+00	9	0	2	2	0	5	\N	-1261272509
+2026-12-27 11:35:00+00	2027-01-03 11:35:25.429747+00	1	0	3	5	0	2	\N	525798623
+2026-12-27 11:35:00+00	2027-01-03 11:35:29.984572+00	0	0	0	0	0	0	\N	1083454628
+2026-12-27 11:35:00+00	2027-01-03 11:35:29.924778+00	1	0	0	0	0	0	\N	318096201
+2026-12-27 11:35:00+00	2027-01-03 11:35:29.943894+00	1	0	0	0	0	0	\N	-218874160
+2026-12-27 11:35:00+00	2027-01-03 11:35:29.913501+00	14	0	0	0	0	14	\N	-31875926
+2026-12-27 11:35:00+00	2027-01-03 11:35:30.030997+00	1	0	0	0	0	0	\N	-1813131069
+2026-12-27 11:35:00+00	2027-01-03 11:35:30.01377+00	0	0	0	0	0	0	\N	-1195553432
+2026-12-27 11:35:00+00	2027-01-03 11:35:32.714746+00	0	0	2	2	0	0	\N	1795333160
+2026-12-27 11:35:00+00	2027-01-03 11:35:16.688644+00	5	0	16	16	0	1	\N	135954490
+\.
+
+
+--
+-- Data for Name: activity_messages; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.activity_messages (at, keep_until, message_id, process_id, consumer_id, attempt, outcome, message_text, message_type, key, correlation_id, error, id) FROM stdin;
+2026-12-27 11:35:16.298653+00	2027-01-03 11:35:16.688644+00	7b40a81f-d824-8e68-9ada-46afc4593b59	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	replay_0	replay	\\x7265706c61795f30	\N	the ledger refuses it	1
+2026-12-27 11:35:16.374581+00	2027-01-03 11:35:16.688644+00	9a3be080-6fec-85c5-a366-06f1f64b4920	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	replay_1	replay	\\x7265706c61795f31	\N	the ledger refuses it	2
+2026-12-27 11:35:16.423367+00	2027-01-03 11:35:16.688644+00	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	skip_0	skip	\\x736b69705f30	\N	the ledger refuses it	3
+2026-12-27 11:35:16.43857+00	2027-01-03 11:35:16.688644+00	0d1e230e-81b2-854f-a3e4-ff72041a5873	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	skip_1	skip	\\x736b69705f31	\N	the ledger refuses it	4
+2026-12-27 11:35:16.453393+00	2027-01-03 11:35:16.688644+00	af502e59-50b2-8ff4-bb7d-8e46bca8e264	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	discard_0	discard	\\x646973636172645f30	\N	the ledger refuses it	5
+2026-12-27 11:35:16.56658+00	2027-01-03 11:35:16.688644+00	0ed70c60-d91a-8693-9c33-9e607aa9eb05	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	discard_1	discard	\\x646973636172645f31	\N	the ledger refuses it	6
+2026-12-27 11:35:16.588172+00	2027-01-03 11:35:16.688644+00	97607307-885b-8702-ae44-e9aba633c24d	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	assign_0	assign	\\x61737369676e5f30	\N	the ledger refuses it	7
+2026-12-27 11:35:16.622591+00	2027-01-03 11:35:16.688644+00	f9984168-1a57-86f4-9116-060fd77d9c85	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	assign_1	assign	\\x61737369676e5f31	\N	the ledger refuses it	8
+2026-12-27 11:35:16.643078+00	2027-01-03 11:35:16.688644+00	8da033dc-2014-8576-be1e-d951115d331f	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	edit_handled	edit	\\x656469745f68616e646c6564	\N	the ledger refuses it	9
+2026-12-27 11:35:17.792881+00	2027-01-03 11:35:19.129699+00	8da033dc-2014-8576-be1e-d951115d331f	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	edit_handled	edit	\\x656469745f68616e646c6564	\N	the ledger refuses it	10
+2026-12-27 11:35:17.809747+00	2027-01-03 11:35:19.129699+00	8da033dc-2014-8576-be1e-d951115d331f	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	dead	edit_handled	edit	\\x656469745f68616e646c6564	\N	the ledger refuses it	11
+2026-12-27 11:35:18.944176+00	2027-01-03 11:35:19.129699+00	7b40a81f-d824-8e68-9ada-46afc4593b59	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	failed	replay_0	replay	\\x7265706c61795f30	\N	the ledger refuses it	12
+2026-12-27 11:35:18.982966+00	2027-01-03 11:35:19.129699+00	7b40a81f-d824-8e68-9ada-46afc4593b59	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	1	dead	replay_0	replay	\\x7265706c61795f30	\N	the ledger refuses it	13
+2026-12-27 11:35:19.853617+00	2027-01-03 11:35:21.989555+00	8da033dc-2014-8576-be1e-d951115d331f	ba29240c-a000-444a-9e6a-71506a510e71	135954490	0	processed	edit_handled	edit	\\x656469745f68616e646c6564	\N	\N	14
+2026-12-27 11:35:20.985575+00	2027-01-03 11:35:21.989555+00	7b40a81f-d824-8e68-9ada-46afc4593b59	ba29240c-a000-444a-9e6a-71506a510e71	135954490	0	processed	replay_0	replay	\\x7265706c61795f30	\N	\N	15
+2026-12-27 11:35:21.919432+00	2027-01-03 11:35:21.989555+00	9a3be080-6fec-85c5-a366-06f1f64b4920	ba29240c-a000-444a-9e6a-71506a510e71	135954490	0	processed	replay_1	replay	\\x7265706c61795f31	\N	\N	16
+2026-12-27 11:35:21.928243+00	2027-01-03 11:35:21.989555+00	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	ba29240c-a000-444a-9e6a-71506a510e71	135954490	0	skipped	skip_0	skip	\\x736b69705f30	\N	\N	17
+2026-12-27 11:35:21.969924+00	2027-01-03 11:35:21.989555+00	0d1e230e-81b2-854f-a3e4-ff72041a5873	ba29240c-a000-444a-9e6a-71506a510e71	135954490	0	skipped	skip_1	skip	\\x736b69705f31	\N	\N	18
+2026-12-27 11:35:14.495753+00	2027-01-03 11:35:24.222454+00	0bda07f6-c102-8b01-8f6d-bb4338d00b00	ec21b75c-e0d6-4d33-a9dd-def388027530	-1261272509	1	failed	held_0	posting	\\x68656c64	talk_1	the ledger refuses it	19
+2026-12-27 11:35:14.651376+00	2027-01-03 11:35:24.222454+00	38186f32-dbda-85d8-82fc-f4b9900cde8d	ec21b75c-e0d6-4d33-a9dd-def388027530	-1261272509	1	failed	delayed	posting	\\x64656c61796564	\N	the ledger is busy	20
+2026-12-27 11:35:25.327384+00	2027-01-03 11:35:25.429747+00	daef799e-2abe-85d8-838f-9eefd18955ef	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	1	failed	order_dead	posting	\\x6332	\N	the ledger refuses it	21
+2026-12-27 11:35:25.497588+00	2027-01-03 11:35:25.76337+00	5b6425ca-ddf6-85fb-9b91-baa292016cf0	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	1	failed	order_unknown	posting	\\x6333	\N	call "charge" of message 5b6425ca-ddf6-85fb-9b91-baa292016cf0 has an unknown outcome: the connection broke	22
+2026-12-27 11:35:25.549967+00	2027-01-03 11:35:25.76337+00	5a5a9885-be55-8918-b160-6c8a89fb2b9b	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	1	failed	order_resolved	posting	\\x6334	\N	call "charge" of message 5a5a9885-be55-8918-b160-6c8a89fb2b9b has an unknown outcome: the connection broke	23
+2026-12-27 11:35:25.607481+00	2027-01-03 11:35:25.76337+00	5b6425ca-ddf6-85fb-9b91-baa292016cf0	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	2	failed	order_unknown	posting	\\x6333	\N	call "charge" of message 5b6425ca-ddf6-85fb-9b91-baa292016cf0: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve; last error of the call: the connection broke	24
+2026-12-27 11:35:25.630825+00	2027-01-03 11:35:25.76337+00	5a5a9885-be55-8918-b160-6c8a89fb2b9b	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	2	failed	order_resolved	posting	\\x6334	\N	call "charge" of message 5a5a9885-be55-8918-b160-6c8a89fb2b9b: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve; last error of the call: the connection broke	25
+2026-12-27 11:35:22.641984+00	2027-01-03 11:35:32.714746+00	d263a1ae-4b22-895f-bc10-8637262f82ef	83723b15-1bb4-4292-8bf1-651cdd33e770	1795333160	1	failed	parse_0	posting	\\x7061727365	\N	handler panicked: the report is empty	26
+2026-12-27 11:35:22.656254+00	2027-01-03 11:35:32.714746+00	ff837af0-e777-8dd0-a822-a54bf61333e0	83723b15-1bb4-4292-8bf1-651cdd33e770	1795333160	1	failed	print_0	posting	\\x7072696e74	\N	handler panicked: the report is empty	27
+2026-12-27 11:35:23.51093+00	2027-01-03 11:35:33.512407+00	f9cd5410-5794-802e-8f86-7eb84213ba45	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	1	failed	running_0	running	\\x72756e6e696e675f30	\N	the ledger refuses it	28
+2026-12-27 11:35:23.516103+00	2027-01-03 11:35:33.512407+00	9699c75e-36be-8038-903c-76570dec8cf4	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	1	failed	running_1	running	\\x72756e6e696e675f31	\N	the ledger refuses it	29
+2026-12-27 11:35:23.528271+00	2027-01-03 11:35:33.512407+00	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	1	failed	stopped_0	stopped	\\x73746f707065645f30	\N	the ledger refuses it	30
+2026-12-27 11:35:23.537637+00	2027-01-03 11:35:33.512407+00	8fd21ce6-5150-8f44-897b-94708c7b0f59	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	1	failed	stopped_1	stopped	\\x73746f707065645f31	\N	the ledger refuses it	31
+2026-12-27 11:35:23.541099+00	2027-01-03 11:35:33.512407+00	c4279981-b79b-8b63-a60a-d3c1cbad88fc	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	1	failed	edit_queued	edit	\\x656469745f717565756564	\N	the ledger refuses it	32
+\.
+
+
+--
+-- Data for Name: activity_outbox; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.activity_outbox (minute, keep_until, waiting, aggregatetype) FROM stdin;
+2026-12-27 11:35:00+00	2027-01-03 11:35:15.178364+00	9	account
+\.
+
+
+--
+-- Data for Name: activity_pauses; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.activity_pauses (began_at, ended_at, keep_until, number, process_id, cause, dependency, error) FROM stdin;
+2026-12-27 11:35:19.35983+00	2026-12-27 11:35:19.755758+00	2027-01-03 11:35:21.989555+00	1	ba29240c-a000-444a-9e6a-71506a510e71	gate	bank	the bank is unavailable
+2026-12-27 11:35:32.904142+00	2026-12-27 11:35:33.205607+00	2027-01-03 11:35:33.31184+00	1	1e1cd739-2b9b-4e8f-8835-4f7c518df3a3	lost_commits		the database has lost commits since 2026-12-27T11:35:30Z
+2026-12-27 11:35:32.821902+00	2026-12-27 11:35:33.219313+00	2027-01-03 11:35:33.312575+00	1	b724c195-4bb6-4ef0-a6b2-03117249572c	lost_commits		the database has lost commits since 2026-12-27T11:35:30Z
+2026-12-27 11:35:32.737161+00	2026-12-27 11:35:33.180894+00	2027-01-03 11:35:33.365521+00	1	7430e528-5c20-4409-9651-b036b4c61abb	lost_commits		the database has lost commits since 2026-12-27T11:35:30Z
+2026-12-27 11:35:32.483137+00	2026-12-27 11:35:33.313391+00	2027-01-03 11:35:33.365761+00	1	1579e5ae-a926-4d5c-9318-31afa0e35506	operator		paused by an operator
+\.
+
+
+--
+-- Data for Name: activity_processes; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.activity_processes (started_at, seen_at, stopped_at, keep_until, writes, id, consumer_id, on_demand, name, version, in_broker) FROM stdin;
+2026-12-27 11:35:15.096356+00	2026-12-27 11:35:15.469762+00	2026-12-27 11:35:15.469762+00	2027-01-03 12:00:00+00	2	01a2b748-8d99-7b24-8665-a04304f0ef9c	\N	f	relay		\N
+2026-12-27 11:35:16.295102+00	2026-12-27 11:35:19.129699+00	2026-12-27 11:35:19.129699+00	2027-01-03 12:00:00+00	2	77b5e82c-2c7a-4081-b5a1-5b20d5a35643	135954490	f	host/1		\N
+2026-12-27 11:35:19.349729+00	2026-12-27 11:35:21.989555+00	2026-12-27 11:35:21.989555+00	2027-01-03 12:00:00+00	2	ba29240c-a000-444a-9e6a-71506a510e71	135954490	f	host/1		\N
+2026-12-27 11:35:14.21693+00	2026-12-27 11:35:24.222454+00	\N	2027-01-03 12:00:00+00	1	ec21b75c-e0d6-4d33-a9dd-def388027530	-1261272509	t	host/1		\N
+2026-12-27 11:35:25.237743+00	2026-12-27 11:35:25.76337+00	2026-12-27 11:35:25.76337+00	2027-01-03 12:00:00+00	2	0c16c654-30fe-4cf0-b27e-6745181b513f	525798623	f	host/1		\N
+2026-12-27 11:35:29.75702+00	2026-12-27 11:35:31.059484+00	2026-12-27 11:35:31.059484+00	2027-01-03 12:00:00+00	2	5ebd9a44-f8d3-40c6-82eb-8e41b0794636	318096201	f	host/1		\N
+2026-12-27 11:35:29.785147+00	2026-12-27 11:35:31.059322+00	2026-12-27 11:35:31.059322+00	2027-01-03 12:00:00+00	2	73bdeedc-edc7-4309-8424-45d7d069bbf4	-218874160	f	host/1		\N
+2026-12-27 11:35:28.353994+00	2026-12-27 11:35:31.107378+00	2026-12-27 11:35:31.107378+00	2027-01-03 12:00:00+00	3	02704c2c-3d3b-495d-b971-dd2ebbedaf56	-31875926	f	host/1		\N
+2026-12-27 11:35:29.769384+00	2026-12-27 11:35:31.107477+00	2026-12-27 11:35:31.107477+00	2027-01-03 12:00:00+00	2	32976cff-1d09-4561-b5b5-221950efa896	-1813131069	f	host/1		\N
+2026-12-27 11:35:29.790353+00	2026-12-27 11:35:31.141247+00	2026-12-27 11:35:31.141247+00	2027-01-03 12:00:00+00	2	c413dcb0-a6a1-45eb-8e45-f579496997ec	1083454628	f	host/1		\N
+2026-12-27 11:35:29.771556+00	2026-12-27 11:35:31.140461+00	2026-12-27 11:35:31.140461+00	2027-01-03 12:00:00+00	2	0f8070e9-8729-4db3-876e-68043f7146b8	-1195553432	f	host/1		\N
+2026-12-27 11:35:22.624363+00	2026-12-27 11:35:32.714746+00	\N	2027-01-03 12:00:00+00	1	83723b15-1bb4-4292-8bf1-651cdd33e770	1795333160	t	host/1		\N
+2026-12-27 11:35:32.45666+00	2026-12-27 11:35:33.31184+00	2026-12-27 11:35:33.31184+00	2027-01-03 12:00:00+00	2	1e1cd739-2b9b-4e8f-8835-4f7c518df3a3	-1813131069	f	host/1		\N
+2026-12-27 11:35:32.450607+00	2026-12-27 11:35:33.312575+00	2026-12-27 11:35:33.312575+00	2027-01-03 12:00:00+00	2	b724c195-4bb6-4ef0-a6b2-03117249572c	-218874160	f	host/1		\N
+2026-12-27 11:35:32.484486+00	2026-12-27 11:35:33.365669+00	2026-12-27 11:35:33.365669+00	2027-01-03 12:00:00+00	2	bf47334b-29f4-4bf8-8a65-3b003094ccf4	-31875926	f	host/1		\N
+2026-12-27 11:35:31.582526+00	2026-12-27 11:35:33.365761+00	2026-12-27 11:35:33.365761+00	2027-01-03 12:00:00+00	2	1579e5ae-a926-4d5c-9318-31afa0e35506	-1195553432	f	host/1		\N
+2026-12-27 11:35:32.453048+00	2026-12-27 11:35:33.365521+00	2026-12-27 11:35:33.365521+00	2027-01-03 12:00:00+00	3	7430e528-5c20-4409-9651-b036b4c61abb	318096201	f	host/1		\N
+2026-12-27 11:35:32.4482+00	2026-12-27 11:35:33.387466+00	2026-12-27 11:35:33.387466+00	2027-01-03 12:00:00+00	2	61fbd2d6-0ba5-46ad-ae9c-dd78da829083	1083454628	f	host/1		\N
+2026-12-27 11:35:23.510474+00	2026-12-27 11:35:33.512407+00	\N	2027-01-03 12:00:00+00	1	eda8d7b9-a7ca-493e-b366-c332c8c18716	135954490	t	host/1		\N
+\.
+
+
+--
+-- Data for Name: archive_batches; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.archive_batches (begun_at, archived_at, retain_until, verified_at, done_at, first_seq, last_seq, id, events, object, sha256, event_ids) FROM stdin;
+2026-12-27 11:35:15.925652+00	2026-12-27 11:35:15.981814+00	2036-12-24 11:35:15.981814+00	2026-12-27 11:35:16.058236+00	2026-12-27 11:35:16.085741+00	2	2	01a2b748-90c3-766e-922a-8f857b96cf93	1	2026/12/27/events-2-2-01a2b748-90c3-766e-922a-8f857b96cf93.jsonl.gz	\\x4170ba209ffe041d8de8a2eccffa89e3f4360256e2612c363f30d5733d7c8050	\N
+\.
+
+
+--
+-- Data for Name: attempt_journal; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.attempt_journal (started_at, message_id, consumer_id, attempts) FROM stdin;
+2026-12-27 11:35:27.688179+00	d1a46a2c-6a32-869a-9c17-926300b268ce	1795333160	2
+\.
+
+
+--
+-- Data for Name: calls; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.calls (created_at, updated_at, lease_until, deadline, sent_first_at, epoch, message_id, lease_owner, consumer_id, generation, attempts, state, step, message_text, idempotency_key, result, result_codec, error, resolved_by) FROM stdin;
+2026-12-27 11:35:25.100057+00	2026-12-27 11:35:25.160928+00	\N	2026-12-27 11:35:35.101056+00	2026-12-27 11:35:25.100057+00	1	9f80d3cd-4cf7-8338-9647-8535c0e82d2a	\N	525798623	1	1	2	charge	order_handled	341f3527-609c-893c-b16b-1dd0e3392c29	\\x63685f6f726465725f68616e646c6564	\N	\N	\N
+2026-12-27 11:35:25.27199+00	2026-12-27 11:35:25.289749+00	\N	2026-12-27 11:35:35.272989+00	2026-12-27 11:35:25.271989+00	1	daef799e-2abe-85d8-838f-9eefd18955ef	\N	525798623	1	1	2	charge	order_dead	ef68402c-1c28-83ca-8b50-d3829bf71910	\\x63685f6f726465725f64656164	\N	\N	\N
+2026-12-27 11:35:25.465005+00	2026-12-27 11:35:25.603226+00	\N	2026-12-27 11:35:25.966004+00	2026-12-27 11:35:25.465004+00	2	5b6425ca-ddf6-85fb-9b91-baa292016cf0	\N	525798623	1	1	4	charge	order_unknown	26046fbd-2c70-84e7-8e72-8263a31a6de6	\N	\N	the idempotency key is expired or unsupported, and WasItDone is not set; last error of the call: the connection broke	\N
+2026-12-27 11:35:25.541211+00	2026-12-27 11:35:26.076111+00	\N	2026-12-27 11:35:26.04221+00	2026-12-27 11:35:25.54121+00	3	5a5a9885-be55-8918-b160-6c8a89fb2b9b	\N	525798623	1	1	2	charge	order_resolved	b160a7d0-7b54-87a3-b0ff-c838b55ebd5d	\\x63685f6f726465725f7265736f6c766564	\N	\N	ann
+2026-12-27 11:35:26.482382+00	2026-12-27 11:35:26.503581+00	\N	2026-12-27 11:35:41.482381+00	2026-12-27 11:35:26.482381+00	1	4d1a110f-4985-80cc-9160-5753d0bb3064	\N	-1026329422	1	1	2	send	invoice_dead	7a841789-4b16-8705-b2f1-92c03f258b19	\\x37613834313738392d346231362d383730352d623266312d393263303366323538623139	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: consumers; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.consumers (id, name, created_at, purged_before, purging_at, settings, settings_at, provider_retention, paused_at, resumed_at, paused_by, pause_reason, ran_until, counted_at, counted_backlog, retired_at) FROM stdin;
+-1261272509	ledger	2026-12-27 11:35:14.111208+00	\N	\N	{"pool_id": "a55d1fd226937baf", "too_old": "dead_letter", "workers": 2, "ordering": "strict", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14911, "retry_max_age": 86400, "retry_attempts": 58, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:14.170399+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+318096201	undecided	2026-12-27 11:35:29.728626+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 10, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:29.744725+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+855548666	shipping	2026-12-27 11:35:29.287459+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 10, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:29.305811+00	\N	\N	\N	\N	\N	2026-12-27 11:35:33.314807+00	\N	\N	2026-12-27 11:35:34.774464+00
+135954490	imports	2026-12-27 11:35:16.155836+00	\N	\N	{"pool_id": "a55d1fd226937baf", "too_old": "dead_letter", "workers": 2, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:23.50523+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+525798623	charges	2026-12-27 11:35:25.016015+00	\N	\N	{"pool_id": "a55d1fd226937baf", "too_old": "dead_letter", "workers": 2, "ordering": "per_key", "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:25.024253+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+-1026329422	invoices	2026-12-27 11:35:26.373484+00	\N	\N	{"pool_id": "a55d1fd226937baf", "too_old": "dead_letter", "workers": 2, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:26.451482+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+-31875926	payments	2026-12-27 11:35:28.231941+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:28.295561+00	2208:00:00	\N	2026-12-27 11:35:31.320389+00	\N	\N	\N	\N	\N	\N
+1795333160	reports	2026-12-27 11:35:22.591599+00	\N	\N	{"pool_id": "ce3432b9a5cf1739", "too_old": "dead_letter", "workers": 2, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_max_age": 86400, "retry_attempts": 1, "handler_timeout": 30}	2026-12-27 11:35:27.546588+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+-1195553432	refunds	2026-12-27 11:35:28.801941+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:28.84221+00	768:00:00	2026-12-27 11:35:31.34271+00	\N	ann	the bank is migrating	\N	\N	\N	\N
+1083454628	renewals	2026-12-27 11:35:28.983333+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 1, "pool_size": 4, "retention": 7948800, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:29.01569+00	2208:00:00	\N	\N	\N	\N	\N	\N	\N	\N
+-1813131069	accepted	2026-12-27 11:35:29.453283+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 10, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:29.472295+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+-218874160	returning	2026-12-27 11:35:29.543236+00	\N	\N	{"too_old": "dead_letter", "workers": 1, "ordering": "per_key", "max_batch": 10, "pool_size": 4, "retention": -1, "max_payload": 26214400, "retry_longest": 14913, "retry_max_age": 86400, "retry_attempts": 60, "retry_shortest": 3819.273521904, "handler_timeout": 30}	2026-12-27 11:35:29.559592+00	\N	\N	\N	\N	\N	\N	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: dead_letter_backlog; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_backlog (id, below) FROM stdin;
+t	\N
+\.
+
+
+--
+-- Data for Name: dead_letter_changes; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_changes (seq, letter_id) FROM stdin;
+129	1
+130	1
+131	1
+132	1
+133	1
+134	1
+135	1
+136	1
+137	1
+138	1
+139	1
+140	1
+141	1
+142	1
+143	1
+144	1
+145	1
+146	1
+147	1
+148	1
+149	1
+150	1
+151	1
+152	1
+153	1
+154	1
+155	1
+156	1
+157	1
+158	1
+159	1
+160	1
+161	1
+162	1
+163	1
+164	1
+165	1
+166	1
+167	1
+168	15
+169	16
+170	17
+171	18
+172	19
+173	15
+174	17
+175	19
+176	19
+177	9
+178	20
+179	21
+180	22
+181	23
+182	24
+\.
+
+
+--
+-- Data for Name: dead_letter_edits; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_edits (dead_letter_id, id, edited_at, redacted, edited_by, key_id, payload) FROM stdin;
+12	1	2026-12-27 11:35:16.775918+00	t	ann	\N	\N
+12	2	2026-12-27 11:35:19.41769+00	t	ben	\N	\N
+19	3	2026-12-27 11:35:24.835649+00	f	ann	key_1	\\x7d657572743a22646162227b
+\.
+
+
+--
+-- Data for Name: dead_letter_entries; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_entries (id, kind_id, died_at, group_id) FROM stdin;
+1	-2105698874563621894	2026-12-27 11:35:14.329885+00	110803547657956
+2	9059643629659522838	2026-12-27 11:35:14.499974+00	231627562086549
+3	745413514706898785	2026-12-27 11:35:14.749849+00	\N
+10	316448511280098181	2026-12-27 11:35:16.589039+00	162852140492416
+11	316448511280098181	2026-12-27 11:35:16.623457+00	162852140492416
+12	-4998413392572377229	2026-12-27 11:35:17.812388+00	\N
+4	7873884040141259840	2026-12-27 11:35:18.986097+00	\N
+5	7873884040141259840	2026-12-27 11:35:16.375433+00	\N
+6	-2534608581892666707	2026-12-27 11:35:16.424233+00	\N
+7	-2534608581892666707	2026-12-27 11:35:16.439422+00	\N
+8	3514354355073099946	2026-12-27 11:35:16.454253+00	\N
+9	3514354355073099946	2026-12-27 11:35:16.567432+00	\N
+13	-3983546530223159970	2026-12-27 11:35:22.647716+00	30916725414689
+14	-3983546530223159970	2026-12-27 11:35:22.661991+00	108122098384618
+\.
+
+
+--
+-- Data for Name: dead_letter_groups; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_groups (group_id, kind_id, count) FROM stdin;
+162852140492416	316448511280098181	2
+231627562086549	9059643629659522838	1
+108122098384618	-3983546530223159970	1
+30916725414689	-3983546530223159970	1
+110803547657956	-2105698874563621894	1
+\.
+
+
+--
+-- Data for Name: dead_letter_job_items; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_job_items (job_id, letter_id, waiting_as, refused, result) FROM stdin;
+1	5	\N	f	\N
+1	4	\N	f	died_again
+2	4	\N	f	handled
+2	5	9a3be080-6fec-85c5-a366-06f1f64b4920	f	handled
+3	6	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	f	skipped
+3	7	0d1e230e-81b2-854f-a3e4-ff72041a5873	f	skipped
+4	8	\N	f	\N
+4	9	\N	f	\N
+5	10	\N	f	\N
+5	11	\N	f	\N
+6	16	\N	f	\N
+6	15	f9cd5410-5794-802e-8f86-7eb84213ba45	f	\N
+7	18	\N	f	\N
+7	17	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	f	\N
+\.
+
+
+--
+-- Data for Name: dead_letter_jobs; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_jobs (id, action, state, cause, filter, filter_hash, selection_hash, decided_by, stopped_by, owner, rate, max_failures, accepted_failures, try, try_wait, trying, total, started, refused, handled, superseded, skipped, died_again, last_id, next_at, created_at, driven_at, ended_at) FROM stdin;
+5	assign	done		{"Type": "assign", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\x2aa18d02d8143a47d75a08bf9b44c7cadb7cc5b96d54328a31e25102d5d785e8	\\x08b524949cc56cb68d44f5c146173210608fc917080a336fb1fda88e6033554e	ann		cleo	-1	10	0	0	00:01:00	f	2	2	0	0	0	0	0	11	2026-12-27 11:35:22.454852+00	2026-12-27 11:35:22.348236+00	2026-12-27 11:35:22.479448+00	2026-12-27 11:35:22.479448+00
+2	replay	done		{"Type": "replay", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\x5ca86f9f6c76577ae95bc5a2e58316f8cd8cbec31e5e0de25a04282bfa32e5b8	\\x67aa5db874f616516608c14a5ea90534629375debc283d65e396634ae11757ae	ben			12.5	3	0	1	00:01:00	f	2	2	0	1	0	0	0	5	2026-12-27 11:35:21.361766+00	2026-12-27 11:35:19.594154+00	2026-12-27 11:35:21.419536+00	2026-12-27 11:35:21.419536+00
+1	replay	stopped	try_failed	{"Type": "replay", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\x5ca86f9f6c76577ae95bc5a2e58316f8cd8cbec31e5e0de25a04282bfa32e5b8	\\x464d821d630fb760a694b7b71f1154300b3158e8a9c9cd11f01564732d78076b	ann			50	10	0	1	00:01:00	t	2	1	0	0	0	0	1	4	2026-12-27 11:35:18.091828+00	2026-12-27 11:35:17.930444+00	2026-12-27 11:35:19.067617+00	2026-12-27 11:35:19.067617+00
+4	discard	done		{"Type": "discard", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\xc3e21e4c37a311021440063ab268a5e08b7a550d398715e309c5034c3692c843	\\x0d8a76ff241202bf2ca038f4dd50fee008d6f2c40a0341e595a61e64cb05cf27	ann			-1	10	0	0	00:01:00	f	2	2	0	0	0	0	0	9	2026-12-27 11:35:22.177781+00	2026-12-27 11:35:22.064636+00	2026-12-27 11:35:22.26058+00	2026-12-27 11:35:22.26058+00
+3	replay	done		{"Type": "skip", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\xb35de50992cd9ee0e70df3bb3ac79a4403c26cdd027c33613a47e83486cca1c4	\\xa4f59636854630a0bd5c6bcb1e50aba92f1de3b5e235e03697b97641331adbdf	ben			50	10	0	0	00:01:00	f	2	2	0	0	0	0	0	7	2026-12-27 11:35:21.542947+00	2026-12-27 11:35:21.502947+00	2026-12-27 11:35:21.607239+00	2026-12-27 11:35:21.607239+00
+6	replay	running		{"Type": "running", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\xdf43362a6d52bf2bc940a8137d2d3b9d9b8ca4dd83ce59a73122b663470e8459	\\x0a98d8c6ee75b5f885953f3ce2e17cd924fe339ce1bea78f12d7d8632dcdec1d	ann			50	10	0	1	00:01:00	t	2	1	0	0	0	0	0	15	2026-12-27 11:35:23.60296+00	2026-12-27 11:35:23.58296+00	2026-12-27 11:35:23.926086+00	\N
+7	replay	stopped	operator	{"Type": "stopped", "After": 0, "Group": "", "Limit": 0, "Owner": "", "State": "open", "Before": 0, "Reason": "", "Unowned": false, "Consumer": "imports", "OldestFirst": false}	\\x624357954f8433d79bea54fa3585df9438ba9c1e6f855a81193088f7824882d7	\\x46e6e846094630cf15675f19d2cd852ce8f48a178a7616fd18641a81ddaf9bf1	ann	ben		50	10	0	1	00:01:00	t	2	1	0	0	0	0	0	17	2026-12-27 11:35:24.027525+00	2026-12-27 11:35:24.007525+00	2026-12-27 11:35:24.687451+00	2026-12-27 11:35:24.753751+00
+\.
+
+
+--
+-- Data for Name: dead_letter_kinds; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_kinds (id, count, consumer_id, reason, message_type, state, owner) FROM stdin;
+-2105698874563621894	1	-1261272509	mismatch	posting	open	ben
+-3983546530223159970	2	1795333160	exhausted	posting	open	
+-4998413392572377229	1	135954490	permanent	edit	resolved	
+9059643629659522838	1	-1261272509	permanent	posting	open	ann
+745413514706898785	1	-1261272509	removed	posting	discarded	
+-2534608581892666707	2	135954490	permanent	skip	resolved	
+7873884040141259840	2	135954490	permanent	replay	resolved	
+316448511280098181	2	135954490	permanent	assign	open	cleo
+3514354355073099946	2	135954490	permanent	discard	discarded	
+\.
+
+
+--
+-- Data for Name: dead_letter_minutes; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letter_minutes (group_id, minute, count) FROM stdin;
+110803547657956	2026-12-27 11:35:00+00	1
+162852140492416	2026-12-27 11:35:00+00	2
+30916725414689	2026-12-27 11:35:00+00	1
+108122098384618	2026-12-27 11:35:00+00	1
+231627562086549	2026-12-27 11:35:00+00	1
+\.
+
+
+--
+-- Data for Name: dead_letters; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.dead_letters (id, consumer_id, message_id, fingerprint, reason, state, owner, count, attempts, first_failed_at, last_failed_at, errors, message_text, raw_id, message_type, key, message_version, correlation_id, causation_id, source, content_type, occurred_at, payload, header_names, header_values, header_tags, origin_transport, origin_topic, origin_partition, origin_offset, origin_position, origin_exchange, origin_routing_key, origin_time, origin_redelivered, altered, created_at, resolved_at, redacted_at, decided_by) FROM stdin;
+2	-1261272509	0bda07f6-c102-8b01-8f6d-bb4338d00b00	5642174322349765646	permanent	open	ann	1	1	2026-12-27 11:35:14.499974+00	2026-12-27 11:35:14.499974+00	{"the ledger refuses it"}	held_0	\N	posting	\\x68656c64	7	talk_1	cause_1	shop	application/json	2026-01-02 03:04:05.000006+00	\\x7b22626164223a747275657d	{tenant,tenant,flag}	{"\\\\x6e6f727468","\\\\x00ff",NULL}	\N	kafka	postings	3	42	postings/3/42	\N	\N	2026-01-02 03:04:05.000006+00	f	\N	2026-12-27 11:35:14.508006+00	\N	\N	\N
+3	-1261272509	0663aa27-3033-8908-accf-dfcf5c18cfe2	-5074368284703888845	removed	discarded	\N	1	0	2026-12-27 11:35:14.749849+00	2026-12-27 11:35:14.749849+00	{"an operator removed it from the inbox"}	removed	\N	posting	\\x72656d6f766564	\N	\N	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:14.749849+00	2026-12-27 11:35:14.749841+00	\N	ann
+12	135954490	8da033dc-2014-8576-be1e-d951115d331f	-1378578074468738813	permanent	resolved	\N	1	2	2026-12-27 11:35:16.643933+00	2026-12-27 11:35:17.812388+00	{"the ledger refuses it"}	edit_handled	\N	edit	\\x656469745f68616e646c6564	\N	\N	\N	\N	\N	\N	\N	{tenant,semel-key-id}	\N	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.659785+00	2026-12-27 11:35:19.828392+00	2026-12-27 11:35:22.012633+00	ben
+4	135954490	7b40a81f-d824-8e68-9ada-46afc4593b59	831156235376689922	permanent	resolved	\N	1	2	2026-12-27 11:35:16.299484+00	2026-12-27 11:35:18.986097+00	{"the ledger refuses it"}	replay_0	\N	replay	\\x7265706c61795f30	\N	\N	\N	\N	\N	\N	\N	{tenant,semel-key-id}	\N	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.32748+00	2026-12-27 11:35:20.961723+00	2026-12-27 11:35:22.012724+00	ben
+5	135954490	9a3be080-6fec-85c5-a366-06f1f64b4920	831156235376689922	permanent	resolved	\N	1	1	2026-12-27 11:35:16.375433+00	2026-12-27 11:35:16.375433+00	{"the ledger refuses it"}	replay_1	\N	replay	\\x7265706c61795f31	\N	\N	\N	\N	\N	\N	\N	{tenant,semel-key-id}	\N	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.393781+00	2026-12-27 11:35:21.910129+00	2026-12-27 11:35:22.012733+00	ben
+6	135954490	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	3574617239563931479	permanent	resolved	\N	1	1	2026-12-27 11:35:16.424233+00	2026-12-27 11:35:16.424233+00	{"the ledger refuses it"}	skip_0	\N	skip	\\x736b69705f30	\N	\N	\N	\N	\N	\N	\N	{tenant,semel-key-id}	\N	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.424775+00	2026-12-27 11:35:21.913147+00	2026-12-27 11:35:22.01274+00	ben
+7	135954490	0d1e230e-81b2-854f-a3e4-ff72041a5873	3574617239563931479	permanent	resolved	\N	1	1	2026-12-27 11:35:16.439422+00	2026-12-27 11:35:16.439422+00	{"the ledger refuses it"}	skip_1	\N	skip	\\x736b69705f31	\N	\N	\N	\N	\N	\N	\N	{tenant,semel-key-id}	\N	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.440378+00	2026-12-27 11:35:21.943498+00	2026-12-27 11:35:22.012746+00	ben
+8	135954490	af502e59-50b2-8ff4-bb7d-8e46bca8e264	3314680094381028098	permanent	discarded	\N	1	1	2026-12-27 11:35:16.454253+00	2026-12-27 11:35:16.454253+00	{"the ledger refuses it"}	discard_0	\N	discard	\\x646973636172645f30	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.479619+00	2026-12-27 11:35:22.174765+00	\N	ann
+10	135954490	97607307-885b-8702-ae44-e9aba633c24d	6227897117177291413	permanent	open	cleo	1	1	2026-12-27 11:35:16.589039+00	2026-12-27 11:35:16.589039+00	{"the ledger refuses it"}	assign_0	\N	assign	\\x61737369676e5f30	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.589367+00	\N	\N	\N
+11	135954490	f9984168-1a57-86f4-9116-060fd77d9c85	6227897117177291413	permanent	open	cleo	1	1	2026-12-27 11:35:16.623457+00	2026-12-27 11:35:16.623457+00	{"the ledger refuses it"}	assign_1	\N	assign	\\x61737369676e5f31	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.625768+00	\N	\N	\N
+13	1795333160	d263a1ae-4b22-895f-bc10-8637262f82ef	-5074368284703888845	exhausted	open	\N	1	1	2026-12-27 11:35:22.647716+00	2026-12-27 11:35:22.647716+00	{"handler panicked: the report is empty","goroutine 80 [running]:\nruntime/debug.Stack()\n\truntime/debug/stack.go:26 +0x5e\ngithub.com/semel-go/semel/inbox.(*call).runUserCode.func1()\n\tgithub.com/semel-go/semel/inbox/call.go:163 +0x47\npanic({0x100bc00?, 0x12f5750?})\n\truntime/panic.go:860 +0x13a\nmain.parseReport(...)\n\t./failures.go:36\nmain.newReports.func1({0x36309a72a420?, 0x1?}, {0x1318d30?, 0x123f4ff?}, 0x18?)\n\t./failures.go:24 +0x79\ngithub.com/semel-go/semel/inbox.Config.forAttempts.withoutSpringQuotes.func2({0x13098c0, 0x36309a5cf928}, {0x1318d30, 0x36309a5cf8c0}, 0x36309a5cf6a0)\n\tgithub.com/semel-go/semel/inbox/spring.go:19 +0xfe\ngithub.com/semel-go/semel/inbox.Config.forAttempts.FailAfterContext.func3({0x13098c0, 0x36309a5cf928}, {0x1318d30?, 0x36309a5cf8c0?}, 0x36309a546dc0?)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/attempt.go:208 +0x33\ngithub.com/semel-go/semel/inbox/internal/attempt.New.allowingSteps.func1({0x13098c0, 0x36309a5cf928}, {0x1318d30?, 0x36309a5cf8c0?}, 0x36309a546e38?)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/prepared.go:29 +0x64\ngithub.com/semel-go/semel/inbox/internal/attempt.New.sealing.func2({0x1309160?, 0x36309a6dc5b0?}, {0x1318d30, 0x36309a5cf8c0}, 0x36309a5cf6a0)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/txstate.go:74 +0xd1\ngithub.com/semel-go/semel/inbox.(*call).runUserCode(0x4882c597163?, {0x1309160?, 0x36309a6dc5b0?}, 0x100f180?, {0x1318d30?, 0x36309a5cf8c0?}, 0x36309a6dc770?)\n\tgithub.com/semel-go/semel/inbox/call.go:171 +0x105\ngithub.com/semel-go/semel/inbox.(*call).run(0x36309a567500)\n\tgithub.com/semel-go/semel/inbox/call.go:137 +0x8c\ngithub.com/semel-go/semel/inbox.(*crew).serve(0x36309a616670, 0x36309a617750)\n\tgithub.com/semel-go/semel/inbox/call.go:263 +0x4f\ncreated by github.com/semel-go/semel/inbox.(*crew).do in goroutine 1\n\tgithub.com/semel-go/semel/inbox/call.go:256 +0x7c\n"}	parse_0	\N	posting	\\x7061727365	\N	\N	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:22.648304+00	\N	\N	\N
+14	1795333160	ff837af0-e777-8dd0-a822-a54bf61333e0	-5074368284703888845	exhausted	open	\N	1	1	2026-12-27 11:35:22.661991+00	2026-12-27 11:35:22.661991+00	{"handler panicked: the report is empty","goroutine 80 [running]:\nruntime/debug.Stack()\n\truntime/debug/stack.go:26 +0x5e\ngithub.com/semel-go/semel/inbox.(*call).runUserCode.func1()\n\tgithub.com/semel-go/semel/inbox/call.go:163 +0x47\npanic({0x100bc00?, 0x12f5750?})\n\truntime/panic.go:860 +0x13a\nmain.printReport(...)\n\t./failures.go:37\nmain.newReports.func1({0x36309a72aa80?, 0x1?}, {0x1318d30?, 0x123f4ff?}, 0x18?)\n\t./failures.go:26 +0x65\ngithub.com/semel-go/semel/inbox.Config.forAttempts.withoutSpringQuotes.func2({0x13098c0, 0x36309a4b4428}, {0x1318d30, 0x36309a4b43c0}, 0x36309a4b41a0)\n\tgithub.com/semel-go/semel/inbox/spring.go:19 +0xfe\ngithub.com/semel-go/semel/inbox.Config.forAttempts.FailAfterContext.func3({0x13098c0, 0x36309a4b4428}, {0x1318d30?, 0x36309a4b43c0?}, 0x36309a546dc0?)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/attempt.go:208 +0x33\ngithub.com/semel-go/semel/inbox/internal/attempt.New.allowingSteps.func1({0x13098c0, 0x36309a4b4428}, {0x1318d30?, 0x36309a4b43c0?}, 0x467730?)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/prepared.go:29 +0x64\ngithub.com/semel-go/semel/inbox/internal/attempt.New.sealing.func2({0x1309160?, 0x36309a6dcc40?}, {0x1318d30, 0x36309a4b43c0}, 0x36309a4b41a0)\n\tgithub.com/semel-go/semel/inbox/internal/attempt/txstate.go:74 +0xd1\ngithub.com/semel-go/semel/inbox.(*call).runUserCode(0x36309a725548?, {0x1309160?, 0x36309a6dcc40?}, 0x36309a6f6f00?, {0x1318d30?, 0x36309a4b43c0?}, 0x36309a662cb0?)\n\tgithub.com/semel-go/semel/inbox/call.go:171 +0x105\ngithub.com/semel-go/semel/inbox.(*call).run(0x36309a567500)\n\tgithub.com/semel-go/semel/inbox/call.go:137 +0x8c\ngithub.com/semel-go/semel/inbox.(*crew).serve(0x36309a616670, 0x36309a617750)\n\tgithub.com/semel-go/semel/inbox/call.go:263 +0x4f\ncreated by github.com/semel-go/semel/inbox.(*crew).do in goroutine 1\n\tgithub.com/semel-go/semel/inbox/call.go:256 +0x7c\n"}	print_0	\N	posting	\\x7072696e74	\N	\N	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:22.662446+00	\N	\N	\N
+16	135954490	9699c75e-36be-8038-903c-76570dec8cf4	-5818115298454004885	permanent	open	\N	1	1	2026-12-27 11:35:23.516411+00	2026-12-27 11:35:23.516411+00	{"the ledger refuses it"}	running_1	\N	running	\\x72756e6e696e675f31	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:23.516686+00	\N	\N	\N
+18	135954490	8fd21ce6-5150-8f44-897b-94708c7b0f59	9218338219958577974	permanent	open	\N	1	1	2026-12-27 11:35:23.537943+00	2026-12-27 11:35:23.537943+00	{"the ledger refuses it"}	stopped_1	\N	stopped	\\x73746f707065645f31	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:23.538415+00	\N	\N	\N
+1	-1261272509	eb912de4-5a95-87ba-99e3-5eb776c9f23b	-2199505902618877846	mismatch	open	ann	1	0	2026-12-27 11:35:14.329885+00	2026-12-27 11:35:14.329885+00	{"message id was seen before with another payload (fingerprint -2199505902618877846)"}	published	\N	posting	\\x7075626c6973686564	\N	\N	\N	\N	\N	\N	\\x7b226e223a22616e6f74686572227d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:14.337581+00	\N	\N	\N
+15	135954490	f9cd5410-5794-802e-8f86-7eb84213ba45	-5818115298454004885	permanent	replaying	\N	1	1	2026-12-27 11:35:23.51123+00	2026-12-27 11:35:23.51123+00	{"the ledger refuses it"}	running_0	\N	running	\\x72756e6e696e675f30	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:23.512466+00	\N	\N	ann
+17	135954490	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	9218338219958577974	permanent	replaying	\N	1	1	2026-12-27 11:35:23.528572+00	2026-12-27 11:35:23.528572+00	{"the ledger refuses it"}	stopped_0	\N	stopped	\\x73746f707065645f30	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:23.529029+00	\N	\N	ann
+9	135954490	0ed70c60-d91a-8693-9c33-9e607aa9eb05	3314680094381028098	permanent	replaying	\N	1	1	2026-12-27 11:35:16.567432+00	2026-12-27 11:35:16.567432+00	{"the ledger refuses it"}	discard_1	\N	discard	\\x646973636172645f31	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646162227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:16.579677+00	\N	\N	ben
+19	135954490	c4279981-b79b-8b63-a60a-d3c1cbad88fc	-1378578074468738813	permanent	replaying	\N	1	1	2026-12-27 11:35:23.541408+00	2026-12-27 11:35:23.541408+00	{"the ledger refuses it"}	edit_queued	\N	edit	\\x656469745f717565756564	\N	\N	\N	\N	\N	\N	\\x7d657572743a22646574696465227b	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:23.541852+00	\N	\N	ann
+20	525798623	daef799e-2abe-85d8-838f-9eefd18955ef	5642174322349765646	permanent	open	\N	1	1	2026-12-27 11:35:25.327443+00	2026-12-27 11:35:25.327443+00	{"the ledger refuses it"}	order_dead	\N	posting	\\x6332	\N	\N	\N	\N	\N	\N	\\x7b22626164223a747275657d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:25.343512+00	\N	\N	\N
+21	525798623	5a5a9885-be55-8918-b160-6c8a89fb2b9b	-5074368284703888845	call_unknown	open	\N	1	2	2026-12-27 11:35:25.562069+00	2026-12-27 11:35:25.642881+00	{"call \\"charge\\" of message 5a5a9885-be55-8918-b160-6c8a89fb2b9b: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve; last error of the call: the connection broke","call \\"charge\\" of message 5a5a9885-be55-8918-b160-6c8a89fb2b9b: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve","call outcome is unknown","the idempotency key is expired or unsupported, and WasItDone is not set"}	order_resolved	\N	posting	\\x6334	\N	\N	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:25.661753+00	\N	\N	\N
+22	525798623	5b6425ca-ddf6-85fb-9b91-baa292016cf0	-5074368284703888845	call_unknown	open	\N	1	2	2026-12-27 11:35:25.509683+00	2026-12-27 11:35:25.619578+00	{"call \\"charge\\" of message 5b6425ca-ddf6-85fb-9b91-baa292016cf0: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve; last error of the call: the connection broke","call \\"charge\\" of message 5b6425ca-ddf6-85fb-9b91-baa292016cf0: call outcome is unknown: the idempotency key is expired or unsupported, and WasItDone is not set; check with the provider, then run semel calls resolve","call outcome is unknown","the idempotency key is expired or unsupported, and WasItDone is not set"}	order_unknown	\N	posting	\\x6333	\N	\N	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:25.708676+00	\N	\N	\N
+23	-1026329422	4d1a110f-4985-80cc-9160-5753d0bb3064	5642174322349765646	permanent	open	\N	1	1	2026-12-27 11:35:26.535427+00	2026-12-27 11:35:26.535427+00	{"the ledger refuses it"}	invoice_dead	\N	posting	\\x6931	\N	\N	\N	\N	\N	\N	\\x7b22626164223a747275657d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:26.547489+00	\N	\N	\N
+24	-1026329422	2176a1a1-8a34-8d4c-9a92-77bb9f0043e8	1649019105145397460	permanent	open	\N	1	1	2026-12-27 11:35:26.585709+00	2026-12-27 11:35:26.585709+00	{"payload is invalid: n is negative","payload is invalid","n is negative"}	invoice_invalid	\N	posting	\\x6932	\N	\N	\N	\N	\N	\N	\\x7b226e223a2d317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N	\N	f	\N	2026-12-27 11:35:26.586292+00	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: decisions; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.decisions (id, decided_at, dead_letter_id, message_id, event_id, consumer_id, action, decided_by, db_role, detail) FROM stdin;
+1	2026-12-27 11:35:14.752225+00	3	0663aa27-3033-8908-accf-dfcf5c18cfe2	\N	-1261272509	discard	ann	semel	\N
+2	2026-12-27 11:35:14.852433+00	2	0bda07f6-c102-8b01-8f6d-bb4338d00b00	\N	-1261272509	look	cleo	semel	payload
+3	2026-12-27 11:35:14.909643+00	\N	\N	\N	-1261272509	run_now	cleo	semel	delayed
+4	2026-12-27 11:35:15.605698+00	\N	\N	01a2b748-8a78-7ba1-b10b-51f0d2df4fa4	\N	discard_event	ann	semel	\N
+5	2026-12-27 11:35:15.623451+00	\N	\N	01a2b748-8a84-74ba-b2e4-f42cfdf5b414	\N	retry_event	ann	semel	\N
+6	2026-12-27 11:35:16.77586+00	12	8da033dc-2014-8576-be1e-d951115d331f	\N	135954490	edit	ann	semel	\N
+7	2026-12-27 11:35:16.785365+00	12	8da033dc-2014-8576-be1e-d951115d331f	\N	135954490	replay	ann	semel	\N
+8	2026-12-27 11:35:18.152558+00	4	7b40a81f-d824-8e68-9ada-46afc4593b59	\N	135954490	replay	ann	semel	\N
+9	2026-12-27 11:35:19.41751+00	12	8da033dc-2014-8576-be1e-d951115d331f	\N	135954490	edit	ben	semel	\N
+10	2026-12-27 11:35:19.466755+00	12	8da033dc-2014-8576-be1e-d951115d331f	\N	135954490	replay	ben	semel	\N
+11	2026-12-27 11:35:19.830883+00	4	7b40a81f-d824-8e68-9ada-46afc4593b59	\N	135954490	replay	ben	semel	\N
+12	2026-12-27 11:35:21.380095+00	5	9a3be080-6fec-85c5-a366-06f1f64b4920	\N	135954490	replay	ben	semel	\N
+13	2026-12-27 11:35:21.568895+00	6	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	\N	135954490	replay	ben	semel	\N
+14	2026-12-27 11:35:21.568963+00	7	0d1e230e-81b2-854f-a3e4-ff72041a5873	\N	135954490	replay	ben	semel	\N
+15	2026-12-27 11:35:22.17498+00	8	af502e59-50b2-8ff4-bb7d-8e46bca8e264	\N	135954490	discard	ann	semel	\N
+16	2026-12-27 11:35:22.175045+00	9	0ed70c60-d91a-8693-9c33-9e607aa9eb05	\N	135954490	discard	ann	semel	\N
+17	2026-12-27 11:35:22.454247+00	10	97607307-885b-8702-ae44-e9aba633c24d	\N	135954490	assign	ann	semel	cleo
+18	2026-12-27 11:35:22.454283+00	11	f9984168-1a57-86f4-9116-060fd77d9c85	\N	135954490	assign	ann	semel	cleo
+19	2026-12-27 11:35:23.618466+00	15	f9cd5410-5794-802e-8f86-7eb84213ba45	\N	135954490	replay	ann	semel	\N
+20	2026-12-27 11:35:24.100619+00	17	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	\N	135954490	replay	ann	semel	\N
+21	2026-12-27 11:35:24.835613+00	19	c4279981-b79b-8b63-a60a-d3c1cbad88fc	\N	135954490	edit	ann	semel	\N
+22	2026-12-27 11:35:24.839618+00	19	c4279981-b79b-8b63-a60a-d3c1cbad88fc	\N	135954490	replay	ann	semel	\N
+23	2026-12-27 11:35:24.881475+00	9	0ed70c60-d91a-8693-9c33-9e607aa9eb05	\N	135954490	reopen	ben	semel	\N
+24	2026-12-27 11:35:26.121911+00	21	5a5a9885-be55-8918-b160-6c8a89fb2b9b	\N	525798623	resolve_call	ann	semel	charge: done
+25	2026-12-27 11:35:31.247792+00	\N	\N	\N	-31875926	pause	ann	semel	a test
+26	2026-12-27 11:35:31.32078+00	\N	\N	\N	-31875926	resume	ben	semel	\N
+27	2026-12-27 11:35:31.342933+00	\N	\N	\N	-1195553432	pause	ann	semel	the bank is migrating
+28	2026-12-27 11:35:33.783762+00	\N	\N	\N	-1813131069	accept_loss	ann	semel	group accepted, topic accepted, partition 0, offsets 1-1
+29	2026-12-27 11:35:34.143645+00	\N	\N	\N	-218874160	go_back	ben	semel	group returning, topic returning, partition 0, offsets 1-1
+30	2026-12-27 11:35:34.77839+00	\N	\N	\N	855548666	retire	cleo	semel	\N
+\.
+
+
+--
+-- Data for Name: inbox_messages; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.inbox_messages (seq, stored_at, ready_at, parked_at, first_failed_at, last_failed_at, occurred_at, origin_time, key_hash, fingerprint, dead_letter_id, message_version, origin_offset, message_id, lease_owner, consumer_id, attempts, place, origin_partition, origin_redelivered, message_text, raw_id, message_type, key, correlation_id, causation_id, source, content_type, payload, header_names, header_values, header_tags, origin_transport, origin_topic, origin_position, origin_exchange, origin_routing_key, altered, errors) FROM stdin;
+1	2026-12-27 11:35:14.522247+00	\N	2026-12-27 11:35:14.522219+00	2026-12-27 11:35:14.508791+00	2026-12-27 11:35:14.522152+00	\N	\N	-4320179313143478731	5642174322349765646	2	\N	\N	0bda07f6-c102-8b01-8f6d-bb4338d00b00	\N	-1261272509	1	1	\N	f	\N	\N	\N	\\x68656c64	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+2	2026-12-27 11:35:14.580146+00	\N	\N	\N	\N	\N	\N	-4320179313143478731	-5074368284703888845	\N	\N	\N	56fc4b5d-fea0-8ea6-adf1-45704bfcd9b3	\N	-1261272509	0	2	\N	f	held_1	\N	posting	\\x68656c64	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N
+3	2026-12-27 11:35:14.644486+00	\N	\N	\N	\N	\N	\N	-4320179313143478731	-5074368284703888845	\N	\N	\N	9df23dd6-1d7e-8665-9aaa-a7d89de3960c	\N	-1261272509	0	3	\N	f	held_2	\N	posting	\\x68656c64	\N	\N	\N	\N	\\x7b226e223a317d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	\N
+4	2026-12-27 11:35:14.662516+00	2026-12-27 12:35:14.662508+00	\N	2026-12-27 11:35:14.662407+00	2026-12-27 11:35:14.662508+00	\N	\N	6525933763844739024	-8948212245192329177	\N	\N	\N	38186f32-dbda-85d8-82fc-f4b9900cde8d	\N	-1261272509	1	1	\N	f	delayed	\N	posting	\\x64656c61796564	\N	\N	\N	\N	\\x7b2262757379223a747275657d	{tenant}	{"\\\\x6e6f727468"}	\N	\N	\N	\N	\N	\N	\N	{"the ledger is busy"}
+5	2026-12-27 11:35:14.671005+00	2026-12-27 11:35:14.670999+00	\N	\N	\N	2026-01-02 03:04:05.000006+00	2026-01-02 03:04:05.000006+00	-6194889022742231217	-5074368284703888845	\N	7	42	0193c000-0000-7000-8000-000000000001	\N	-1261272509	0	1	3	f	0193c000-0000-7000-8000-000000000001	\N	posting	\\x73746f726564	talk_1	cause_1	shop	application/json	\\x7b226e223a317d	{tenant,tenant,flag}	{"\\\\x6e6f727468","\\\\x00ff",NULL}	\N	kafka	postings	postings/3/42	\N	\N	\N	\N
+14	2026-12-27 11:35:23.617923+00	2026-12-27 11:35:23.617904+00	\N	\N	\N	\N	\N	7034848519409077623	\N	15	\N	\N	f9cd5410-5794-802e-8f86-7eb84213ba45	\N	135954490	0	1	\N	f	\N	\N	\N	\\x72756e6e696e675f30	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+15	2026-12-27 11:35:24.100071+00	2026-12-27 11:35:24.10005+00	\N	\N	\N	\N	\N	1624198861561628468	\N	17	\N	\N	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	\N	135954490	0	1	\N	f	\N	\N	\N	\\x73746f707065645f30	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+16	2026-12-27 11:35:24.818738+00	2026-12-27 11:35:24.818709+00	\N	\N	\N	\N	\N	8198609036502074339	\N	19	\N	\N	c4279981-b79b-8b63-a60a-d3c1cbad88fc	\N	135954490	0	1	\N	f	\N	\N	\N	\\x656469745f717565756564	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+17	2026-12-27 11:35:24.881037+00	2026-12-27 11:35:24.881017+00	\N	\N	\N	\N	\N	2305595395365833103	\N	9	\N	\N	0ed70c60-d91a-8693-9c33-9e607aa9eb05	\N	135954490	0	1	\N	f	\N	\N	\N	\\x646973636172645f31	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+34	2026-12-27 11:35:31.58358+00	2026-12-27 11:35:31.58357+00	\N	\N	\N	2023-11-14 22:13:20+00	\N	8644693664028200549	-7046661399617834787	\N	\N	\N	ff84f563-7958-89cd-a6bb-a77adc9d2ddc	\N	-1195553432	0	\N	\N	f	adyen:Shop:PSP2:REFUND:true	\N	REFUND	\\x50535031	\N	\N	adyen	application/json	\\x7b226164646974696f6e616c44617461223a7b22686d61635369676e6174757265223a2256717631764f70337262474552704b783432494f6c5855646232546e67654f6232735274416458646f39513d227d2c22616d6f756e74223a7b2263757272656e6379223a22455552222c2276616c7565223a313030307d2c226576656e74436f6465223a22524546554e44222c226576656e7444617465223a22323032332d31312d31345432323a31333a32305a222c226d65726368616e744163636f756e74436f6465223a2253686f70222c226d65726368616e745265666572656e6365223a226f726465725f31222c226f726967696e616c5265666572656e6365223a2250535031222c227073705265666572656e6365223a2250535032222c2273756363657373223a2274727565227d	\N	\N	\N	webhook	adyen	\N	\N	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: key_versions; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.key_versions (version, previous, known_from, gaps, updated_at, message_id, key_id, consumer_id, kind, key) FROM stdin;
+2	\N	1	0	2026-12-27 11:35:14.420465+00	6d9430e1-849a-82da-b605-f467609b57fa	106ce137-15dc-8022-b417-3250378151f4	-1261272509		\\x76657273696f6e6564
+\.
+
+
+--
+-- Data for Name: losses; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.losses (id, lost_since, lost_until, noticed_at, decided_at, from_offset, to_offset, consumer_id, partition, source, topic, topic_id, decision, decided_by) FROM stdin;
+c07a9cec-24f0-48cc-ad78-f42d5a7394ec	2026-12-27 11:35:30.413295+00	2026-12-27 11:35:32.639203+00	2026-12-27 11:35:32.685102+00	\N	1	2	318096201	0	undecided	undecided	7hop5aMCi8M8D_vY2SEY4Q	\N	\N
+5c328452-a378-4e7a-9d45-a8cc23ed7cdb	2026-12-27 11:35:30.833742+00	2026-12-27 11:35:32.825696+00	2026-12-27 11:35:32.871544+00	2026-12-27 11:35:33.732139+00	1	2	-1813131069	0	accepted	accepted	Z9-3ap4k1AhAQRgm-vjFpg	accept	ann
+c6198ebc-4f5f-4714-bdfc-be2640ada23a	2026-12-27 11:35:30.372616+00	2026-12-27 11:35:32.660364+00	2026-12-27 11:35:32.772303+00	2026-12-27 11:35:34.108192+00	1	2	-218874160	0	returning	returning	Gau4Dqv_-M7de9pRhLM8tA	go_back	ben
+cb73472a-495b-4094-a399-659d3f26164b	2026-12-27 11:30:34.189194+00	2026-12-27 11:35:34.189194+00	2026-12-27 11:35:34.189725+00	\N	\N	\N	-31875926	\N		\N	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: objects; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.objects (name, data) FROM stdin;
+2026/12/27/events-2-2-01a2b748-90c3-766e-922a-8f857b96cf93.jsonl.gz	\\x1f8b08000000000000ff6c8ec16af3301084efff63ccd90a5a59b1f4eb297ae8a904c25ade3806374a25b93484bc7b7128a5293deecec7cc7745913704d3601a10a0894defac579ead514e5a524c9d53dda1f79df6dc1f98d080c731cbc855eae52c08e018d372aa3f937b1de7789cde6540832ff229957abf6316ae32ecb922c068d32932cab867a2d06e03d98db1cefed72f68705efa792ac74798147dc3db4d4bde3bb7c231e52c33d7299df6bf1d222fe5efa4a425c7d56f966194bc8ef2654e3c205c51e563ddbdee70da21d00db7065cabbc9e6b41d00d66e122fb8757ccb1351101a46de79cf5b8fdfb0c0000ffff1cc34d2b6c010000
+2026/12/27/events-2-2-01a2b748-90c3-766e-922a-8f857b96cf93.manifest.json	\\x7b22666f726d6174223a312c226f626a656374223a22323032362f31322f32372f6576656e74732d322d322d30316132623734382d393063332d373636652d393232612d3866383537623936636639332e6a736f6e6c2e677a222c226576656e7473223a312c22736861323536223a2234313730626132303966666530343164386465386132656363666661383965336634333630323536653236313263333633663330643537333364376338303530222c226f626a6563745f736861323536223a2262623037363765356465663433373966616262613964656661656630393431376433366364633164663639303466626532333966643331383261386565616338222c2266697273745f736571223a322c226c6173745f736571223a322c2266697273745f6174223a22323032362d31312d31375431313a33353a31352e3331383837375a222c226c6173745f6174223a22323032362d31312d31375431313a33353a31352e3331383837375a222c2261726368697665645f6174223a22323032362d31322d32375431313a33353a31352e3938313831345a222c2272657461696e5f756e74696c223a22323033362d31322d32345431313a33353a31352e3938313831345a222c22637263333263223a226137646336633532227d0a
+\.
+
+
+--
+-- Data for Name: outbox; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.outbox (seq, created_at, published_at, next_attempt_at, quarantined_at, discarded_at, first_failed_at, occurred_at, version, lease_epoch, id, attempts, lease_attempts, aggregatetype, aggregateid, type, payload, content_type, correlation_id, causation_id, source, header_names, header_values, header_tags, last_error) FROM stdin;
+1	2026-12-27 11:35:14.212428+00	2026-12-27 11:35:15.318758+00	\N	\N	\N	\N	\N	\N	\N	01a2b748-8a24-7124-8900-482ec2c4fcb3	0	0	account	published	Posted	\\x7b226e223a317d	\N	published	published	ledger	\N	\N	\N	\N
+6	2026-12-27 11:35:14.374076+00	2026-12-27 11:35:15.318889+00	\N	\N	\N	\N	\N	\N	\N	01a2b748-8ac5-7d3b-93c7-ebc87cef1fcc	0	0	account	variant	Posted	\\x7b226e223a317d	\N	variant_0	variant_0	ledger	\N	\N	\N	\N
+7	2026-12-27 11:35:14.420995+00	2026-12-27 11:35:15.318897+00	\N	\N	\N	\N	\N	\N	\N	01a2b748-8af4-7d3b-93f6-07265c81b908	0	0	account	versioned	Posted	\\x7b226e223a317d	\N	version_2	version_2	ledger	\N	\N	\N	\N
+8	2026-12-27 11:35:14.447445+00	2026-12-27 11:35:15.318904+00	\N	\N	\N	\N	\N	\N	\N	01a2b748-8b0d-7a3c-9723-4cf0fbdd6940	0	0	account	positioned	Posted	\\x7b226e223a317d	\N	\N	\N	ledger	\N	\N	\N	\N
+9	2026-12-27 11:35:14.471216+00	2026-12-27 11:35:15.318911+00	\N	\N	\N	\N	\N	\N	\N	01a2b748-8b27-715d-ae32-12eb5cbcb54c	0	0	account	two_ids	Posted	\\x7b226e223a317d	\N	property_id	property_id	ledger	\N	\N	\N	\N
+3	2026-12-27 11:35:14.280552+00	\N	\N	2026-12-27 11:35:15.346466+00	\N	2026-12-27 11:35:15.346466+00	\N	\N	1	01a2b748-8a68-75cd-8463-ff7d94024923	1	1	account	quarantined	Posted	\\x7b226e223a317d	\N	quarantined	quarantined	ledger	\N	\N	\N	the broker refuses it
+4	2026-12-27 11:35:14.296912+00	\N	\N	2026-12-27 11:35:15.351055+00	2026-12-27 11:35:15.547633+00	2026-12-27 11:35:15.351055+00	\N	\N	1	01a2b748-8a78-7ba1-b10b-51f0d2df4fa4	1	1	account	discarded	Posted	\\x7b226e223a317d	\N	discarded	discarded	ledger	\N	\N	\N	the broker refuses it
+5	2026-12-27 11:35:14.308464+00	\N	2026-12-27 11:35:15.575229+00	\N	\N	\N	\N	\N	1	01a2b748-8a84-74ba-b2e4-f42cfdf5b414	1	0	account	retried	Posted	\\x7b226e223a317d	\N	retried	retried	ledger	\N	\N	\N	the broker refuses it
+10	2026-12-27 11:35:15.632152+00	\N	\N	\N	\N	\N	2026-01-02 03:04:05.000006+00	7	\N	01a2b748-8faf-7e1f-a280-824573d8fc54	0	0	account	encoded	Opened	\\x7d313a226e227b	application/json	talk_1	cause_1	shop	{tenant,semel-key-id}	{"\\\\x6e6f727468","\\\\x6b65795f31"}	-*	\N
+11	2026-12-27 11:35:19.811+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-9ffc-7c1a-9803-1395c0b94e8a	0	0	account	edit_handled	Posted	\\x7b22656469746564223a747275657d	\N	edit_handled	edit_handled	imports	\N	\N	\N	\N
+12	2026-12-27 11:35:20.919539+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-a451-7795-8b3d-7df661586b56	0	0	account	replay_0	Posted	\\x7b22626164223a747275657d	\N	replay_0	replay_0	imports	\N	\N	\N	\N
+13	2026-12-27 11:35:21.891973+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-a823-7ab0-a6ac-c86c53895d13	0	0	account	replay_1	Posted	\\x7b22626164223a747275657d	\N	replay_1	replay_1	imports	\N	\N	\N	\N
+14	2026-12-27 11:35:25.199515+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-b50c-7287-a2ab-5162acff6499	0	0	account	c1	Posted	\\x7b226e223a317d	\N	order_handled	order_handled	charges	\N	\N	\N	\N
+15	2026-12-27 11:35:30.266749+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c8d7-7859-b470-364b6fe97c8b	0	0	account	PSP1	Posted	\\x7b2274797065223a22415554484f5249534154494f4e222c226b6579223a2250535031227d	\N	adyen:Shop:PSP1:AUTHORISATION:true	adyen:Shop:PSP1:AUTHORISATION:true	payments	\N	\N	\N	\N
+16	2026-12-27 11:35:30.300696+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c8fb-7ef3-a6ff-9c39e3c86f29	0	0	account	TR1	Posted	\\x7b2274797065223a2262616c616e6365506c6174666f726d2e7472616e736665722e63726561746564222c226b6579223a22545231227d	\N	adyen-platform:balancePlatform.transfer.created:TR1:1	adyen-platform:balancePlatform.transfer.created:TR1:1	payments	\N	\N	\N	\N
+17	2026-12-27 11:35:30.336076+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c91f-767d-83f8-27a37df60169	0	0	account	pay_1	Posted	\\x7b2274797065223a227061796d656e745f6361707475726564222c226b6579223a227061795f31227d	\N	checkout:evt_1	checkout:evt_1	payments	\N	\N	\N	\N
+18	2026-12-27 11:35:30.344368+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c91f-7a2c-9293-a6d31f830f2d	0	0	account	returning	Posted	\\x7b226e223a317d	\N	returning_0	returning_0	returning	\N	\N	\N	\N
+19	2026-12-27 11:35:30.372528+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c944-7048-ac6c-fb929c403342	0	0	account	accepted	Posted	\\x7b226e223a317d	\N	accepted_0	accepted_0	accepted	\N	\N	\N	\N
+20	2026-12-27 11:35:30.375741+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c939-7d54-ae17-4275fb1c1562	0	0	account	undecided	Posted	\\x7b226e223a317d	\N	undecided_0	undecided_0	undecided	\N	\N	\N	\N
+21	2026-12-27 11:35:30.411959+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c96b-77c8-a175-c40586a927ea	0	0	account	ann/shop	Posted	\\x7b2274797065223a2273706f6e736f7273686970222c226b6579223a22616e6e2f73686f70227d	\N	github:delivery_1	github:delivery_1	payments	\N	\N	\N	\N
+22	2026-12-27 11:35:30.418883+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c96b-7afc-aba3-52ca6e30a526	0	0	account	shipping	Posted	\\x7b226e223a317d	\N	shipping_0	shipping_0	shipping	\N	\N	\N	\N
+23	2026-12-27 11:35:30.459548+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c999-78b4-b669-e94c581c2623	0	0	account	PM1	Posted	\\x7b2274797065223a227061796d656e74732e636f6e6669726d6564222c226b6579223a22504d31227d	\N	gocardless:EV1	gocardless:EV1	payments	\N	\N	\N	\N
+24	2026-12-27 11:35:30.481799+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c9af-7b21-ab26-27e534f2791a	0	0	account	tr_1	Posted	\\x7b2274797065223a227061796d656e742e70616964222c226b6579223a2274725f31227d	\N	mollie:event_1	mollie:event_1	payments	\N	\N	\N	\N
+25	2026-12-27 11:35:30.503017+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c9c5-7a95-9294-e0758e33b6a4	0	0	account	txn_1	Posted	\\x7b2274797065223a227472616e73616374696f6e2e70616964222c226b6579223a2274786e5f31227d	\N	paddle:evt_1	paddle:evt_1	payments	\N	\N	\N	\N
+26	2026-12-27 11:35:30.551324+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-c9f5-7989-8962-4eebe26b651f	0	0	account	CAPTURE1	Posted	\\x7b2274797065223a225041594d454e542e434150545552452e434f4d504c45544544222c226b6579223a224341505455524531227d	\N	paypal:WH-1	paypal:WH-1	payments	\N	\N	\N	\N
+27	2026-12-27 11:35:30.625949+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-ca41-7884-b017-43c7203b2840	0	0	account	pay_2	Posted	\\x7b2274797065223a227061796d656e742e6361707475726564222c226b6579223a227061795f32227d	\N	razorpay:Event1	razorpay:Event1	payments	\N	\N	\N	\N
+28	2026-12-27 11:35:30.641071+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-ca50-7b3f-9e42-2eae8dc5858d	0	0	account	shop.example/orders/42	Posted	\\x7b2274797065223a226f72646572732f70616964222c226b6579223a2273686f702e6578616d706c652f6f72646572732f3432227d	\N	shopify:hook_1	shopify:hook_1	payments	\N	\N	\N	\N
+29	2026-12-27 11:35:30.675493+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-ca70-7d1c-a020-f3c74e4bacb4	0	0	account	PAY1	Posted	\\x7b2274797065223a227061796d656e742e75706461746564222c226b6579223a2250415931227d	\N	square:event_1	square:event_1	payments	\N	\N	\N	\N
+30	2026-12-27 11:35:30.699741+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-ca8b-762f-9738-f6ec3541786a	0	0	account	inv_1	Posted	\\x7b2274797065223a22696e766f6963652e70616964222c226b6579223a22696e765f31227d	\N	standard:msg_1	standard:msg_1	payments	\N	\N	\N	\N
+31	2026-12-27 11:35:30.706869+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-ca92-79ff-ad15-a2b76e70ea41	0	0	account	in_1	Posted	\\x7b2274797065223a22696e766f6963652e70616964222c226b6579223a22696e5f31227d	\N	stripe:evt_1	stripe:evt_1	payments	\N	\N	\N	\N
+32	2026-12-27 11:35:30.725605+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-caa5-7330-9214-bf9ce7154567	0	0	account	acct_1:in_2	Posted	\\x7b2274797065223a22696e766f6963652e70616964222c226b6579223a22616363745f313a696e5f32227d	\N	stripe:evt_2	stripe:evt_2	payments	\N	\N	\N	\N
+33	2026-12-27 11:35:32.792157+00	\N	\N	\N	\N	\N	\N	\N	\N	01a2b748-d2b7-7cb1-8f1d-e428f96101e7	0	0	account	shipping	Posted	\\x7b226e223a317d	\N	shipping_1	shipping_1	shipping	\N	\N	\N	\N
+\.
+
+
+--
+-- Data for Name: partition_offsets; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.partition_offsets (written_at, first_offset, next_offset, consumer_id, partition, source, topic, topic_id) FROM stdin;
+2026-12-27 11:35:30.413295+00	0	1	318096201	0	undecided	undecided	7hop5aMCi8M8D_vY2SEY4Q
+2026-12-27 11:35:30.372616+00	0	1	-218874160	0	returning	returning	Gau4Dqv_-M7de9pRhLM8tA
+2026-12-27 11:35:33.016953+00	0	2	855548666	0	shipping	shipping	wCeqzyp9r8VDnDw8mAcFkQ
+2026-12-27 11:35:33.732257+00	0	2	-1813131069	0	accepted	accepted	Z9-3ap4k1AhAQRgm-vjFpg
+\.
+
+
+--
+-- Data for Name: postings; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.postings (seq, id, key, payload) FROM stdin;
+1	published	published	{"n":1}
+2	archived	archived	{"n":1}
+3	quarantined	quarantined	{"n":1}
+4	discarded	discarded	{"n":1}
+5	retried	retried	{"n":1}
+6	variant_0	variant	{"n":1}
+7	version_2	versioned	{"n":1}
+8		positioned	{"n":1}
+9	property_id	two_ids	{"n":1}
+10	edit_handled	edit_handled	{"edited":true}
+11	replay_0	replay_0	{"bad":true}
+12	replay_1	replay_1	{"bad":true}
+13	order_handled	c1	{"n":1}
+14	adyen:Shop:PSP1:AUTHORISATION:true	PSP1	{"type":"AUTHORISATION","key":"PSP1"}
+15	adyen-platform:balancePlatform.transfer.created:TR1:1	TR1	{"type":"balancePlatform.transfer.created","key":"TR1"}
+16	checkout:evt_1	pay_1	{"type":"payment_captured","key":"pay_1"}
+17	returning_0	returning	{"n":1}
+18	accepted_0	accepted	{"n":1}
+19	undecided_0	undecided	{"n":1}
+20	github:delivery_1	ann/shop	{"type":"sponsorship","key":"ann/shop"}
+21	shipping_0	shipping	{"n":1}
+22	gocardless:EV1	PM1	{"type":"payments.confirmed","key":"PM1"}
+23	mollie:event_1	tr_1	{"type":"payment.paid","key":"tr_1"}
+24	paddle:evt_1	txn_1	{"type":"transaction.paid","key":"txn_1"}
+25	paypal:WH-1	CAPTURE1	{"type":"PAYMENT.CAPTURE.COMPLETED","key":"CAPTURE1"}
+26	razorpay:Event1	pay_2	{"type":"payment.captured","key":"pay_2"}
+27	shopify:hook_1	shop.example/orders/42	{"type":"orders/paid","key":"shop.example/orders/42"}
+28	square:event_1	PAY1	{"type":"payment.updated","key":"PAY1"}
+29	standard:msg_1	inv_1	{"type":"invoice.paid","key":"inv_1"}
+30	stripe:evt_1	in_1	{"type":"invoice.paid","key":"in_1"}
+31	stripe:evt_2	acct_1:in_2	{"type":"invoice.paid","key":"acct_1:in_2"}
+32	shipping_1	shipping	{"n":1}
+\.
+
+
+--
+-- Data for Name: processed_messages; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.processed_messages (processed_at, fingerprint, message_id, consumer_id, outcome, message_text, variant) FROM stdin;
+2026-12-27 11:35:14.211027+00	-5074368284703888845	eb912de4-5a95-87ba-99e3-5eb776c9f23b	-1261272509	1	published	\N
+2026-12-27 11:35:14.219476+00	-5074368284703888845	5fd2a239-54db-8285-8600-3fe5c1dbba68	-1261272509	1	archived	\N
+2026-12-27 11:35:14.279875+00	-5074368284703888845	bacccbbb-4dcd-881e-84db-637a49cdcac7	-1261272509	1	quarantined	\N
+2026-12-27 11:35:14.296316+00	-5074368284703888845	b466965c-51f0-8adc-981e-9570dfc1724d	-1261272509	1	discarded	\N
+2026-12-27 11:35:14.305055+00	-5074368284703888845	1d7b8117-3f86-8f53-b079-3d2bb0e42c62	-1261272509	1	retried	\N
+2026-12-27 11:35:14.372065+00	-5074368284703888845	32520c1d-4326-8be9-87f0-da727488465a	-1261272509	1	variant_0	2025
+2026-12-27 11:35:14.391511+00	-5074368284703888845	6d9430e1-849a-82da-b605-f467609b57fa	-1261272509	1	version_2	\N
+2026-12-27 11:35:14.431413+00	-5074368284703888845	87ad15d9-81b4-895d-8b65-716463f405ad	-1261272509	1	kafka AAECAwQFBgcICQoLDA0ODw/3/43	\N
+2026-12-27 11:35:14.467419+00	-5074368284703888845	c990b02b-731d-8e90-a91d-f7a2cdf89351	-1261272509	1	property_id	\N
+2026-12-27 11:35:14.470517+00	-5074368284703888845	39e5fb56-ec7c-8046-b837-1e1ec77c51b4	-1261272509	2	alias of property_id	\N
+2026-12-27 11:35:14.4707+00	-5074368284703888845	9796665d-2ffe-8edd-8a60-207c8ed4daa4	-1261272509	2	alias of property_id	\N
+2026-12-27 11:35:14.500322+00	5642174322349765646	0bda07f6-c102-8b01-8f6d-bb4338d00b00	-1261272509	5	held_0	\N
+2026-12-27 11:35:14.579442+00	-5074368284703888845	56fc4b5d-fea0-8ea6-adf1-45704bfcd9b3	-1261272509	4	held_1	\N
+2026-12-27 11:35:14.643933+00	-5074368284703888845	9df23dd6-1d7e-8665-9aaa-a7d89de3960c	-1261272509	4	held_2	\N
+2026-12-27 11:35:14.661995+00	-8948212245192329177	38186f32-dbda-85d8-82fc-f4b9900cde8d	-1261272509	4	delayed	\N
+2026-12-27 11:35:14.670579+00	-5074368284703888845	0193c000-0000-7000-8000-000000000001	-1261272509	4	\N	\N
+2026-12-27 11:35:14.743886+00	-5074368284703888845	0663aa27-3033-8908-accf-dfcf5c18cfe2	-1261272509	3	removed	\N
+2026-12-27 11:35:16.58915+00	6227897117177291413	97607307-885b-8702-ae44-e9aba633c24d	135954490	5	assign_0	\N
+2026-12-27 11:35:16.623592+00	6227897117177291413	f9984168-1a57-86f4-9116-060fd77d9c85	135954490	5	assign_1	\N
+2026-12-27 11:35:30.256825+00	-7898581425346947263	ae080926-de08-8287-98e9-75b1443291f5	-31875926	1	adyen:Shop:PSP1:AUTHORISATION:true	\N
+2026-12-27 11:35:30.288346+00	-6281778476199012201	02f59b09-6608-8a61-880c-ceab9621fdf6	-31875926	1	adyen-platform:balancePlatform.transfer.created:TR1:1	\N
+2026-12-27 11:35:30.32295+00	1162015823957139850	9e58f075-ec04-8cea-a78a-fcd9a8151f73	-31875926	1	checkout:evt_1	\N
+2026-12-27 11:35:30.331181+00	-550852980076375650	ac65fcd0-6b64-8cee-b29b-ecc28f45d5d3	-218874160	1	returning_0	\N
+2026-12-27 11:35:19.775894+00	-1378578074468738813	8da033dc-2014-8576-be1e-d951115d331f	135954490	1	edit_handled	\N
+2026-12-27 11:35:20.867686+00	831156235376689922	7b40a81f-d824-8e68-9ada-46afc4593b59	135954490	1	replay_0	\N
+2026-12-27 11:35:21.871594+00	831156235376689922	9a3be080-6fec-85c5-a366-06f1f64b4920	135954490	1	replay_1	\N
+2026-12-27 11:35:30.359329+00	-550852980076375650	56394c2b-5f0f-8067-b69c-50d3f99d7d1b	318096201	1	undecided_0	\N
+2026-12-27 11:35:21.895749+00	3574617239563931479	7ca5b98b-9025-86aa-9b7d-18fb3f3e7d20	135954490	3	skip_0	\N
+2026-12-27 11:35:30.362026+00	-550852980076375650	7ae3fd23-1a55-832c-a383-a7932d0e05a3	-1813131069	1	accepted_0	\N
+2026-12-27 11:35:21.928802+00	3574617239563931479	0d1e230e-81b2-854f-a3e4-ff72041a5873	135954490	3	skip_1	\N
+2026-12-27 11:35:30.399615+00	3358602455342917376	e438e863-2249-86bd-9fc0-6f2b3ecb9ea6	-31875926	1	github:delivery_1	\N
+2026-12-27 11:35:22.173425+00	3314680094381028098	af502e59-50b2-8ff4-bb7d-8e46bca8e264	135954490	3	discard_0	\N
+2026-12-27 11:35:22.647925+00	-5074368284703888845	d263a1ae-4b22-895f-bc10-8637262f82ef	1795333160	5	parse_0	\N
+2026-12-27 11:35:22.662136+00	-5074368284703888845	ff837af0-e777-8dd0-a822-a54bf61333e0	1795333160	5	print_0	\N
+2026-12-27 11:35:23.511394+00	-5818115298454004885	f9cd5410-5794-802e-8f86-7eb84213ba45	135954490	5	running_0	\N
+2026-12-27 11:35:23.516502+00	-5818115298454004885	9699c75e-36be-8038-903c-76570dec8cf4	135954490	5	running_1	\N
+2026-12-27 11:35:23.528737+00	9218338219958577974	0e9a1fac-00e1-8505-96a0-e4052d2fdde4	135954490	5	stopped_0	\N
+2026-12-27 11:35:23.538102+00	9218338219958577974	8fd21ce6-5150-8f44-897b-94708c7b0f59	135954490	5	stopped_1	\N
+2026-12-27 11:35:23.541545+00	-1378578074468738813	c4279981-b79b-8b63-a60a-d3c1cbad88fc	135954490	5	edit_queued	\N
+2026-12-27 11:35:24.880139+00	3314680094381028098	0ed70c60-d91a-8693-9c33-9e607aa9eb05	135954490	4	discard_1	\N
+2026-12-27 11:35:25.183459+00	-5074368284703888845	9f80d3cd-4cf7-8338-9647-8535c0e82d2a	525798623	1	order_handled	\N
+2026-12-27 11:35:25.328817+00	5642174322349765646	daef799e-2abe-85d8-838f-9eefd18955ef	525798623	5	order_dead	\N
+2026-12-27 11:35:25.643806+00	-5074368284703888845	5b6425ca-ddf6-85fb-9b91-baa292016cf0	525798623	5	order_unknown	\N
+2026-12-27 11:35:25.647606+00	-5074368284703888845	5a5a9885-be55-8918-b160-6c8a89fb2b9b	525798623	5	order_resolved	\N
+2026-12-27 11:35:26.537814+00	5642174322349765646	4d1a110f-4985-80cc-9160-5753d0bb3064	-1026329422	5	invoice_dead	\N
+2026-12-27 11:35:26.585834+00	1649019105145397460	2176a1a1-8a34-8d4c-9a92-77bb9f0043e8	-1026329422	5	invoice_invalid	\N
+2026-12-27 11:35:30.402219+00	-550852980076375650	7bc5a100-a40c-81ad-a1bd-f0a1652d74fc	855548666	1	shipping_0	\N
+2026-12-27 11:35:30.44403+00	7937669063278248999	fb4a6c13-8058-807a-b354-aa375a56cd06	-31875926	1	gocardless:EV1	\N
+2026-12-27 11:35:30.471458+00	-8638836719810882625	4afb0b33-abd9-8bd5-a7eb-7db297e888fb	-31875926	1	mollie:event_1	\N
+2026-12-27 11:35:30.495024+00	-4480329457046574843	d43af4bd-7f4f-8275-816d-a2d203ad7d31	-31875926	1	paddle:evt_1	\N
+2026-12-27 11:35:30.525788+00	453556376477458357	de2d0b7e-ef9e-8f32-bb0f-d39e3dfe1ebc	-31875926	1	paypal:WH-1	\N
+2026-12-27 11:35:30.579548+00	-5329509985654055926	8556d651-7e6c-817e-a888-60f627f6619e	-31875926	1	razorpay:Event1	\N
+2026-12-27 11:35:30.62976+00	5665134451238828768	83112757-9443-84f1-9d8c-36886e5e132a	-31875926	1	shopify:hook_1	\N
+2026-12-27 11:35:30.671037+00	3203746246470399855	e52c3a59-254a-8da6-b356-8cb963b1b182	-31875926	1	square:event_1	\N
+2026-12-27 11:35:30.69402+00	-724917572548209876	b3e920dc-153f-8711-9f3a-5ffed858249c	-31875926	1	standard:msg_1	\N
+2026-12-27 11:35:30.703775+00	-2983336752818070886	fe14fb4b-0c53-8d12-9bbc-e4f1635ee8de	-31875926	1	stripe:evt_1	2025-03-31
+2026-12-27 11:35:30.710353+00	3641075007759296678	7c8c2f39-69cf-854d-8796-e930d52cc811	-31875926	1	stripe:evt_2	\N
+2026-12-27 11:35:31.58352+00	-7046661399617834787	ff84f563-7958-89cd-a6bb-a77adc9d2ddc	-1195553432	4	adyen:Shop:PSP2:REFUND:true	\N
+2026-12-27 11:35:32.768072+00	-550852980076375650	a7f07437-bdb1-843d-a4d3-f022b68c19c6	855548666	1	shipping_1	\N
+\.
+
+
+--
+-- Data for Name: relay_leases; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.relay_leases (expires_at, epoch, owner, lo, hi, purging_at) FROM stdin;
+-infinity	1	\N	0	3	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	4	7	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	8	11	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	12	15	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	16	19	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	20	23	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	24	27	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	28	31	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	32	35	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	36	39	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	40	43	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	44	47	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	48	51	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	52	55	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	56	59	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	60	63	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	64	67	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	68	71	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	72	75	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	76	79	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	80	83	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	84	87	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	88	91	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	92	95	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	96	99	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	100	103	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	104	107	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	108	111	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	112	115	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	116	119	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	120	123	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	124	127	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	128	131	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	132	135	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	136	139	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	140	143	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	144	147	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	148	151	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	152	155	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	156	159	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	160	163	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	164	167	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	168	171	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	172	175	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	176	179	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	180	183	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	184	187	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	188	191	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	192	195	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	196	199	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	200	203	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	204	207	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	208	211	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	212	215	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	216	219	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	220	223	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	224	227	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	228	231	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	232	235	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	236	239	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	240	243	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	244	247	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	248	251	2026-12-27 11:35:12.100601+00
+-infinity	1	\N	252	255	2026-12-27 11:35:12.100601+00
+\.
+
+
+--
+-- Data for Name: relays; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.relays (alive_until, started_at, id, name) FROM stdin;
+\.
+
+
+--
+-- Data for Name: schema_migrations; Type: TABLE DATA; Schema: semel; Owner: -
+--
+
+COPY semel.schema_migrations (version, name, oldest_binary, applied_at) FROM stdin;
+1	create_tables	1	2026-12-27 11:35:12.006147+00
+2	create_outbox	1	2026-12-27 11:35:12.09459+00
+3	add_purge_turns	1	2026-12-27 11:35:12.11355+00
+4	create_inbox	1	2026-12-27 11:35:12.219541+00
+5	create_calls	1	2026-12-27 11:35:12.276809+00
+6	add_outbox_functions	1	2026-12-27 11:35:12.297578+00
+7	create_archive_batches	1	2026-12-27 11:35:12.353902+00
+8	add_variant	1	2026-12-27 11:35:12.375573+00
+9	add_checks	1	2026-12-27 11:35:12.401867+00
+10	validate_checks	1	2026-12-27 11:35:12.444185+00
+11	create_activity	1	2026-12-27 11:35:12.724846+00
+12	group_dead_letters	1	2026-12-27 11:35:12.949671+00
+13	record_decisions	1	2026-12-27 11:35:13.123564+00
+14	notice_losses	1	2026-12-27 11:35:13.216264+00
+15	add_provider_retention	1	2026-12-27 11:35:13.261+00
+16	pause_consumers	1	2026-12-27 11:35:13.299457+00
+17	watch_consumers	1	2026-12-27 11:35:13.370738+00
+18	keep_causes_and_results	1	2026-12-27 11:35:13.475592+00
+\.
+
+
+--
+-- Name: activity_messages_id_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.activity_messages_id_seq', 32, true);
+
+
+--
+-- Name: dead_letter_changes_seq_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.dead_letter_changes_seq_seq', 182, true);
+
+
+--
+-- Name: dead_letter_edits_id_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.dead_letter_edits_id_seq', 3, true);
+
+
+--
+-- Name: dead_letter_jobs_id_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.dead_letter_jobs_id_seq', 7, true);
+
+
+--
+-- Name: dead_letters_id_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.dead_letters_id_seq', 24, true);
+
+
+--
+-- Name: decisions_id_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.decisions_id_seq', 30, true);
+
+
+--
+-- Name: inbox_messages_seq_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.inbox_messages_seq_seq', 34, true);
+
+
+--
+-- Name: outbox_seq_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.outbox_seq_seq', 33, true);
+
+
+--
+-- Name: postings_seq_seq; Type: SEQUENCE SET; Schema: semel; Owner: -
+--
+
+SELECT pg_catalog.setval('semel.postings_seq_seq', 32, true);
+
+
+--
+-- Name: activity_figures activity_figures_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.activity_figures
+    ADD CONSTRAINT activity_figures_pkey PRIMARY KEY (consumer_id, minute);
+
+
+--
+-- Name: activity_messages activity_messages_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.activity_messages
+    ADD CONSTRAINT activity_messages_pkey PRIMARY KEY (message_id, consumer_id, id);
+
+
+--
+-- Name: activity_outbox activity_outbox_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.activity_outbox
+    ADD CONSTRAINT activity_outbox_pkey PRIMARY KEY (minute, aggregatetype);
+
+
+--
+-- Name: activity_pauses activity_pauses_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.activity_pauses
+    ADD CONSTRAINT activity_pauses_pkey PRIMARY KEY (process_id, number);
+
+
+--
+-- Name: activity_processes activity_processes_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.activity_processes
+    ADD CONSTRAINT activity_processes_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: archive_batches archive_batches_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.archive_batches
+    ADD CONSTRAINT archive_batches_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: attempt_journal attempt_journal_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.attempt_journal
+    ADD CONSTRAINT attempt_journal_pkey PRIMARY KEY (consumer_id, message_id);
+
+
+--
+-- Name: calls calls_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.calls
+    ADD CONSTRAINT calls_pkey PRIMARY KEY (consumer_id, message_id, step);
+
+
+--
+-- Name: consumers consumers_name_key; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.consumers
+    ADD CONSTRAINT consumers_name_key UNIQUE (name);
+
+
+--
+-- Name: consumers consumers_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.consumers
+    ADD CONSTRAINT consumers_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: dead_letter_backlog dead_letter_backlog_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_backlog
+    ADD CONSTRAINT dead_letter_backlog_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: dead_letter_changes dead_letter_changes_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_changes
+    ADD CONSTRAINT dead_letter_changes_pkey PRIMARY KEY (seq);
+
+
+--
+-- Name: dead_letter_edits dead_letter_edits_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_edits
+    ADD CONSTRAINT dead_letter_edits_pkey PRIMARY KEY (dead_letter_id, id);
+
+
+--
+-- Name: dead_letter_entries dead_letter_entries_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_entries
+    ADD CONSTRAINT dead_letter_entries_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: dead_letter_groups dead_letter_groups_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_groups
+    ADD CONSTRAINT dead_letter_groups_pkey PRIMARY KEY (group_id, kind_id);
+
+
+--
+-- Name: dead_letter_job_items dead_letter_job_items_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_job_items
+    ADD CONSTRAINT dead_letter_job_items_pkey PRIMARY KEY (job_id, letter_id);
+
+
+--
+-- Name: dead_letter_jobs dead_letter_jobs_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_jobs
+    ADD CONSTRAINT dead_letter_jobs_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: dead_letter_jobs dead_letter_jobs_selection_hash_key; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_jobs
+    ADD CONSTRAINT dead_letter_jobs_selection_hash_key UNIQUE (selection_hash);
+
+
+--
+-- Name: dead_letter_kinds dead_letter_kinds_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_kinds
+    ADD CONSTRAINT dead_letter_kinds_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: dead_letter_minutes dead_letter_minutes_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letter_minutes
+    ADD CONSTRAINT dead_letter_minutes_pkey PRIMARY KEY (group_id, minute);
+
+
+--
+-- Name: dead_letters dead_letters_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.dead_letters
+    ADD CONSTRAINT dead_letters_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: decisions decisions_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.decisions
+    ADD CONSTRAINT decisions_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: inbox_messages inbox_messages_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.inbox_messages
+    ADD CONSTRAINT inbox_messages_pkey PRIMARY KEY (consumer_id, message_id);
+
+
+--
+-- Name: key_versions key_versions_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.key_versions
+    ADD CONSTRAINT key_versions_pkey PRIMARY KEY (consumer_id, key_id);
+
+
+--
+-- Name: losses losses_gap_key; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.losses
+    ADD CONSTRAINT losses_gap_key UNIQUE (consumer_id, source, topic, topic_id, partition, to_offset);
+
+
+--
+-- Name: losses losses_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.losses
+    ADD CONSTRAINT losses_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: objects objects_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.objects
+    ADD CONSTRAINT objects_pkey PRIMARY KEY (name);
+
+
+--
+-- Name: outbox outbox_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.outbox
+    ADD CONSTRAINT outbox_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: partition_offsets partition_offsets_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.partition_offsets
+    ADD CONSTRAINT partition_offsets_pkey PRIMARY KEY (consumer_id, source, topic, topic_id, partition);
+
+
+--
+-- Name: postings postings_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.postings
+    ADD CONSTRAINT postings_pkey PRIMARY KEY (seq);
+
+
+--
+-- Name: processed_messages processed_messages_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.processed_messages
+    ADD CONSTRAINT processed_messages_pkey PRIMARY KEY (consumer_id, message_id);
+
+
+--
+-- Name: relay_leases relay_leases_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.relay_leases
+    ADD CONSTRAINT relay_leases_pkey PRIMARY KEY (lo);
+
+
+--
+-- Name: relays relays_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.relays
+    ADD CONSTRAINT relays_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: schema_migrations schema_migrations_pkey; Type: CONSTRAINT; Schema: semel; Owner: -
+--
+
+ALTER TABLE ONLY semel.schema_migrations
+    ADD CONSTRAINT schema_migrations_pkey PRIMARY KEY (version);
+
+
+--
+-- Name: activity_figures_keep_until_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_figures_keep_until_idx ON semel.activity_figures USING btree (keep_until);
+
+
+--
+-- Name: activity_messages_correlation_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_messages_correlation_id_id_idx ON semel.activity_messages USING btree ("left"(correlation_id, 255) COLLATE "C", id) WHERE (correlation_id IS NOT NULL);
+
+
+--
+-- Name: activity_messages_keep_until_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_messages_keep_until_idx ON semel.activity_messages USING btree (keep_until);
+
+
+--
+-- Name: activity_messages_key_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_messages_key_id_idx ON semel.activity_messages USING btree (SUBSTRING(key FROM 1 FOR 255), id) WHERE (key IS NOT NULL);
+
+
+--
+-- Name: activity_pauses_keep_until_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_pauses_keep_until_idx ON semel.activity_pauses USING btree (keep_until);
+
+
+--
+-- Name: activity_processes_consumer_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_processes_consumer_id_idx ON semel.activity_processes USING btree (consumer_id);
+
+
+--
+-- Name: activity_processes_keep_until_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX activity_processes_keep_until_idx ON semel.activity_processes USING btree (keep_until);
+
+
+--
+-- Name: archive_batches_open_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE UNIQUE INDEX archive_batches_open_idx ON semel.archive_batches USING btree ((true)) WHERE (done_at IS NULL);
+
+
+--
+-- Name: calls_open_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX calls_open_idx ON semel.calls USING btree (consumer_id, message_id) WHERE (state = ANY (ARRAY[1, 4]));
+
+
+--
+-- Name: dead_letter_entries_group_id_died_at_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letter_entries_group_id_died_at_id_idx ON semel.dead_letter_entries USING btree (group_id, died_at, id) WHERE (group_id IS NOT NULL);
+
+
+--
+-- Name: dead_letter_entries_group_id_kind_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letter_entries_group_id_kind_id_id_idx ON semel.dead_letter_entries USING btree (group_id, kind_id, id) WHERE (group_id IS NOT NULL);
+
+
+--
+-- Name: dead_letter_entries_kind_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letter_entries_kind_id_id_idx ON semel.dead_letter_entries USING btree (kind_id, id);
+
+
+--
+-- Name: dead_letter_job_items_job_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letter_job_items_job_id_idx ON semel.dead_letter_job_items USING btree (job_id) WHERE (waiting_as IS NOT NULL);
+
+
+--
+-- Name: dead_letter_jobs_filter_hash_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE UNIQUE INDEX dead_letter_jobs_filter_hash_idx ON semel.dead_letter_jobs USING btree (filter_hash) WHERE (state = 'running'::text);
+
+
+--
+-- Name: dead_letter_minutes_minute_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letter_minutes_minute_idx ON semel.dead_letter_minutes USING btree (minute);
+
+
+--
+-- Name: dead_letters_consumer_id_message_id_fingerprint_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE UNIQUE INDEX dead_letters_consumer_id_message_id_fingerprint_idx ON semel.dead_letters USING btree (consumer_id, message_id, fingerprint) WHERE (reason = 'mismatch'::text);
+
+
+--
+-- Name: dead_letters_consumer_id_message_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE UNIQUE INDEX dead_letters_consumer_id_message_id_idx ON semel.dead_letters USING btree (consumer_id, message_id) WHERE (reason <> 'mismatch'::text);
+
+
+--
+-- Name: dead_letters_correlation_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letters_correlation_id_id_idx ON semel.dead_letters USING btree ("left"(correlation_id, 255) COLLATE "C", id) WHERE (correlation_id IS NOT NULL);
+
+
+--
+-- Name: dead_letters_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letters_id_idx ON semel.dead_letters USING btree (id DESC) WHERE (state = 'open'::text);
+
+
+--
+-- Name: dead_letters_key_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letters_key_id_idx ON semel.dead_letters USING btree (SUBSTRING(key FROM 1 FOR 255), id) WHERE (key IS NOT NULL);
+
+
+--
+-- Name: dead_letters_resolved_at_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX dead_letters_resolved_at_idx ON semel.dead_letters USING btree (resolved_at) WHERE (resolved_at IS NOT NULL);
+
+
+--
+-- Name: decisions_event_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX decisions_event_id_id_idx ON semel.decisions USING btree (event_id, id) WHERE (event_id IS NOT NULL);
+
+
+--
+-- Name: decisions_message_id_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX decisions_message_id_id_idx ON semel.decisions USING btree (message_id, id) WHERE (message_id IS NOT NULL);
+
+
+--
+-- Name: inbox_messages_consumer_id_key_hash_seq_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX inbox_messages_consumer_id_key_hash_seq_idx ON semel.inbox_messages USING btree (consumer_id, key_hash, seq) WHERE (key_hash IS NOT NULL);
+
+
+--
+-- Name: inbox_messages_consumer_id_ready_at_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX inbox_messages_consumer_id_ready_at_idx ON semel.inbox_messages USING btree (consumer_id, ready_at) WHERE (ready_at IS NOT NULL);
+
+
+--
+-- Name: inbox_messages_correlation_id_seq_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX inbox_messages_correlation_id_seq_idx ON semel.inbox_messages USING btree ("left"(correlation_id, 255) COLLATE "C", seq) WHERE (correlation_id IS NOT NULL);
+
+
+--
+-- Name: inbox_messages_dead_letter_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX inbox_messages_dead_letter_id_idx ON semel.inbox_messages USING btree (dead_letter_id) WHERE (dead_letter_id IS NOT NULL);
+
+
+--
+-- Name: key_versions_consumer_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX key_versions_consumer_id_idx ON semel.key_versions USING btree (consumer_id) WHERE (gaps > 0);
+
+
+--
+-- Name: outbox_blocked_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX outbox_blocked_idx ON semel.outbox USING btree (shard, seq) WHERE ((published_at IS NULL) AND (discarded_at IS NULL) AND ((next_attempt_at IS NOT NULL) OR (quarantined_at IS NOT NULL)));
+
+
+--
+-- Name: outbox_causation_id_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX outbox_causation_id_idx ON semel.outbox USING btree ("left"(causation_id, 255) COLLATE "C") WHERE (causation_id IS NOT NULL);
+
+
+--
+-- Name: outbox_ready_idx; Type: INDEX; Schema: semel; Owner: -
+--
+
+CREATE INDEX outbox_ready_idx ON semel.outbox USING btree (seq, shard) WHERE ((published_at IS NULL) AND (next_attempt_at IS NULL) AND (quarantined_at IS NULL) AND (discarded_at IS NULL));
+
+
+--
+-- Name: activity_figures activity_figures_purged; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER activity_figures_purged AFTER DELETE ON semel.activity_figures REFERENCING OLD TABLE AS deleted FOR EACH STATEMENT EXECUTE FUNCTION semel.activity_figures_purged();
+
+
+--
+-- Name: activity_processes activity_processes_purged; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER activity_processes_purged AFTER DELETE ON semel.activity_processes REFERENCING OLD TABLE AS deleted FOR EACH STATEMENT EXECUTE FUNCTION semel.activity_processes_purged();
+
+
+--
+-- Name: dead_letters dead_letters_decided; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_decided AFTER UPDATE OF decided_by ON semel.dead_letters FOR EACH ROW WHEN (((new.state = 'discarded'::text) OR ((new.state = 'replaying'::text) AND (old.state <> 'replaying'::text)))) EXECUTE FUNCTION semel.dead_letters_decided();
+
+
+--
+-- Name: dead_letters dead_letters_deleted; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_deleted AFTER DELETE ON semel.dead_letters REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_changed();
+
+
+--
+-- Name: dead_letters dead_letters_emptied; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_emptied AFTER TRUNCATE ON semel.dead_letters FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_purged();
+
+
+--
+-- Name: dead_letters dead_letters_inserted; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_inserted AFTER INSERT ON semel.dead_letters REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_changed();
+
+
+--
+-- Name: dead_letters dead_letters_purged; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_purged AFTER DELETE ON semel.dead_letters REFERENCING OLD TABLE AS deleted FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_purged();
+
+
+--
+-- Name: dead_letters dead_letters_redacted; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_redacted AFTER UPDATE OF redacted_at ON semel.dead_letters FOR EACH ROW WHEN ((new.redacted_at IS NOT NULL)) EXECUTE FUNCTION semel.dead_letters_purged();
+
+
+--
+-- Name: dead_letters dead_letters_removed; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_removed AFTER INSERT ON semel.dead_letters FOR EACH ROW WHEN ((new.state = 'discarded'::text)) EXECUTE FUNCTION semel.dead_letters_decided();
+
+
+--
+-- Name: dead_letters dead_letters_replayed; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE CONSTRAINT TRIGGER dead_letters_replayed AFTER UPDATE OF state ON semel.dead_letters DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (((old.state = 'replaying'::text) AND (new.state <> 'replaying'::text))) EXECUTE FUNCTION semel.dead_letters_replayed();
+
+
+--
+-- Name: dead_letters dead_letters_truncated; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_truncated AFTER TRUNCATE ON semel.dead_letters FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_changed();
+
+
+--
+-- Name: dead_letters dead_letters_updated; Type: TRIGGER; Schema: semel; Owner: -
+--
+
+CREATE TRIGGER dead_letters_updated AFTER UPDATE ON semel.dead_letters REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION semel.dead_letters_changed();
+
+
+--
+-- Name: FUNCTION activity_figures_purged(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.activity_figures_purged() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION activity_processes_purged(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.activity_processes_purged() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION dead_letters_changed(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.dead_letters_changed() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION dead_letters_decided(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.dead_letters_decided() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION dead_letters_purged(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.dead_letters_purged() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION dead_letters_replayed(); Type: ACL; Schema: semel; Owner: -
+--
+
+REVOKE ALL ON FUNCTION semel.dead_letters_replayed() FROM PUBLIC;
+
+
+--
+-- PostgreSQL database dump complete
+--
+
+
