@@ -18,6 +18,9 @@ trap 'chmod -R u+w "$tmp"; rm -rf "$tmp"' EXIT
 # published stands for the public repository.
 published=$tmp/published
 
+# releases lists the commits whose telemetry modules were released. It stays empty without the git history.
+releases=()
+
 fail() {
 	echo "INSTALL BROKEN: $1" >&2
 	exit 1
@@ -59,6 +62,7 @@ publish() {
 		git pack-objects -q --revs --stdout <<<HEAD | in_published index-pack --stdin >/dev/null
 		in_published update-ref HEAD "$(git rev-parse HEAD)"
 		copy_releases
+		mapfile -t releases < <(cd internal/suite/released/testdata && dirname -- */telemetry)
 	else
 		invent_history
 	fi
@@ -86,7 +90,7 @@ tag_working_tree() {
 # invent_history lets the telemetry modules require the working tree, in place of a missing commit.
 invent_history() {
 	local module
-	echo "INSTALL INCOMPLETE: this checkout lacks the git history, so the version that the telemetry modules require is not checked." \
+	echo "INSTALL INCOMPLETE: this checkout lacks the git history, so released telemetry modules and the version that they require are not checked." \
 		"For a shallow clone, run: git fetch --unshallow" >&2
 	in_published commit -q -m 'working tree'
 	for module in "${telemetry[@]}"; do
@@ -174,18 +178,18 @@ check_together() {
 	run_program TestStart_WholeService
 }
 
-# check_older builds earlier telemetry modules with the newest library, as after an upgrade of the library alone.
+# check_older builds the telemetry modules of commit $1 with the newest library, as after an upgrade of the library alone.
 check_older() {
-	local module
-	new_module older-telemetry
-	in_published archive "$(commit_of "$required")" "${telemetry[@]}" | tar -x
+	local commit=$1 module
+	new_module "telemetry-$commit"
+	in_published archive "$commit" "${telemetry[@]}" | tar -x
 	for module in "${telemetry[@]}"; do
 		go -C "$module" mod edit -require "$semel@$newest"
 		go mod edit -replace "$semel/$module=./$module"
 	done
 	import_packages "${telemetry[@]}"
 	tidy_and_build "$newest"
-	echo "INSTALL older telemetry ok"
+	echo "INSTALL telemetry of $commit ok"
 }
 
 check_source() {
@@ -213,7 +217,9 @@ export GOFLAGS
 export GOPROXY=$others GONOPROXY=${semel%/*}
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$published.insteadOf GIT_CONFIG_VALUE_0=https://$semel
 check_source git
-check_older
+for commit in "$(commit_of "$required")" "${releases[@]}"; do
+	check_older "$commit"
+done
 
 # The downloads of a module cache have the form of a proxy, with the zips that a proxy would make.
 mv "$GOMODCACHE/cache/download" "$tmp/zips"
