@@ -1,5 +1,6 @@
 -- The letters that were added to each of the groups $1 in the last 5 to 6 minutes, among its newest $2.
 -- A failed replay or a further copy moves a letter's last failure, but adds no letter.
+-- The subquery in LIMIT makes the planner expect a small part, so it does not sort a whole group.
 -- Locks nothing. Index: dead_letter_groups_pkey, dead_letter_entries_group_id_kind_id_id_idx, dead_letters_pkey.
 WITH deltas AS MATERIALIZED (
     SELECT * FROM semel.dead_letter_deltas(ARRAY(SELECT letter_id FROM semel.dead_letter_changes))
@@ -16,7 +17,7 @@ CROSS JOIN LATERAL (
         CROSS JOIN LATERAL (
             SELECT id FROM semel.dead_letter_entries
             WHERE group_id = g.group_id AND kind_id BETWEEN g.kind_id AND g.kind_id AND id NOT IN (SELECT id FROM deltas)
-            ORDER BY kind_id DESC, id DESC LIMIT $2::bigint
+            ORDER BY kind_id DESC, id DESC LIMIT (SELECT $2::bigint)
         ) AS e
         WHERE g.group_id = chosen.id
         ORDER BY id DESC LIMIT $2
