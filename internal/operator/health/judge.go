@@ -80,7 +80,7 @@ func Judge(s *State) []Concern {
 		j.progress(c)
 		j.duplicates(c)
 	}
-	if s.Knows(PartEvents) {
+	if s.CountErr(PartEvents) == nil {
 		j.events(&s.Outbox)
 	}
 	for i := range s.Unread {
@@ -419,9 +419,10 @@ func (j *judge) events(o *Outbox) {
 	}
 	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
 	isLate := j.hasLasted(o.Free.Oldest, lateAfter)
+	hasNoRelay := o.Relays == 0 && j.Knows(PartEvents)
 	switch {
 	case o.Unpublished().N == 0:
-	case o.Relays == 0 && j.hasLasted(oldest, relayGrace):
+	case hasNoRelay && j.hasLasted(oldest, relayGrace):
 		j.add(NeedsPerson, noRelay(o, oldest))
 	case outage != nil:
 		since := outageStart(o.Outages, outage)

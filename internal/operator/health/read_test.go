@@ -295,3 +295,20 @@ func TestRead_BehindAPooler(t *testing.T) {
 		require.ElementsMatch(t, []health.Kind{health.BlockedKeys, health.Failing, health.DeadLetters, health.UnknownCalls}, needed(state))
 	}
 }
+
+// The status of the outbox also reads the leases of the relays. While those were unreadable,
+// no concern showed the quarantined events, and their alert resolved.
+func TestRead_EventsAreJudgedWithoutTheirRelays(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		SELECT outbox_write('order', n::text, 'OrderPacked', '{}') FROM generate_series(1, 2) AS n;
+		UPDATE outbox SET created_at = now() - interval '1 h', quarantined_at = CASE aggregateid WHEN '1' THEN now() END;
+		ALTER TABLE relay_leases RENAME TO gone`)
+
+	state := health.NewStore(b.Schema).Read(t.Context(), b.Pool)
+
+	require.False(t, state.Knows(health.PartEvents))
+	require.ElementsMatch(t, []health.Kind{health.Quarantine, health.LateEvents}, needed(state), "a relay may be running")
+}
