@@ -146,7 +146,7 @@ var errUnjudged = errors.New("not everything could be checked: see the concerns 
 
 // checkConcerns returns errProblem if a concern needs a person.
 func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
-	o, err := readOverview(ctx, c, overviewTimeout)
+	o, err := readOverview(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
@@ -42,42 +44,60 @@ func consumerList(c *invocation) runFunc {
 	wide := c.flags.Bool("wide", false, "add the columns CONDITION, WAITING and DEAD in a pipe or a file too; a terminal always has them")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
-		return c.withSchema(ctx, func(*pgx.Conn) error {
-			o, err := readOverview(ctx, c, listTimeout)
-			if err != nil {
-				return err
+		return withSchemaPool(ctx, c, func(pool *pgxpool.Pool) error {
+			if !*asJSON && !*wide && !output.IsTerminal(c.stdout) {
+				return listPauses(ctx, c, pool)
 			}
-			if err := o.Err(health.PartConsumers); err != nil {
+			timed, cancel := context.WithTimeout(ctx, listTimeout)
+			defer cancel()
+			o := health.Summarize(health.NewStore(c.schema).Read(timed, pool))
+			if err := cmp.Or(context.Cause(ctx), o.Err(health.PartConsumers)); err != nil {
 				return err
 			}
 			registered := slices.DeleteFunc(o.Summaries, func(s *health.Summary) bool { return s.Operator.Consumer == "" })
 			if *asJSON {
 				return output.JSON(c.stdout, output.Objects(registered, func(s *health.Summary) output.Object { return summaryObject(o, s) }))
 			}
-			return printConsumerList(c.stdout, registered, *wide || output.IsTerminal(c.stdout))
+			var rows [][]any
+			for _, s := range registered {
+				rows = append(rows, append(pauseCells(s.Operator), s.Condition(), s.Waiting, s.OpenLetters))
+			}
+			return printConsumerList(c.stdout, rows, "CONDITION", "WAITING", "DEAD")
 		})
 	}
 }
 
-// printConsumerList prints only the released columns unless wide is set, because scripts read them.
-func printConsumerList(w io.Writer, consumers []*health.Summary, wide bool) error {
-	if len(consumers) == 0 {
+// listPauses prints only the released columns, because scripts read them. It counts no backlog,
+// so a large or locked table cannot delay those scripts.
+func listPauses(ctx context.Context, c *invocation, pool *pgxpool.Pool) error {
+	pauses, err := consumerpause.NewStore(c.schema).List(ctx, pool)
+	if err != nil {
+		return err
+	}
+	var rows [][]any
+	for _, pause := range pauses {
+		rows = append(rows, pauseCells(pause))
+	}
+	return printConsumerList(c.stdout, rows)
+}
+
+func pauseCells(s consumerpause.State) []any {
+	if s.Paused() {
+		return []any{s.Consumer, "paused", output.Time(s.Since), s.By, s.Reason}
+	}
+	return []any{s.Consumer, "not paused", "", s.By, s.Reason}
+}
+
+// printConsumerList prints rows that begin with [pauseCells], and have a cell for each further title.
+func printConsumerList(w io.Writer, rows [][]any, further ...string) error {
+	if len(rows) == 0 {
 		fmt.Fprintln(w, "no consumers")
 		return nil
 	}
-	titles := []string{"CONSUMER", "STATE", "SINCE", "BY", "WHY"}
-	if wide {
-		titles = append(titles, "CONDITION", "WAITING", "DEAD")
-	}
-	t := output.NewTable(w, titles...)
+	t := output.NewTable(w, append([]string{"CONSUMER", "STATE", "SINCE", "BY", "WHY"}, further...)...)
 	t.Fit(output.Shares{"CONSUMER": 2, "BY": 1, "WHY": 2, "CONDITION": 2})
-	for _, c := range consumers {
-		state, since := "not paused", ""
-		if c.Operator.Paused() {
-			state, since = "paused", output.Time(c.Operator.Since)
-		}
-		cells := []any{c.Name, state, since, c.Operator.By, c.Operator.Reason, c.Condition(), c.Waiting, c.OpenLetters}
-		t.Row(cells[:len(titles)]...)
+	for _, row := range rows {
+		t.Row(row...)
 	}
 	return t.Flush()
 }

@@ -190,7 +190,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
-			if o, err := readOverview(ctx, d.invocation, overviewTimeout); err != nil {
+			if o, err := readOverview(ctx, d.invocation); err != nil {
 				add(doctor.QueryFailed("concern", "", err))
 			} else {
 				add(doctor.Concerns(o.Concerns, d.consumer)...)

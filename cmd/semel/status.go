@@ -8,13 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/schema"
 )
 
 const statusNote = "It shows the overview of the console: concerns, causes of dead letters, running jobs, consumers and unpublished events. " +
@@ -28,8 +29,8 @@ func statusCodes() exitCodes {
 const overviewTimeout = time.Minute
 
 // readOverview uses a pool, because a part that times out loses its connection.
-func readOverview(ctx context.Context, c *invocation, timeout time.Duration) (*health.Overview, error) {
-	timed, cancel := context.WithTimeout(ctx, timeout)
+func readOverview(ctx context.Context, c *invocation) (*health.Overview, error) {
+	timed, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()
 	pool, err := c.openPool(timed)
 	if err != nil {
@@ -39,16 +40,30 @@ func readOverview(ctx context.Context, c *invocation, timeout time.Duration) (*h
 	return health.Summarize(health.NewStore(c.schema).Read(timed, pool)), context.Cause(ctx)
 }
 
+// partJobs is the part of the overview that the state lacks.
+const partJobs health.Part = "jobs"
+
+// withSchemaPool is like withSchema, but gives do a pool. A command that reads only the
+// state then needs one connection at a time.
+func withSchemaPool(ctx context.Context, c *invocation, do func(*pgxpool.Pool) error) error {
+	pool, err := c.openPool(ctx)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	if err := schema.Check(ctx, pool, c.schema); err != nil {
+		return err
+	}
+	return do(pool)
+}
+
 func status(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
-		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			o, err := readOverview(ctx, c, overviewTimeout)
-			if err != nil {
-				return err
-			}
-			jobs, err := runningJobs(ctx, c, conn, o)
+		return withSchemaPool(ctx, c, func(pool *pgxpool.Pool) error {
+			o, jobs := readStatus(ctx, pool, c.schema)
+			err := context.Cause(ctx)
 			if err != nil {
 				return err
 			}
@@ -65,12 +80,20 @@ func status(c *invocation) runFunc {
 	}
 }
 
-// runningJobs returns none if the dead letters could not be read, because the jobs would fail for the same reason.
-func runningJobs(ctx context.Context, c *invocation, conn *pgx.Conn, o *health.Overview) ([]repair.Job, error) {
-	if !o.Knows(health.PartLetters) {
-		return nil, nil
+// readStatus returns the overview and the running jobs. It skips the jobs if the dead letters
+// could not be read, because they would fail for the same reason.
+func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*health.Overview, []repair.Job) {
+	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
+	defer cancel()
+	state := health.NewStore(schemaName).Read(ctx, pool)
+	if !state.Knows(health.PartLetters) {
+		return health.Summarize(state), nil
 	}
-	return repair.NewStore(c.schema).Jobs(ctx, conn, repair.JobFilter{State: repair.Running})
+	jobs, err := repair.NewStore(schemaName).Jobs(ctx, pool, repair.JobFilter{State: repair.Running})
+	if err != nil {
+		state.Unread = append(state.Unread, health.Unread{Part: partJobs, Err: err})
+	}
+	return health.Summarize(state), jobs
 }
 
 func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
@@ -187,6 +210,8 @@ func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 	out.PutTime("at", o.At)
 	if o.Knows(health.PartLetters) {
 		out["groups"] = output.Objects(o.Causes.List, func(g dlq.Group) output.Object { return groupObject(&g) })
+	}
+	if o.Err(health.PartLetters, partJobs) == nil {
 		out["jobs"] = output.Objects(jobs, func(j repair.Job) output.Object { return jobObject(&j) })
 	}
 	if o.Outbox.Status != nil {

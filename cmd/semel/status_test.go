@@ -2,10 +2,13 @@ package main_test
 
 import (
 	"bufio"
+	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"html"
 	"maps"
+	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -262,6 +265,48 @@ func TestStatus_UnreadablePartIsUnknown(t *testing.T) {
 	for _, text := range []string{"the dead letters cannot be read", "shipping unknown unknown unknown unknown", "order 1 0 0 3d"} {
 		require.Contains(t, unwrapped(r.stdout), text)
 	}
+}
+
+// If the jobs could not be read, the command printed only that error, and no concern.
+func TestStatus_UnreadableJobsHideNothing(t *testing.T) {
+	t.Parallel()
+
+	db := badDay(t)
+	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE dead_letter_job_results RENAME TO gone`)
+	require.NoError(t, err)
+
+	text, asJSON := semel(t, db.URL, "status", "-schema", db.Schema), semel(t, db.URL, "status", "-json", "-schema", db.Schema)
+
+	require.Equal(t, 1, text.code)
+	require.Contains(t, text.stdout, "the jobs cannot be read")
+	require.Contains(t, text.stdout, "shipping has 3 open dead letters")
+	require.Contains(t, asJSON.stdout, `"jobs": null`)
+}
+
+// The list held two connections, so it failed for a role that may have only one.
+func TestConsumer_ListNeedsOneConnection(t *testing.T) {
+	t.Parallel()
+
+	db := badDay(t)
+	role, password := db.Schema+"_script", rand.Text()
+	_, err := db.Pool.Exec(t.Context(), fmt.Sprintf(`
+		CREATE ROLE %[1]s LOGIN PASSWORD '%[3]s' CONNECTION LIMIT 1;
+		GRANT %[1]s TO CURRENT_USER;
+		GRANT USAGE ON SCHEMA %[2]s TO %[1]s;
+		GRANT SELECT ON ALL TABLES IN SCHEMA %[2]s TO %[1]s`, role, db.Schema, password))
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		_, err := db.Pool.Exec(context.Background(), `DROP OWNED BY `+role+`; DROP ROLE `+role)
+		require.NoError(t, err)
+	})
+	address, err := url.Parse(db.URL)
+	require.NoError(t, err)
+	address.User = url.UserPassword(role, password)
+
+	r := semel(t, address.String(), "consumer", "list", "-wide", "-schema", db.Schema)
+
+	require.Zero(t, r.code, r.stderr)
+	require.Contains(t, unwrapped(r.stdout), "billing not paused")
 }
 
 // Case T7: The list of consumers said only "not paused", also of one that had stopped days ago.
