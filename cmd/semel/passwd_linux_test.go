@@ -2,14 +2,11 @@ package main_test
 
 import (
 	"os"
-	"strings"
 	"syscall"
 	"testing"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/internal/testkit"
 )
 
 // echoes reports whether the terminal shows typed characters.
@@ -20,6 +17,8 @@ func (term *terminal) echoes(t *testing.T) bool {
 	return modes.Lflag&syscall.ECHO != 0
 }
 
+// With term.ReadPassword, Ctrl-D did not end the prompt. The echo was also still on
+// when a prompt appeared, so the terminal could show the answer of a script.
 func TestPasswd_InTerminal(t *testing.T) {
 	t.Parallel()
 
@@ -30,6 +29,8 @@ func TestPasswd_InTerminal(t *testing.T) {
 		{name: "Equal", again: "correct horse\n", want: "ann:$2a$"},
 		{name: "Different", again: "correct house\n", want: "the two passwords differ", code: 1},
 		{name: "CtrlC", again: "correct\x03", want: "read the password", code: 1},
+		{name: "CtrlD", again: "\x04", want: "read the password", code: 1},
+		{name: "Erased", again: "wrong\x15correct horsx\x7fe\r", want: "ann:$2a$"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -37,15 +38,16 @@ func TestPasswd_InTerminal(t *testing.T) {
 
 			term := startInTerminal(t, program(t.Context(), "", "passwd", "ann"), 80)
 			answer := func(prompt, keys string) {
-				testkit.Await(t, "the echo is off at "+prompt, func() bool { return strings.Contains(term.output.String(), prompt) && !term.echoes(t) })
+				term.await(t, prompt)
+				require.False(t, term.echoes(t))
 				term.press(t, keys)
 			}
 
 			answer("Password:", "correct horse\n")
 			answer("Again:", tt.again)
 
+			term.await(t, tt.want)
 			require.Equal(t, tt.code, term.wait())
-			require.Contains(t, term.screen(), tt.want)
 			require.NotContains(t, term.screen(), "correct")
 			require.True(t, term.echoes(t))
 		})

@@ -18,20 +18,25 @@ const maxPasswordLine = 4096
 // Password asks twice on a terminal, without an echo. Otherwise it returns the first line of standard input.
 func Password(ctx context.Context, prompts io.Writer) (string, error) {
 	fd := int(os.Stdin.Fd())
-	state, err := term.GetState(fd)
-	if err != nil { // not a terminal
-		lines := bufio.NewReader(io.LimitReader(os.Stdin, maxPasswordLine))
-		return passwordLine(ctx, func() ([]byte, error) { return lines.ReadBytes('\n') })
+	if !term.IsTerminal(fd) {
+		return passwordLine(ctx, readFirstLine)
 	}
-	// After Ctrl-C, ReadPassword still waits with the echo off.
+	// term.ReadPassword ignores Ctrl-D, and hides the input only after the prompt has appeared.
+	state, err := term.MakeRaw(fd)
+	if err != nil {
+		return "", fmt.Errorf("hide the password: %w: pipe the password to standard input", err)
+	}
 	defer func() { _ = term.Restore(fd, state) }() // it fails only if the terminal is gone
 
+	terminal := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{os.Stdin, prompts}, "")
 	var answers [2]string
 	for i, prompt := range [...]string{"Password: ", "Again: "} {
-		fmt.Fprint(prompts, prompt)
-		answers[i], err = passwordLine(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
-		fmt.Fprintln(prompts)
+		answers[i], err = passwordLine(ctx, func() (string, error) { return ask(terminal, prompt) })
 		if err != nil {
+			fmt.Fprint(prompts, "\r\n") // the terminal is still raw
 			return "", err
 		}
 	}
@@ -41,14 +46,33 @@ func Password(ctx context.Context, prompts io.Writer) (string, error) {
 	return answers[0], nil
 }
 
+func readFirstLine() (string, error) {
+	line, err := bufio.NewReader(io.LimitReader(os.Stdin, maxPasswordLine)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		return line, nil
+	}
+	return line, err
+}
+
+func ask(terminal *term.Terminal, prompt string) (string, error) {
+	line, err := terminal.ReadPassword(prompt)
+	switch {
+	case errors.Is(err, io.EOF): // Ctrl-C or Ctrl-D
+		return "", errors.New("cancelled")
+	case errors.Is(err, term.ErrPasteIndicator):
+		return line, nil
+	}
+	return line, err
+}
+
 // passwordLine returns the line from read, without its end and without a byte order mark.
-func passwordLine(ctx context.Context, read func() ([]byte, error)) (string, error) {
+func passwordLine(ctx context.Context, read func() (string, error)) (string, error) {
 	line, err := interruptible(ctx, "password", func() ([]byte, error) {
 		line, err := read()
-		if err != nil && !errors.Is(err, io.EOF) {
+		if err != nil {
 			return nil, fmt.Errorf("read the password: %w", err)
 		}
-		return line, nil
+		return []byte(line), nil
 	})
 	return strings.TrimPrefix(strings.TrimRight(string(line), "\r\n"), "\ufeff"), err
 }
