@@ -1,5 +1,5 @@
 -- At most $3 calls of each message in $1 and $2.
--- Locks: nothing. Index: calls_pkey.
+-- Locks: nothing. Index: calls_pkey, processed_messages_pkey.
 SELECT
     m.number, row_number() OVER (PARTITION BY m.number ORDER BY c.created_at),
     c.step,
@@ -8,10 +8,10 @@ SELECT
     timestamptz_send(c.created_at), timestamptz_send(c.updated_at), coalesce(c.message_text, '')
 FROM unnest($1::int[], $2::uuid[]) WITH ORDINALITY AS m (consumer_id, message_id, number)
 CROSS JOIN LATERAL (
-    SELECT step, state, idempotency_key, error, resolved_by, attempts, created_at, updated_at, message_text
-    FROM semel.calls
-    WHERE consumer_id = m.consumer_id AND message_id = m.message_id
-    ORDER BY step
+    SELECT c.step, /* states/call.sql */ AS state, c.idempotency_key, c.error, c.resolved_by, c.attempts, c.created_at, c.updated_at, c.message_text
+    FROM semel.calls AS c
+    WHERE c.consumer_id = m.consumer_id AND c.message_id = m.message_id
+    ORDER BY c.step
     LIMIT $3::int
 ) AS c
 ORDER BY 1, 2
