@@ -141,10 +141,10 @@ run_program() {
 	grep -q "^--- PASS: $1 " "$tmp/log" || fail "$1 did not run: $(cat "$tmp/log")"
 }
 
-# tidy_and_build also checks that the module has the library at version $1.
+# tidy_and_build also checks that the module has the library at version $1. Further arguments are flags of tidy.
 tidy_and_build() {
 	local selected
-	quietly go mod tidy
+	quietly go mod tidy "${@:2}"
 	quietly go build ./imports
 	selected=$(go list -m -f '{{.Version}}' "$semel")
 	[ "$selected" = "$1" ] || fail "${PWD##*/} has the library at $selected, not at $1"
@@ -180,7 +180,7 @@ check_together() {
 
 # check_older builds the telemetry modules of commit $1 with the newest library, as after an upgrade of the library alone.
 check_older() {
-	local commit=$1 module
+	local commit=$1 module tidy_flags=()
 	new_module "telemetry-$commit"
 	in_published archive "$commit" "${telemetry[@]}" | tar -x
 	for module in "${telemetry[@]}"; do
@@ -188,7 +188,9 @@ check_older() {
 		go mod edit -replace "$semel/$module=./$module"
 	done
 	import_packages "${telemetry[@]}"
-	tidy_and_build "$newest"
+	# The modules of b46532b worked only through a replace line. Their tests import test kits that have moved since.
+	[ "$commit" != b46532b ] || tidy_flags=(-e)
+	tidy_and_build "$newest" "${tidy_flags[@]}"
 	echo "INSTALL telemetry of $commit ok"
 }
 
