@@ -1,4 +1,4 @@
-# The command semel, in an image without a shell. docs/deploying.md has its use.
+# The command semel, in an image without a shell. docs/operating/deploying.md has its use.
 #
 #   docker build -t semel .
 

@@ -55,7 +55,7 @@
 //   - console: the operator's web page.
 //   - cmd/semel: the command-line tool for operators.
 //
-// See docs/start.md for the first steps and docs/design.md for the design.
+// See docs/start/start.md for the first steps and docs/contributing/design.md for the design.
 //
 // # Terms
 //

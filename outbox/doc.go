@@ -16,5 +16,5 @@
 // direct readers of the table, such as Debezium, see encoded payloads.
 //
 // Writers in other languages call the SQL function outbox_write, see
-// docs/outbox.md.
+// docs/guides/outbox.md.
 package outbox

@@ -66,10 +66,10 @@ func TestFunctions_FromOtherLanguages(t *testing.T) {
 	}
 }
 
-// example is the one block in this language under "Other languages" in docs/outbox.md.
+// example is the one block in this language under "Other languages" in docs/guides/outbox.md.
 func example(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/outbox.md")
+	page, err := os.ReadFile("../docs/guides/outbox.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Other languages\n")
 	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(section, -1)

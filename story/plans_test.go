@@ -89,7 +89,7 @@ func TestFind_UsesIndexes(t *testing.T) {
 	require.Contains(t, old.Limits[0], "Only recent and waiting events")
 	require.Len(t, b.find(t, "evt_9001").Events, 1)
 
-	manual, err := os.ReadFile("../docs/story.md")
+	manual, err := os.ReadFile("../docs/operating/story.md")
 	require.NoError(t, err)
 	optional := slices.DeleteFunc(strings.Split(string(manual), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
 	require.Len(t, optional, 2)

@@ -46,7 +46,7 @@
 // An answer proves something about its own attempt only. If the provider
 // redirects, refuses the repeat or sends a stored error, the ledger asks the
 // provider or an operator. It also asks the provider after a 409 to a repeat.
-// Repeats that cost the message no attempt have bounds, which docs/calls.md lists.
+// Repeats that cost the message no attempt have bounds, which docs/guides/calls.md lists.
 //
 // # Errors of Do
 //

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file holds all facts about providers. The table in docs/calls.md shows them,
+// This file holds all facts about providers. The table in docs/guides/calls.md shows them,
 // and a test compares the two. Copies of the sources were read on 2026-12-25.
 
 // defaultKeyTTL is the shortest key lifetime of the providers below.

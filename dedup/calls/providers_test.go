@@ -17,7 +17,7 @@ import (
 func TestProviders_KeyLifetime(t *testing.T) {
 	t.Parallel()
 
-	docs, err := os.ReadFile("../../docs/calls.md")
+	docs, err := os.ReadFile("../../docs/guides/calls.md")
 	require.NoError(t, err)
 	tests := []struct {
 		name     string

@@ -1,5 +1,5 @@
 // First is a consumer in one file. It receives one message twice and handles it
-// once. See docs/start.md for the setup.
+// once. See docs/start/start.md for the setup.
 package main
 
 import (

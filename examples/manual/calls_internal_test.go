@@ -44,7 +44,7 @@ func TestCharge_DeclinedCardIsAResult(t *testing.T) {
 func TestPaced(t *testing.T) {
 	t.Parallel()
 
-	page, err := os.ReadFile("../../docs/calls.md")
+	page, err := os.ReadFile("../../docs/guides/calls.md")
 	require.NoError(t, err)
 	b := inboxkit.Setup(t)
 	b.Exec(t, regexp.MustCompile("CREATE TABLE rate_limits[^`]+").FindString(string(page)))

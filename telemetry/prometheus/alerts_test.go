@@ -36,7 +36,7 @@ func TestAlerts_AreComplete(t *testing.T) {
 	t.Parallel()
 
 	rules := strings.Split(read(t, "alerts.yml"), "- alert: ")[1:]
-	doc, cases, runbook := read(t, "doc.go"), read(t, "testdata/alerts_test.yml"), read(t, "../../docs/runbook.md")
+	doc, cases, runbook := read(t, "doc.go"), read(t, "testdata/alerts_test.yml"), read(t, "../../docs/operating/runbook.md")
 	require.NotEmpty(t, rules)
 	for _, rule := range rules {
 		name, rule := strings.Fields(rule)[0], strings.Join(strings.Fields(rule), " ")

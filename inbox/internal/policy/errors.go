@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// This file is the error table of docs/design.md: one function for each column.
+// This file is the error table of docs/contributing/design.md: one function for each column.
 
 func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence

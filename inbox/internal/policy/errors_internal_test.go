@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
-// Each line of the error table in docs/design.md has a row here, and the policy decides as its cells say.
+// Each line of the error table in docs/contributing/design.md has a row here, and the policy decides as its cells say.
 func TestDecide_AsDocumented(t *testing.T) {
 	t.Parallel()
 
@@ -80,7 +80,7 @@ func TestDecide_AsDocumented(t *testing.T) {
 // errorTable returns the cells of each line by its first cell.
 func errorTable(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/design.md")
+	page, err := os.ReadFile("../../../docs/contributing/design.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "| From COMMIT |\n|---|---|---|---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")

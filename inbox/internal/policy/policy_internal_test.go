@@ -71,7 +71,7 @@ func TestDecide(t *testing.T) {
 		want    verdict
 		wantErr error
 	}{
-		// The error table in docs/design.md.
+		// The error table in docs/contributing/design.md.
 		{name: "Stopped/Handler", r: result.Result{Kind: result.HandlerFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Permanent", r: result.Result{Kind: result.HandlerFailed, Err: permanent, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Engine", r: result.Result{Kind: result.EngineFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},

@@ -41,6 +41,6 @@ func Archive(ctx context.Context, db DB, schemaName string) []Finding {
 		Check: archiveCheck, Object: object, Level: Warning,
 		Found: fmt.Sprintf("archiving of %s has been stalled %s: %s", display.Count(events, "event"), since, cause),
 		Why:   "no published event is purged until they are archived, and the table grows",
-		Do:    "read the relay logs, or reproduce the error: semel outbox purge -older 30d -archive FOLDER -yes; docs/archive.md explains each error",
+		Do:    "read the relay logs, or reproduce the error: semel outbox purge -older 30d -archive FOLDER -yes; docs/guides/archive.md explains each error",
 	}}
 }

@@ -14,7 +14,7 @@ import (
 func TestConnection(t *testing.T) {
 	t.Parallel()
 
-	manual, err := os.ReadFile("../../../docs/guarantees.md")
+	manual, err := os.ReadFile("../../../docs/reference/guarantees.md")
 	require.NoError(t, err)
 	const (
 		timeouts  = " connect_timeout=2 pool_ping_timeout=2s"

@@ -41,7 +41,7 @@ func Relays(ctx context.Context, db DB, schemaName string) []Finding {
 			Check: relaysCheck, Level: Warning,
 			Found: fmt.Sprintf("relay %s publishes to %s, and relay %s to %s", first.name, first.to, relays[i].name, relays[i].to),
 			Why:   "relays share the outbox, so each destination gets only a part of the events",
-			Do:    "give all relays the same destination and addresses; docs/outbox.md shows one relay with two destinations",
+			Do:    "give all relays the same destination and addresses; docs/guides/outbox.md shows one relay with two destinations",
 		}}
 	}
 	return nil

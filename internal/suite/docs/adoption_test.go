@@ -37,7 +37,7 @@ func TestStart_AddAndRemove(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	page := read(t, "docs/start.md")
+	page := read(t, "docs/start/start.md")
 	imports := blocks(section(t, page, "Adding Semel to a service"), "sh")
 	commands := blocks(section(t, page, "Removing Semel"), "sh")
 	require.Len(t, imports, 2)

@@ -24,7 +24,7 @@ func TestConfiguration_ListsEveryField(t *testing.T) {
 	t.Parallel()
 
 	listed := map[string][]string{}
-	for _, m := range configTable.FindAllStringSubmatch(read(t, "docs/configuration.md"), -1) {
+	for _, m := range configTable.FindAllStringSubmatch(read(t, "docs/reference/configuration.md"), -1) {
 		name := m[1]
 		for _, cells := range tableRows(m[2]) {
 			fields := codeSpans(cells[0])

@@ -13,7 +13,7 @@ func TestDesign_ListsEveryPackage(t *testing.T) {
 	t.Parallel()
 
 	var listed, packages []string
-	for _, cells := range tableRows(section(t, read(t, "docs/design.md"), "Packages")) {
+	for _, cells := range tableRows(section(t, read(t, "docs/contributing/design.md"), "Packages")) {
 		listed = append(listed, codeSpans(cells[0])...)
 	}
 	omitted := regexp.MustCompile(`^(bench|examples|internal)/|_test\.go$`)

@@ -16,14 +16,14 @@ func TestFailures_SymptomsOccurInTheCode(t *testing.T) {
 	for _, file := range goFiles(t, func(path string) bool { return !notShipped.MatchString(path) }) {
 		source.WriteString(withoutComments(read(t, file)))
 	}
-	rows := tableRows(read(t, "docs/failures.md"))
+	rows := tableRows(read(t, "docs/reference/failures.md"))
 	require.Greater(t, len(rows), 20)
 	for _, cells := range rows {
 		texts := codeSpans(cells[0])
 		require.NotEmpty(t, texts, "the symptom %q quotes no text", cells[0])
 		for _, text := range texts {
 			if !strings.Contains(source.String(), text) {
-				t.Errorf("docs/failures.md quotes %q, which is not in the code", text)
+				t.Errorf("docs/reference/failures.md quotes %q, which is not in the code", text)
 			}
 		}
 	}

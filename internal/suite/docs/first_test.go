@@ -30,7 +30,7 @@ func TestStart_FirstProgram(t *testing.T) {
 	}
 
 	require.Regexp(t, fmt.Sprintf(`^(applied \d+ \w+\n){%d}$`, schema.Version), run("go", "run", "./cmd/semel", "migrate", "up"))
-	createTable(t, database, read(t, "docs/start.md"))
+	createTable(t, database, read(t, "docs/start/start.md"))
 	require.Equal(t, "processed\nduplicate\n", run("go", "run", "-C", "examples", "./first"))
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "second run")
 	require.Equal(t, "no dead letters\n", run("go", "run", "./cmd/semel", "dlq", "list"))

@@ -22,8 +22,8 @@ func TestGlossary_EqualsPackageDocumentation(t *testing.T) {
 		want = append(want, m[1:])
 	}
 
-	got := tableRows(section(t, read(t, "docs/concepts.md"), "Glossary"))
+	got := tableRows(section(t, read(t, "docs/start/concepts.md"), "Glossary"))
 
 	require.NotEmpty(t, want)
-	require.Equal(t, want, got, "copy the terms of doc.go into the glossary of docs/concepts.md")
+	require.Equal(t, want, got, "copy the terms of doc.go into the glossary of docs/start/concepts.md")
 }

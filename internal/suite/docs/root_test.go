@@ -25,10 +25,10 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// documents returns the Markdown files in the root and directly under docs.
+// documents returns the Markdown files in the root, and the pages in the folders of docs.
 func documents(t *testing.T) []string {
 	t.Helper()
-	return files(t, regexp.MustCompile(`^(docs/)?[^/]+\.md$`).MatchString)
+	return files(t, regexp.MustCompile(`^(docs/[^/]+/)?[^/]+\.md$`).MatchString)
 }
 
 func goFiles(t *testing.T, match func(path string) bool) []string {

@@ -36,7 +36,7 @@ func TestRunbook(t *testing.T) {
 	bin := t.TempDir()
 	out, err := command(t, "", "go", "build", "-o", bin, "./cmd/semel").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	page := read(t, "docs/runbook.md")
+	page := read(t, "docs/operating/runbook.md")
 	titles := slices.DeleteFunc(heading.FindAllStringSubmatch(page, -1), func(title []string) bool {
 		return len(blocks(section(t, page, title[1]), "sh")) == 0
 	})

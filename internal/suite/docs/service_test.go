@@ -26,7 +26,7 @@ const (
 
 func serviceProgram(t *testing.T) string {
 	t.Helper()
-	snippets := blocks(section(t, read(t, "docs/start.md"), wholeService), "go")
+	snippets := blocks(section(t, read(t, "docs/start/start.md"), wholeService), "go")
 	require.Len(t, snippets, 1)
 	return snippets[0]
 }
@@ -52,7 +52,7 @@ func TestStart_WholeService(t *testing.T) {
 func runService(t *testing.T, program, broker string) (published []string, log *testkit.Log) {
 	t.Helper()
 	database := newDatabase(t)
-	createTable(t, database, section(t, read(t, "docs/start.md"), wholeService))
+	createTable(t, database, section(t, read(t, "docs/start/start.md"), wholeService))
 	db := connect(t, database)
 	_, err := db.Exec(t.Context(), `INSERT INTO orders SELECT id, 'NEW' FROM generate_series(1, 5) AS id`)
 	require.NoError(t, err)

@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// symptoms maps each heading of docs/runbook.md to a function that causes it.
+// symptoms maps each heading of docs/operating/runbook.md to a function that causes it.
 var symptoms = map[string]func(*testing.T, *testBundle){
 	"What needs a person": func(t *testing.T, b *testBundle) {
 		t.Helper()

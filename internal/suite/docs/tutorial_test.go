@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	tutorialPage = "docs/tutorial.md"
+	tutorialPage = "docs/start/tutorial.md"
 
 	// These texts of the page are replaced, because they depend on the reader's machine.
 	pageDatabase = "postgres://user:password@localhost:5432/shop"

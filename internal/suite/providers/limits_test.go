@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Each preset answers before its provider gives up, and asks for the retention that docs/providers.md lists.
+// Each preset answers before its provider gives up, and asks for the retention that docs/reference/providers.md lists.
 //
 // Case M4: Checkout.com allows resends for 90 days, and other providers state no limit. Their presets kept 14 days.
 func TestPresets_BringTheirLimits(t *testing.T) {
@@ -69,7 +69,7 @@ func TestShopify_LargeProductIsHandled(t *testing.T) {
 	testkit.Await(t, "the product is handled", func() bool { return in.Stats().Processed == 1 })
 }
 
-// Case N4: each preset admits the size that docs/configuration.md lists, and no more.
+// Case N4: each preset admits the size that docs/reference/configuration.md lists, and no more.
 func TestPresets_LimitTheBody(t *testing.T) {
 	t.Parallel()
 
