@@ -48,15 +48,19 @@ func TestLinks_MentionsInCode(t *testing.T) {
 	}
 }
 
-func TestLinks_ReadmeListsEveryPage(t *testing.T) {
+func TestLinks_IndexListsEveryPage(t *testing.T) {
 	t.Parallel()
 
-	readme := read(t, "README.md")
+	var listed []string
+	for _, m := range relativeLink.FindAllStringSubmatch(read(t, indexPage), -1) {
+		listed = append(listed, path.Join(path.Dir(indexPage), m[1]))
+	}
 	for _, page := range documents(t) {
-		if page != "README.md" {
-			require.Contains(t, readme, "]("+page+")")
+		if path.Base(page) != "README.md" && !slices.Contains(listed, page) {
+			t.Errorf("%s does not list %s", indexPage, page)
 		}
 	}
+	require.Contains(t, read(t, "README.md"), "]("+indexPage+")")
 }
 
 func exists(file string) bool {

@@ -13,8 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// root is the path of the repository from this package.
-const root = "../../.."
+const (
+	// root is the path of the repository from this package.
+	root = "../../.."
+
+	indexPage = "docs/README.md"
+)
 
 var update = flag.Bool("update", false, "regenerate the outputs in testdata")
 
@@ -25,10 +29,11 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// documents returns the Markdown files in the root, and the pages in the folders of docs.
+// documents returns the Markdown files in the root, the index, and the pages in the folders of docs.
+// The other files in docs itself only point to a page that has moved.
 func documents(t *testing.T) []string {
 	t.Helper()
-	return files(t, regexp.MustCompile(`^(docs/[^/]+/)?[^/]+\.md$`).MatchString)
+	return files(t, regexp.MustCompile(`^(docs/[^/]+/)?[^/]+\.md$|^`+indexPage+`$`).MatchString)
 }
 
 func goFiles(t *testing.T, match func(path string) bool) []string {
