@@ -56,6 +56,7 @@ linters:
             - "!**/internal/{operator,tables,suite,testkit}/**.go"
             - "!$test"
           allow:
+            - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/handler$
             - github.com/semel-go/semel/internal
             - github.com/semel-go/semel/schema

@@ -37,6 +37,10 @@ type Config struct {
 	// the time after which the process is killed, 30 s in Kubernetes. Defaults to 25 s.
 	ShutdownTimeout time.Duration
 
+	// Telemetry, if set, reports all consumers, their gates and all relays. Do not also pass it
+	// to [inbox.Observers] for one of these consumers: it would count each event twice.
+	Telemetry Telemetry
+
 	// Logger is also the default of the parts. Defaults to [slog.Default].
 	Logger *slog.Logger
 }

@@ -44,11 +44,11 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	s := &Service{pool: pool, cfg: cfg.withDefaults(maxConns)}
 	errs := []error{s.cfg.validate()}
 	for _, c := range s.cfg.Consumers {
-		in, err := inbox.New(pool, c.Name, c.Handler, c.Config)
+		in, err := inbox.New(pool, c.Name, c.Handler, observed(c.Config, cfg.Telemetry))
 		s.inboxes, errs = append(s.inboxes, in), append(errs, err)
 	}
 	for _, r := range s.cfg.Relays {
-		relay, err := outbox.NewRelay(pool, r.Publisher, r.Config)
+		relay, err := outbox.NewRelay(pool, traced(r.Publisher, cfg.Telemetry), r.Config)
 		s.relays, errs = append(s.relays, relay), append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -58,10 +58,11 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	for _, in := range s.inboxes {
 		control.Of[control.Inbox](in).SharePermits(s.permits)
 	}
+	s.addParts(cfg.Telemetry)
 	return s, nil
 }
 
-// Inbox returns the inbox of a consumer, for a webhook handler or for metrics. Do not call
+// Inbox returns the inbox of a consumer, for a webhook handler or its Stats. Do not call
 // its Run or Work. It panics if the service has no consumer of that name.
 func (s *Service) Inbox(consumer string) *inbox.Inbox {
 	i := slices.IndexFunc(s.cfg.Consumers, func(c Consumer) bool { return c.Name == consumer })
@@ -71,7 +72,7 @@ func (s *Service) Inbox(consumer string) *inbox.Inbox {
 	return s.inboxes[i]
 }
 
-// Relay returns the relay of a schema, for its Wake or for metrics. An empty name means
+// Relay returns the relay of a schema, for its Wake or its Stats. An empty name means
 // [schema.Default]. Do not call its Run. It panics if the service has no such relay.
 func (s *Service) Relay(schemaName string) *outbox.Relay {
 	schemaName = cmp.Or(schemaName, schema.Default)

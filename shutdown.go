@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -125,10 +124,7 @@ func (r *run) cancelAttempts() {
 // closePublishers begins to close each publisher once. Several relays may share one.
 func (r *run) closePublishers(ctx context.Context) {
 	for i, relay := range r.cfg.Relays {
-		isSame := func(other Relay) bool {
-			return reflect.ValueOf(relay.Publisher).Comparable() && other.Publisher == relay.Publisher
-		}
-		if slices.ContainsFunc(r.cfg.Relays[:i], isSame) {
+		if slices.ContainsFunc(r.cfg.Relays[:i], func(other Relay) bool { return isSame(relay.Publisher, other.Publisher) }) {
 			continue
 		}
 		name := fmt.Sprintf("closing of the publisher of schema %q", relay.Config.Schema)

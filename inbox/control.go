@@ -29,6 +29,7 @@ func (in *Inbox) newHandle() controlled {
 		AskRetention:    in.retention.ask,
 		NoteWebhook:     in.noteWebhook,
 		RefusedWebhooks: in.silence.refusedWebhooks,
+		Gates:           in.cfg.Gates,
 		ReadPauseEvery:  in.pause.readEvery,
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 )
 
@@ -37,6 +38,9 @@ type Inbox struct {
 
 	// RefusedWebhooks returns the counts of the noted refusals, by their status.
 	RefusedWebhooks func() map[int]int64
+
+	// Gates are those of the inbox's settings, for the metrics. Do not change the slice.
+	Gates []*breaker.Breaker
 
 	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
 	// tests that count statements. Call it before the inbox is used.

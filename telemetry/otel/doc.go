@@ -5,10 +5,18 @@
 // OpenTelemetry API, so your program sets up the SDK.
 //
 //	tel, err := semelotel.New(semelotel.Config{System: "kafka"})
+//	service, err := semel.New(pool, semel.Config{Consumers: consumers, Relays: relays, Telemetry: tel})
+//	err = tel.Writer(outbox.Writer{}).Write(ctx, tx, event)
+//
+// That reports all consumers, their gates and all relays. A service does not know the other
+// breakers that your handlers use: pass them to [Telemetry.AddBreaker] or [Telemetry.AddBreakers].
+//
+// Without a service, connect each part yourself:
+//
 //	in, err := inbox.New(pool, "shipping", ship, inbox.Config{Tracer: tel, Observer: tel})
 //	tel.AddConsumer(in)
 //	relay, err := outbox.NewRelay(pool, tel.Publisher(publisher), outbox.RelayConfig{})
-//	err = tel.Writer(outbox.Writer{}).Write(ctx, tx, event)
+//	tel.AddRelay(relay)
 //
 // # Traces
 //
@@ -49,7 +57,7 @@
 //
 // # Metrics
 //
-// The metrics of the conventions need [inbox.Config.Tracer] or [Telemetry.Publisher]:
+// The metrics of the conventions need a service, [inbox.Config.Tracer] or [Telemetry.Publisher]:
 //
 //   - messaging.process.duration
 //   - messaging.client.consumed.messages

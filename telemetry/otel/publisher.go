@@ -21,10 +21,11 @@ var errNoAnswer = errors.New("the publisher gave no answer for this message")
 
 // Publisher wraps the publisher of a relay. Each attempt for an event gets a send span, and
 // counts in the messaging.client metrics. The result keeps the order, the limit, the
-// timeout and the Close of next. It is nil if next is nil, and safe for concurrent use.
+// timeout and the Close of next. It is safe for concurrent use. If next is nil, or already a
+// result of this method, it is returned unchanged.
 func (t *Telemetry) Publisher(next handler.Publisher) handler.Publisher {
-	if next == nil {
-		return nil
+	if wrapped, ok := next.(*publisher); next == nil || ok && wrapped.t == t {
+		return next
 	}
 	return &publisher{t: t, next: next}
 }
@@ -111,6 +112,9 @@ func (p *publisher) AttemptTimeout() time.Duration {
 	}
 	return 0
 }
+
+// SemelWrapped lets a relay record its destination, and so warn of relays with another one.
+func (p *publisher) SemelWrapped() handler.Publisher { return p.next }
 
 // Close lets a semel.Service close the wrapped publisher.
 func (p *publisher) Close(ctx context.Context) error {

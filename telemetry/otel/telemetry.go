@@ -17,9 +17,9 @@ import (
 
 const scope = "github.com/semel-go/semel/telemetry/otel"
 
-// Telemetry is an [inbox.Tracer] and an [inbox.Observer]: set it as both. One Telemetry
-// serves all consumers, relays and breakers of a process, and keeps them for its whole
-// life. It is safe for concurrent use.
+// Telemetry is a semel.Telemetry for a service. For an inbox without a service, it is an
+// [inbox.Tracer] and an [inbox.Observer]: set it as both. One Telemetry serves all consumers,
+// relays and breakers of a process, and keeps them for its whole life. It is safe for concurrent use.
 type Telemetry struct {
 	tracer    trace.Tracer
 	system    string
@@ -67,8 +67,8 @@ func New(cfg Config) (*Telemetry, error) {
 // [Config.Backlog], unless the meter provider has shut down.
 func (t *Telemetry) Close() error { return t.registration.Unregister() }
 
-// AddConsumer exports the figures of in. Inboxes of one name are summed. Nil and repeats
-// are ignored.
+// AddConsumer exports the figures of in and of its gates. Inboxes of one name are summed. Nil
+// and repeats are ignored.
 func (t *Telemetry) AddConsumer(in *inbox.Inbox) { t.process.AddConsumer(in) }
 
 // AddRelay exports the figures of r. Several relays are summed. Nil and repeats are ignored.

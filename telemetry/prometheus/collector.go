@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
-// Collector is a [prometheus.Collector] and an [inbox.Observer]. One collector serves all
-// consumers, relays and breakers of a process, and keeps them for its whole life. It is
+// Collector is a [prometheus.Collector], a semel.Telemetry and an [inbox.Observer]. One collector
+// serves all consumers, relays and breakers of a process, and keeps them for its whole life. It is
 // safe for concurrent use.
 type Collector struct {
 	process figures.Process
@@ -62,8 +62,8 @@ func familyOf(d figures.Definition) family {
 	return family{desc: prometheus.NewDesc(name, d.Help, d.Labels, nil), valueType: valueType, labels: len(d.Labels)}
 }
 
-// AddConsumer exports the figures of in. Durations and dead letters also need the collector
-// as [inbox.Config.Observer]. Inboxes of one name are summed. Nil and repeats are ignored.
+// AddConsumer exports the figures of in and of its gates. Durations and dead letters also need the
+// collector as [inbox.Config.Observer]. Inboxes of one name are summed. Nil and repeats are ignored.
 func (c *Collector) AddConsumer(in *inbox.Inbox) {
 	if in != nil {
 		c.process.AddConsumer(in)

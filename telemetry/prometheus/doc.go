@@ -6,8 +6,13 @@
 //
 //	collector, err := semelprom.New(semelprom.Config{Backlog: pool})
 //	prometheus.MustRegister(collector)
-//	in, err := inbox.New(pool, "shipping", ship, inbox.Config{Observer: collector})
-//	collector.AddConsumer(in)
+//	service, err := semel.New(pool, semel.Config{Consumers: consumers, Relays: relays, Telemetry: collector})
+//
+// That reports all consumers, their gates and all relays. A service does not know the other
+// breakers that your handlers use: pass them to [Collector.AddBreaker] or [Collector.AddBreakers].
+//
+// Without a service, set the collector as [inbox.Config.Observer], and call
+// [Collector.AddConsumer] and [Collector.AddRelay].
 //
 // # Metrics
 //

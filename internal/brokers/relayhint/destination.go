@@ -72,6 +72,9 @@ func DestinationOf(publisher handler.Publisher) *KnownDestination {
 	if described, ok := publisher.(interface{ destination() *KnownDestination }); ok {
 		return described.destination()
 	}
+	if wrapper, ok := publisher.(interface{ SemelWrapped() handler.Publisher }); ok { // that of telemetry/otel
+		return DestinationOf(wrapper.SemelWrapped())
+	}
 	return nil
 }
 

@@ -31,7 +31,7 @@ type Process struct {
 	lists    []func() []breaker.Stats
 }
 
-// AddConsumer ignores nil and a repeated consumer.
+// AddConsumer also adds the gates of in. It ignores nil and a repeated consumer.
 func (p *Process) AddConsumer(in *inbox.Inbox) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,14 +96,32 @@ func (p *Process) Read(s *Snapshot) {
 	for _, r := range relays {
 		p.readRelay(s, r.Stats())
 	}
-	for _, b := range breakers {
-		p.readBreaker(s, b.Stats())
+	for _, stats := range breakerStats(consumers, breakers, lists) {
+		p.readBreaker(s, stats)
 	}
+}
+
+// breakerStats has each gate once. A gate may also have been added, or belong to a transport's
+// list. A list has only names, so a gate is left out if its name is already there.
+func breakerStats(consumers []*inbox.Inbox, breakers []*breaker.Breaker, lists []func() []breaker.Stats) (all []breaker.Stats) {
 	for _, list := range lists {
-		for _, stats := range list() {
-			p.readBreaker(s, stats)
+		all = append(all, list()...)
+	}
+	listed, seen := make(map[string]bool), make(map[*breaker.Breaker]bool)
+	for _, stats := range all {
+		listed[stats.Name] = true
+	}
+	for _, b := range breakers {
+		all, seen[b] = append(all, b.Stats()), true
+	}
+	for _, in := range consumers {
+		for _, gate := range control.Of(in).Gates {
+			if !seen[gate] && !listed[gate.Name()] {
+				all, seen[gate] = append(all, gate.Stats()), true
+			}
 		}
 	}
+	return all
 }
 
 func (p *Process) readConsumer(s *Snapshot, in *inbox.Inbox) {

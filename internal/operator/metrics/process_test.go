@@ -92,6 +92,29 @@ func TestProcess_OpenGate(t *testing.T) {
 	})
 }
 
+// Two consumers share three gates. One was also added, and one belongs to a transport's list.
+func TestProcess_GatesCountOnce(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	var gates []*breaker.Breaker
+	for _, name := range []string{"gate", "added", "listed"} {
+		gate := breaker.New(name, breaker.Config{})
+		require.NoError(t, gate.Do(t.Context(), func(context.Context) error { return nil }))
+		gates = append(gates, gate)
+	}
+	var p metrics.Process
+	p.AddBreaker(gates[1])
+	p.AddBreakers(func() []breaker.Stats { return []breaker.Stats{gates[2].Stats()} })
+	for _, name := range []string{"billing", "refunds"} {
+		in, err := inbox.New(db.Pool, name, func(context.Context, pgx.Tx, *handler.Message) error { return nil }, inbox.Config{Gates: gates})
+		require.NoError(t, err)
+		p.AddConsumer(in)
+	}
+
+	require.Subset(t, named(p.Read), map[string]float64{"breaker.calls gate": 1, "breaker.calls added": 1, "breaker.calls listed": 1})
+}
+
 func TestProcess_RateLimitedCalls(t *testing.T) {
 	t.Parallel()
 
