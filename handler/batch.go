@@ -41,6 +41,10 @@ type collector interface {
 // The statements of dedup's version guard do not count if the entity is the message's key.
 //
 // The context of f has no [Cause]. Use [ContextOf] for work on behalf of one message.
+//
+// The separate call keeps a check such as "skip if already paid" correct. A version guard on the
+// key needs none, because the messages of a batch have different keys. If a guard has another
+// entity, which is also the key of an earlier message in the batch, each message runs alone.
 func Batch(f BatchFunc) Func {
 	run := f.run
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {

@@ -56,6 +56,14 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // handler makes each message run alone. A deadline such as that of [Timeout] still applies.
 //
 // It panics if f is nil.
+//
+// Several queued routes of a [Mux] share the round trip. A callback that returns nil undoes no
+// statement, even if it calls [Skip]. The earliest deadline of the messages limits the shared round
+// trip. If it passes, each message runs alone.
+//
+// In a batch, middleware sees the error of f, but no error of a statement or a callback. It sees
+// that error when the message runs again alone. The version guard of package dedup has the same
+// exception as with [Batch].
 func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func {
 	if f == nil {
 		panic("handler: Queued handler is nil")

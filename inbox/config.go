@@ -32,6 +32,20 @@ type Config struct {
 	// under a lock_timeout of 10 ms. Their contexts end with the batch. Keep the default if a
 	// handler sets a tenant or role, or fills a temporary table: the next one would inherit
 	// that. It has no effect with Prepare. Defaults to 1.
+	//
+	// Stored messages form batches too. A batch is also rolled back if it takes a second, or
+	// HandlerTimeout. A lock timeout fails it even if the handler rolls back to a savepoint and
+	// continues. After a rollback the batch size halves, and then grows back slowly. A handler that
+	// ignores its context delays the whole batch, and counts as stuck only after HandlerTimeout and
+	// WatchdogGrace.
+	//
+	// Retries, replays, redeliveries and payloads above 256 KiB always run alone. So do the messages
+	// of a type that reaches a [handler.Prepared]. Each process learns such a type from its first
+	// message, and rolls that one batch back. After 1,000 such types, the process forms no more
+	// batches.
+	//
+	// The command semel doctor recommends batches when 1,000 messages wait for a consumer that handles
+	// them one by one.
 	MaxBatch int
 
 	// HandlerTimeout limits one run of Prepare and one run of the handler. When it expires, the
