@@ -105,6 +105,7 @@ func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
 	for i, t := range tasks {
 		owners[i].of, entries[i] = s, &t.entry
 		t.owner, t.Context = &owners[i], ctx
+		t.joinRead()
 		if t.entry.Shares && !t.needsUserCode() { // a batch would keep its slot while it hashes payloads
 			t.Identity = t.identityWithoutUserCode()
 		}
@@ -186,7 +187,7 @@ func (in *Inbox) handleGroup(group []*schedule.Entry) {
 	}
 }
 
-// joinBatch begins a task and admits it without a wait. If it returns false, the task goes on alone.
+// joinBatch begins a task and admits it without a wait for another task. If it returns false, the task goes on alone.
 func (t *task) joinBatch() bool {
 	if err := t.owner.refuse(t); err != nil {
 		t.owner.conclude(t, 0, err)
@@ -196,7 +197,7 @@ func (t *task) joinBatch() bool {
 	t.Context = ctx
 	res := t.identify(ctx)
 	if res.Kind == 0 && t.copies().take(t.ID, t) == nil {
-		res = t.takeUp()
+		res = t.takeUp(ctx)
 		if res.Kind == 0 && t.mayShare() {
 			return true
 		}

@@ -49,12 +49,13 @@ func (b *testBundle) InboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, 
 
 // withoutTimers postpones the first purge and the next read of the operator's pause. Now and
 // then they would fall into a test that counts statements or keeps old records. It also lifts the
-// time limit of batches, which a busy machine would exceed.
+// time limits of batches and shared reads, which a busy machine would exceed.
 func withoutTimers(in *inbox.Inbox) *inbox.Inbox {
 	const century = 100 * 365 * 24 * time.Hour
 	inbox.PurgeEvery(in, century, century)
 	inbox.ReadPauseEvery(in, century)
 	inbox.BatchTime(in, century)
+	inbox.TrustReadFor(in, century)
 	return in
 }
 

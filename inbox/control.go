@@ -31,6 +31,9 @@ func (in *Inbox) newHandle() controlled {
 		RefusedWebhooks: in.silence.refusedWebhooks,
 		Gates:           in.cfg.Gates,
 		ReadPauseEvery:  in.pause.readEvery,
+
+		ExpectDuplicates: in.shortcut.turnOn,
+		Shortcuts:        in.shortcut.taken.Load,
 	})
 }
 

@@ -64,6 +64,9 @@ func (t *task) readJournal(ctx context.Context) (*suspicion, result.Result) {
 	if !t.needsUserCode() {
 		job := t.Job
 		job.Identity = t.identityWithoutUserCode()
+		if t.findDuplicate(ctx, &job).Kind != 0 {
+			return nil, result.Result{}
+		}
 		settled, res := t.in.runner.Settled(ctx, &job)
 		skipsHandler := settled && !t.in.cfg.Shadow
 		if skipsHandler || res.Kind != 0 {

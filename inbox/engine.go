@@ -23,7 +23,8 @@ import (
 //  2. Wait. The schedule (internal/schedule) gives the message a slot when it is the
 //     first of its key and a worker is free.
 //  3. Admit. task.admit finds its id (identify.go, crash.go) and waits for its copies
-//     in this process (copies.go).
+//     in this process (copies.go). While duplicates are frequent, a shared read may
+//     prove that it is one, and replace step 4 (shortcut.go).
 //  4. Attempt. One transaction claims the id, runs the handler and commits: see
 //     transaction.handle in internal/attempt. The claim decides whether the message is a
 //     duplicate. shield.go shields the engine from the handler.
@@ -54,6 +55,7 @@ func (r *run) deliver(ctx context.Context, d *handler.Delivery, server durable.S
 	if r.storeNearLimit(ctx, d, t) {
 		return nil
 	}
+	t.joinRead()
 	return r.enter(ctx, d, t)
 }
 
@@ -162,6 +164,7 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 		res := in.submit(ctx, t)[0].Result
 		return res.Outcome, res.Err
 	}
+	t.joinRead()
 	hasSlot := in.schedule.Enter(&t.entry)
 	defer in.schedule.Leave(&t.entry, nil)
 	var err error
@@ -212,7 +215,7 @@ func (t *task) attempt(ctx context.Context) result.Result {
 }
 
 // admit finds the message's id and waits for copies of it in this process. It has a result
-// if the message cannot be handled, or if such a copy has committed.
+// if the message cannot be handled, or if it is known to be a duplicate.
 func (t *task) admit(ctx context.Context) result.Result {
 	if res := t.identify(ctx); res.Kind != 0 {
 		return res
@@ -220,17 +223,21 @@ func (t *task) admit(ctx context.Context) result.Result {
 	if res := t.awaitCopies(ctx); res.Kind != 0 {
 		return res
 	}
-	return t.takeUp()
+	return t.takeUp(ctx)
 }
 
 // takeUp completes the admission of a task that has the lock of its id.
-func (t *task) takeUp() result.Result {
+func (t *task) takeUp(ctx context.Context) result.Result {
 	t.admitted, t.lockedID = true, t.ID
 	t.in.histories.recall(t)
 	if t.Rejection != nil {
 		return result.Result{Kind: result.Rejected, Err: t.Rejection}
 	}
-	return result.Result{}
+	res := t.findDuplicate(ctx, &t.Job)
+	if res.Kind != 0 {
+		t.in.shortcut.taken.Add(1)
+	}
+	return res
 }
 
 // decide asks the policy, and answers its questions, until it has an action. Every result
@@ -253,6 +260,7 @@ func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 		default:
 			t.history = next
 			t.report(ctx, res, action)
+			t.noteDuplicate(res, action)
 			t.watchForLosses(ctx, res, action)
 			return action
 		}

@@ -22,6 +22,9 @@ func ReadPauseEvery(in *Inbox, every time.Duration) { in.pause.readEvery(every) 
 // BatchTime sets how long a batch may take until its COMMIT.
 func BatchTime(in *Inbox, limit time.Duration) { in.runner.BatchTime = limit }
 
+// TrustReadFor sets how long a shared read can prove a duplicate.
+func TrustReadFor(in *Inbox, age time.Duration) { in.shortcut.trustFor = age }
+
 // Purges runs only the purge loop.
 func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }
 

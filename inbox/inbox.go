@@ -64,6 +64,7 @@ type Inbox struct {
 	// alone lets one suspect with a crash in the journal run at a time. It uses only the zero id.
 	alone idLocks
 
+	shortcut  shortcut
 	histories histories
 	stalled   stalledSet
 	batchSize batchSize
@@ -135,6 +136,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		journal:  journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
 		startup:  startup{running: make(chan struct{}, 1)},
+		shortcut: shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
 		crew:     newCrew(nil),
 		working:  make(chan struct{}, 1),
 		rowReady: make(chan struct{}, 1),

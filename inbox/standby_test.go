@@ -124,6 +124,7 @@ func TestStandby(t *testing.T) {
 	t.Run("CancelledCommit", b.testCancelledCommit)
 	t.Run("Source", b.testSource)
 	t.Run("DuplicatesShareOneWait", b.testDuplicatesShareOneWait)
+	t.Run("Shortcut", b.testShortcut)
 	t.Run("StoreTx", b.testStoreTx)
 	t.Run("ReadOnly", b.testReadOnly)
 	t.Run("TimeoutBehindWaitingCommit", b.testTimeoutBehindWaitingCommit)

@@ -60,6 +60,9 @@ type task struct {
 	// batched reports that the first attempt ran in a shared slot.
 	batched bool
 
+	// place is set if a shared read may find the message's record. See shortcut.go.
+	place readPlace
+
 	// earlierOutage is the value of Inbox.outage when the task was made.
 	earlierOutage *error
 }

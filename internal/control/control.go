@@ -45,6 +45,13 @@ type Inbox struct {
 	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
 	// tests that count statements. Call it before the inbox is used.
 	ReadPauseEvery func(time.Duration)
+
+	// ExpectDuplicates makes the inbox read before it claims, as if all recent messages were
+	// duplicates. It is for tests. Call it before the inbox is used.
+	ExpectDuplicates func()
+
+	// Shortcuts returns the number of duplicates that such reads have proved.
+	Shortcuts func() int64
 }
 
 // Relay holds the controls of a relay.

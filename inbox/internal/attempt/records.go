@@ -1,0 +1,61 @@
+package attempt
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/postgres/durable"
+)
+
+// Records are the final records of some ids on a writable server. Its synchronous standby
+// has them too. The zero value has none.
+type Records struct {
+	byIndex []dedup.Seen
+	server  durable.Server
+}
+
+// ReadRecords reads the records of ids in one round trip, without a transaction. Then it
+// waits for the barrier, once for all of them. StatementTimeout bounds each of the two steps.
+func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, error) {
+	records := Records{byIndex: make([]dedup.Seen, len(ids))}
+	b := &pgx.Batch{}
+	b.Queue(r.sql("records"), r.consumer, ids).Query(func(rows pgx.Rows) error {
+		var i int
+		var outcome int16
+		seen := dedup.Seen{Found: true}
+		_, err := pgx.ForEachRow(rows, records.server.Targets(&i, &outcome, &seen.Fingerprint, &seen.Variant), func() error {
+			seen.Outcome = handler.Outcome(outcome)
+			records.byIndex[i] = seen
+			return nil
+		})
+		return err
+	})
+	if err := r.send(ctx, r.cfg.Pool, b); err != nil {
+		return Records{}, fmt.Errorf("read records: %w", err)
+	}
+	if err := r.barrier.Wait(ctx, records.server); err != nil {
+		return Records{}, fmt.Errorf("confirm records: %w", err)
+	}
+	records.server.Standby = false // so Runner.Confirm does not wait again for each message
+	return records, nil
+}
+
+// Duplicate returns the result that the job's claim would have, if the record with that index
+// proves the job a duplicate. In all other cases it returns the zero result, and the claim decides.
+func (rs *Records) Duplicate(index int, j *Job) result.Result {
+	if rs.byIndex == nil || !rs.byIndex[index].Found || j.isBound() && !rs.server.Is(j.OnlyOn) {
+		return result.Result{}
+	}
+	res := j.recorded(rs.byIndex[index])
+	if res.Kind != result.Recorded || res.Differs {
+		return result.Result{}
+	}
+	res.Server = rs.server
+	return res
+}

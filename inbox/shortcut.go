@@ -1,0 +1,189 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// Duplicates come in bulk, after a rewind or a resend. While they do, one read finds the records
+// of many waiting messages (ADR 27). This shortcut can only prove a duplicate: a message without
+// a matching record takes the claim.
+//
+// A message joins a read that is not sent yet. So the read sees the database between the message's
+// arrival and its acknowledgement, as a claim would. The first member that gets a slot sends it.
+
+const (
+	// maxSharedRead is the most ids of one read.
+	maxSharedRead = 100
+
+	// trustReadFor bounds the age of a read. A message may wait for hours, for example in a
+	// pause, and a restore may remove its record meanwhile.
+	trustReadFor = 250 * time.Millisecond
+
+	// allDuplicates is the highest value of shortcut.share, which averages about shareWindow messages.
+	allDuplicates, shareWindow = 1 << 16, 32
+
+	// joinFrom is the share below which no message joins a read.
+	joinFrom = allDuplicates / 8
+)
+
+// shortcut groups the ids of waiting messages into reads. It is safe for concurrent use.
+type shortcut struct {
+	// share is the recent share of messages that a read finds, or would find. A lost update is harmless.
+	share atomic.Int32
+
+	// taken counts the messages that needed no claim.
+	taken atomic.Int64
+
+	// Tests change these fields before the first message.
+	trustFor time.Duration
+	always   bool
+
+	// reading has capacity 1. While its holder reads, other messages gather in next.
+	reading chan struct{}
+
+	mu   sync.Mutex // guards next, and the ids of all reads
+	next *sharedRead
+}
+
+// sharedRead is one read, which may never be sent. Its members may use records and ended after done is closed.
+type sharedRead struct {
+	ids     []pgtype.UUID
+	done    chan struct{}
+	records attempt.Records
+	ended   time.Time
+}
+
+// readPlace is the place of a task's id in a read. The zero value is in none.
+type readPlace struct {
+	read  *sharedRead
+	index int
+	id    dedup.ID
+
+	// missed reports that the read was sent, and the task still needs its claim.
+	missed bool
+}
+
+// mayTakeShortcut reports whether the task's first attempt would end as soon as its claim meets a matching record.
+func (t *task) mayTakeShortcut() bool {
+	// A row must still be removed, and a record may be the claim that an earlier handler has committed.
+	return t.Plan.Work == result.Handle && t.Row == nil && t.Plan.Claim == nil && !t.in.cfg.Shadow
+}
+
+// joinRead lets the read of an earlier message include this one, which has just arrived.
+// Config.ID runs only in a slot, so such a message joins later.
+func (t *task) joinRead() {
+	if s := &t.in.shortcut; s.isOn() && t.in.cfg.ID == nil && t.mayTakeShortcut() {
+		t.place = s.join(dedup.MessageID(t.Message.ID))
+	}
+}
+
+// findDuplicate has a result if a read proves that j, which is the task's job, is a duplicate.
+func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result {
+	s, p := &t.in.shortcut, &t.place
+	if !t.mayTakeShortcut() || j.Rejection != nil {
+		return result.Result{}
+	}
+	if p.read == nil || p.id != j.ID {
+		if !s.isOn() || t.entry.Group() != nil { // the members of a batch would read one after another
+			return result.Result{}
+		}
+		*p = s.join(j.ID)
+	}
+	if !isClosed(p.read.done) && s.isWorthSending(p) {
+		if err := s.send(ctx, t.in.runner, p.read); err != nil {
+			t.in.log().DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
+		}
+	}
+	if !isClosed(p.read.done) {
+		return result.Result{}
+	}
+	res := p.read.records.Duplicate(p.index, j)
+	if res.Kind == 0 || time.Since(p.read.ended) > s.trustFor {
+		p.missed = true
+		return result.Result{}
+	}
+	return res
+}
+
+// noteDuplicate follows each action of the policy. A duplicate that its read has missed does not count:
+// if each copy follows its original at once, reads find nothing.
+func (t *task) noteDuplicate(res result.Result, a policy.Action) {
+	if a.Kind != policy.Acknowledge || t.Row != nil || t.caller == policy.Store {
+		return
+	}
+	s := &t.in.shortcut
+	switch share := s.share.Load(); {
+	case s.always:
+		s.share.Store(allDuplicates)
+	case res.Kind == result.Recorded && !res.Differs && !t.place.missed:
+		s.share.Store(share + (allDuplicates-share)/shareWindow)
+	case share > 0:
+		s.share.Store(share - share/shareWindow - 1)
+	}
+}
+
+func (s *shortcut) isOn() bool { return s.share.Load() >= joinFrom }
+
+// turnOn is [control.Inbox.ExpectDuplicates].
+func (s *shortcut) turnOn() {
+	s.always = true
+	s.share.Store(allDuplicates)
+}
+
+func (s *shortcut) join(id dedup.ID) readPlace {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next == nil || len(s.next.ids) == maxSharedRead {
+		s.next = &sharedRead{done: make(chan struct{})}
+	}
+	s.next.ids = append(s.next.ids, pgtype.UUID{Bytes: id, Valid: true})
+	return readPlace{read: s.next, index: len(s.next.ids) - 1, id: id}
+}
+
+// isWorthSending reports whether a read probably saves round trips. It costs one, and each duplicate
+// saves two. The members before p do not count, because most of them have left.
+func (s *shortcut) isWorthSending(p *readPlace) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := len(p.read.ids) - p.index
+	return s.isOn() && 2*waiting*int(s.share.Load()) >= allDuplicates
+}
+
+// send waits for the reads before r, and sends r unless another member has. A failure turns the
+// shortcut off, so that the waiting reads do not run into the same timeout. The claims report its cause.
+func (s *shortcut) send(ctx context.Context, runner *attempt.Runner, r *sharedRead) (err error) {
+	select {
+	case s.reading <- struct{}{}:
+		defer func() { <-s.reading }()
+	case <-r.done:
+		return nil
+	case <-ctx.Done():
+		return nil
+	}
+	if isClosed(r.done) || ctx.Err() != nil || !s.isOn() {
+		return nil
+	}
+	defer close(r.done)
+	s.mu.Lock()
+	if s.next == r {
+		s.next = nil
+	}
+	s.mu.Unlock()
+	r.records, err = runner.ReadRecords(ctx, r.ids)
+	r.ended = time.Now()
+	if err != nil {
+		s.share.Store(0)
+	}
+	return err
+}

@@ -1,0 +1,57 @@
+package inbox
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// If one message in a hundred is a duplicate, none joins a read, and the shortcut allocates nothing.
+func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // AllocsPerRun forbids it
+	task := (&Inbox{}).newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+
+	allocs := testing.AllocsPerRun(1, func() {
+		for i := range 1000 {
+			task.joinRead()
+			res := task.findDuplicate(t.Context(), &task.Job)
+			if i%100 == 0 {
+				res.Kind = result.Recorded
+			}
+			task.noteDuplicate(res, policy.Action{Kind: policy.Acknowledge})
+		}
+	})
+
+	require.Zero(t, allocs)
+}
+
+// If each copy follows its original at once, reads find nothing. Such duplicates must not keep them going.
+func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
+	t.Parallel()
+
+	task := (&Inbox{}).newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+	task.in.shortcut.share.Store(allDuplicates)
+	task.place.missed = true
+
+	for range 3 * shareWindow {
+		task.noteDuplicate(result.Result{Kind: result.Recorded}, policy.Action{Kind: policy.Acknowledge})
+	}
+
+	require.False(t, task.in.shortcut.isOn())
+}
+
+// After a failed read, the reads that have waited for it are not sent. Each would wait for the same timeout.
+func TestShortcut_NoReadAfterAFailure(t *testing.T) {
+	t.Parallel()
+
+	s := &shortcut{reading: make(chan struct{}, 1)} // a failure leaves the share at 0
+	waiting := s.join(dedup.ID{}).read
+
+	require.NoError(t, s.send(t.Context(), nil, waiting))
+
+	require.False(t, isClosed(waiting.done))
+}
