@@ -59,7 +59,9 @@ type Consumer struct {
 
 	// Config holds the optional settings. The handlers of all consumers together use at most
 	// the pool's size minus 2. Workers defaults to an equal share of the connections that
-	// the other consumers' Workers leave, and is at least 1.
+	// the other consumers' Workers leave, and is at least 1. [New] refuses more Workers than there
+	// are connections for handlers. If the workers of all consumers together outnumber those
+	// connections, their transactions take turns.
 	Config inbox.Config
 }
 
@@ -67,6 +69,7 @@ type Consumer struct {
 type Relay struct {
 	// Publisher is required. If it has a method Close(context.Context) error or Close() error,
 	// Run calls it once, at its end. A client that you passed to the publisher stays yours.
+	// If you wrap a publisher, forward its Close.
 	Publisher handler.Publisher
 
 	// Config holds the optional settings.

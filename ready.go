@@ -31,12 +31,13 @@ var (
 // part is ready. Only the database counts: a webhook is stored and an event is written
 // without brokers and gates. It returns an error if ctx ends before the database answers.
 //
-// A call costs one read for each part, and every 10 s one commit for each consumer.
+// A call costs one read for each part. Every 10 s it also commits once for each consumer,
+// because a read reveals neither a full disk nor an absent standby.
 // Concurrent calls share that work, and use one connection of the pool.
 //
 // A busy pool is no outage. If that work takes over 0.2 s, Ready asks the database on a
 // temporary connection. If it answers as a primary or has no connection to spare, and the last
-// check passed, Ready returns nil.
+// check passed, Ready returns nil. A check that still waits after StatementTimeout fails.
 func (s *Service) Ready(ctx context.Context) error {
 	r := s.run.Load()
 	switch {

@@ -19,10 +19,11 @@ import (
 //
 // The servers start first. Run then waits for the database, migrates, and starts consumers,
 // relays and tasks. It waits out an outage, however long. Refused credentials, a missing
-// database and a failed start check are errors.
+// database, a port in use and a failed start check are errors.
 //
 // A task must return soon after its context ends. If it returns nil earlier, the service
-// goes on. Its error or panic shuts the service down.
+// goes on. Its error or panic shuts the service down. At shutdown, it may return the error of
+// its context. The Run of an outbox.Notifier is such a task.
 //
 // The shutdown has these stages. Each ends as soon as its work is done. The times are the
 // limits with the default [Config.ShutdownTimeout] of 25 s, and scale with it.
@@ -34,7 +35,10 @@ import (
 //  5. Relays release their leases, and the publishers are closed.
 //
 // Messages and events that miss a limit stay in the database for the next process. That is
-// logged, and is no error.
+// logged, and is no error. The shutdown does not wait for a retry, an operator or a paused
+// consumer. While a gate, a broker or the database is unavailable, the stages last until their
+// limits, and a second signal does not shorten them. Sources stop before relays do. So if a
+// consumer reads the events of its own service, the last ones wait in the broker.
 //
 // Run returns the errors of all parts and tasks, or nil after a clean shutdown. If one of
 // them has not stopped at second 25, Run returns an error and leaves its goroutine behind.

@@ -35,7 +35,12 @@ type Service struct {
 }
 
 // New builds the parts. It does no I/O, and reports all invalid settings together.
-// The pool stays the caller's. pgx's default size is enough for any number of parts.
+//
+// The pool stays the caller's. Four connections, pgx's smallest default, are enough for any number
+// of parts, but allow only two handlers at once. With a relay, New refuses a smaller pool.
+// Relays, webhooks, health probes and the ledger run their short statements on two connections
+// that handlers leave free. Requests with idempotency keys take turns with the handlers, if
+// their Run is a task.
 func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	if pool == nil {
 		return nil, errors.New("make service: pool is nil")

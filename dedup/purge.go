@@ -46,6 +46,14 @@ type PurgeConfig struct {
 //     kept. A copy of those messages is recognised through this record.
 //   - The record was manually dated before the year 2000.
 //
+// A replay or a discard starts the retention again, also for the message's aliases. For a
+// mismatch, it also renews the record of the first message with that id. The versions of a
+// version guard stay until [Store.PurgeVersions].
+//
+// Purge needs DELETE on processed_messages and calls, and UPDATE on some columns of consumers.
+// A consumer also starts without these privileges. With UPDATE on calls, Purge reports the
+// remaining calls of skipped messages instead of deleting them.
+//
 // Calls are deleted with their messages. The time of each consumer's newest
 // deleted record is stored in consumers.purged_before. This watermark
 // distinguishes a very old message from a new one.
@@ -54,7 +62,7 @@ type PurgeConfig struct {
 // short transaction, so db must be a pool or a connection. Purge waits between
 // batches to limit the load on consumers.
 //
-// It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
+// It returns an error if the table is a view, is partitioned, has child tables, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	err = s.reportUnusedCalls(ctx, db, retention, cfg)
 	if err == nil {

@@ -169,7 +169,14 @@ type Config struct {
 	// [Stats]. Ids are recorded, and retries and dead letters work as usual.
 	//
 	// A copy runs under a new id, so the ledger of calls treats it as a new message.
-	// Shadow therefore cannot be combined with Prepare. Defaults to false.
+	// Shadow therefore cannot be combined with Prepare. That id is "shadow copy of <id>", and
+	// the counts are [Stats.ShadowDuplicates] and [Stats.ShadowRejected].
+	//
+	// After you remove the setting, the copies of all messages that ran with it are recognised.
+	// That includes a known id with other content, and a message with two ids. There are two
+	// exceptions. A message with neither a usable id nor a Kafka position has left no record, so
+	// its redelivery becomes a dead letter. Copies that are already stored or dead letters can
+	// still take effect. Defaults to false.
 	Shadow bool
 
 	// Retention is how long the record of a handled message is kept. A later copy is handled
@@ -179,7 +186,15 @@ type Config struct {
 	//
 	// Defaults to 14 days, or to the longer time that a webhook preset of this consumer
 	// needs, such as 32 days for Stripe. That time is stored, so it applies in all processes.
-	// A shorter Retention is obeyed, with a warning.
+	// A shorter Retention is obeyed, with a warning, and semel doctor reports it.
+	// [dedup.Store.Purge] obeys a shorter time without a warning.
+	//
+	// The preset's time is stored before the first webhook is accepted. Before you remove a
+	// Retention that you set for a provider, run semel doctor. If it lacks the check "webhook
+	// retention", that time is not stored yet, and a purge may use 14 days. The stored time only
+	// rises. After you remove a preset, reset it:
+	//
+	//	UPDATE semel.consumers SET provider_retention = NULL WHERE name = 'payments'
 	Retention time.Duration
 
 	// TooOld is the policy for a message whose record may be purged, judged by its broker
@@ -333,12 +348,19 @@ const (
 	MismatchSkip
 )
 
-// TooOldPolicy says what happens to a message whose record may be purged.
+// TooOldPolicy says what happens to a message whose record may be purged. That is an unknown
+// message whose time is before that of the last purged record. The time is the Kafka
+// timestamp, or the Time of its [handler.Origin].
+//
+// The rule also stops new messages with an old time: backdated records, and those of a consumer
+// that lags by more than its retention. If a producer's clock is ahead, the protection is shorter
+// by that time. RabbitMQ messages, resent webhooks, and records with new or invalid timestamps
+// have no such protection.
 type TooOldPolicy int
 
 const (
-	// TooOldDeadLetter sends it to the dead letters, reason too_old. Many in a
-	// row pause the source instead.
+	// TooOldDeadLetter sends it to the dead letters, reason too_old. After 100 in a
+	// row, Run pauses until a restart, and Process returns [ErrTooOld] for further ones.
 	TooOldDeadLetter TooOldPolicy = iota
 
 	// TooOldRun handles it as a new message, so its effect may happen twice.

@@ -16,7 +16,8 @@ import (
 // Storer stores a message for later handling. An inbox implements it.
 //
 // A nil error must mean that the message is settled, because the provider will
-// not resend it. Store must return when ctx ends.
+// not resend it. Store must return when ctx ends. It must pass ctx on to the inbox, as must
+// [Config.Accept], because ctx carries the retention that the preset needs.
 //
 // If a Storer also has the method StoreAll of an inbox, the events of a request with
 // several go there together. A type that embeds an inbox must override both methods.
