@@ -55,7 +55,7 @@
 //   - console: the operator's web page.
 //   - cmd/semel: the command-line tool for operators.
 //
-// See docs/start/start.md for the first steps and docs/contributing/design.md for the design.
+// docs/README.md is the index of the manual.
 //
 // # Terms
 //
@@ -68,7 +68,10 @@
 //   - service: the consumers, relays and servers of one process, which start and
 //     stop together
 //   - task: a function of yours that runs as long as the service
-//   - flush: the wait until stored messages are handled, or events are published
+//   - flush: the wait until stored messages are handled, or events are
+//     published
+//   - health probe: a request with which Kubernetes asks whether a process is
+//     ready or live
 //
 // Consuming:
 //
@@ -81,12 +84,16 @@
 //   - middleware: a function that wraps a handler
 //   - delivery: one arrival of a message
 //   - source: supplies deliveries from Kafka, RabbitMQ or memory
+//   - Kafka group: the processes that share the partitions of a topic
 //   - claim: the insert of a message id into processed_messages, in the
 //     handler's transaction; it detects duplicates
 //   - attempt: one run of the handler, in its own transaction
-//   - delay: the time between two attempts, polls or probes
-//   - lane: the queue of one key's messages in the inbox's schedule
-//   - stored message: a message that waits in the table inbox_messages
+//   - worker: runs one handler at a time
+//   - delay: the time between two attempts, polls or outage checks
+//   - lane: the queue of one key's messages in a consumer's schedule
+//   - inbox: the table of stored messages, inbox_messages; the Go type
+//     inbox.Inbox is a consumer
+//   - stored message: a message that waits in the inbox
 //   - timer: a message that a consumer handles later; it is scheduled until it is due
 //   - lease: a time-limited reservation of a stored message, a shard, a call
 //     or a purge by one process
@@ -110,8 +117,8 @@
 //   - parked: a stored message that blocks its key until its dead letter is
 //     replayed or discarded
 //   - replay: handling a dead letter again
-//   - group: the open dead letters with one consumer, reason, type and error
-//     pattern
+//   - group of dead letters: the open dead letters with one consumer, reason,
+//     type and error pattern; also called a cause
 //   - decision: an operator's act, such as a replay or a pause; the audit
 //     records it
 //   - job: one decision on a fixed list of dead letters, with stored progress
@@ -121,7 +128,8 @@
 //     unavailable; messages and events use no attempts
 //   - gate: a dependency in inbox Config.Gates; while it is unavailable, intake
 //     pauses
-//   - probe: a check whether the database accepts the engine's writes
+//   - outage check: a test whether the database accepts a consumer's writes;
+//     the code calls it probe
 //   - trial: one message or call that tests an unavailable dependency
 //   - crash mark: the record that user code runs for a redelivered message; one
 //     that remains counts as a crash
@@ -147,7 +155,7 @@
 //   - publisher: sends messages to a broker or an HTTP endpoint
 //   - relay: reads the outbox and passes the events to a publisher
 //   - published: the state of an event that the broker has confirmed
-//   - shard: one of 256 groups of aggregates that the relays divide among
+//   - shard: one of 256 sets of aggregates that the relays divide among
 //     themselves
 //   - start time: the time since which a replication slot is known to exist
 //   - quarantine: the state of an event that the relay has stopped retrying

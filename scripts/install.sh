@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the working tree as a user does, into empty modules outside the checkout,
-# and runs the programs of README.md and docs/start/start.md. It installs twice: from a git
+# and runs the programs of README.md and docs/guides/service.md. It installs twice: from a git
 # repository, and from zips. CONTRIBUTING.md explains the versions of the modules.
 set -euo pipefail
 shopt -s inherit_errexit
@@ -168,7 +168,7 @@ check_together() {
 		quietly go get "$semel/$module"
 	done
 	import_packages inbox/inboxtest "${addons[@]}"
-	copy_programs "$published/README.md" "$published/docs/start/start.md"
+	copy_programs "$published/README.md" "$published/docs/guides/service.md"
 	tidy_and_build "$newest"
 
 	GOBIN=$PWD quietly go install "$semel/cmd/semel@latest"

@@ -1,5 +1,9 @@
 // First is a consumer in one file. It receives one message twice and handles it
-// once. See docs/start/start.md for the setup.
+// once: it prints "processed", then "duplicate". It needs no broker and runs no
+// service, see docs/guides/service.md. Set DATABASE_URL, and create the tables first:
+//
+//	semel migrate up
+//	psql "$DATABASE_URL" -c 'CREATE TABLE shipments (order_id bigint NOT NULL)'
 package main
 
 import (
@@ -33,7 +37,12 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	config, err := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
+	if err != nil {
+		return err
+	}
+	config.MaxConns = 10 // enough for 8 handlers at once
+	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return err
 	}

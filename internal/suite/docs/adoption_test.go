@@ -37,8 +37,9 @@ func TestStart_AddAndRemove(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	page := read(t, "docs/start/start.md")
-	imports := blocks(section(t, page, "Adding Semel to a service"), "sh")
+	page := read(t, "docs/guides/adopting.md")
+	adding, _, _ := strings.Cut(page, "\n## ")
+	imports := blocks(adding, "sh")
 	commands := blocks(section(t, page, "Removing Semel"), "sh")
 	require.Len(t, imports, 2)
 	require.Len(t, commands, 1)

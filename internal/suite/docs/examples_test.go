@@ -91,9 +91,9 @@ func TestExamples_FilesToCopyImportNothingInternal(t *testing.T) {
 	t.Parallel()
 
 	toCopy := goFiles(t, func(file string) bool {
-		whole := regexp.MustCompile(`^examples/(as2|edifact|first|integrations)/`).MatchString(file)
+		whole := regexp.MustCompile(`^examples/(as2|checkout|edifact|first|integrations)/`).MatchString(file)
 		marked := strings.HasPrefix(file, "examples/") && strings.Contains(read(t, file), "// Copy this file")
-		return (whole || marked) && !strings.HasSuffix(file, "_test.go")
+		return (whole || marked) && (!strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "examples/checkout/"))
 	})
 	for _, readme := range files(t, regexp.MustCompile(`^examples/\w+/README\.md$`).MatchString) {
 		for _, link := range goLink.FindAllStringSubmatch(copyAdvice.FindString(read(t, readme)), -1) {

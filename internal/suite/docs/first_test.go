@@ -30,13 +30,13 @@ func TestStart_FirstProgram(t *testing.T) {
 	}
 
 	require.Regexp(t, fmt.Sprintf(`^(applied \d+ \w+\n){%d}$`, schema.Version), run("go", "run", "./cmd/semel", "migrate", "up"))
-	createTable(t, database, read(t, "docs/start/start.md"))
+	createTable(t, database, read(t, "examples/first/main.go"))
 	require.Equal(t, "processed\nduplicate\n", run("go", "run", "-C", "examples", "./first"))
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "second run")
 	require.Equal(t, "no dead letters\n", run("go", "run", "./cmd/semel", "dlq", "list"))
 }
 
-// createTable runs the first psql command of the page.
+// createTable runs the first psql command of a page or a comment.
 func createTable(t *testing.T, database, page string) {
 	t.Helper()
 	_, command, found := strings.Cut(page, "psql \"$DATABASE_URL\" -c '")

@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	wholeService  = "A whole service"
+	servicePage   = "docs/guides/service.md"
 	webhookSecret = "whsec_c2VtZWwgdGVzdCBzZWNyZXQgb2YgMzIgYnl0ZXMgISE="
 )
 
 func serviceProgram(t *testing.T) string {
 	t.Helper()
-	snippets := blocks(section(t, read(t, "docs/start/start.md"), wholeService), "go")
+	snippets := blocks(read(t, servicePage), "go")
 	require.Len(t, snippets, 1)
 	return snippets[0]
 }
@@ -36,7 +36,10 @@ func serviceProgram(t *testing.T) string {
 func TestStart_WholeService(t *testing.T) {
 	t.Parallel()
 
-	broker, program := services.RabbitMQ(t), buildProgram(t, serviceProgram(t))
+	const poolSize = "config.MaxConns = 10"
+	broker, source := services.RabbitMQ(t), serviceProgram(t)
+	require.Contains(t, source, poolSize)
+	program := buildProgram(t, strings.Replace(source, poolSize, "config.MaxConns = 4", 1))
 	// A stalled machine can miss the program's limits, which it then logs. Only that allows another run.
 	for attempt := 1; ; attempt++ {
 		published, log := runService(t, program, broker)
@@ -52,17 +55,13 @@ func TestStart_WholeService(t *testing.T) {
 func runService(t *testing.T, program, broker string) (published []string, log *testkit.Log) {
 	t.Helper()
 	database := newDatabase(t)
-	createTable(t, database, section(t, read(t, "docs/start/start.md"), wholeService))
+	createTable(t, database, read(t, servicePage))
 	db := connect(t, database)
 	_, err := db.Exec(t.Context(), `INSERT INTO orders SELECT id, 'NEW' FROM generate_series(1, 5) AS id`)
 	require.NoError(t, err)
 	channel, exchange := bindQueue(t, broker)
 	address, log := freeAddress(t), &testkit.Log{}
-	separator := "?"
-	if strings.Contains(database, "?") {
-		separator = "&"
-	}
-	cmd := command(t, database+separator+"pool_max_conns=4", program)
+	cmd := command(t, database, program)
 	cmd.Env = append(cmd.Env, "AMQP_URL="+broker, "EXCHANGE="+exchange, "LISTEN="+address, "WEBHOOK_SECRET="+webhookSecret)
 	cmd.Stderr = log
 	require.NoError(t, cmd.Start())
