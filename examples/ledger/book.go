@@ -6,76 +6,108 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )
 
-// Copy this file: it is written for one posting, and only queues its statements.
-// Those of all postings of a transaction travel in one round trip.
+// Copy this file: it writes entries and their events in one transaction, with a
+// few round trips per batch.
 
-const (
-	insertPosting = `INSERT INTO postings (id, order_id, amount) VALUES ($1, $2, $3)`
+// ledger books postings. It is safe for concurrent use.
+type ledger struct {
+	pool   *pgxpool.Pool
+	events outbox.Writer
+	wake   func() // wakes the relays
+}
 
-	insertEntry = `
-		WITH account AS (
-			UPDATE accounts SET balance = balance + $3, sequence = sequence + 1
-			WHERE id = $2
-			RETURNING balance, sequence
-		)
-		INSERT INTO entries (posting, account, amount, event, balance, sequence)
-		SELECT $1, $2, $3, $4, balance, sequence FROM account
-		RETURNING balance`
+// account is a row that is locked until the transaction ends.
+type account struct{ balance, sequence int64 }
 
-	advanceOrder = `
-		INSERT INTO orders (id, status, sequence) VALUES ($1, $2, $3)
-		ON CONFLICT (id) DO UPDATE SET status = excluded.status, sequence = excluded.sequence`
-)
+// book books all postings in one transaction. It first locks the accounts in ID
+// order, which prevents deadlocks. The locks also order an account's events:
+// the next writer waits and gets higher sequence numbers.
+func (l *ledger) book(ctx context.Context, postings []posting) error {
+	err := pgx.BeginFunc(ctx, l.pool, func(tx pgx.Tx) error {
+		accounts, err := lock(ctx, tx, postings)
+		if err != nil {
+			return err
+		}
+		changes, events, err := enter(accounts, postings)
+		if err != nil {
+			return err
+		}
+		if err := changes.send(ctx, tx); err != nil {
+			return err
+		}
+		return l.events.Write(ctx, tx, events...)
+	})
+	if err != nil {
+		return fmt.Errorf("book %d postings: %w", len(postings), err)
+	}
+	l.wake()
+	return nil
+}
+
+// lock locks the accounts of the postings.
+func lock(ctx context.Context, tx pgx.Tx, postings []posting) (map[string]*account, error) {
+	var ids []string
+	for _, p := range postings {
+		ids = append(ids, p.from, p.to)
+	}
+	rows, err := tx.Query(ctx, `SELECT id, balance, sequence FROM accounts WHERE id = ANY ($1) ORDER BY id FOR UPDATE`, ids)
+	if err != nil {
+		return nil, fmt.Errorf("lock the accounts: %w", err)
+	}
+	accounts := make(map[string]*account, len(ids))
+	var id string
+	var a account
+	_, err = pgx.ForEachRow(rows, []any{&id, &a.balance, &a.sequence}, func() error {
+		locked := a
+		accounts[id] = &locked
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("lock the accounts: %w", err)
+	}
+	return accounts, nil
+}
 
 // errOverdrawn is returned for a posting that would make a balance negative.
 var errOverdrawn = errors.New("account is overdrawn")
 
-// leg is the change of one account by a posting.
-type leg struct {
-	account string
-	amount  int64
-}
-
-// bookPosting returns the handler that books a posting and writes its events.
-//
-// An update locks its account until the commit, and the events follow the updates.
-// The events of an account therefore have the order of its entries.
-func bookPosting(events outbox.Writer) handler.Func {
-	return handler.QueuedJSON(func(ctx context.Context, b *pgx.Batch, p posting, _ *handler.Message) error {
-		// Two postings that lock their accounts in the same order cannot deadlock.
-		first, second := leg{p.From, -p.Amount}, leg{p.To, p.Amount}
-		if second.account < first.account {
-			first, second = second, first
+// enter applies both legs of each posting to the accounts. It returns the rows
+// and events to write.
+func enter(accounts map[string]*account, postings []posting) (*changes, []outbox.Event, error) {
+	c := &changes{}
+	events := make([]outbox.Event, 0, eventsPerPosting*len(postings))
+	orders := make(map[string]posting, len(postings)) // last posting of each order
+	for _, p := range postings {
+		for _, leg := range [...]struct {
+			account string
+			amount  int64
+		}{{p.from, -p.amount}, {p.to, p.amount}} {
+			a := accounts[leg.account]
+			if a == nil {
+				return nil, nil, fmt.Errorf("posting %s: account %q does not exist", p.id, leg.account)
+			}
+			a.balance += leg.amount
+			a.sequence++
+			if a.balance < 0 {
+				return nil, nil, fmt.Errorf("posting %s: %w: %q", p.id, errOverdrawn, leg.account)
+			}
+			c.entries.add(p.id, leg.account, leg.amount, *a)
+			events = append(events, entryPosted{leg.account, leg.amount, a.balance, p.id, p.order}.event(a.sequence))
 		}
-		b.Queue(insertPosting, p.ID, p.Order, p.Amount)
-		firstEntered := enter(b, p, first)
-		secondEntered := enter(b, p, second)
-		b.Queue(advanceOrder, p.Order, p.Status, p.Sequence)
-		// One call is one INSERT, which costs the database less than one for each event.
-		return events.Queue(ctx, b, firstEntered, secondEntered, orderChanged{p.Order, p.Status, p.Amount}.event(p.Sequence))
-	})
-}
-
-// enter queues the entry of one leg and returns its event. If the callback fails,
-// the posting becomes a dead letter, and the other postings are still booked.
-func enter(b *pgx.Batch, p posting, l leg) outbox.Event {
-	event := entryPosted{l.account, l.amount, p.ID, p.Order}.event()
-	b.Queue(insertEntry, p.ID, l.account, l.amount, event.ID).QueryRow(func(row pgx.Row) error {
-		var balance int64
-		switch err := row.Scan(&balance); {
-		case errors.Is(err, pgx.ErrNoRows):
-			return handler.Permanent(fmt.Errorf("account %q does not exist", l.account))
-		case err != nil:
-			return err
-		case balance < 0:
-			return handler.Permanent(fmt.Errorf("%w: %q", errOverdrawn, l.account))
-		}
-		return nil
-	})
-	return event
+		c.postings.add(p)
+		orders[p.order] = p
+		events = append(events, orderChanged{p.order, p.status, p.amount}.event(p.sequence))
+	}
+	for id, a := range accounts {
+		c.accounts.add(id, *a)
+	}
+	for _, p := range orders {
+		c.orders.add(p)
+	}
+	return c, events, nil
 }

@@ -48,7 +48,7 @@ func TestCountEvents(t *testing.T) {
 			require.NoError(t, b.book(t.Context(), []posting{
 				payment("order-1", "buyer-1", "seller-1/pending", 100),
 				payment("order-2", "buyer-1", "seller-2/pending", 30),
-				{ID: outbox.NewID(), Order: "order-1", Status: settled, Sequence: 2, From: "seller-1/pending", To: "seller-1/available", Amount: 100},
+				{id: outbox.NewID(), order: "order-1", status: settled, sequence: 2, from: "seller-1/pending", to: "seller-1/available", amount: 100},
 			}))
 			b.publish(t)
 

@@ -18,18 +18,18 @@ const (
 // eventsPerPosting counts one event for each account and one for the order.
 const eventsPerPosting = 3
 
-// entryPosted is an account event. It has no version and no balance, because a
-// queued handler writes its events before it sees any result.
+// entryPosted is an account event. It has enough data to build a statement.
 type entryPosted struct {
 	Account string `json:"account"`
 	Amount  int64  `json:"amount"`
+	Balance int64  `json:"balance"` // after this entry
 	Posting string `json:"posting"`
 	Order   string `json:"order"`
 }
 
-func (e entryPosted) event() outbox.Event {
+func (e entryPosted) event(sequence int64) outbox.Event {
 	return outbox.Event{
-		ID: outbox.NewID(), AggregateType: accountKind, AggregateID: e.Account, Type: entryPostedType,
+		AggregateType: accountKind, AggregateID: e.Account, Type: entryPostedType, Version: sequence,
 		ContentType: "application/json", CorrelationID: e.Order, Payload: encode(e),
 	}
 }

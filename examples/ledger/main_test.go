@@ -1,14 +1,10 @@
 package main
 
 import (
-	"log/slog"
-	"sync/atomic"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/semel-go/semel/examples/internal/programtest"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/outbox"
 )
 
 var program programtest.Package
@@ -18,17 +14,13 @@ func TestMain(m *testing.M) { program.Main(m) }
 type testBundle struct {
 	programtest.Schema
 	*ledger
-	wakes *atomic.Int64
 }
 
 // setup creates a ledger in a new schema.
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	s := program.Schema(t, tablesSQL)
-	wakes := &atomic.Int64{}
-	l, err := newLedger(s.Pool, inbox.Config{Schema: s.Name, MaxBatch: 10, Logger: slog.New(slog.DiscardHandler)}, func() { wakes.Add(1) })
-	require.NoError(t, err)
-	return &testBundle{Schema: s, ledger: l, wakes: wakes}
+	return &testBundle{Schema: s, ledger: &ledger{pool: s.Pool, events: outbox.NewWriter(s.Name), wake: func() {}}}
 }
 
 // publish simulates correct relays by copying the outbox to topic_records.
@@ -36,7 +28,6 @@ func (b *testBundle) publish(t *testing.T) {
 	t.Helper()
 	b.Exec(t, `
 		INSERT INTO topic_records (kind, aggregate, version, message, place)
-		SELECT aggregatetype, aggregateid, coalesce(version, 0), id, seq FROM semel.outbox;
+		SELECT aggregatetype, aggregateid, version, id, seq FROM semel.outbox;
 		UPDATE semel.outbox SET published_at = clock_timestamp()`)
-	b.Exec(t, numberEntries)
 }

@@ -19,7 +19,7 @@ tables.
 
 It takes a little more than a minute (-for). Postings arrive at a fixed rate,
 even if the writer falls behind. The writer waits up to 10 ms for -batch
-postings and passes them to an inbox, whose handler queues its statements.
+postings and books them in one transaction.
 
 ` + example.Needs + `
 The last line is RESULT offered=N achieved=N send_success=N send_fail=N

@@ -103,21 +103,21 @@ func TestGenerator(t *testing.T) {
 		postings := gen.next(10)
 		require.Len(t, postings, 10)
 		for _, p := range postings {
-			if p.Status == paid {
+			if p.status == paid {
 				continue
 			}
-			before, ok := open[p.Order]
+			before, ok := open[p.order]
 			require.True(t, ok, "%+v", p)
-			require.Equal(t, before.To, p.From)
-			require.Equal(t, before.Amount, p.Amount)
-			require.EqualValues(t, 2, p.Sequence)
-			delete(open, p.Order)
+			require.Equal(t, before.to, p.from)
+			require.Equal(t, before.amount, p.amount)
+			require.EqualValues(t, 2, p.sequence)
+			delete(open, p.order)
 		}
 		gen.committed(postings)
 		for _, p := range postings {
-			if p.Status == paid {
-				require.NotContains(t, open, p.Order)
-				open[p.Order] = p
+			if p.status == paid {
+				require.NotContains(t, open, p.order)
+				open[p.order] = p
 			}
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -18,21 +17,13 @@ const (
 
 // posting moves an amount from one account to another, and an order to a status.
 type posting struct {
-	ID     string `json:"id"`
-	Order  string `json:"order"`
-	Status string `json:"status"`
-	// Sequence numbers the changes of the order.
-	Sequence int64  `json:"sequence"`
-	From     string `json:"from"`
-	To       string `json:"to"`
-	Amount   int64  `json:"amount"`
-}
-
-// message returns p as a message whose key is the seller. The postings of one key run
-// one after another, so transactions never wait for the accounts of a seller.
-func (p posting) message() *handler.Message {
-	seller, _, _ := strings.Cut(p.To, "/")
-	return &handler.Message{ID: p.ID, Type: "Posting", Key: []byte(seller), Payload: encode(p)}
+	id     string
+	order  string
+	status string
+	// sequence numbers the changes of the order.
+	sequence int64
+	from, to string
+	amount   int64
 }
 
 // Order statuses and the suffixes of a seller's accounts. Settlement moves a
@@ -45,7 +36,7 @@ const (
 	available = "/available"
 )
 
-// generator creates the postings of one caller. All generators share the
+// generator creates the postings of one connection. All generators share the
 // order counter.
 type generator struct {
 	// orders holds the last order number.
@@ -60,17 +51,17 @@ func (g *generator) next(n int) []posting {
 	postings := make([]posting, 0, n)
 	for _, p := range g.paid[:settling] {
 		postings = append(postings, posting{
-			ID: outbox.NewID(), Order: p.Order, Status: settled, Sequence: p.Sequence + 1,
-			From: p.To, To: strings.TrimSuffix(p.To, pending) + available, Amount: p.Amount,
+			id: outbox.NewID(), order: p.order, status: settled, sequence: p.sequence + 1,
+			from: p.to, to: strings.TrimSuffix(p.to, pending) + available, amount: p.amount,
 		})
 	}
 	g.paid = g.paid[settling:]
 	for len(postings) < n {
 		postings = append(postings, posting{
-			ID: outbox.NewID(), Order: fmt.Sprintf("order-%d", g.orders.Add(1)), Status: paid, Sequence: 1,
-			From:   fmt.Sprintf("buyer-%d", 1+rand.IntN(buyers)),
-			To:     fmt.Sprintf("seller-%d", 1+rand.IntN(sellers)) + pending,
-			Amount: 1 + rand.Int64N(20_000),
+			id: outbox.NewID(), order: fmt.Sprintf("order-%d", g.orders.Add(1)), status: paid, sequence: 1,
+			from:   fmt.Sprintf("buyer-%d", 1+rand.IntN(buyers)),
+			to:     fmt.Sprintf("seller-%d", 1+rand.IntN(sellers)) + pending,
+			amount: 1 + rand.Int64N(20_000),
 		})
 	}
 	return postings
@@ -79,7 +70,7 @@ func (g *generator) next(n int) []posting {
 // committed makes booked payments eligible for settlement.
 func (g *generator) committed(postings []posting) {
 	for _, p := range postings {
-		if p.Status == paid {
+		if p.status == paid {
 			g.paid = append(g.paid, p)
 		}
 	}

@@ -49,9 +49,9 @@ func (r *run) progress(ctx context.Context) (string, error) {
 	}
 	before := r.snapshots[0]
 	seconds := now.at.Sub(before.at).Seconds()
-	return fmt.Sprintf("init %5d  send_success %7d  send_fail %d  lag %4d ms  rate %5.0f/s  (%.0f postings/s; %d postings wait to be booked)",
+	return fmt.Sprintf("init %5d  send_success %7d  send_fail %d  lag %4d ms  rate %5.0f/s  (%.0f transactions/s; %d postings wait to be booked)",
 		now.unpublished(), now.sent(), now.stats.Failed, now.left.Oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
-		float64(now.stats.Postings-before.stats.Postings)/seconds, now.stats.Waiting), nil
+		float64(now.stats.Transactions-before.stats.Transactions)/seconds, now.stats.Waiting), nil
 }
 
 // published reports whether all events are published.

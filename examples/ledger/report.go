@@ -19,8 +19,7 @@ func (r *run) report(ctx context.Context) error {
 		return err
 	}
 	r.Table("Ledger",
-		example.Count(sum.postings, "postings"),
-		example.Count(last.Batches, "transactions with several postings; %d were rolled back, and their postings ran alone", last.Undone),
+		example.Count(sum.postings, "postings, in %d transactions", last.Transactions),
 		example.Count(last.Waiting, "more arrived but were not booked in time"),
 		example.Count(sum.written, "events, each in the transaction of its posting"),
 		example.Count(sum.off, "postings and accounts do not balance"),

@@ -23,13 +23,9 @@ type childStats struct {
 	// Writer only. Began is the start of the load and Took its duration so far.
 	// Waiting counts unbooked postings. Busy is the average time that a
 	// connection spent in transactions.
-	Began             time.Time
-	Postings, Waiting int64
-	Took, Busy        time.Duration
-
-	// Writer only. Batches counts transactions with several postings, and Undone
-	// those that were rolled back.
-	Batches, Undone int64
+	Began                           time.Time
+	Postings, Transactions, Waiting int64
+	Took, Busy                      time.Duration
 
 	// Relay only. Failed counts attempts that failed or could not reach the
 	// broker. Contended counts shards and events lost to another relay.
@@ -81,8 +77,7 @@ func (c *collector) sum() (sum childStats) {
 			sum.Began = n.Began
 		}
 		sum.Postings += n.Postings
-		sum.Batches += n.Batches
-		sum.Undone += n.Undone
+		sum.Transactions += n.Transactions
 		sum.Waiting += n.Waiting
 		sum.Took += n.Took
 		sum.Busy += n.Busy

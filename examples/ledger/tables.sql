@@ -4,7 +4,7 @@ CREATE TABLE accounts (
     id       text   NOT NULL PRIMARY KEY,
     opening  bigint NOT NULL, -- balance before the first entry
     balance  bigint NOT NULL,
-    sequence bigint NOT NULL DEFAULT 0 -- entry counter
+    sequence bigint NOT NULL DEFAULT 0 -- entry counter, used as the event version
 ) WITH (fillfactor = 50);
 
 -- An amount that leaves one account and arrives in another, for an order.
@@ -21,8 +21,7 @@ CREATE TABLE entries (
     account  text   NOT NULL,
     sequence bigint NOT NULL,
     amount   bigint NOT NULL,
-    balance  bigint NOT NULL,
-    event    uuid   NOT NULL -- id of the event that announces the entry
+    balance  bigint NOT NULL
 );
 
 CREATE TABLE orders (
@@ -45,7 +44,7 @@ FROM generate_series(1, 2000) AS n, unnest(ARRAY['/pending', '/available']) AS k
 CREATE TABLE topic_records (
     kind      text   NOT NULL,
     aggregate text   NOT NULL,
-    version   bigint NOT NULL, -- for an account, the sequence of the entry
+    version   bigint NOT NULL,
     message   text   NOT NULL,
     place     bigint NOT NULL -- offset; all records of an aggregate share a partition
 );

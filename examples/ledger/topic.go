@@ -56,13 +56,6 @@ func recordOf(r *kgo.Record) record {
 	return read
 }
 
-// numberEntries gives each account event the sequence of its entry. An event without
-// an entry keeps version 0.
-const numberEntries = `
-	UPDATE topic_records AS r SET version = e.sequence
-	FROM entries AS e
-	WHERE r.message = e.event::text`
-
 // store copies the records into a table for count.sql.
 func store(ctx context.Context, pool *pgxpool.Pool, records []record) error {
 	_, err := pool.CopyFrom(ctx, pgx.Identifier{"topic_records"}, []string{"kind", "aggregate", "version", "message", "place"},
@@ -72,9 +65,6 @@ func store(ctx context.Context, pool *pgxpool.Pool, records []record) error {
 		}))
 	if err != nil {
 		return fmt.Errorf("store topic records: %w", err)
-	}
-	if _, err := pool.Exec(ctx, numberEntries); err != nil {
-		return fmt.Errorf("number topic records: %w", err)
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/examples/internal/example"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -36,11 +35,10 @@ func write(ctx context.Context, c writerConfig) error {
 		return err
 	}
 	notifier := outbox.NewNotifier(pool, c.Schema)
-	l, err := newLedger(pool, inbox.Config{Schema: c.Schema, MaxBatch: c.Batch, Logger: c.Logger()}, notifier.Wake)
-	if err != nil {
-		return err
+	w := &writer{
+		ledger: &ledger{pool: pool, events: outbox.NewWriter(c.Schema), wake: notifier.Wake},
+		pace:   newPace(c.Rate, c.For, c.Batch),
 	}
-	w := &writer{ledger: l, pace: newPace(c.Rate, c.For, c.Batch)}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return w.work(ctx) })
 	g.Go(func() error { return notifier.Run(ctx) })
@@ -77,8 +75,8 @@ type writer struct {
 	pace   *pace
 
 	// orders holds the last order number.
-	orders   atomic.Int64
-	postings atomic.Int64
+	orders                 atomic.Int64
+	postings, transactions atomic.Int64
 	// busy and took are in nanoseconds. took is 0 until the writer finishes.
 	busy, took atomic.Int64
 }
@@ -99,7 +97,7 @@ func (w *writer) work(ctx context.Context) error {
 	return err
 }
 
-// book books one batch after the other.
+// book books one batch after the other on one connection.
 func (w *writer) book(ctx context.Context, batches <-chan int) error {
 	gen := generator{orders: &w.orders}
 	for n := range batches {
@@ -110,6 +108,7 @@ func (w *writer) book(ctx context.Context, batches <-chan int) error {
 		}
 		gen.committed(postings)
 		w.busy.Add(int64(time.Since(began)))
+		w.transactions.Add(1)
 		w.postings.Add(int64(n))
 	}
 	return nil
@@ -121,9 +120,7 @@ func (w *writer) stats() childStats {
 	if !n.Done {
 		n.Took = time.Since(w.pace.began)
 	}
-	n.Postings, n.Waiting = w.postings.Load(), w.pace.waiting()
-	counted := w.ledger.inbox.Stats()
-	n.Batches, n.Undone = counted.Batches, counted.BatchesUndone
+	n.Postings, n.Transactions, n.Waiting = w.postings.Load(), w.transactions.Load(), w.pace.waiting()
 	n.Busy = time.Duration(w.busy.Load()) / connections
 	return n
 }
