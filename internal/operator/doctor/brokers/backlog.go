@@ -13,12 +13,12 @@ type Lags interface {
 	Lag(ctx context.Context, groups ...string) (kadm.DescribedGroupLags, error)
 }
 
-// GroupBacklogs recommends batches to consumers whose group has members and a large lag.
+// GroupBacklogs advises consumers whose group has members and a large lag.
 // It examines the same groups as [GroupTopics].
 func GroupBacklogs(ctx context.Context, kafka Lags, given string, consumers []doctor.Consumer) []doctor.Finding {
 	var findings []doctor.Finding
 	for _, c := range consumers {
-		if !c.CouldBatch() {
+		if !c.CouldBeFaster() {
 			continue
 		}
 		for _, g := range groupsOf(c, given) {
@@ -26,7 +26,7 @@ func GroupBacklogs(ctx context.Context, kafka Lags, given string, consumers []do
 			if err != nil {
 				findings = append(findings, doctor.BacklogUnknown(g.name, err, "grant DESCRIBE on the group and its topics"))
 			} else if lag := lags[g.name]; len(lag.Members) > 0 {
-				findings = append(findings, c.RecommendBatches(lag.Lag.Total(), "the topics of group "+g.name)...)
+				findings = append(findings, c.AdviseOnBacklog(lag.Lag.Total(), "the topics of group "+g.name)...)
 			}
 		}
 	}

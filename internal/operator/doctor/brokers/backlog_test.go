@@ -30,20 +30,25 @@ func TestBrokerBacklogs(t *testing.T) {
 	tests := []struct {
 		name           string
 		broker         backlog
-		maxBatch, want int
+		maxBatch, pool int
+		want           int
 	}{
 		{name: "ManyWait", broker: backlog{1000, 1}, maxBatch: 1, want: 1},
 		{name: "FewWait", broker: backlog{999, 1}, maxBatch: 1},
 		{name: "Stopped", broker: backlog{1000, 0}, maxBatch: 1},
 		{name: "HasBatches", broker: backlog{1000, 1}, maxBatch: 10},
 		{name: "CannotBatch", broker: backlog{1000, 1}},
+		{name: "SmallPool", broker: backlog{1000, 1}, maxBatch: 10, pool: 9, want: 1},
+		{name: "SmallPoolAndNoBatches", broker: backlog{1000, 1}, maxBatch: 1, pool: 4, want: 2},
+		{name: "SmallPoolKeepsUp", broker: backlog{999, 1}, maxBatch: 10, pool: 4},
+		{name: "LargePool", broker: backlog{1000, 1}, maxBatch: 10, pool: 10},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			consumers := []doctor.Consumer{shipping()}
-			consumers[0].Settings.MaxBatch = tt.maxBatch
+			consumers[0].Settings.MaxBatch, consumers[0].Settings.PoolSize = tt.maxBatch, tt.pool
 
 			require.Len(t, brokers.GroupBacklogs(t.Context(), tt.broker, "", consumers), tt.want)
 			consumers[0].Name, consumers[0].Groups = "renamed", []string{"other", "shipping"}

@@ -90,7 +90,7 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 		for _, c := range consumers {
 			findings = append(findings, q.compare(c))
 			if q.Consumers > 0 {
-				findings = append(findings, c.RecommendBatches(q.Ready, "queue "+name)...)
+				findings = append(findings, c.AdviseOnBacklog(q.Ready, "queue "+name)...)
 			}
 		}
 	}

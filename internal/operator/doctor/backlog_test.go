@@ -33,10 +33,13 @@ func TestInboxBacklogs(t *testing.T) {
 	require.Empty(t, doctor.InboxBacklogs(t.Context(), db.Pool, db.Schema, consumers), "no worker runs")
 	_, err = db.Pool.Exec(t.Context(), `UPDATE inbox_messages SET lease_owner = gen_random_uuid(), ready_at = now() + interval '1 hour' WHERE message_id = $1`, dedup.MessageID("0"))
 	require.NoError(t, err)
+	consumers[0].Settings.PoolSize, consumers[0].Settings.Workers = 4, 2
 
 	findings := doctor.InboxBacklogs(t.Context(), db.Pool, db.Schema, consumers)
 
-	require.Equal(t, []doctor.Level{doctor.Warning}, levels(findings))
-	require.Equal(t, "1000 messages wait in the inbox, and Config.MaxBatch is 1", findings[0].Found)
-	require.Contains(t, findings[0].Do, "unless a handler uses SET LOCAL")
+	require.Equal(t, []doctor.Level{doctor.Warning, doctor.Warning}, levels(findings))
+	require.Equal(t, "1000 messages wait in the inbox; its pool has 4 connections, and Config.Workers is 2", findings[0].Found)
+	require.Contains(t, findings[0].Do, "pool_max_conns=10")
+	require.Equal(t, "1000 messages wait in the inbox, and Config.MaxBatch is 1", findings[1].Found)
+	require.Contains(t, findings[1].Do, "unless a handler uses SET LOCAL")
 }

@@ -1,0 +1,82 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/semel-go/semel/inbox"
+)
+
+const (
+	batchCheck = "batches"
+
+	// manyWaiting is the smallest backlog that gets advice.
+	manyWaiting = 1000
+
+	// enoughConnections is the pool of the manual's programs. With 0.5 ms per round trip,
+	// it handles 2.5 times as many messages as pgx's smallest default of 4.
+	enoughConnections = 10
+)
+
+// InboxBacklogs advises consumers whose workers have many ready messages.
+func InboxBacklogs(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
+	if !slices.ContainsFunc(consumers, Consumer.CouldBeFaster) {
+		return nil
+	}
+	status, err := inbox.NewStore(schemaName).Status(ctx, db)
+	if err != nil {
+		return []Finding{BacklogUnknown("", err, "let this role read inbox_messages")}
+	}
+	var findings []Finding
+	for _, s := range status.Consumers {
+		if i := slices.IndexFunc(consumers, func(c Consumer) bool { return c.Name == s.Consumer }); i >= 0 && s.Taken > 0 {
+			findings = append(findings, consumers[i].AdviseOnBacklog(s.Ready, "the inbox")...)
+		}
+	}
+	return findings
+}
+
+// BacklogUnknown returns the finding for a backlog that could not be read. It is
+// not a failed check, because the guarantee does not depend on batches.
+func BacklogUnknown(object string, err error, do string) Finding {
+	return Finding{Check: batchCheck, Object: object, Level: NotChecked, Found: err.Error(), Why: "the backlog is not known", Do: do}
+}
+
+// CouldBeFaster reports whether c would get advice if it had a backlog.
+func (c Consumer) CouldBeFaster() bool { return c.hasSmallPool() || c.couldBatch() }
+
+func (c Consumer) hasSmallPool() bool {
+	return c.Settings.PoolSize > 0 && c.Settings.PoolSize < enoughConnections
+}
+
+// couldBatch reports whether c handles single messages and could use batches
+// instead. A consumer that cannot use batches records a MaxBatch of zero.
+func (c Consumer) couldBatch() bool { return c.Settings.MaxBatch == 1 }
+
+// AdviseOnBacklog returns a warning for each setting that limits the rate of c, if many
+// messages wait for it. The text where names their place, such as "the inbox".
+func (c Consumer) AdviseOnBacklog(waiting int64, where string) []Finding {
+	if waiting < manyWaiting {
+		return nil
+	}
+	var findings []Finding
+	if c.hasSmallPool() {
+		findings = append(findings, Finding{
+			Check: poolCheck, Consumer: c.Name, Level: Warning,
+			Found: fmt.Sprintf("%d messages wait in %s; its pool has %d connections, and Config.Workers is %d",
+				waiting, where, c.Settings.PoolSize, c.Settings.Workers),
+			Why: "each worker needs a connection and mostly waits for the database, so the pool limits the rate",
+			Do:  fmt.Sprintf("set pool_max_conns=%d or more in the pool's connection string; Config.Workers grows with it unless you set it", enoughConnections),
+		})
+	}
+	if c.couldBatch() {
+		findings = append(findings, Finding{
+			Check: batchCheck, Consumer: c.Name, Level: Warning,
+			Found: fmt.Sprintf("%d messages wait in %s, and Config.MaxBatch is 1", waiting, where),
+			Why:   "each message has its own commit, which limits the rate of fast handlers",
+			Do:    "set Config.MaxBatch to 10, unless a handler uses SET LOCAL (tenant, role) or needs its own now(): a batch shares both",
+		})
+	}
+	return findings
+}
