@@ -45,6 +45,9 @@ type database struct {
 	pool   *pgxpool.Pool
 	schema string
 
+	// work, if a side sets it, starts the side's workers.
+	work func(context.Context) error
+
 	// stop, if a side sets it, shuts down the side's workers.
 	stop func(context.Context) error
 

@@ -15,8 +15,7 @@ func dbosSide() side {
 		settings: "RunWorkflow without a queue, the message id as workflow id, RunAsTransaction on the system database's pool",
 		timed:    "store the workflow and its input; update, record the step, commit; record the workflow's result",
 		poll:     1,
-		stores:   true,
-		target:   12,
+		match:    semelStored(1, 1).name,
 		start:    startDBOS,
 	}
 }

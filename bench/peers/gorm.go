@@ -18,7 +18,7 @@ func gormSide() side {
 		settings: "SkipDefaultTransaction, statements prepared by pgx, no logger, one transaction per message",
 		timed:    "look up the id, insert it, update, commit",
 		poll:     1,
-		target:   2.5,
+		match:    semelSingle().name,
 		start:    startGORM,
 	}
 }

@@ -39,7 +39,7 @@ func run(ctx context.Context, url string, args []string, stdout, stderr io.Write
 	b := bench{url: url, patience: time.Minute}
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	pattern := flags.String("run", "", "measure only "+reference+" and the sides that this regular expression matches")
+	pattern := flags.String("run", "", "measure only the sides that this regular expression matches, and Semel beside those peers")
 	flags.IntVar(&b.rounds, "rounds", 5, "rounds of each side; the median is judged")
 	flags.DurationVar(&b.duration, "for", 5*time.Second, "duration of a round")
 	if err := flags.Parse(args); err != nil {
@@ -72,8 +72,14 @@ func selectSides(pattern string) ([]side, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read -run: %w", err)
 	}
-	sides := slices.DeleteFunc(allSides(), func(s side) bool { return s.name != reference && !names.MatchString(s.name) })
-	if len(sides) == 1 && !names.MatchString(reference) {
+	wanted := map[string]bool{}
+	for _, s := range allSides() {
+		if names.MatchString(s.name) {
+			wanted[s.name], wanted[s.match] = true, true
+		}
+	}
+	sides := slices.DeleteFunc(allSides(), func(s side) bool { return !wanted[s.name] })
+	if len(sides) == 0 {
 		return nil, fmt.Errorf("read -run: no side matches %q", pattern)
 	}
 	return sides, nil

@@ -24,8 +24,11 @@ func TestRun_MeasuresEverySide(t *testing.T) {
 			require.Regexp(t, `(?m)^`+s.name+` +`+over+` +[1-9]\d* messages/s .* 0 +0$`, out.String())
 		}
 	}
-	for name, bound := range map[string]string{"watermill": "2", "river": "8", "dbos": "12", "gorm": "2.5"} {
-		require.Regexp(t, `(?m)^BENCH peers\.`+name+` [\d.]+ \(target >= `+bound+`: `, out.String())
+	for peer, match := range map[string]string{
+		"watermill": "store100.batch100", "watermill.handling": "store100.batch100.handling",
+		"river": "store100.batch1", "dbos": "store1.batch1", "gorm": "single",
+	} {
+		require.Regexp(t, `(?m)^BENCH peers\.`+peer+` [\d.]+ \(.*\[semel\.`+match+` [1-9]`, out.String())
 	}
 }
 
@@ -68,20 +71,24 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	t.Parallel()
 
 	var out strings.Builder
+	river := riverSide()
+	river.target = 8
 	onLoopback := bySide{
-		reference:      {{rate: 800}, {rate: 100}, {rate: 450}},
-		queueReference: {{rate: 200}, {rate: 20}, {rate: 300}},
+		river.match:    {{rate: 800}, {rate: 100}, {rate: 450}},
 		"peers.river":  {{rate: 100}, {rate: 10}, {rate: 150}},
+		"semel.single": {{rate: 800}, {rate: 100}, {rate: 450}},
 		"peers.gorm":   {{rate: 400, lost: 1}, {rate: 50, doubled: 2}, {rate: 225}},
 	}
-	delayed := bySide{reference: {{rate: 90}}, "peers.river": {{rate: 3, doubled: 4}}, "peers.gorm": {{rate: 30}}}
+	delayed := bySide{"peers.river": {{rate: 3, doubled: 4}}, "peers.gorm": {{rate: 30}}}
 
-	err := report(&out, []side{riverSide(), gormSide()}, map[link]bySide{loopback: onLoopback, remote: delayed})
+	err := report(&out, []side{river, gormSide()}, map[link]bySide{loopback: onLoopback, remote: delayed})
 
 	require.EqualError(t, err, "peers.gorm (loopback) lost 1 effects and doubled 2\n"+
 		"peers.river (+0.5 ms per round trip) lost 0 effects and doubled 4")
-	require.Regexp(t, `(?m)^peers.gorm +\+0.5 ms per round trip +30 messages/s +30 +30 +3.00 `, out.String())
-	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (target >= 2.5: missed; ")
+	require.Regexp(t, `(?m)^peers.gorm +\+0.5 ms per round trip +30 messages/s +30 +30 `, out.String())
+	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (no target; ")
 	require.Contains(t, out.String(), "BENCH peers.river 8.000 (target >= 8: met; min 3.000, max 10.000 of 3 pairs; "+
-		"[semel.batch100 450/s, river 100/s]; only the peer stores the message; with semel.stored in batches of 100: 2.000)")
+		"[semel.store100.batch1 450/s, river 100/s])")
+	river.target = 8.1
+	require.Contains(t, benchLine(river, onLoopback), "(target >= 8.1: missed; ")
 }

@@ -19,14 +19,14 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
 	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
 	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. The BENCH lines judge %[1]s.\n", loopback, remote)
-	fmt.Fprintf(w, "Watermill, River and DBOS also store each message, and %s does not. %s stores too, in batches as only Watermill does.\n", reference, queueReference)
+	fmt.Fprintln(w, "Each peer is compared with the side of Semel that stores and handles as many messages at once.")
 	for _, s := range sides {
 		fmt.Fprintf(w, "\n%s\n", s.name)
 		for _, module := range s.modules {
 			fmt.Fprintf(w, "  module:   %s\n", withVersion(module))
 		}
 		fmt.Fprintf(w, "  settings: %s\n  timed:    %s\n  load:     %d per call", s.settings, s.timed, s.poll)
-		if s.backlog > 0 {
+		if s.backlog > 0 && !s.storesFirst {
 			fmt.Fprintf(w, ", paused above a backlog of %d", s.backlog)
 		}
 		fmt.Fprintln(w)
@@ -51,7 +51,7 @@ func report(w io.Writer, sides []side, results map[link]bySide) error {
 	var errs []error
 	sides = slices.SortedFunc(slices.Values(sides), func(a, b side) int { return strings.Compare(a.name, b.name) })
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "\nside\tnetwork\trate\tmin\tmax\t%s against it\teffects\tlost\tdoubled\n", reference)
+	fmt.Fprintln(table, "\nside\tnetwork\trate\tmin\tmax\teffects\tlost\tdoubled")
 	for _, over := range allLinks() {
 		for _, s := range sides {
 			errs = append(errs, printRow(table, s.name, over, results[over]))
@@ -60,7 +60,7 @@ func report(w io.Writer, sides []side, results map[link]bySide) error {
 	errs = append(errs, table.Flush())
 	fmt.Fprintln(w)
 	for _, s := range sides {
-		if s.target > 0 {
+		if s.match != "" {
 			fmt.Fprintln(w, benchLine(s, results[loopback]))
 		}
 	}
@@ -74,8 +74,7 @@ func printRow(table io.Writer, name string, over link, results bySide) error {
 		effects, lost, doubled = effects+r.effects, lost+r.lost, doubled+r.doubled
 	}
 	own := rates(results[name])
-	fmt.Fprintf(table, "%s\t%s\t%.0f messages/s\t%.0f\t%.0f\t%.2f\t%d\t%d\t%d\n", name, over, median(own), slices.Min(own), slices.Max(own),
-		median(ratios(results[reference], results[name])), effects, lost, doubled)
+	fmt.Fprintf(table, "%s\t%s\t%.0f messages/s\t%.0f\t%.0f\t%d\t%d\t%d\n", name, over, median(own), slices.Min(own), slices.Max(own), effects, lost, doubled)
 	if lost+doubled > 0 {
 		return fmt.Errorf("%s (%s) lost %d effects and doubled %d", name, over, lost, doubled)
 	}
@@ -83,23 +82,19 @@ func printRow(table io.Writer, name string, over link, results bySide) error {
 }
 
 func benchLine(peer side, results bySide) string {
-	ours, theirs := results[reference], results[peer.name]
+	ours, theirs := results[peer.match], results[peer.name]
 	pairs := ratios(ours, theirs)
 	value := math.Round(median(pairs)*1000) / 1000 // judged as printed
-	verdict := "missed"
-	if value >= peer.target {
-		verdict = "met"
+	verdict := "no target"
+	switch {
+	case value < peer.target:
+		verdict = fmt.Sprintf("target >= %g: missed", peer.target)
+	case peer.target > 0:
+		verdict = fmt.Sprintf("target >= %g: met", peer.target)
 	}
-	line := fmt.Sprintf("BENCH %s %.3f (target >= %g: %s; min %.3f, max %.3f of %d pairs; [%s %.0f/s, %s %.0f/s]",
-		peer.name, value, peer.target, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
-		reference, median(rates(ours)), strings.TrimPrefix(peer.name, "peers."), median(rates(theirs)))
-	if peer.stores {
-		line += "; only the peer stores the message"
-		if stored := results[queueReference]; stored != nil {
-			line += fmt.Sprintf("; with %s in batches of 100: %.3f", queueReference, median(ratios(stored, theirs)))
-		}
-	}
-	return line + ")"
+	return fmt.Sprintf("BENCH %s %.3f (%s; min %.3f, max %.3f of %d pairs; [%s %.0f/s, %s %.0f/s])",
+		peer.name, value, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
+		peer.match, median(rates(ours)), strings.TrimPrefix(peer.name, "peers."), median(rates(theirs)))
 }
 
 func rates(results []result) []float64 {

@@ -29,8 +29,7 @@ func riverSide() side {
 		timed:   "store the jobs; fetch them; update, complete the job, commit",
 		poll:    100,
 		backlog: 3000,
-		stores:  true,
-		target:  8,
+		match:   semelStored(maxBatch, 1).name,
 		start:   startRiver,
 	}
 }

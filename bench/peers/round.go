@@ -20,6 +20,9 @@ const (
 	// warmUpMessages is the number of messages for each partition.
 	warmUpMessages = 10
 	checkInterval  = 10 * time.Millisecond
+
+	// storedPerSecond sizes the backlog of a side that stores first, for each second of a round.
+	storedPerSecond = 10_000
 )
 
 type bench struct {
@@ -71,6 +74,14 @@ func (b bench) round(ctx context.Context, s side, over link) (_ result, err erro
 	if err != nil {
 		return result{}, fmt.Errorf("start: %w", err)
 	}
+	if s.storesFirst {
+		return l.handleBacklog(ctx, int(b.duration.Seconds()*storedPerSecond))
+	}
+	if db.work != nil {
+		if err := db.work(ctx); err != nil {
+			return result{}, fmt.Errorf("start the workers: %w", err)
+		}
+	}
 	warm, _, err := l.run(ctx, l.warmUp)
 	if err != nil {
 		return result{}, fmt.Errorf("warm up: %w", err)
@@ -105,15 +116,50 @@ type load struct {
 }
 
 // run calls send for all partitions at once, then waits for the effects.
-func (l *load) run(ctx context.Context, send func(ctx context.Context, partition int) error) (result, time.Time, error) {
-	group, groupCtx := errgroup.WithContext(ctx)
-	for partition := range partitions {
-		group.Go(func() error { return send(groupCtx, partition) })
-	}
-	if err := group.Wait(); err != nil {
-		return result{}, time.Time{}, fmt.Errorf("deliver: %w", err)
+func (l *load) run(ctx context.Context, send sendFunc) (result, time.Time, error) {
+	if err := send.toAll(ctx); err != nil {
+		return result{}, time.Time{}, err
 	}
 	return l.awaitEffects(ctx)
+}
+
+// sendFunc delivers messages of one partition.
+type sendFunc func(ctx context.Context, partition int) error
+
+func (send sendFunc) toAll(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for partition := range partitions {
+		group.Go(func() error { return send(ctx, partition) })
+	}
+	if err := group.Wait(); err != nil {
+		return fmt.Errorf("deliver: %w", err)
+	}
+	return nil
+}
+
+// handleBacklog stores at least n messages, and then starts the workers. The clock starts
+// when a tenth is handled, so that it omits their start.
+func (l *load) handleBacklog(ctx context.Context, n int) (result, error) {
+	err := sendFunc(func(ctx context.Context, partition int) (err error) {
+		for sent := 0; sent*partitions < n && err == nil; sent += l.side.poll {
+			err = l.deliver(ctx, l.next(partition, l.side.poll))
+		}
+		return err
+	}).toAll(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	runtime.GC()
+	if err := l.db.work(ctx); err != nil {
+		return result{}, fmt.Errorf("start the workers: %w", err)
+	}
+	for deadline := time.Now().Add(l.patience); l.db.handled.Load() < l.sent.Load()/10 && time.Now().Before(deadline) && ctx.Err() == nil; {
+		time.Sleep(time.Millisecond)
+	}
+	began, waiting := time.Now(), l.queued()
+	r, ended, err := l.awaitEffects(ctx)
+	r.rate = float64(waiting) / ended.Sub(began).Seconds()
+	return r, err
 }
 
 // warmUp delivers its messages twice, to expose a side that does not deduplicate.

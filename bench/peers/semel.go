@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
@@ -25,7 +26,6 @@ func semelSingle() side {
 		settings: "Process, defaults",
 		timed:    "claim the id, update, commit",
 		poll:     1,
-		brief:    true,
 		start: func(ctx context.Context, db *database) (deliverFunc, error) {
 			in, err := newInbox(ctx, db, book, 1)
 			return oneByOne(func(ctx context.Context, p payment) error {
@@ -38,7 +38,7 @@ func semelSingle() side {
 
 func semelBatch() side {
 	return side{
-		name:     reference,
+		name:     "semel.batch100",
 		settings: "ProcessBatch, MaxBatch 100, the ordinary per-message handler",
 		timed:    "claim up to 100 ids, update for each, commit",
 		poll:     batchPoll,
@@ -67,15 +67,17 @@ func semelBatchFunc() side {
 	}
 }
 
-func semelStored() side {
+// semelStored stores perCall messages at once, and handles up to perTransaction together.
+func semelStored(perCall, perTransaction int) side {
 	return side{
-		name:     queueReference,
-		settings: "StoreAll and Work, MaxBatch 100, the ordinary per-message handler",
-		timed:    "store the messages; fetch them; claim up to 100 ids, update for each, remove the messages, commit",
-		poll:     100,
-		backlog:  8000, // as for Watermill
-		stores:   true,
-		start:    startStored,
+		name:     fmt.Sprintf("semel.store%d.batch%d", perCall, perTransaction),
+		settings: fmt.Sprintf("Store or StoreAll, and Work; MaxBatch %d, the ordinary per-message handler", perTransaction),
+		timed:    "store the messages; fetch them; claim the ids of a batch, update for each, remove the messages, commit",
+		poll:     perCall,
+		backlog:  min(3000*perTransaction, 8000), // as for River and Watermill
+		start: func(ctx context.Context, db *database) (deliverFunc, error) {
+			return startStored(ctx, db, perTransaction)
+		},
 	}
 }
 
@@ -89,23 +91,30 @@ func startProcessBatch(h handler.Func) func(context.Context, *database) (deliver
 	}
 }
 
-func startStored(ctx context.Context, db *database) (deliverFunc, error) {
+func startStored(ctx context.Context, db *database, size int) (deliverFunc, error) {
 	in, err := newInbox(ctx, db, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		defer db.handled.Add(1)
 		return book(ctx, tx, msg)
-	}, maxBatch)
+	}, size)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan error)
-	go func() { done <- in.Work(ctx) }()
-	db.stop = func(context.Context) error {
-		cancel()
-		return <-done
+	db.work = func(ctx context.Context) error {
+		ctx, cancel := context.WithCancel(ctx)
+		done := make(chan error)
+		go func() { done <- in.Work(ctx) }()
+		db.stop = func(context.Context) error {
+			cancel()
+			return <-done
+		}
+		return nil
 	}
-	return func(ctx context.Context, payments []payment) error {
-		_, err := in.StoreAll(ctx, semelMessages(payments))
+	return func(ctx context.Context, payments []payment) (err error) {
+		if len(payments) == 1 {
+			_, err = in.Store(ctx, semelMessage(payments[0]))
+		} else {
+			_, err = in.StoreAll(ctx, semelMessages(payments))
+		}
 		return err
 	}, nil
 }

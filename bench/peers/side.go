@@ -4,13 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
-)
-
-const (
-	// reference is the side that the judged ratios compare with a peer.
-	reference = "semel.batch100"
-	// queueReference is the side that stores its messages, as some peers do.
-	queueReference = "semel.stored"
+	"strings"
 )
 
 // side is one way to handle a message once, and one row of the table.
@@ -25,28 +19,46 @@ type side struct {
 	poll int
 	// backlog is the number of stored messages at which delivery to a queue pauses.
 	backlog int
-	// stores reports whether the side writes the payload to the database.
-	stores bool
+	// storesFirst makes the side store all messages of a round before its workers start, and untimed.
+	storesFirst bool
 	// brief halves the time of the side's rounds, because they only give context.
 	brief bool
-	// target is the least acceptable ratio of the reference to this peer.
+
+	// match names the side of Semel that does a peer's work at the same batch size.
+	match string
+	// target is the least acceptable ratio of the match to this peer, or zero.
 	target float64
 
-	// start creates the side's tables and starts its workers.
+	// start creates the side's tables. It starts the side's workers, or sets [database.work].
 	start func(ctx context.Context, db *database) (deliverFunc, error)
 }
 
 // deliverFunc handles or stores payments of one partition. Partitions call it concurrently.
 type deliverFunc func(ctx context.Context, payments []payment) error
 
-// allSides lists the sides in the order of a cycle. The peers surround the reference,
+// allSides lists the sides in the order of a cycle. Each peer stands beside its match,
 // so that the two rounds of a ratio are close in time.
 func allSides() []side {
 	return []side{
-		semelSingle(), semelBatchFunc(), semelQueued(),
-		dbosSide(), gormSide(), semelBatch(), watermillSide(), riverSide(), semelStored(),
-		handwritten(1), handwritten(10), handwrittenPipeline(),
+		handwritten(1), semelSingle(), gormSide(),
+		semelStored(1, 1), dbosSide(),
+		semelStored(maxBatch, 1), riverSide(),
+		semelStored(maxBatch, maxBatch), watermillSide(),
+		handlingOnly(semelStored(maxBatch, maxBatch), 0), handlingOnly(watermillSide(), 1.7),
+		semelBatch(), semelBatchFunc(), semelQueued(), handwrittenPipeline(),
 	}
+}
+
+// handlingOnly returns s without its storing in the timed work.
+func handlingOnly(s side, target float64) side {
+	const suffix = ".handling"
+	s.name += suffix
+	if s.match != "" {
+		s.match += suffix
+	}
+	s.timed = strings.TrimPrefix(s.timed, "store the messages; ")
+	s.storesFirst, s.target = true, target
+	return s
 }
 
 func oneByOne(handle func(context.Context, payment) error) deliverFunc {

@@ -32,13 +32,13 @@ func watermillSide() side {
 		timed:   "store the messages; fetch a batch, update for each, advance the offset, commit",
 		poll:    100,
 		backlog: 8000, // several batches per topic
-		stores:  true,
-		target:  2,
+		match:   semelStored(maxBatch, maxBatch).name,
+		target:  0.55,
 		start:   startWatermill,
 	}
 }
 
-func startWatermill(ctx context.Context, db *database) (deliverFunc, error) {
+func startWatermill(_ context.Context, db *database) (deliverFunc, error) {
 	conns := sql.BeginnerFromPgx(db.pool)
 	tables := sql.DefaultPostgreSQLSchema{SubscribeBatchSize: watermillBatch}
 	publisher, err := sql.NewPublisher(conns, sql.PublisherConfig{SchemaAdapter: tables}, watermill.NopLogger{})
@@ -46,14 +46,19 @@ func startWatermill(ctx context.Context, db *database) (deliverFunc, error) {
 		return nil, err
 	}
 	subscriber, err := sql.NewSubscriber(conns, sql.SubscriberConfig{
-		SchemaAdapter:    tables,
-		OffsetsAdapter:   sql.DefaultPostgreSQLOffsetsAdapter{},
-		PollInterval:     watermillPollInterval,
-		InitializeSchema: true,
+		SchemaAdapter:  tables,
+		OffsetsAdapter: sql.DefaultPostgreSQLOffsetsAdapter{},
+		PollInterval:   watermillPollInterval,
 	}, watermill.NopLogger{}) // any other logger allocates for each message
 	if err != nil {
 		return nil, err
 	}
+	for i := range watermillTopics {
+		if err := subscriber.SubscribeInitialize(topicOf(i)); err != nil {
+			return nil, err
+		}
+	}
+	db.work = func(ctx context.Context) error { return startRouter(ctx, db, subscriber) }
 	return func(_ context.Context, payments []payment) error {
 		msgs := make([]*message.Message, len(payments))
 		for i, p := range payments {
@@ -61,7 +66,7 @@ func startWatermill(ctx context.Context, db *database) (deliverFunc, error) {
 			msgs[i].Metadata.Set("account", strconv.Itoa(p.Account))
 		}
 		return publisher.Publish(topicOf(payments[0].Account%partitions), msgs...)
-	}, startRouter(ctx, db, subscriber)
+	}, nil
 }
 
 func startRouter(ctx context.Context, db *database, subscriber message.Subscriber) error {
