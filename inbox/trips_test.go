@@ -3,10 +3,8 @@ package inbox_test
 import (
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,10 +17,11 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// With a remote database, round trips dominate the cost of a message. The docs
-// quote these numbers.
+// With a remote database, round trips dominate the cost of a message. This test has the
+// rare paths too. bench/costs.txt has all costs of the main paths.
 func TestTrips(t *testing.T) {
 	t.Parallel()
 
@@ -157,7 +156,7 @@ func TestTrips_Worker(t *testing.T) {
 			b := setup(t)
 			pool, held := b.heldTrips(t)
 			in := b.InboxOn(t, pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-				tx.Conn().PgConn().Conn().(*tripConn).handles.Store(true)
+				tx.Conn().PgConn().CustomData()[handledMark] = true
 				return effect(ctx, tx, msg)
 			}, inbox.Config{Ordering: tt.ordering, MaxBatch: 1})
 			const n = 10
@@ -180,80 +179,58 @@ func TestTrips_Worker(t *testing.T) {
 	}
 }
 
-// heldTrips returns a pool of one connection. For each handled message, the
+// handledMark is a key in the custom data of a connection. A handler sets it.
+const handledMark = "handled"
+
+// heldTrips returns a pool of one connection. If a handler has set handledMark, the
 // channel receives the round trips between acquire and release.
 func (b *testBundle) heldTrips(t *testing.T) (*pgxpool.Pool, <-chan int64) {
 	t.Helper()
-	config, _ := b.countingConfig(t)
+	config, _ := b.watchedConfig(t, 1)
 	held := make(chan int64, 100)
+	trips := func(conn *pgx.Conn) *atomic.Int64 { return &conn.PgConn().Conn().(*pgtest.WireConn).Trips }
 	config.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) {
-		c := conn.PgConn().Conn().(*tripConn)
-		c.own.Store(0)
-		c.handles.Store(false)
+		trips(conn).Store(0)
 		return true, nil
 	}
 	config.AfterRelease = func(conn *pgx.Conn) bool {
-		if c := conn.PgConn().Conn().(*tripConn); c.handles.Load() {
-			held <- c.own.Load()
+		if conn.PgConn().CustomData()[handledMark] != nil {
+			delete(conn.PgConn().CustomData(), handledMark)
+			held <- trips(conn).Load()
 		}
 		return true
 	}
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool, held
+	return openPool(t, config), held
 }
 
 // countingPool is a pool of one connection that counts its round trips.
 func (b *testBundle) countingPool(t *testing.T) (*pgxpool.Pool, *atomic.Int64) {
 	t.Helper()
-	config, trips := b.countingConfig(t)
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool, trips
+	config, wire := b.watchedConfig(t, 1)
+	return openPool(t, config), &wire.Trips
 }
 
-func (b *testBundle) countingConfig(t *testing.T) (*pgxpool.Config, *atomic.Int64) {
+// statementPool returns a pool and a counter of its executed statements.
+func (b *testBundle) statementPool(t *testing.T) (*pgxpool.Pool, *atomic.Int64) {
+	t.Helper()
+	config, wire := b.watchedConfig(t, 6)
+	return openPool(t, config), &wire.Statements
+}
+
+func (b *testBundle) watchedConfig(t *testing.T, connections int32) (*pgxpool.Config, *pgtest.Wire) {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
-	trips := new(atomic.Int64)
-	config.MaxConns = 1
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
-	config.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-		return &tripConn{Conn: conn, trips: trips}, err
-	}
-	return config, trips
+	config.MaxConns = connections
+	return config, pgtest.Watch(config)
 }
 
-// tripConn counts each write that follows a read as a round trip.
-type tripConn struct {
-	net.Conn
-	trips    *atomic.Int64 // of all connections
-	answered atomic.Bool
-
-	own     atomic.Int64 // since the last acquire
-	handles atomic.Bool  // a handler is using the connection
-}
-
-// Write implements [net.Conn].
-func (c *tripConn) Write(b []byte) (int, error) {
-	if c.answered.Swap(false) {
-		c.trips.Add(1)
-		c.own.Add(1)
-	}
-	return c.Conn.Write(b)
-}
-
-// Read implements [net.Conn].
-func (c *tripConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if n > 0 {
-		c.answered.Store(true)
-	}
-	return n, err
+func openPool(t *testing.T, config *pgxpool.Config) *pgxpool.Pool {
+	t.Helper()
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	return pool
 }
 
 // Case P1: crash detection must cost healthy messages nothing
@@ -394,55 +371,3 @@ func (j *journalStatements) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data
 }
 
 func (j *journalStatements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
-
-// statementPool returns a pool and a counter of its executed statements.
-func (b *testBundle) statementPool(t *testing.T) (*pgxpool.Pool, *atomic.Int64) {
-	t.Helper()
-	config, err := pgxpool.ParseConfig(b.URL)
-	require.NoError(t, err)
-	statements := new(atomic.Int64)
-	config.MaxConns = 6
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
-	config.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-		return &statementConn{Conn: conn, statements: statements}, err
-	}
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool, statements
-}
-
-// statementConn counts the Execute and Query messages that a client sends.
-type statementConn struct {
-	net.Conn
-	statements *atomic.Int64
-	started    bool   // the untyped startup message was sent
-	rest       []byte // start of an incomplete message
-}
-
-// Write implements [net.Conn].
-func (c *statementConn) Write(b []byte) (int, error) {
-	c.rest = append(c.rest, b...)
-	for {
-		kind, head := byte(0), 0
-		if c.started {
-			head = 1
-		}
-		if len(c.rest) < head+4 {
-			break
-		}
-		if c.started {
-			kind = c.rest[0]
-		}
-		size := head + int(binary.BigEndian.Uint32(c.rest[head:]))
-		if len(c.rest) < size {
-			break
-		}
-		c.rest, c.started = c.rest[size:], true
-		if kind == 'E' || kind == 'Q' { // Execute, Query
-			c.statements.Add(1)
-		}
-	}
-	return c.Conn.Write(b)
-}
