@@ -17,6 +17,9 @@ type Cause struct {
 	// MessageID is the id under which the message is claimed. The engine also sets it for a
 	// message without an ID, and keeps it for retries and replays. dedup.ID(MessageID).String()
 	// is its text. If it is zero, dedup.MessageID of the message's id applies.
+	//
+	// If the message has no ID, this text replaces it in logs, in the ledger's Call.Message, and as
+	// the cause of outbox events. In a [BatchFunc], read it from the context of [ContextOf].
 	MessageID [16]byte
 
 	// Attempt is the number of this attempt, starting at 1, or 0 if unknown.
@@ -70,6 +73,8 @@ func (c *Cause) Outcome() Outcome {
 //
 // The rollback of a savepoint from tx.Begin drops the functions registered since that
 // savepoint. A savepoint in SQL, such as that of GORM's Transaction, drops none.
+//
+// So register f after such a savepoint has succeeded.
 func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
 
 // Committed runs the functions registered with [Cause.AfterCommit]. It serves

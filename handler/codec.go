@@ -15,6 +15,56 @@ import (
 // A Codec must be safe for concurrent use. It must be fast, because it may be
 // called while a transaction is open. Cache keys that come from a service. ctx
 // bounds the wait for a key.
+//
+// It must accept payloads up to the consumer's MaxPayload. A message that it cannot encode is never
+// acknowledged.
+//
+// # Data that stays readable
+//
+// An error of the database driver can quote values, but those of [JSON] never do. A result that an
+// operator supplies with semel calls resolve stays plain. The fingerprint of an encoded timer
+// covers only its type.
+//
+// A request with an idempotency key has a hash of its method, path and body, which cannot be
+// replaced. Its account, key, route and status stay readable.
+//
+// The command semel shows only the size and the key id of an encoded payload. It can still replay,
+// discard and assign dead letters. It cannot publish an encoded event: the attempts fail, and the
+// aggregate waits. Your own tools read dead letters with dlq.Store.WithCodec.
+//
+// # Keys in use
+//
+// This query counts the rows of each key, by the header [HeaderKeyID]:
+//
+//	SELECT convert_from(header_values[cardinality(header_names)], 'UTF8') AS key_id, count(*)
+//	FROM (
+//		SELECT header_names, header_values, header_tags FROM semel.inbox_messages
+//		UNION ALL
+//		SELECT header_names, header_values, header_tags FROM semel.dead_letters WHERE payload IS NOT NULL
+//		UNION ALL
+//		SELECT header_names, header_values, header_tags FROM semel.outbox
+//	) AS stored
+//	WHERE header_tags LIKE '%*'
+//	GROUP BY key_id;
+//
+// The other key ids are in the columns calls.result_codec, calls.error_body_codec, timers.key_id
+// and responses.response_codec.
+//
+// # Failures
+//
+//   - If a message cannot be encoded, it stays unacknowledged and uses no attempt. Store and
+//     Process return the inbox's ErrOutage.
+//   - If a provider's reason cannot be encoded, the call's outcome is recorded without it, and the
+//     log warns.
+//   - If an event cannot be encoded, Write returns the error.
+//   - If a response cannot be encoded or decoded, the request gets 500, or 503 if the error is
+//     marked [Unavailable]. Nothing commits.
+//   - If a stored message cannot be decoded, it waits 10 minutes and uses no attempt. If the error
+//     is marked [Unavailable], it is retried sooner.
+//   - If a dead letter cannot be decoded, Inbox.Replay returns the error and changes nothing. Use
+//     semel dlq replay, so that a process with the key handles it.
+//   - If an event cannot be decoded, the attempt fails and its aggregate waits. An error marked
+//     [Unavailable] uses no attempt. One marked [Permanent] quarantines the event.
 type Codec interface {
 	// Encode returns the stored form of payload and the id of the key used. The
 	// key id is text of at most 255 bytes and is stored unencrypted. payload may

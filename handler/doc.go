@@ -22,6 +22,9 @@
 // statement is running when the handler returns, the attempt fails. Later statements
 // are refused. The engine cannot guard tx.Conn and tx.LargeObjects in this way.
 //
+// So never pass those two to a goroutine. Open rows fail the attempt as a running statement does,
+// and the engine closes the connection. A refused later statement does not prevent the commit.
+//
 // # Errors
 //
 // Returning nil commits. [Permanent] sends the message to the dead letters
@@ -34,4 +37,7 @@
 // A [Func] is called from many goroutines concurrently. Each attempt gets its own
 // copy of the [Message], including its bytes. So a retry and a dead letter have the
 // message as received, even if a handler or middleware has changed it.
+//
+// The inbox's Config.Prepare shares that copy with the handler. Its Config.ID, Config.Fingerprint
+// and observers get the original, and must not change it.
 package handler

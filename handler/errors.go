@@ -42,6 +42,10 @@ func IsUnavailable(err error) bool {
 // delay has passed, like an HTTP Retry-After header. The delay may exceed the
 // consumer's maximum retry delay; the message waits in the inbox. RetryAfter(d,
 // nil) is nil. A negative delay counts as 0.
+//
+// For a stored message, the consumer takes the longer of delay and its own random delay. Short
+// delays thus cannot use up the attempts early. If its Retry.Attempts is set, it always takes
+// delay. A message that has asked for one such delay raises no alarm.
 func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		return nil

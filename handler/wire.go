@@ -49,6 +49,34 @@ const headerDebeziumID = "id"
 // the payload, and its attributes become ce_ headers. See [Message.Envelope].
 //
 // The version is decimal text or a big-endian integer of up to 8 bytes.
+//
+// A version may also be an AMQP integer. Bytes that look like text are not read as a binary number.
+// So do not send a timestamp as 4 bytes, which can look like text by chance.
+//
+// # CloudEvents
+//
+// Binary mode needs the headers ce_specversion, ce_type, ce_source and ce_id. Their prefix may also
+// be "cloudEvents_" or "cloudEvents:".
+//
+// A handler gets the whole envelope of a structured event if that is a batch, or is not JSON. It
+// also does if the id comes from elsewhere: a header, a property, a webhook preset, or the inbox's
+// Config.ID or BadIDPosition.
+//
+// Spring Cloud Function can write the prefix "ce-" to a broker. ReadHeaders ignores such headers.
+// But if a message has no other id, a consumer reads its id, type, source and time from them, also
+// in Process. It does not with Config.ID or BadIDPosition, or if their id is unusable or has
+// differing values. On Kafka it also records the position of such an event, for earlier releases.
+// That costs three more round trips, also in a batch, so prefer "ce_".
+//
+// # Spring Kafka
+//
+// Spring Kafka can write header values in JSON quotes, and then adds the header
+// spring_json_header_types. For such a message, a consumer removes the quotes from type, version,
+// time, source, content type, correlation id and causation id.
+//
+// Only handlers and prepare functions see the result. The type keeps its quotes in Config.ID,
+// Config.Fingerprint, logs, stored messages and dead letters. The id, the key and the headers keep
+// them everywhere.
 func (m *Message) ReadHeaders() {
 	m.readFields()
 	if m.ID == "" {

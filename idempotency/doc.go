@@ -38,4 +38,12 @@
 //   - A failover without a synchronous standby may lose a commit whose response was sent.
 //     The effect and the key are lost together. With such a standby, no response is sent
 //     before the standby has it.
+//
+// Semel raises no alarm for such a loss. While a synchronous standby is unavailable, clients get
+// 503 or 409.
+//
+// # Resources
+//
+// Responses are stored in the table responses. A request holds one connection while its handler
+// runs, and a waiting request holds its body in memory. PgBouncer's transaction mode works.
 package idempotency

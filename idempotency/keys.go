@@ -95,6 +95,8 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // w buffers the response, so h cannot flush, hijack, or send trailers or a 1xx status.
 // Its headers start empty. Those of outer middleware are not stored, and h overrides them,
 // except that Vary and Set-Cookie add up. Set-Cookie is sent with the first response only.
+//
+// If h ignores an error of the server, the client gets 500.
 func (k *Keys) Handler(h func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error) http.Handler {
 	if h == nil {
 		panic("idempotency: handler is nil")

@@ -90,6 +90,11 @@ type Config struct {
 	// Each distinct schedule counts its own attempts and its own age, also across processes.
 	// The largest Attempts and the largest MaxAge among the schedules of a message's errors
 	// bound its totals.
+	//
+	// With schedules of 5 and 20 attempts, a message dies at its fifth error of the first kind, or
+	// after 20 attempts in all. The view semel.stored shows the counts as the last element of errors,
+	// and a replay resets them. Give RetryOf to every process. A process without it erases the counts,
+	// and the earlier attempts then count for every schedule.
 	RetryOf func(err error) Retry
 
 	// Ordering selects the order guarantee for messages of one key. Defaults to [PerKey].
@@ -277,6 +282,15 @@ type Retry struct {
 }
 
 // Ordering is the order guarantee for messages of one key.
+//
+// With [PerKey], an outage of the codec can change the order of stored messages too, and
+// [Inbox.Replay] does not wait for them.
+//
+// A rolling deploy may change the ordering. The stricter order holds once the last process with
+// PerKey has stopped. Until then a key can wait for a few seconds, and about one second more for
+// each 1,000 keys in the inbox. A process with PerKey frees the messages that wait behind their key
+// when it starts, and then every 10 minutes. That reads all stored messages, and due ones wait
+// meanwhile.
 type Ordering int
 
 const (
@@ -310,6 +324,8 @@ func (o Ordering) String() string {
 }
 
 // BadIDPolicy says what happens to a message without a usable id.
+//
+// An empty or overlong id is unusable, and so is any id after an error of [Config.ID].
 type BadIDPolicy int
 
 const (

@@ -139,6 +139,51 @@ func (r *run) answer(t *task, err error) {
 // failed start check, [ErrOutage], [DependencyError], [ErrFull] and [ErrTooOld].
 //
 // After [Store.Pause] the error wraps ErrOutage, but the message of a webhook handler is stored.
+//
+// # The message
+//
+// Process reads these fields, and does not take them from the headers. To do that as a source does,
+// fill Headers and call [handler.Message.ReadHeaders].
+//
+//   - ID identifies copies. Without it the message becomes a dead letter bad_id, unless it has a
+//     position or [Config.ID] is set.
+//   - Payload is the body. If it is empty, [handler.JSON] makes the message a dead letter.
+//   - Key orders the messages of one entity. Without it, those of a ProcessBatch run in any order.
+//   - Type selects the route of a [handler.Mux]. Other handlers do not need it.
+//   - Origin.Time is the broker's time. Without it, a message that is older than the purge runs
+//     again; see [Config.TooOld].
+//
+// # Errors in your own loop
+//
+// Process does not wait for the end of an outage. When the database is found unavailable, the calls
+// that wait for a worker fail too. The next call tries the database again. None of these errors
+// uses an attempt:
+//
+//   - After [ErrOutage] or [ErrFull], wait and repeat the message.
+//   - After [ErrNotStarted], repeat the earlier message and this one, in their order.
+//   - After [ErrTooOld], stop until an operator has corrected the offsets.
+//   - After the error of a start check, such as a missing migration, stop or repeat until that is
+//     mended.
+//   - After the error of ctx, stop.
+//
+// # Differences from Run
+//
+// Copies, retries, dead letters and replays work as with [Inbox.Run]. A loop that replaces the
+// Kafka source must do these things itself:
+//
+//   - For a record without an id, set Origin.Position from topic id, partition and offset. A
+//     topic's name is not enough, because a recreated topic repeats its offsets.
+//   - Set Origin.Redelivered for the first poll of each newly assigned partition. Otherwise a
+//     record that crashes the process crashes each new one, and never becomes a dead letter. Such
+//     messages join no batch.
+//   - To let running handlers finish at shutdown, pass [context.WithoutCancel] of ctx. The end of
+//     ctx cancels them at once, because [Config.DrainTimeout] does not apply.
+//   - Close the pool only after [Inbox.Work] and the last call of Process have returned.
+//   - After lost commits, move the offsets back. Semel only reports the span of time; see
+//     docs/operating/failover.md.
+//   - If several processes can get messages of one key at the same time, use [ViaInbox] instead of
+//     [Strict].
+//   - Answer a readiness probe with [Inbox.Ready].
 func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "handle", msg); err != nil {
 		return 0, err

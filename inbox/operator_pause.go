@@ -20,6 +20,24 @@ var ErrNoConsumer = consumerpause.ErrNoConsumer
 //
 // If the consumer is paused already, changed is false, and the first pause keeps its
 // operator and reason. The error wraps [ErrNoConsumer] for an unknown name.
+//
+// # During a pause
+//
+//   - The order of each key is kept. Retries and replays wait in the inbox, and no prepare function
+//     starts. The first letters of a job with Try wait too, and the job does not time out
+//     meanwhile.
+//   - [Inbox.Process] and [Inbox.ProcessBatch] return [ErrOutage]. But if a webhook's Accept passes
+//     its context to Process, the message is stored. For 6 hours after the resume, that call still
+//     stores a message whose key has stored messages, so that it does not overtake them.
+//   - The process stays ready, and its shutdown waits for no held message.
+//   - [Stats.PausedBy] and the metric semel_consumer_paused have the cause operator.
+//   - [Retry.MaxAge] keeps counting. If it passes, the message runs once more, and dies if that
+//     attempt fails.
+//   - The consumer purges no records, also for 6 hours after the resume.
+//
+// A process with Run or Work reads the pause at its start, and then every second or two. If a read
+// fails, the last known state stays. A process with only Process reads it during a call, at most
+// every 3 s.
 func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (changed bool, err error) {
 	_, changed, err = s.tables().pauses.Pause(ctx, db, consumer, by, reason)
 	return changed, err

@@ -121,6 +121,13 @@ const (
 
 // BlockedKey is a key whose first message has been failing, postponed or parked for
 // at least 5 minutes. With [Strict] and [ViaInbox] its later messages cannot run.
+//
+// They wait from the first failure on, and semel inbox list -state behind shows them at once.
+// [Stats.BlockedKeys], semel doctor and a warning every 5 minutes name the 20 blocked keys that
+// hold up the most messages.
+//
+// A mismatch dead letter does not block its key. A key does not count as blocked if it only has a
+// backlog without errors, or if it waits for an open breaker.
 type BlockedKey struct {
 	Key          string        // the key's bytes, which need not be text
 	For          time.Duration // how long the key has been blocked

@@ -42,6 +42,8 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 //
 // It has no key, under any [Ordering]: it blocks no message and waits for none. So its
 // handler must check, under a row lock, that the reason for the timer still holds.
+//
+// A message with the id of a timer counts as its duplicate, or as a mismatch.
 type Timer struct {
 	// ID is required, and is the id of the message, such as "expire:" plus an order's id.
 	// No other message of the consumer may have it.
@@ -67,6 +69,14 @@ type Timer struct {
 // only if that commits. It waits for an open transaction that has moved or cancelled the same
 // timer, and never for the timer's handler. A timer does not start while such a transaction is open.
 // Cancel does not see a new timer of another transaction before that commits.
+//
+// A program that sets timers needs the privileges of an application. The first timer registers its
+// consumer, so a misspelt name shows only when that timer is overdue. A restore takes timers back
+// together with your tables, so a timer whose effect was lost runs again.
+//
+// The view semel.stored and the metric semel_timers_scheduled show scheduled timers. They do not
+// count towards [Config.MaxStored], and a shutdown does not wait for them. The command semel inbox
+// remove -all leaves them alone: select them by id or with -type.
 type Timers struct {
 	consumer string
 	store    Store

@@ -37,6 +37,15 @@ const defaultArchiveRetention = 10 * 365 * 24 * time.Hour
 // writing process crashes. This package never deletes an object.
 //
 // Implementations must be safe for concurrent use, by several processes too.
+//
+// # Format
+//
+// An object is named YYYY/MM/DD/events-FIRST-LAST-UUID.jsonl.gz. It holds up to 10,000 events and
+// 32 MB, ordered by seq. Each line is one event: its columns that are not NULL, and a checksum.
+// Bytes appear as {"text": "..."} or {"base64": "..."}.
+//
+// Beside each finished object is a .manifest.json; see [Manifest]. An object without one is
+// unfinished. In a directory, you may delete the .draft- files that a crash has left.
 type ArchiveStore interface {
 	// Create writes a new object and returns when it is durable. Writing the
 	// same bytes under the same name must succeed, because a purge repeats the

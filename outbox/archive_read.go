@@ -153,6 +153,10 @@ func orZero[T any](p *T) (v T) {
 // The next purge deletes restored events again, after archiving them if it has
 // an archive. To publish old events again, write new ones. Under the original
 // ids, consumers that have purged those ids would repeat the effects.
+//
+// The role needs the privileges of both an application and a relay. If a byte is damaged, semel
+// outbox restore names the file and line, and restores nothing. With -list, it only prints the
+// events, and needs no database.
 func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, skipped int, err error) {
 	if err := s.checkUnread(ctx, tx); err != nil {
 		return 0, 0, fmt.Errorf("restore the events of object %q: %w", a.Manifest.Object, err)

@@ -77,6 +77,10 @@ type RelayConfig struct {
 
 	// AttemptTimeout bounds one attempt to publish. Defaults to 5 s. For a
 	// [handler.SlowPublisher] (HTTP: 25 s), the default rises as far as Lease and MaxAge allow.
+	//
+	// A Kafka quota or a slow network can delay confirmations beyond it, which the relay logs as an
+	// outage. Its next attempt waits for those confirmations, and writes no copies. To avoid the
+	// timeouts, lower Batch for Kafka, or Window for RabbitMQ.
 	AttemptTimeout time.Duration
 
 	// RetryDelay and RetryMaxDelay set the backoff. After the n-th failed
@@ -120,6 +124,8 @@ type RelayConfig struct {
 	// Archive, if set, receives events before the purge deletes them, see
 	// [Store.Purge]. While it is not writable, nothing is purged. The relay
 	// reports the error in the log and in [Stats], and retries.
+	//
+	// It cannot be combined with [Delete], which keeps no published events.
 	Archive ArchiveStore
 
 	// ArchiveRetention is how long the archive must keep an object. It is

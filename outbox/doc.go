@@ -15,6 +15,43 @@
 // ([Writer.WithCodec]). Then the relay needs it too ([RelayConfig.Codec]), and
 // direct readers of the table, such as Debezium, see encoded payloads.
 //
-// Writers in other languages call the SQL function outbox_write, see
-// docs/guides/outbox.md.
+// # Other languages
+//
+// Writers in other languages call these SQL functions, as docs/guides/outbox.md shows:
+//
+//   - outbox_write(aggregate_type, aggregate_id, event_type, payload, headers, id, version) writes
+//     an event and returns its id. The last three parameters are optional.
+//   - outbox_write_bytes is the same with a bytea payload, which is kept byte for byte.
+//   - outbox_lock(aggregate_type, aggregate_id) takes the lock of [Lock]. Call it before you read
+//     the aggregate.
+//   - outbox_new_id() returns a UUID of version 7.
+//
+// The payload of outbox_write is jsonb, which loses white space and the order of keys. NULL is a
+// tombstone. With JDBC, cast JSON as ?::jsonb. The headers map names to text or null. These names
+// set the event's fields: content-type, correlation-id, causation-id, source and occurred-at (RFC
+// 3339). The content type defaults to application/json.
+//
+// The functions wake no relay and apply no codec. They run with the caller's privileges. "semel
+// migrate grants -writer legacy" prints those for a role named legacy, which then cannot read or
+// change events.
+//
+// Writing locks the aggregate. By default PostgreSQL has room for 6,400 locks in total
+// (max_locks_per_transaction times connections), so commit a large import in parts.
+//
+// A repeated id violates the primary key. These arguments are refused with SQLSTATE 22023:
+//
+//   - an empty type or id
+//   - a name above 255 bytes, or a payload above 16 MB
+//   - nested headers
+//   - the headers message-id, message-type, message-key and message-version
+//
+// # When not to use an outbox
+//
+//   - If you need the answer now, make a call with a timeout.
+//   - If losing an event is acceptable, publish after the commit.
+//   - If you need an event store, use your own tables, because the outbox is purged.
+//   - If the only consumer shares the database, call its StoreTx.
+//   - To replicate whole tables, use change data capture.
+//   - If the change is in another database, there is no atomic way. The outbox must be in the
+//     database of the change.
 package outbox

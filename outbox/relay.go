@@ -15,6 +15,8 @@ import (
 
 // HeaderAttempt is the header with the number of the publish attempt. It is set
 // from the second attempt on, and is not part of the event's identity.
+//
+// Its name is publish-attempt. A copy after a crash or an outage can lack it.
 const HeaderAttempt = relay.HeaderAttempt
 
 // Relay publishes the events of an outbox. Any number of relays, in any number
@@ -79,6 +81,35 @@ func (r *Relay) Wake() { r.inner.Wake() }
 //
 // If the outbox table or its sequence is replaced or restarted meanwhile, Run logs an
 // error and gives its shards back. It continues as soon as it could start on the new table.
+//
+// # Several relays
+//
+// Up to 64 relays share the 256 shards. While a relay waits for the leases of a running or a killed
+// one, it logs that. The relays and semel doctor warn if Semel's publishers name different systems,
+// addresses, topics, exchanges or endpoints. They cannot see the destination of your own publisher,
+// or of a routing function.
+//
+// # Partial outages
+//
+// A slow topic delays only its own events. On Kafka, a partition without a leader counts as an
+// outage, so its events just wait. With other publishers, the relay blames the failing events if it
+// can publish others. It quarantines them after [RelayConfig.MaxAge].
+//
+// # Failovers
+//
+// To be sure that a synchronous standby has the events, Run makes one commit that waits for it,
+// after each read that finds events. While the standby is unavailable, the events wait and use no
+// attempts. Without such a standby, a failover can remove an event that was published.
+//
+// After a failover, Run first finishes its attempts in progress. The order holds even if the
+// database reuses values of seq. If the database has forgotten that an event was published, Run
+// publishes it again under the same id. If relays exchange shards while Kafka confirms late, an
+// older event's copy can come last, and a compacted topic then keeps it.
+//
+// Run accepts no read from a former primary that is read-only. It closes its connections to a
+// silent one once another server is the primary. Both need a connection string that finds the new
+// primary. A failover can also undo the release of a stopped relay's shards, whose events then wait
+// until its lease ends.
 func (r *Relay) Run(ctx context.Context) error { return r.inner.Run(ctx) }
 
 // Flush wakes the relays and waits until the events that were committed before the call are

@@ -40,6 +40,8 @@ func NewWriter(schemaName string) Writer {
 // AfterCommit returns a writer that calls wake after a handler's transaction
 // has committed its events. Pass [Relay.Wake] or [Notifier.Wake]. Outside a handler
 // of package inbox or idempotency, the writer cannot observe the commit, so call wake yourself.
+//
+// A semel.Service does not wake its relay for you.
 func (w Writer) AfterCommit(wake func()) Writer {
 	w.wake = wake
 	return w
@@ -83,6 +85,8 @@ func WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error {
 //
 // An event that could never be published is refused with [ErrBadEvent] before
 // anything is sent.
+//
+// Write fails if the outbox still holds an event with the same [Event.ID].
 func (w Writer) Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	rows, err := w.rowsOf(ctx, events)
 	if err != nil || len(rows) == 0 {

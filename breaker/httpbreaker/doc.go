@@ -51,6 +51,18 @@
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
 // So does a 429 in answer to a trial.
 //
+// If one message was asked to wait for more than 5 minutes in total, further refusals use its
+// attempts. After each wait in the inbox, the 5 minutes begin again.
+//
+// A waiting message of a broker or the inbox stays in the process, and holds up its key. A shutdown
+// returns it at once. A message of Process or a webhook waits up to twice, for at most the
+// consumer's QuickMaxDelay. For a longer wait it is stored, so under PerKey later messages can
+// overtake it. A held request occupies its worker while it sleeps.
+//
+// The log warns once a minute, and the metric semel_breaker_rate_limited_calls_total counts the
+// refusals. The command semel check sees only the backlog, and may advise more workers. They do not
+// help against a rate limit.
+//
 // # Resending and redirects
 //
 // The transport does not resend requests. After a reused connection fails,

@@ -30,6 +30,11 @@ import (
 //
 // The error determines how the inbox treats the message; see the package
 // documentation. If ctx ends during the call, the outcome is unknown.
+//
+// Compared with handler.Prepared, Config.Prepare saves two round trips and accepts any payload
+// format. But it must itself leave out the messages that the handler would skip or refuse. To move
+// a call to handler.Prepared, keep its step name. Both kinds of processes can then run side by
+// side.
 func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call Func, o Options) ([]byte, error) {
 	if err := l.Check(step, o); err != nil {
 		return nil, err

@@ -31,6 +31,13 @@
 //
 // The ledger keeps the body of the provider's last error for operators: see [ErrorBody].
 //
+// It also stores up to 2,000 bytes of an error's text.
+//
+// After an error marked by [handler.InFlight], the call stays [Started] and its message waits.
+// [handler.ErrCallUnknown] makes the call [Unknown], and its message a dead letter. After an unsent
+// request the state is unchanged, except that [Failed] becomes [Ready]. The message is then treated
+// as if its handler had returned that error.
+//
 // # How an unknown outcome is resolved
 //
 // The next attempt of the message uses the first of these that is available:
@@ -46,7 +53,77 @@
 // An answer proves something about its own attempt only. If the provider
 // redirects, refuses the repeat or sends a stored error, the ledger asks the
 // provider or an operator. It also asks the provider after a 409 to a repeat.
-// Repeats that cost the message no attempt have bounds, which docs/guides/calls.md lists.
+// Before it asks, the ledger waits until the last attempt's timeout and [Config.Grace] have passed.
+// The message uses no attempt meanwhile.
+//
+// # Refused repeats
+//
+// Suppose that an answer was lost, and the provider answers the repeat with 422. That can mean
+// "invalid request", or "already done". So the ledger keeps the key and asks WasItDone. If the lost
+// attempt may still be running, it first waits for one [Config.Lease] and repeats the call once
+// more.
+//
+// After Yes, the call is done. Otherwise it gets the state in this table. An unknown call makes its
+// message a dead letter call_unknown.
+//
+//	Error of the call                             No       Unclear  no WasItDone
+//	permanent, after an unknown outcome           failed   unknown  unknown
+//	permanent, and recognised by IsDuplicate      unknown  unknown  unknown
+//	permanent, with or after a redirect           unknown  unknown  unknown
+//	not permanent, and marked as a stored reply   unknown  unknown  unknown
+//	any other 409, after an unknown outcome       started  unknown  started
+//
+// A provider can do the work and then redirect. To notice a redirect that your client has followed,
+// the ledger needs the transport or Check of package httpbreaker.
+//
+// Some providers store a 500 and return it for every repeat of that key, without marking it as
+// stored. That says nothing about their health. So while the breaker is closed, a 500 in answer to
+// a repeat does not count towards opening it. Otherwise one message could stop all calls. The
+// message uses its attempts instead, and ends as a dead letter exhausted, which is safe to replay.
+// That can also happen in a real outage with only one or two messages, because three first requests
+// must fail to open the breaker.
+//
+// # Bounds of repeats
+//
+// Some errors use none of the message's attempts, so the message could repeat its call for ever.
+// The ledger therefore has its own bounds, which hold across processes and restarts. Where a bound
+// has a number of tries and a time, both must be reached.
+//
+//   - 20 tries and 2 minutes: InFlight, or a 500 that is not marked as stored while the breaker is
+//     open.
+//   - 20 tries and 1 hour: a timeout, a reset, 5xx or a 429 that is no rate limit, through a
+//     breaker.
+//   - 20 tries: a refusal that a breaker counts as a failure.
+//   - 24 hours since the last try: InFlight or a failure through a breaker, in WasItDone for a sent
+//     call.
+//
+// The third ends in a dead letter with the reason permanent, and the others in call_unknown. A
+// longer Lease extends the times of the first two, and KeyTTL can shorten them. Unsent tries, rate
+// limits and refused credentials add to the number of tries, but never end the repeats themselves.
+//
+// # Using a provider's SDK
+//
+// An SDK may retry a request by itself. The ledger notices that if the request uses the call's
+// context, and has the key in a header. Otherwise disable the SDK's retries, or set
+// [Options.IsDuplicate]. If a provider refuses a duplicate, you can also return the result from its
+// answer.
+//
+// Without httpbreaker.Check, give your errors the methods Replayed() bool, HTTPStatusCode() int and
+// ResponseBody() []byte. The ledger reads the provider's answer through them.
+//
+// # A message that is skipped after its call
+//
+// Middleware can skip a message after its call, and an operator can discard or remove it. The call
+// then becomes [Unknown], whether it was answered or not, and no purge deletes it. The console, the
+// metrics and semel check -max-unknown-calls report it, and semel calls show prints its answer. If
+// an operator reopens a discarded letter, its replay gets the stored answer.
+//
+// Middleware must skip with [handler.Skip]. If it only returns nil, the message counts as
+// processed, and an answered call may go unreported. Neither is that call reported if its message
+// is never delivered again.
+//
+// The ordering ViaInbox keeps a newer version of the same key from overtaking. Strict is enough for
+// stored messages and for an ordered source, but not if several processes call Process.
 //
 // # Errors of Do
 //
@@ -63,6 +140,18 @@
 //
 // With a synchronous standby, Do makes a call only after the standby has its
 // intent. It returns a result only after the standby has that result.
+//
+// It also waits for rows that an earlier attempt, another process or an operator wrote. Each wait
+// is one more commit, which concurrent calls share.
+//
+// While the standby is unavailable, Do reports an outage after [Config.StatementTimeout]. The
+// message uses no attempt, and an unsent call keeps its earlier state. The wait counts towards
+// [Options.Timeout]. If it has taken more than a quarter of that, Do sends nothing and reports an
+// outage too.
+//
+// If the primary fails between the intent and the request, the call can stay started although
+// nothing was sent. It is also started if a failover removes a result or a refusal. The ledger
+// resolves such a call as it does after a lost answer.
 //
 // # Limits
 //

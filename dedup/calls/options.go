@@ -68,6 +68,9 @@ type Options struct {
 	// be deterministic and return 1 to 255 printable ASCII characters. Defaults to
 	// a hash of consumer, message id, step and generation, formatted as a UUID.
 	// The hash reveals nothing about the message.
+	//
+	// Providers store refusals too, so a call needs a new key after a refusal. For a provider with
+	// idempotency keys, the result must therefore include [Call.Generation].
 	Key func(c Call) string
 
 	// IsDuplicate reports whether a permanent error of the call means that the provider
@@ -86,6 +89,9 @@ type Options struct {
 	//
 	// If it is false, a 429 has an unknown outcome. Without idempotency keys and
 	// WasItDone, an operator must then resolve the call.
+	//
+	// With keys, the setting avoids that if the repeat is refused for another reason. An SDK's retry
+	// and a request for a token both count as further requests.
 	RateLimitMeansNotDone bool
 }
 

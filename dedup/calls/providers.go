@@ -6,14 +6,17 @@ import (
 	"time"
 )
 
-// This file holds all facts about providers. The table in docs/guides/calls.md shows them,
-// and a test compares the two. Copies of the sources were read on 2026-12-25.
+// This file holds all facts about providers. The table in docs/guides/calls.md shows the
+// lifetimes, and a test compares the two. Copies of the sources were read on 2026-12-25.
 
 // defaultKeyTTL is the shortest key lifetime of the providers below.
 const defaultKeyTTL = time.Hour
 
 // Stripe returns the options for Stripe's API v1: keys last 24 hours, and the error
 // type idempotency_error reports a used key. Send the key as Idempotency-Key.
+//
+// Stripe answers a used key with 400, or 409 while in progress. It marks stored replies, also a
+// 500.
 //
 // Source: https://docs.stripe.com/error-low-level, 2026-12-25.
 func Stripe() Options {
@@ -23,6 +26,8 @@ func Stripe() Options {
 // Adyen returns the options for Adyen: keys last 7 days within one region, and the
 // error code 704 reports a used key. Send the key as Idempotency-Key.
 //
+// The status of that error is 422 or 409. Adyen documents no mark for stored replies.
+//
 // Source: https://docs.adyen.com/development-resources/api-idempotency, 2026-12-25.
 func Adyen() Options {
 	return Options{KeyTTL: 7 * 24 * time.Hour, IsDuplicate: hasCode("704")}
@@ -31,6 +36,10 @@ func Adyen() Options {
 // PayPal returns the options for PayPal's Orders API v2: keys last 6 hours. Send the
 // key as PayPal-Request-Id. For the Vault API, set KeyTTL to 3 hours.
 //
+// PayPal answers a used key with 422 ORDER_ALREADY_CAPTURED or DUPLICATE_INVOICE_ID, or 409 while
+// in progress. These codes come from third-party clients. It is not known whether PayPal marks
+// stored replies.
+//
 // Source: PayPal-Request-Id in the reference of PayPal's server SDKs, 2026-12-25.
 func PayPal() Options {
 	return Options{KeyTTL: 6 * time.Hour, IsDuplicate: hasCode("ORDER_ALREADY_CAPTURED", "DUPLICATE_INVOICE_ID")}
@@ -38,6 +47,9 @@ func PayPal() Options {
 
 // Mollie returns the options for Mollie: keys last 1 hour. Send the key as
 // Idempotency-Key.
+//
+// Mollie answers a used key with 400 for other parameters, or 409 while in progress. It marks
+// stored replies.
 //
 // Source: https://docs.mollie.com/overview/api-idempotency, 2026-12-25.
 func Mollie() Options {

@@ -16,6 +16,9 @@ import (
 // concurrent use if send is.
 //
 // It panics if l or send is nil, or if [Ledger.Check] refuses name or o.
+//
+// A duplicate makes no call, and neither does a message while it waits behind its key. To use
+// database/sql or GORM in the handler, return sqltx.Func(f)(ctx, tx, msg) from it.
 func Step[T any](
 	l *Ledger, name string, send func(ctx context.Context, key string, value T) (result []byte, err error), o Options,
 ) func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {

@@ -32,6 +32,13 @@
 //
 // If a requirement is missing, the relay logs it, polls, and tries again.
 //
+// The role that creates the publication must own the outbox, and needs CREATE on the database. If a
+// "*" appears while the relay runs, as in Patroni's strict mode, the relay gives up its slot and
+// polls.
+//
+// After a restart, a restore or a failover, the relay reads the table and creates a new slot.
+// Creating a slot waits until all running write transactions have ended.
+//
 // # Retained WAL
 //
 // A stopped relay, a failed event and an unavailable broker retain no WAL. The

@@ -105,6 +105,9 @@
 // (offsets.retention.minutes, 7 days). With a start at the end, the group then
 // skips its backlog.
 //
+// A kgo.LookbackOffset in a partition that has records is an exception. That start is known, and
+// committed, only with the first fetch.
+//
 // # Added partitions
 //
 // The source checks its topics every 10 seconds, and logs added partitions. With

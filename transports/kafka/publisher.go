@@ -70,6 +70,10 @@ type described = relayhint.Description
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
 // idempotently with the acknowledgement of all in-sync replicas, as it does by
 // default. For a relay, build it with [WithinAttempt] too.
+//
+// While the client's user may write to no topic, a relay's events wait as in an outage. They are
+// published once you grant the ACL. But if other code produces with the same client before that,
+// the client remembers the refusal. The log then asks for a restart.
 func NewPublisher(client *kgo.Client) *Publisher {
 	topic, _ := client.OptValue(kgo.DefaultProduceTopic).(string)
 	unsafe := client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()

@@ -47,6 +47,50 @@
 // A host without a port has the default port. Whole URLs need the same virtual
 // host, and a user in each or in none. Any other list is an invalid configuration.
 //
+// Each whole URL has its own query, and an IPv6 address needs brackets. If a single URL is refused,
+// percent-encode the commas in its password or virtual host. The log names the node in use.
+//
+// A frozen node accepts connections and never answers. A connection leaves it after 1.5 times the
+// heartbeat, which is 15 s by default. A publisher that waits for a confirm leaves it after
+// RequestTimeout. The other nodes may keep its consumer and that consumer's messages until they
+// declare it down. That takes RabbitMQ's net_ticktime, by default about a minute.
+//
+// # Properties and headers
+//
+// Id, type, correlation id, content type and time come from the properties first. Key and version
+// have no property. The properties content_type, content_encoding, app_id and reply_to arrive as
+// headers, such as [HeaderAppID], and the publisher turns them back into properties. Priority,
+// expiration and user id are dropped.
+//
+// The property timestamp must be in seconds. One outside the years 1971 to 2999 is ignored, such as
+// 0 or a value in milliseconds. Nested tables and arrays arrive as JSON. If you forward the header
+// semel-amqp-types, the publisher restores their types.
+//
+// # Two ids
+//
+// If a message has the new property message_id B and the header message-id A, the consumer looks up
+// A too:
+//
+//   - If A is not recorded, or is recorded with other content, the message runs.
+//   - If A is recorded with the same content, or a fingerprint is unknown, the message becomes a
+//     dead letter ambiguous_id.
+//   - It also does if A has made a call, but has no outcome yet. Check that call first, because a
+//     replay calls again under a new key. The consumer finds the call only if the ledger is in its
+//     schema, and it may read it.
+//
+// When the message runs, the consumer records A as an alias of B. A process of an older release,
+// which identifies messages by the header, then recognises a redelivery. An alias takes up to two
+// records, with the outcome superseded and the text "alias of B". The message whose own id is A may
+// still arrive later:
+//
+//   - If its content differs from that of B, it runs, and its record replaces the alias.
+//   - If its content is that of B, or a fingerprint is unknown, it becomes a dead letter
+//     ambiguous_id.
+//   - If a third message is already recorded under A, it becomes a mismatch. If it has the content
+//     of B, its replay is a duplicate.
+//
+// The inbox's Store methods follow the same rules. dedup.Claim always replaces an alias.
+//
 // # Large headers
 //
 // The broker adds headers such as x-death, even beyond the frame size. The source
@@ -68,6 +112,24 @@
 // ([SourceConfig.HoldTime]), and the engine stores a message after ten returns
 // ([SourceConfig.StoreAfter]). Storing needs the database, so give such a queue
 // a dead letter exchange or no limit. A stream is refused ([ErrStream]).
+//
+// The check for a stream needs RabbitMQ 3.10 and the read permission.
+//
+// During a hold, other processes get the rest of the queue, unless the source is ordered. When the
+// hold expires, the source closes its channel, which returns all its messages. A classic queue has
+// no limit, so it gets its messages back as soon as the pause begins.
+//
+// The engine stores a message near the limit even during the outage of a gate. Later messages of
+// its key follow it into the inbox, where PerKey keeps their order only within one running process.
+// A full inbox prevents the storing. A message that was running during a crash must first run
+// alone. Until then, the engine stores neither it nor the later messages of its key.
+//
+// # The consumer timeout
+//
+// RabbitMQ takes back a message that stays unacknowledged beyond its consumer timeout; see
+// [SourceConfig.HoldAge]. From RabbitMQ 4.3, only quorum queues have that timeout. The log then
+// says "the broker cancelled the consumer", as it does for a deleted queue, and the source
+// subscribes again.
 //
 // # Order
 //

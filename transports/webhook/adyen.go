@@ -40,6 +40,17 @@ const (
 //
 // [Preset.Sign] adds the signature to each item, and reformats the body.
 //
+// A copy gets status 200 and the body "[accepted]", as the first request does. The same id with
+// other signed content, such as another amount, is a mismatch.
+//
+// Adyen joins the signed fields with colons, so only one of them may contain any: pspReference in a
+// REPORT_AVAILABLE, and otherwise merchantReference. A colon in another signed field gets status
+// 401, because the signature could then belong to another item.
+//
+// Open points: a change to Adyen's Java SDK said in 2019 that some reports arrive unsigned. They
+// would get status 401, which holds up the endpoint's queue. So send REPORT_AVAILABLE to an
+// endpoint of its own. It is not known whether a request in JSON ever holds several items.
+//
 // Sources: docs.adyen.com/development-resources/webhooks, and Adyen's Go library and Magento plugin.
 func Adyen(secrets ...string) Preset {
 	keys, err := keysOf(Hex, secrets)
@@ -133,6 +144,13 @@ func adyenEvents(r *Request) (events []Event) {
 // sweep, payment instrument, card order, token, payment or merchant.
 //
 // Stable: the member data, or all of the body if the id is its hash.
+//
+// For a card order, the key is cardOrderItemId, and for a token storedPaymentMethodId. For changed
+// bank details of a payment it is pspReference, and for a merchant merchantId. Other webhooks have
+// no key, so they have no order unless [Config.Key] is set.
+//
+// Open point: it is not known whether the body of a copy is identical. If not, a webhook whose id
+// is a hash runs twice. Let its handler store a state, which is safe to repeat.
 //
 // Source: the specifications of the webhooks in github.com/Adyen/adyen-openapi.
 func AdyenPlatform(secrets ...string) Preset {

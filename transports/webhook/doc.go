@@ -44,6 +44,11 @@
 // one, in order. The response has status 200 only if all are settled. After a
 // 503, the events that were already stored are duplicates.
 //
+// An event without an id becomes a dead letter, and the others still run. With Strict or ViaInbox,
+// that letter blocks the later events of its key. A dead letter needs a transaction of its own.
+// Keep the inbox's MaxStoredPerKey above the number of events in a request, or that request may
+// never fit.
+//
 // # Responses
 //
 //	200  filtered out, or settled with any outcome; a resend would not help

@@ -74,6 +74,13 @@ type PayPalConfig struct {
 // PayPal retries for 3 days. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days. Its time limit for an answer is unknown.
 //
+// A URL that is not PayPal's, or a certificate that fails a check, gets status 401 "certificate is
+// not trusted". The preset keeps up to 8 certificates. [PayPalConfig.Sandbox] adds the hosts
+// api.sandbox.paypal.com and api-m.sandbox.paypal.com.
+//
+// Open point: the hosts and the certificates' names come from third parties. A request with another
+// host or name gets status 401.
+//
 // Sources: paypal/PayPal-Python-SDK, and developer.paypal.com/api/rest/webhooks/rest.
 func PayPal(cfg PayPalConfig, webhookIDs ...string) Preset {
 	s := &payPal{webhookIDs: slices.Clone(webhookIDs), testKey: cfg.TestKey, certificates: newCertificates(cfg)}

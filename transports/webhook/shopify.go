@@ -22,6 +22,9 @@ import (
 // It retries for 4 hours, which the default retention covers.
 // A product can have 2,048 variants, so [Config.MaxBody] defaults to 25 MB.
 //
+// Open point: an older page of Shopify deduplicates by X-Shopify-Event-Id. The preset follows the
+// current page, so the notification of each subscription runs.
+//
 // Source: shopify.dev/docs/apps/build/webhooks/verify-deliveries.
 func Shopify(secrets ...string) Preset {
 	p := HMAC(HMACConfig{

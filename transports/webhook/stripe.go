@@ -40,6 +40,12 @@ const stripeHeader = "Stripe-Signature"
 // only for types that occur once in the life of an object.
 //
 // Events delivered through EventBridge or Event Grid have no signature.
+//
+// A copy is still compared by its content if the API versions are equal, if one is unknown, or with
+// a custom fingerprint.
+//
+// Open point: during a migration to thin events, one change has two ids, so both events run. The
+// handler must link them by the fetched event's snapshot_event.
 func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 
 // StripeConnect is [Stripe] for an endpoint that receives the events of connected
@@ -52,6 +58,8 @@ func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 //
 // Its name is also "stripe", so a change from [Stripe] keeps the message ids, and
 // copies are still recognised. A version guard starts anew for the changed keys.
+//
+// So after that change, one late event of each object can still run.
 func StripeConnect(secrets ...string) Preset { return stripePreset(stripe{connect: true}, secrets) }
 
 func stripePreset(s stripe, secrets []string) Preset {
