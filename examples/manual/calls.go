@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
@@ -62,22 +63,25 @@ func record(ctx context.Context, tx pgx.Tx, p authorized, status []byte, _ *hand
 	return err
 }
 
-// NewCaptures returns a consumer that captures each authorized payment once.
-func NewCaptures(pool *pgxpool.Pool, url string) (*inbox.Inbox, error) {
+// Captures returns a consumer that captures each authorized payment once.
+func Captures(pool *pgxpool.Pool, source handler.Source, url string) (semel.Consumer, error) {
 	ledger, err := calls.New(pool, calls.Config{})
 	if err != nil {
-		return nil, err
+		return semel.Consumer{}, err
 	}
 	transport := httpbreaker.New(httpbreaker.Config{})
 	gate, err := transport.BreakerFor(url)
 	if err != nil {
-		return nil, err
+		return semel.Consumer{}, err
 	}
 	bank := provider{url: url, client: transport.Client()}
-	routes := handler.Mux(map[string]handler.Func{
-		"payment.authorized": handler.Prepared(calls.Step(ledger, "capture", bank.send, calls.Options{}), record),
-	}, handler.Skip)
-	return inbox.New(pool, "captures", routes, inbox.Config{Gates: []*breaker.Breaker{gate}})
+	capture := handler.Prepared(calls.Step(ledger, "capture", bank.send, calls.Options{}), record)
+	return semel.Consumer{
+		Name:    "captures",
+		Source:  source,
+		Handler: handler.Mux(map[string]handler.Func{"payment.authorized": capture}, handler.Skip),
+		Config:  inbox.Config{Gates: []*breaker.Breaker{gate}},
+	}, nil
 }
 
 // charge is send, except that a declined card is a result.

@@ -40,14 +40,16 @@ func TestCharge_DeclinedCardIsAResult(t *testing.T) {
 	}
 }
 
-// Ten workers ask at once, on the manual's table. None starts before its turn, however slow the machine is.
+// Ten workers ask at once, on the table in Paced's comment. None starts before its turn, however slow the machine is.
 func TestPaced(t *testing.T) {
 	t.Parallel()
 
-	page, err := os.ReadFile("../../docs/guides/calls.md")
+	source, err := os.ReadFile("calls_limits.go")
 	require.NoError(t, err)
 	b := inboxkit.Setup(t)
-	b.Exec(t, regexp.MustCompile("CREATE TABLE rate_limits[^`]+").FindString(string(page)))
+	for _, statement := range regexp.MustCompile(`(?m)^//\t(.+)$`).FindAllStringSubmatch(string(source), -1) {
+		b.Exec(t, statement[1])
+	}
 	var (
 		mu      sync.Mutex
 		started []time.Duration

@@ -6,10 +6,7 @@ import (
 	"crypto/cipher"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 )
 
 // keyring is a codec that uses AES-GCM.
@@ -34,8 +31,8 @@ func (k keyring) Decode(_ context.Context, stored []byte, keyID string) ([]byte,
 	return payload, nil
 }
 
-// NewEncrypted returns a consumer that encrypts its stored payloads with a secret of 32 bytes.
-func NewEncrypted(pool *pgxpool.Pool, h handler.Func, secret []byte) (*inbox.Inbox, error) {
+// NewCodec returns a codec that encrypts with a secret of 32 bytes.
+func NewCodec(secret []byte) (handler.Codec, error) {
 	block, err := aes.NewCipher(secret)
 	if err != nil {
 		return nil, err
@@ -44,6 +41,5 @@ func NewEncrypted(pool *pgxpool.Pool, h handler.Func, secret []byte) (*inbox.Inb
 	if err != nil {
 		return nil, err
 	}
-	codec := keyring{keys: map[string]cipher.AEAD{"2026-01": key}, current: "2026-01"}
-	return inbox.New(pool, "payments", h, inbox.Config{Codec: codec})
+	return keyring{keys: map[string]cipher.AEAD{"2026-01": key}, current: "2026-01"}, nil
 }

@@ -8,16 +8,20 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
 
 // FromCAP returns a consumer of CAP's messages.
-func FromCAP(pool *pgxpool.Pool, routes map[string]handler.Func) (*inbox.Inbox, error) {
-	h := handler.Chain(handler.Mux(routes, nil), TypeFromHeader("cap-msg-name"))
-	return inbox.New(pool, "orders", h, inbox.Config{ID: IDFromHeaders("cap-msg-id")})
+func FromCAP(source handler.Source, routes map[string]handler.Func) semel.Consumer {
+	return semel.Consumer{
+		Name:    "orders",
+		Source:  source,
+		Handler: handler.Chain(handler.Mux(routes, nil), TypeFromHeader("cap-msg-name")),
+		Config:  inbox.Config{ID: IDFromHeaders("cap-msg-id")},
+	}
 }
 
 // IDFromHeaders returns a function for Config.ID. It joins the last value of each header.

@@ -4,26 +4,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 )
-
-// NewOrders returns a consumer that runs three middlewares around h.
-func NewOrders(pool *pgxpool.Pool, h handler.Func) (*inbox.Inbox, error) {
-	chain := handler.Chain(h,
-		handler.Log(slog.Default()),
-		handler.MaxPayload(1<<20),
-		handler.Timeout(5*time.Second),
-	)
-	return inbox.New(pool, "orders", chain, inbox.Config{})
-}
 
 // Routes logs every message, and guards the versions of one type.
 func Routes(paid, updated handler.Func) handler.Func {
@@ -52,18 +38,5 @@ func StripSchemaID(next handler.Func) handler.Func {
 		}
 		msg.Payload = msg.Payload[5:]
 		return next(ctx, tx, msg)
-	}
-}
-
-// CountFailures returns a middleware that counts the errors of a handler.
-func CountFailures(failures *atomic.Int64) handler.Middleware {
-	return func(next handler.Func) handler.Func {
-		return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-			err := next(ctx, tx, msg)
-			if err != nil && !errors.Is(err, handler.ErrNotPrepared) {
-				failures.Add(1)
-			}
-			return err
-		}
 	}
 }

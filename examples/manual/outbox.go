@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/kafka"
@@ -33,11 +34,11 @@ func Publish(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
 	}
 	defer client.Close()
 	publisher := kafka.NewPublisher(client).Route(outbox.AggregateType)
-	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
+	service, err := semel.New(pool, semel.Config{Relays: []semel.Relay{{Publisher: publisher}}})
 	if err != nil {
 		return err
 	}
-	return relay.Run(ctx)
+	return service.Run(ctx)
 }
 
 // NewWakingWriter returns a writer for handlers, which wakes the relays of other processes after

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
@@ -25,13 +25,9 @@ func expireOrder(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	return err
 }
 
-// RunExpiry handles the timers until ctx ends.
-func RunExpiry(ctx context.Context, pool *pgxpool.Pool) error {
-	in, err := inbox.New(pool, "expiry", expireOrder, inbox.Config{})
-	if err != nil {
-		return err
-	}
-	return in.Work(ctx)
+// Expiry returns the consumer of the timers, for your service. It needs no source.
+func Expiry() semel.Consumer {
+	return semel.Consumer{Name: "expiry", Handler: expireOrder}
 }
 
 func payOrder(ctx context.Context, tx pgx.Tx, id string) error {

@@ -3,13 +3,13 @@ package manual
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -19,31 +19,27 @@ func invoicePaid(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	return err
 }
 
-// Receive adds the endpoint to your server's mux. Then it handles the stored webhooks until ctx ends.
-func Receive(ctx context.Context, pool *pgxpool.Pool, mux *http.ServeMux, secret string) error {
+// Receive serves the endpoint, and handles the stored webhooks, until ctx ends.
+func Receive(ctx context.Context, pool *pgxpool.Pool, secret string) error {
 	routes := handler.Mux(map[string]handler.Func{"invoice.paid": invoicePaid}, handler.Skip)
-	in, err := inbox.New(pool, "billing", routes, inbox.Config{})
+	mux := http.NewServeMux()
+	service, err := semel.New(pool, semel.Config{
+		Consumers: []semel.Consumer{{Name: "billing", Handler: routes}},
+		Servers:   []*http.Server{{Addr: ":8080", Handler: mux, ReadHeaderTimeout: 5 * time.Second}},
+	})
 	if err != nil {
 		return err
 	}
-	hook, err := webhook.NewHandler(in, webhook.Stripe(secret), webhook.Config{})
+	hook, err := webhook.NewHandler(service.Inbox("billing"), webhook.Stripe(secret), webhook.Config{})
 	if err != nil {
 		return err
 	}
 	mux.Handle("POST /webhooks/stripe", hook)
-	return in.Work(ctx)
+	return service.Run(ctx)
 }
 
-// Send posts the events of the outbox to url until ctx ends.
-func Send(ctx context.Context, pool *pgxpool.Pool, url, secret string) error {
+// WebhookRelay posts the events of the outbox to url.
+func WebhookRelay(url, secret string) (semel.Relay, error) {
 	publisher, err := webhook.NewPublisher(url, secret, webhook.PublisherConfig{})
-	if err != nil {
-		return err
-	}
-	defer publisher.CloseIdleConnections()
-	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
-	if err != nil {
-		return err
-	}
-	return relay.Run(ctx)
+	return semel.Relay{Publisher: publisher}, err
 }
