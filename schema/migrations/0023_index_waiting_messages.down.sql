@@ -1,0 +1,3 @@
+-- Drops only an index.
+
+DROP INDEX semel.inbox_messages_behind_idx;
