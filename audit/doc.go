@@ -12,6 +12,10 @@
 // the stores for these actions passes its transaction to [Store.Record].
 // Plain SQL can read a payload without a record.
 //
+// With a synchronous standby, the command and the console report success only after the standby
+// has the decision. The stores' methods do not wait a second time if a commit's wait is cancelled.
+// A failover can then remove the decision, and its letter or call is open again.
+//
 // # Retention
 //
 // A decision holds no payload and outlives its message. It stays until

@@ -14,6 +14,28 @@
 // The command semel console serves the same page, on loopback or behind a
 // login of its own.
 //
+// # Limits of the pages
+//
+// The pages work without JavaScript. Only a running consumer counts the messages in its broker.
+// Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
+// Lost commits are shown, but only the command semel recover mends them.
+//
+// A button acts only on the messages that its page counted, not on those that died or failed later.
+// "Run now" also leaves out messages that a worker holds, and records a decision for each message.
+// In a large inbox it continues in the background. If the console restarts meanwhile, press it again.
+//
+// The page Waiting examines the 10,000 delayed messages that are due first, and as many ready ones.
+// Beyond that it says "at least", and a rare cause may be missing. "Run now" still reaches the whole
+// group, and reads all stored messages of the consumer for that.
+//
+// A search in errors finds a literal text in upper or lower case, also in the stack of a panic.
+// "Run now" then acts only on the matches, and matching dead letters are listed one by one. A search
+// gives up after 5 seconds. One in dead letters can be continued, and "semel inbox groups -search" has no limit.
+//
+// A JSON payload is shown indented, up to 64 KB and 32 levels. The editor and the download have its
+// original bytes. The charts cover 72 minutes, 6 hours, 24 hours or 7 days of the recorded activity.
+// A cookie keeps that choice, and a link can set it, as ?range=24h.
+//
 // # Mounting
 //
 // All addresses in the pages are relative, and the handler reads only the last

@@ -17,6 +17,10 @@
 // escaped. [Letter.Altered] reports the escaping, and [Store.Load] reverses it.
 // Times keep microseconds. Error texts are truncated to [MaxErrorBytes].
 //
+// If the database refuses a letter's content, package inbox stores the letter without
+// headers, and with at most 1 MB of its payload. Its first error says so. Take the
+// complete message from the broker, if it is still there.
+//
 // [Store.WithCodec] encodes the payload and no other field.
 //
 // # One row for one message
@@ -27,12 +31,21 @@
 // transaction decides which writer may add a row. This package does not check
 // it.
 //
+// After the replay or the discard of a mismatch, later copies of both payloads are duplicates.
+//
+// A message with neither an id nor a position counts as a copy only if its source marks it as
+// redelivered. An open letter must also have its type, key, routing key, correlation id and payload.
+//
 // # Groups
 //
 // [Store.Groups] sorts the open letters by their probable cause. Groups, lists
 // and counts read an index that triggers maintain, so they are exact and stay
 // fast with millions of letters. No writer waits for another because of it.
 // Package inbox/repair replays or discards a whole group.
+//
+// Different bugs can panic with the same text. So a panic's group also depends on
+// the function that panicked, though not on the line. A panic in the standard library
+// counts for its caller, and one in another library for that library's function.
 //
 // # Retention
 //

@@ -154,6 +154,11 @@ type Config struct {
 	//
 	// If you set or change it, the replay of an older dead letter also claims the new id.
 	// Messages that were handled or stored under their old ids are not recognised.
+	//
+	// Set it in every process that calls Run or Work, because any of them may handle a replay.
+	// The extra record has the text "replay of" and the letter's UUID. If a copy with the same
+	// content has the new id already, the replay only resolves the letter. It runs if that copy
+	// was discarded. After other content, it fails as ambiguous_id, and a second replay runs.
 	ID func(msg *handler.Message) (string, error)
 
 	// BadID is the policy for a message without a usable id. Defaults to [BadIDDeadLetter].

@@ -93,6 +93,43 @@
 // decoding fails, a stored message is postponed with the error in its row. A dead letter
 // must be replayed by a process that has its key.
 //
+// # Failovers
+//
+// When a consumer, a relay or the ledger has held a connection for a second, it tests the
+// server. A test opens up to three more connections, at most every 3 s. If the server is
+// silent and another one is the primary, Semel closes its connections to the silent one.
+// Their messages run again, and use no attempt. A read-only server counts as unavailable.
+//
+// With the connection string of docs/operating/failover.md, work resumes within 15 s of
+// a promotion. These cases take longer:
+//
+//   - If the silent host comes first in the string, each new connection waits 2 s.
+//   - If a ping or one of your statements times out, pgx blocks that place in the pool for 15 s.
+//     If all places are blocked, work resumes up to 20 s after the last answer, or 15 s after those timeouts.
+//   - Stored messages wait for [Config.Lease] if the answer to their lease was lost, or if their
+//     consumer shut down during the outage. A call waits for its own lease.
+//   - A pooler must itself notice the silent server. After a failed login, PgBouncer waits for
+//     server_login_retry, 15 s by default, so lower that setting.
+//
+// At its start, a consumer refuses a sequence that is behind its table, as after a logical
+// replication. In a table without a suitable index, it and the doctor compare at most 200,000 rows.
+// Without the privileges of "semel migrate grants", it checks only the sequence of the inbox.
+//
+// # Lost commits
+//
+// Package transports/kafka describes how its source notices lost commits. While they pause it,
+// other sources and the surviving stored messages keep running, and the consumer purges no records.
+//
+// For other sources, a process remembers some messages whose records it has committed. When the
+// server, the database or the table changes, it checks that those records still exist. It looks
+// every second, even while it is paused, and once more at shutdown. This has limits:
+//
+//   - Replacing the rows with DELETE and INSERT is not noticed, because the table stays the same.
+//   - StoreTx, dedup.Claim, duplicates, mismatches and commits in doubt leave no such proof.
+//     Neither does a consumer whose earlier records are all purged.
+//   - A process that calls neither Run nor Work notices a loss only with its next message,
+//     or in [Inbox.FlushActivity].
+//
 // # Concurrency and shutdown
 //
 // An [Inbox] is safe for concurrent use. At most [Config.Workers] handlers run at once,

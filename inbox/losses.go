@@ -11,6 +11,10 @@ import (
 )
 
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
+//
+// For a source that cannot go back, the span is wider than the loss. It refers to a message's
+// OccurredAt or Origin.Time, and without these to the time of its handling. If a consumer has
+// both a span and a gap in Kafka, accepting the span leaves the gap open.
 type Loss struct {
 	// Source is the Kafka group. It is empty for the sources that cannot go back.
 	Source string

@@ -60,6 +60,13 @@ func (t Tool) Print(w io.Writer, schemaName string, from, to int) error {
 //
 // The files have Semel's numbers, from 1 to [Version], so give the tool a separate
 // version table for them. To share the table of your own migrations, use [Tool.Print].
+//
+// For golang-migrate, set the driver's MigrationsTable. For goose:
+//
+//	files, err := schema.Goose.Files(schema.Default)
+//	...
+//	provider, err := goose.NewProvider(goose.DialectPostgres, db, files,
+//		goose.WithTableName("semel_versions"), goose.WithDisableGlobalRegistry(true))
 func (t Tool) Files(schemaName string) (fs.FS, error) {
 	migrations, err := between(schemaName, 0, Version)
 	if err != nil {

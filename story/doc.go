@@ -17,6 +17,8 @@
 // Each process collects its activity in memory. It writes every 10 seconds, and when Run
 // or Work returns. A crash loses the last seconds, and a full buffer drops details; see
 // [Figure.Unrecorded]. Activity is therefore no proof of an effect, as the claim is.
+// One write holds about 3,000 failed attempts, and only counts the others. It runs outside
+// the messages' transactions, so its failure affects no message.
 //
 // The record of a handled message has neither key nor correlation id. A search by those
 // finds it through a failed attempt, a dead letter, an inbox row or an event. With

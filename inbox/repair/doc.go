@@ -12,6 +12,7 @@
 //
 // A job changes each of its letters at most once, also after a crash. The change
 // and the progress commit together. A letter that dies again stays open.
+// The job keeps the result of each replay, even if the letter is later changed or purged.
 //
 // A job advances only while a process calls [Store.Drive]. It only queues the
 // replays: a running consumer must handle them. Stopping a job does not withdraw

@@ -72,6 +72,22 @@
 // from that offset again. Those that have survived are duplicates.
 //
 // A sink that wraps the inbox's own turns all this off, and so does shadow mode.
+// With such a sink, the inbox only reports a span of time. The detection has these limits:
+//
+//   - If a source stops while Kafka refuses the second commit, the next source notices only a
+//     loss that begins before the last such commit.
+//   - After those commits have expired (offsets.retention.minutes), a source that starts after
+//     the loss notices nothing.
+//   - If the group was moved forward during the lost time, the gap includes the skipped records.
+//   - If it was moved back, or its log was truncated, a loss is noticed only beyond the highest earlier offset.
+//
+// If the tables partition_offsets and losses are forbidden from the start, the source runs, and
+// does not pause for a loss. If they are forbidden only later, as after a restore without grants,
+// it commits no offset. It then handles nothing in a restored database.
+//
+// If the second group is forbidden from the start, the source notices a loss only in partitions
+// that it has kept since before the loss. A later grant reveals no earlier loss. If the group is
+// forbidden only later, partitions also wait after a rebalance or a failover.
 //
 // # Rebalances
 //

@@ -8,4 +8,80 @@
 //
 // [Store.Read] only reads. [Judge] and [Summarize] are pure functions, and all thresholds stand
 // in judge.go. A part that cannot be read becomes a concern of the kind [Unreadable].
+//
+// # When a concern needs a person
+//
+//   - lost_commits, resend, dead_letters, unknown_calls and quarantine: at once.
+//   - untyped: at once, when a Mux skips a message because it has no type.
+//   - rejected: at once, when another service refuses the credentials.
+//   - disk_full: at once, and until no write has met a full disk for 2 minutes.
+//   - stalled: at once, when the database answers but Semel's own statements keep failing.
+//   - too_old: at once, when many messages in a row are older than the retention.
+//   - no_relay: when an event has waited for 30 seconds.
+//   - stopped: 2 minutes after the last sign of Run or Work.
+//   - unwatched: when the detection of lost commits has not run for 2 minutes.
+//   - failing, no_effect and refused: after 3 minutes, as the next sections describe.
+//   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
+//   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
+//   - no_broker: after 5 minutes, or when an event is that old.
+//   - late_events: when an event has waited for 5 minutes, behind no failed one.
+//   - blocked_keys: when a message has failed or been parked for 5 minutes, and others wait behind it.
+//   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
+//   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and the backlog does not shrink.
+//   - paused: an hour after an operator's pause.
+//   - going_back: never. The consumer reads lost records again.
+//   - duplicates: never. It is shown from 60 a minute, if they are a fifth of the messages.
+//
+// The kinds failing, paused, outage, unwatched, no_broker and failing_events are listed as soon
+// as they begin. While a whole consumer is stopped, paused or in an outage, its waiting messages
+// raise no concern of their own. When it continues, its workers get 5 minutes to catch up.
+//
+// A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
+// still raise no_worker. With ActivityOff, a consumer does not report stopped, untyped,
+// no_effect, refused, unwatched or disk_full. A retired consumer's dead letters and stored
+// messages still need a person. Without retiring, stopped stays even after the activity is purged.
+//
+// # Failing consumers
+//
+// A failure needs no person if the next attempt succeeds. A consumer is failing in these cases:
+//
+//   - One message first failed 3 minutes ago. It has failed 4 times, or has failed again a
+//     minute or more after the first time.
+//   - The first of many messages failed 3 minutes ago, and 5% of the messages since then wait
+//     for a retry. Together they have at least 3 failed attempts.
+//   - For 3 minutes, each minute with messages had more than four failed attempts per handled
+//     message. At least 10 attempts have failed, in 3 different minutes.
+//   - No process knows a message's type. It was stored 3 minutes ago, and is still postponed
+//     although there is no outage.
+//
+// A message that has failed once and waits is not failing. Nor does a first attempt count that
+// returns handler.RetryAfter. So with one quick attempt and a long Retry.Delay, the first two
+// cases apply only from a message's second attempt.
+//
+// After a short fault, some messages may wait minutes for their retry. So the first two cases do
+// not apply if the failures lasted under 3 minutes, and a later minute had a success.
+//
+// # Messages without an effect
+//
+// The concerns no_effect and refused need this many messages without a success:
+//
+//   - 3 that are superseded, or dropped by MismatchSkip.
+//   - 3 changes of the key or the payload among the duplicates of one id.
+//   - 3 requests that are refused for a wrong signature, their size, status 503 or a like reason.
+//   - 10 of one type that a fallback, a middleware or a handler skips, also as tombstones. This is routine.
+//   - 10 of one type that are answered with 200, but have no event, or that Types or RequireLive drops. This is routine.
+//   - 10 requests that are refused for their method, their content type or a missing signature. This is routine.
+//
+// True duplicates raise neither concern. Nor does a type whose own route is handler.Skip, or an
+// outcome of StoreTx or dedup.Claim.
+//
+// One success in any process ends both concerns, and each endpoint counts on its own. A success
+// ends untyped only 2 minutes after its last message. All three also end after an hour without such a message.
+//
+// If a success is on record, by default for 7 days, the messages must keep arriving for 2 minutes.
+// A burst of 10 is enough if its reason is new, and is not routine. A routine reason also occurs
+// in healthy services. It counts only if it is new, or if it ends an hour of successes without an idle minute.
+//
+// So a routine reason can go unreported. For example, scanners already send unsigned requests, and
+// a proxy then starts to remove the signature. Only the log and the count of refusals show that.
 package health

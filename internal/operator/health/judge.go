@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-// All thresholds. The runbook lists them for operators.
+// All thresholds. The package comment lists them for operators.
 const (
 	// failingAfter is how long messages or events may fail. It leaves an alert 2 of its 5 minutes.
 	failingAfter = 3 * time.Minute
