@@ -89,9 +89,9 @@ func TestFind_UsesIndexes(t *testing.T) {
 	require.Contains(t, old.Limits[0], "Only recent and waiting events")
 	require.Len(t, b.find(t, "evt_9001").Events, 1)
 
-	manual, err := os.ReadFile("../docs/operating/story.md")
+	doc, err := os.ReadFile("doc.go")
 	require.NoError(t, err)
-	optional := slices.DeleteFunc(strings.Split(string(manual), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
+	optional := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(doc), "//\t", ""), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
 	require.Len(t, optional, 2)
 	for _, statement := range optional { // CONCURRENTLY would wait for other tests
 		b.exec(t, schema.Qualify(strings.Replace(statement, "CONCURRENTLY", "", 1), b.Schema))

@@ -14,7 +14,7 @@ import (
 func TestConnection(t *testing.T) {
 	t.Parallel()
 
-	manual, err := os.ReadFile("../../../docs/reference/guarantees.md")
+	manual, err := os.ReadFile("../../../docs/operating/failover.md")
 	require.NoError(t, err)
 	const (
 		timeouts  = " connect_timeout=2 pool_ping_timeout=2s"
@@ -27,7 +27,7 @@ func TestConnection(t *testing.T) {
 		name, text string
 		want       []string
 	}{
-		{name: "Documented", text: string(regexp.MustCompile(`postgres://app@db1\S+`).Find(manual)), want: []string{fine}},
+		{name: "Documented", text: string(regexp.MustCompile(`postgres://app@db1[^\s']+`).Find(manual)), want: []string{fine}},
 		{name: "OneHost", text: "host=a sslmode=prefer"},
 		{name: "TwoHosts", text: "host=a,b", want: []string{noAttrs, noConnect, noPing}},
 		{name: "TwoPorts", text: "host=a,a port=1,2" + timeouts, want: []string{noAttrs}},
