@@ -71,10 +71,9 @@ func (c *Cause) Outcome() Outcome {
 // wait for a synchronous standby is cancelled. Call it from the handler's goroutine
 // while the handler runs. f must return quickly.
 //
-// The rollback of a savepoint from tx.Begin drops the functions registered since that
-// savepoint. A savepoint in SQL, such as that of GORM's Transaction, drops none.
-//
-// So register f after such a savepoint has succeeded.
+// The rollback of a savepoint from tx.Begin drops the functions registered since that savepoint. A
+// savepoint in SQL, such as that of GORM's Transaction, drops none. So register f after such a
+// savepoint has succeeded.
 func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
 
 // Committed runs the functions registered with [Cause.AfterCommit]. It serves

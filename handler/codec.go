@@ -12,11 +12,9 @@ import (
 // Only payloads are encoded. Ids, types, keys, headers and error texts are
 // stored unchanged, because operators and the engine query them.
 //
-// A Codec must be safe for concurrent use. It must be fast, because it may be
-// called while a transaction is open. Cache keys that come from a service. ctx
-// bounds the wait for a key.
-//
-// It must accept payloads up to the consumer's MaxPayload. A message that it cannot encode is never
+// A Codec must be safe for concurrent use. It must be fast, because it may be called while a
+// transaction is open. Cache keys that come from a service. ctx bounds the wait for a key. It must
+// accept payloads up to the consumer's MaxPayload. A message that it cannot encode is never
 // acknowledged.
 //
 // # Data that stays readable

@@ -18,12 +18,12 @@
 // not use tx after returning. After a rollback or a crash it may run again for
 // the same message, but its writes take effect once.
 //
-// The transaction takes one statement at a time, also from several goroutines. If a
-// statement is running when the handler returns, the attempt fails. Later statements
-// are refused. The engine cannot guard tx.Conn and tx.LargeObjects in this way.
+// The transaction takes one statement at a time, also from several goroutines. If a statement is
+// running when the handler returns, the attempt fails. Later statements are refused. The engine
+// cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
 //
-// So never pass those two to a goroutine. Open rows fail the attempt as a running statement does,
-// and the engine closes the connection. A refused later statement does not prevent the commit.
+// Open rows fail the attempt as a running statement does, and the engine closes the connection. A
+// refused later statement does not prevent the commit.
 //
 // # Errors
 //

@@ -50,9 +50,9 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // If a statement or a callback fails in a batch, the transaction is rolled back. The engine
 // then runs each message alone, and only those runs count as attempts.
 //
-// The handler works behind a [Mux] and middleware. If middleware has used the transaction
-// before the handler, the statements of that message are sent at once. The same holds if a
-// statement has a semicolon before its end. Middleware that uses the transaction after the
+// The handler works behind a [Mux] and middleware. If middleware has used the transaction before
+// the handler, the statements of that message are sent at once. The same holds if a statement has a
+// semicolon before its end, even in a literal. Middleware that uses the transaction after the
 // handler makes each message run alone. A deadline such as that of [Timeout] still applies.
 //
 // It panics if f is nil.

@@ -79,10 +79,11 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // runs again, up to 10 times in all. If the client disconnects or [Config.Timeout] passes
 // before h returns, the request's context ends and nothing is kept.
 //
-// h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return
-// an error, and a COMMIT in SQL fails. Writes on tx.Conn() after a ROLLBACK cannot be prevented,
-// nor those in the ROLLBACK's own string. h must return the error of each statement, because the
-// server cannot know of one that pgx has not sent.
+// h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return an
+// error, and a COMMIT in SQL fails. Writes on tx.Conn() after a ROLLBACK cannot be prevented, nor
+// those in the ROLLBACK's own string. h must return the error of each statement, because the server
+// cannot know of one that pgx has not sent. If h ignores an error of the server, the client gets
+// 500.
 //
 // If h changes the role, it must restore it. It should not wait for a second connection of
 // the pool, because other handlers may hold them all.
@@ -95,8 +96,6 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // w buffers the response, so h cannot flush, hijack, or send trailers or a 1xx status.
 // Its headers start empty. Those of outer middleware are not stored, and h overrides them,
 // except that Vary and Set-Cookie add up. Set-Cookie is sent with the first response only.
-//
-// If h ignores an error of the server, the client gets 500.
 func (k *Keys) Handler(h func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error) http.Handler {
 	if h == nil {
 		panic("idempotency: handler is nil")

@@ -13,10 +13,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
 
-// HeaderAttempt is the header with the number of the publish attempt. It is set
-// from the second attempt on, and is not part of the event's identity.
-//
-// Its name is publish-attempt. A copy after a crash or an outage can lack it.
+// HeaderAttempt is the header with the number of the publish attempt. It is set from the second
+// attempt on, and is not part of the event's identity. Its name is publish-attempt. A copy after a
+// crash or an outage can lack it.
 const HeaderAttempt = relay.HeaderAttempt
 
 // Relay publishes the events of an outbox. Any number of relays, in any number

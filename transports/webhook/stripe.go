@@ -56,10 +56,9 @@ func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 // card_payments. Under one key, a version guard would let the event of one account
 // supersede that of another. Source: docs.stripe.com/connect/webhooks.
 //
-// Its name is also "stripe", so a change from [Stripe] keeps the message ids, and
-// copies are still recognised. A version guard starts anew for the changed keys.
-//
-// So after that change, one late event of each object can still run.
+// Its name is also "stripe", so a change from [Stripe] keeps the message ids, and copies are still
+// recognised. A version guard starts anew for the changed keys. So after that change, one late
+// event of each object can still run.
 func StripeConnect(secrets ...string) Preset { return stripePreset(stripe{connect: true}, secrets) }
 
 func stripePreset(s stripe, secrets []string) Preset {
