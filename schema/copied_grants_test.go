@@ -154,6 +154,25 @@ func TestUp_CopiesGrantsForResponses(t *testing.T) {
 	b.refused(t, monitor, `SELECT FROM semel.responses`)
 }
 
+// A role that got its grants before there were buckets stores a consumer's first range without new ones.
+func TestUp_CopiesGrantsForBuckets(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 19)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE (settings) ON semel.consumers`)
+	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.consumers`)
+	b.up(t)
+
+	const update = `UPDATE semel.consumers SET bucket_first = 0, bucket_last = 1, bucket_count = 2`
+	_, err = app.Exec(t.Context(), schema.Qualify(update, b.name))
+	require.NoError(t, err)
+
+	b.refused(t, reader, update)
+}
+
 // Roles that got their grants before the table of timers use it without new ones.
 func TestUp_CopiesGrantsForTimers(t *testing.T) {
 	t.Parallel()

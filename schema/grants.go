@@ -116,6 +116,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "UPDATE (purged_before, purging_at, settings, settings_at, provider_retention)", object: "consumers", unchecked: true},
 		{privileges: "UPDATE (paused_at, resumed_at, paused_by, pause_reason)", object: "consumers", unchecked: true},
 		{privileges: "UPDATE (retired_at)", object: "consumers", unchecked: true},
+		{privileges: "UPDATE (bucket_first, bucket_last, bucket_count)", object: "consumers", unchecked: true},
 		records("activity_processes"),
 		records("activity_pauses"),
 		records("activity_figures"),
