@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/perpool"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/postgres/sequences"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -54,6 +55,22 @@ type startup struct {
 
 	// pooled reports that prepared statements go through a pooler.
 	pooled atomic.Bool
+
+	outside *outsidePool
+}
+
+// outsidePool limits the temporary connections of the start checks of all inboxes on one pool.
+// Hundreds may start at once, and the pool is then busy with their own checks.
+type outsidePool struct {
+	// turns has an element for each such connection. It has room for two, so that one locked
+	// schema does not hold up the others.
+	turns chan struct{}
+}
+
+var outsidePools perpool.Shared[outsidePool]
+
+func outsideOf(pool *pgxpool.Pool) *outsidePool {
+	return outsidePools.Of(pool, func() *outsidePool { return &outsidePool{turns: make(chan struct{}, 2)} })
 }
 
 // start runs the start checks until they have passed once. Concurrent callers wait.
@@ -138,25 +155,39 @@ func (in *Inbox) check(ctx context.Context) error {
 // connectForChecks opens a temporary connection if the pool has none to spare. Callers of
 // [Inbox.StoreTx] may hold the whole pool while they wait for the checks.
 func (in *Inbox) connectForChecks(ctx context.Context) (conn *pgxpool.Conn, release func(), err error) {
-	patience, cancel := context.WithTimeout(ctx, poolPatience)
-	defer cancel()
-	conn, err = in.pool.Acquire(patience)
-	if err == nil || patience.Err() == nil {
-		return conn, conn.Release, err
+	turns := in.startup.outside.turns
+	for {
+		patience, cancel := context.WithTimeout(ctx, poolPatience)
+		conn, err = in.pool.Acquire(patience)
+		isBusy := err != nil && patience.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !isBusy {
+			return conn, conn.Release, err
+		}
+		select {
+		case turns <- struct{}{}:
+			return in.connectOutsidePool(ctx, func() { <-turns })
+		default:
+		}
 	}
+}
 
+// connectOutsidePool calls endTurn once it has no temporary connection any more.
+func (in *Inbox) connectOutsidePool(ctx context.Context, endTurn func()) (conn *pgxpool.Conn, release func(), err error) {
 	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
 	config := in.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
 	temporary, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
+		endTurn()
 		return nil, nil, err
 	}
 	conn, err = temporary.Acquire(ctx)
 	if err == nil {
-		return conn, func() { conn.Release(); temporary.Close() }, nil
+		return conn, func() { conn.Release(); temporary.Close(); endTurn() }, nil
 	}
 	temporary.Close()
+	endTurn()
 	if sqlstate.Is(err, sqlstate.TooManyConnections) { // the pool may still free one
 		conn, err = in.pool.Acquire(ctx)
 	}

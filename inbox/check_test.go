@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,12 +16,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -573,4 +576,49 @@ func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}), message("evt_1"), handler.Processed)
 
 	require.True(t, log.Has("level=WARN", "sequences not checked"))
+}
+
+// Case V3: The callers of StoreTx hold the whole pool, and each starts another consumer. All
+// start checks pass, although they take turns on two temporary connections.
+func TestStart_ManyConsumersOnAFullPool(t *testing.T) {
+	t.Parallel()
+
+	const consumers = 5
+	db := pgtest.New(t)
+	var open atomic.Int32
+	var tooMany atomic.Bool
+	config := db.Pool.Config()
+	config.MaxConns = consumers
+	config.BeforeClose = func(*pgx.Conn) { open.Add(-1) }
+	config.AfterConnect = func(context.Context, *pgx.Conn) error {
+		tooMany.CompareAndSwap(false, open.Add(1) > consumers+2)
+		return nil
+	}
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+
+	var begun, stored sync.WaitGroup
+	begun.Add(consumers)
+	stored.Add(consumers)
+	var callers errgroup.Group
+	for i := range consumers {
+		in, err := inbox.New(pool, "tenant-"+strconv.Itoa(i), func(context.Context, pgx.Tx, *handler.Message) error { return nil },
+			inbox.Config{Schema: db.Schema, Activity: inbox.ActivityOff})
+		require.NoError(t, err)
+		tx, err := pool.Begin(t.Context())
+		require.NoError(t, err)
+		callers.Go(func() error {
+			defer tx.Rollback(t.Context()) //nolint:errcheck // the test needs no commit
+			begun.Done()
+			begun.Wait()
+			_, err := in.StoreTx(t.Context(), tx, &handler.Message{ID: "evt_1"})
+			stored.Done()
+			stored.Wait()
+			return err
+		})
+	}
+
+	require.NoError(t, callers.Wait())
+	require.False(t, tooMany.Load())
 }

@@ -135,7 +135,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		policy:   cfg.forPolicy(defaultAttempts),
 		journal:  journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
-		startup:  startup{running: make(chan struct{}, 1)},
+		startup:  startup{running: make(chan struct{}, 1), outside: outsideOf(pool)},
 		shortcut: shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
 		crew:     newCrew(nil),
 		working:  make(chan struct{}, 1),

@@ -18,6 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/perpool"
 )
 
 // ErrSilent marks an error whose cause is a server that accepts no connection in time.
@@ -47,8 +49,15 @@ type Pool struct {
 	scheduled bool
 }
 
+// watched makes all parts on a pool share their tests of a server, each of which opens a connection.
+var watched perpool.Shared[Pool]
+
 // Watch wraps pool. It does no I/O. The caller closes pool.
 func Watch(pool *pgxpool.Pool) *Pool {
+	return watched.Of(pool, func() *Pool { return newPool(pool) })
+}
+
+func newPool(pool *pgxpool.Pool) *Pool {
 	return &Pool{Pool: pool, held: map[*Conn]hold{}, watches: sync.OnceValue(func() bool {
 		config := pool.Config().ConnConfig
 		return config.ValidateConnect != nil && config.ConnectTimeout > 0

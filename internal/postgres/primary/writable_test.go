@@ -29,3 +29,13 @@ func TestPool_DropsAReadOnlyConnection(t *testing.T) {
 	require.True(t, sqlstate.Is(err, sqlstate.ReadOnly), err)
 	require.NoError(t, pool.RequireWritable(t.Context()))
 }
+
+// Case V3: A busy pool delays hundreds of parts. If each watched it alone, each would open a
+// connection to test the server.
+func TestWatch_IsSharedByThePartsOfAPool(t *testing.T) {
+	t.Parallel()
+
+	pool := pgtest.New(t).Pool
+
+	require.Same(t, primary.Watch(pool), primary.Watch(pool))
+}

@@ -8,12 +8,44 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/perpool"
 )
 
-// demandInterval is how often a write checks whether the pool needs its connection back.
-const demandInterval = 100 * time.Millisecond
+const (
+	// demandInterval is how often a write checks whether the pool needs its connection back.
+	demandInterval = 100 * time.Millisecond
+
+	// writesAtOnce limits the writes of all recorders on one pool. It is above 1, so that the
+	// locked tables of one schema, with a consumer and a relay, do not delay the other schemas.
+	writesAtOnce = 3
+)
 
 var errPoolBusy = errors.New("the pool has no spare connection")
+
+// connections is the access of recorders to one pool. Parts that start together also write
+// together. Without a limit they would fill the pool, and each open a temporary connection.
+type connections struct {
+	pool  *pgxpool.Pool
+	turns chan struct{} // turns has an element for each write in progress.
+}
+
+var sharedConnections perpool.Shared[connections]
+
+func connectionsOf(pool *pgxpool.Pool) *connections {
+	return sharedConnections.Of(pool, func() *connections { return &connections{pool: pool, turns: make(chan struct{}, writesAtOnce)} })
+}
+
+// use is [withConnection], once it is the caller's turn.
+func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+	select {
+	case c.turns <- struct{}{}:
+		defer func() { <-c.turns }()
+		return withConnection(ctx, c.pool, f)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
 
 // withConnection calls f on a spare connection of pool. If there is none, or if the
 // pool runs out meanwhile, it calls f on a temporary connection outside of the pool.

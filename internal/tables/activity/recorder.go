@@ -97,7 +97,10 @@ type Recorder struct {
 func New(cfg Config) *Recorder {
 	return &Recorder{
 		cfg: cfg, interval: writeInterval, runs: make(map[*run]bool), alarms: newAlarms(),
-		writer: writer{cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()), lock: make(chan struct{}, 1)},
+		writer: writer{
+			cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()),
+			connections: connectionsOf(cfg.Pool), lock: make(chan struct{}, 1),
+		},
 	}
 }
 

@@ -57,6 +57,8 @@ type writer struct {
 	sql sqlfiles.Set
 	id  uuid.UUID
 
+	connections *connections
+
 	// lock has capacity 1. Its holder may use the fields below.
 	lock chan struct{}
 
@@ -88,19 +90,23 @@ func (r *Recorder) write(ctx context.Context, why occasion) error {
 			w.inBroker = pgtype.Text{String: string(text), Valid: err == nil}
 		}
 	}
-	err := withConnection(ctx, w.cfg.Pool, func(ctx context.Context, conn *pgx.Conn) error {
+	err := w.connections.use(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		if err := w.send(ctx, conn); err != nil {
 			return err
 		}
 		w.writes++
 		w.unsent = r.take()
 		w.unsent.number = w.writes
-		steps := len(w.unsent.Steps)
+		steps, isIdle := len(w.unsent.Steps), len(w.unsent.Counts) == 0
 		if err := w.send(ctx, conn); err != nil || why == last {
 			return err
 		}
+		samples := why == requested || !minute.Equal(w.sampled)
+		if !samples && isIdle { // one purge a minute is enough for a recorder that adds no rows
+			return nil
+		}
 		err := w.purge(ctx, conn, purgedAtOnce+2*steps)
-		if why == requested || !minute.Equal(w.sampled) {
+		if samples {
 			w.sampled = minute
 			err = errors.Join(err, w.sample(ctx, conn, why == requested))
 		}

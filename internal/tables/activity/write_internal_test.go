@@ -145,6 +145,29 @@ func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
 	require.Equal(t, 2, calls)
 }
 
+// Case V3: All parts of a process write at the same moment. Each opened a temporary connection,
+// because the others had filled the pool.
+func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	others := b.recorder(time.Hour).writer.connections
+	for range writesAtOnce {
+		others.turns <- struct{}{}
+	}
+	r := b.recorder(time.Hour)
+	before := b.cfg.Pool.Stat().AcquireCount()
+	impatient, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+
+	require.ErrorIs(t, r.Flush(impatient), context.DeadlineExceeded)
+	require.Equal(t, before, b.cfg.Pool.Stat().AcquireCount())
+
+	<-others.turns
+	require.NoError(t, r.Flush(t.Context()))
+	require.NoError(t, r.Flush(t.Context()), "a write ends its turn")
+}
+
 func TestWrite_NeverBypassesAClosedPool(t *testing.T) {
 	t.Parallel()
 
