@@ -42,8 +42,8 @@ type controlled = control.Handle[control.Relay]
 // NewRelay returns a relay that sends the outbox to publisher. It does no I/O
 // and reports all invalid settings together. The caller keeps ownership of pool
 // and publisher. The pool must allow four connections. The relay holds them only for single
-// statements, and keeps one more outside the pool for LISTEN. While a statement gets no
-// answer, it also connects briefly outside the pool, to look for a new primary.
+// statements. All relays on a pool share one more, outside the pool, for LISTEN. While a statement
+// gets no answer, they also connect briefly outside the pool, to look for a new primary.
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
 	case pool == nil:

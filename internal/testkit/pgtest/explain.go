@@ -20,7 +20,10 @@ func (db *DB) Explain(tb testing.TB, mode, sql, args string) string {
 	_, err = conn.Conn().Prepare(tb.Context(), "explained", sql)
 	require.NoError(tb, err)
 	defer func() { require.NoError(tb, conn.Conn().Deallocate(tb.Context(), "explained")) }()
-	rows, err := conn.Query(tb.Context(), `EXPLAIN EXECUTE explained(`+args+`)`, pgx.QueryExecModeSimpleProtocol)
+	if args != "" {
+		args = "(" + args + ")"
+	}
+	rows, err := conn.Query(tb.Context(), `EXPLAIN EXECUTE explained`+args, pgx.QueryExecModeSimpleProtocol)
 	require.NoError(tb, err)
 	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(tb, err)

@@ -25,7 +25,9 @@
 //	reload.go     reading the blocked aggregates
 //	follow.go     when to follow PostgreSQL's log instead of polling
 //	announced.go  reading the events that the log has announced
+//	idle.go       the one statement that replaces a poll at rest
 //	listen.go     waking up on notifications
+//	line.go       the connection on which all relays of a pool listen
 //	table.go      noticing that the table or its sequence was replaced
 //	fetch.go      the statements that return events
 //

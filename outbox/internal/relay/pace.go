@@ -20,6 +20,7 @@ type rhythm struct {
 	delay       time.Duration // delay is the previous delay.
 	polled      time.Time     // polled is when the last poll ended.
 	gatherUntil time.Time     // gatherUntil defers wake-ups, so that a batch can form.
+	atRest      bool          // atRest is set if polls without events have raised the delay to the longest.
 }
 
 // after returns the delay after a poll that has taken so many events.
@@ -35,11 +36,12 @@ func (r *rhythm) after(taken int, now time.Time) time.Duration {
 	default:
 		r.delay = min(max(2*r.delay, quickPoll), r.longest)
 	}
+	r.atRest = taken == 0 && r.delay == r.longest
 	return r.delay
 }
 
 // reset makes the next delay a short one.
-func (r *rhythm) reset() { r.delay = 0 }
+func (r *rhythm) reset() { r.delay, r.atRest = 0, false }
 
 // pace sizes and times a cursor's next read, based on its last one.
 type pace struct {

@@ -27,6 +27,9 @@ func (r *reader) poll(ctx context.Context) (rest time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	r.forgetFinished()
+	if idle, err := r.isStillIdle(ctx); idle || err != nil {
+		return r.cfg.Poll, err
+	}
 	if err := r.table.watch(ctx); err != nil {
 		return 0, err
 	}

@@ -28,6 +28,9 @@ type reader struct {
 	behind    bool      // behind is set if the shared cursor has not reached the horizon.
 	torn      bool      // torn is set if the last poll must be repeated, see [reader.mayAccept].
 
+	// glanceFrom is the earliest time of the next glance, see [reader.isStillIdle].
+	glanceFrom time.Time
+
 	tooManyBlocked trouble
 }
 
@@ -67,6 +70,7 @@ func (r *reader) run(ctx context.Context) {
 			}
 			rest = backoff.NextBackOff()
 			r.forgetPosition()
+			r.rhythm.reset()
 		case failing.ends():
 			backoff.Reset()
 			r.log.InfoContext(ctx, "relay reads the outbox again")

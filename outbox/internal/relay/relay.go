@@ -42,6 +42,7 @@ type env struct {
 	sql      sqlfiles.Set
 	log      *slog.Logger // log adds the relay's name to each line.
 	counters *counters
+	lines    *lines
 }
 
 // on returns the surroundings of a run on one server.
@@ -60,6 +61,7 @@ func New(pool *pgxpool.Pool, publisher handler.Publisher, cfg Config) *Relay {
 			sql:      sqlfiles.Load(queryFiles, cfg.Schema),
 			log:      cfg.Logger.With(slog.String("relay", cfg.Name)),
 			counters: &counters{},
+			lines:    linesOf(pool),
 		},
 		publisher:   publisher,
 		written:     newSignal(),

@@ -1,0 +1,264 @@
+package relay
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/postgres/perpool"
+)
+
+// errNoNotifications makes the relays of a line stop listening.
+var errNoNotifications = errors.New("notifications are not delivered, for example behind a pooler in transaction mode")
+
+// lines holds the lines of one pool. It is safe for concurrent use.
+//
+// It has one line, except during a failover. A connection to a former primary may stay open and
+// silent. So a run on the new primary gets a new line, and the old one ends with its last run.
+type lines struct {
+	mu   sync.Mutex // mu guards open. It is taken before a line's mu.
+	open []*line
+}
+
+var sharedLines perpool.Shared[lines]
+
+func linesOf(pool *pgxpool.Pool) *lines {
+	return sharedLines.Of(pool, func() *lines { return &lines{} })
+}
+
+// subscriber is one run on a line.
+type subscriber struct {
+	channel string
+	written signal
+	broken  chan error // broken has capacity 1, for the first failure of the connection.
+}
+
+// join adds a subscriber to the line of the run's server, and starts that line if necessary.
+func (ls *lines) join(ctx context.Context, run *env, sub *subscriber) *line {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if i := slices.IndexFunc(ls.open, func(l *line) bool { return l.db.server.Is(*run.db.server) }); i >= 0 {
+		ls.open[i].add(sub)
+		return ls.open[i]
+	}
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // The line may outlast its first relay.
+	l := &line{
+		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), deaf: make(chan struct{}),
+		subscribers: make(map[string][]*subscriber),
+	}
+	l.add(sub)
+	ls.open = append(ls.open, l)
+	go l.run(ctx)
+	return l
+}
+
+// leave removes a subscriber. The last one waits until the line has closed its connection.
+func (ls *lines) leave(l *line, sub *subscriber) {
+	ls.mu.Lock()
+	isLast := l.remove(sub)
+	if isLast {
+		ls.open = slices.DeleteFunc(ls.open, func(other *line) bool { return other == l })
+		l.stop()
+	}
+	ls.mu.Unlock()
+	if isLast {
+		<-l.stopped
+	}
+}
+
+// line is the one connection on which all relays of a pool listen to one server.
+type line struct {
+	db      database
+	timeout time.Duration // timeout limits a statement.
+	stop    context.CancelFunc
+	stopped chan struct{} // stopped is closed when run has returned.
+	deaf    chan struct{} // deaf is closed if the server's notifications do not arrive.
+
+	mu sync.Mutex // mu guards the fields below.
+
+	// subscribers has the runs by their channel. One schema may have several relays.
+	subscribers map[string][]*subscriber
+
+	// interrupt ends the current wait for notifications, because the channels have changed.
+	interrupt context.CancelFunc
+}
+
+func (l *line) add(sub *subscriber) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.subscribers[sub.channel] = append(l.subscribers[sub.channel], sub)
+	if l.interrupt != nil {
+		l.interrupt()
+	}
+}
+
+// remove reports whether no subscriber is left. It does not interrupt the wait: the line drops
+// the channel at its next notification, or when another relay joins.
+func (l *line) remove(sub *subscriber) (isLast bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.subscribers[sub.channel] = slices.DeleteFunc(l.subscribers[sub.channel], func(other *subscriber) bool { return other == sub })
+	if len(l.subscribers[sub.channel]) == 0 {
+		delete(l.subscribers, sub.channel)
+	}
+	return len(l.subscribers) == 0
+}
+
+// run listens, and reconnects, until ctx ends or the line turns out to be deaf.
+func (l *line) run(ctx context.Context) {
+	defer close(l.stopped)
+	backoff := jitter.New(100*time.Millisecond, 30*time.Second)
+	for ctx.Err() == nil {
+		err := l.listenOnce(ctx, backoff.Reset)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, errNoNotifications):
+			close(l.deaf)
+			return
+		}
+		l.report(fmt.Errorf("listen for new events: %w", err))
+		sleep(ctx, backoff.NextBackOff())
+	}
+}
+
+func (l *line) report(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, subs := range l.subscribers {
+		for _, sub := range subs {
+			select {
+			case sub.broken <- err:
+			default:
+			}
+		}
+	}
+}
+
+func (l *line) listenOnce(ctx context.Context, onListening func()) error {
+	pooled, err := l.db.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	conn := pooled.Hijack() // A listening connection must not return to the pool.
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = conn.Close(ctx)
+	}()
+	if err := l.checkNotifications(ctx, conn); err != nil {
+		return err
+	}
+	onListening()
+	listening := map[string]bool{testChannel: true}
+	for ctx.Err() == nil {
+		if err := l.listenUntilChange(ctx, conn, listening); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// testChannel is the channel of all test notifications. It wakes no relay.
+const testChannel = "semel_outbox_test"
+
+// checkNotifications tests whether notifications are delivered. Both ends are on the line's
+// server, so a former primary is not mistaken for a pooler.
+func (l *line) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
+	sending, stopSending := context.WithTimeout(ctx, l.timeout) // A new connection may first wait for a silent host.
+	defer stopSending()
+	b := &pgx.Batch{}
+	b.Queue("LISTEN " + testChannel)
+	if _, err := l.db.readOn(sending, conn, b); err != nil {
+		return err
+	}
+	word := rand.Text()
+	b = &pgx.Batch{}
+	b.Queue(notifySQL, testChannel, word)
+	if _, err := l.db.read(sending, b); err != nil {
+		return fmt.Errorf("test notification delivery: %w", err)
+	}
+	waiting, cancel := context.WithTimeout(ctx, notifyTimeout)
+	defer cancel()
+	for {
+		got, err := conn.WaitForNotification(waiting)
+		switch {
+		case err == nil && got.Payload == word:
+			return nil
+		case err == nil:
+		case ctx.Err() == nil && waiting.Err() != nil:
+			return errNoNotifications
+		default:
+			return fmt.Errorf("test notification delivery: %w", err)
+		}
+	}
+}
+
+// listenUntilChange makes conn listen to the channels of the subscribers, and passes its
+// notifications on. It returns nil when those channels have changed.
+func (l *line) listenUntilChange(ctx context.Context, conn *pgx.Conn, listening map[string]bool) error {
+	waiting, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	statements, added := l.changes(listening, interrupt)
+	if statements != "" {
+		sending, cancel := context.WithTimeout(ctx, l.timeout)
+		defer cancel()
+		if _, err := conn.PgConn().Exec(sending, statements).ReadAll(); err != nil {
+			return err
+		}
+	}
+	for _, channel := range added { // Its notifications were lost until now.
+		l.wake(channel)
+	}
+	for {
+		got, err := conn.WaitForNotification(waiting) // An interruption leaves the connection open.
+		switch {
+		case err == nil && l.wake(got.Channel):
+		case err == nil || waiting.Err() != nil && !conn.IsClosed():
+			return nil
+		default:
+			return err
+		}
+	}
+}
+
+// changes updates listening to the channels of the subscribers, and returns the statements
+// that do the same in the session. The next subscriber calls interrupt.
+func (l *line) changes(listening map[string]bool, interrupt context.CancelFunc) (statements string, added []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.interrupt = interrupt
+	var sql strings.Builder
+	for channel := range listening {
+		if l.subscribers[channel] == nil {
+			delete(listening, channel)
+			sql.WriteString("UNLISTEN " + pgx.Identifier{channel}.Sanitize() + ";")
+		}
+	}
+	for channel := range l.subscribers {
+		if !listening[channel] {
+			listening[channel], added = true, append(added, channel)
+			sql.WriteString("LISTEN " + pgx.Identifier{channel}.Sanitize() + ";")
+		}
+	}
+	return sql.String(), added
+}
+
+// wake wakes the readers of a channel, and reports whether it has any.
+func (l *line) wake(channel string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, sub := range l.subscribers[channel] {
+		sub.written.send()
+	}
+	return l.subscribers[channel] != nil
+}
