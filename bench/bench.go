@@ -30,6 +30,7 @@ type bench struct {
 	handled  int
 	sized    int
 	letters  int
+	tenants  int
 
 	// standby selects a private primary with a synchronous standby.
 	standby bool
@@ -114,6 +115,7 @@ func benchmarks() []benchmark {
 		{"purge.writers_p99", atMost(1.5), (*bench).purgeWriters},
 		{"webhook.store.vs_insert", atLeast(0.8), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", atMost(5), (*bench).webhookLatency},
+		{"tenants.ready_s", atMost(30), (*bench).manyTenants},
 		{"size.event_300", noTarget(), eventSize(smallPayload)},
 		{"size.event_2k", noTarget(), eventSize(largePayload)},
 		{"size.stored_300", noTarget(), storedSize(smallPayload)},

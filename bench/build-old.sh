@@ -25,6 +25,7 @@ tags=
 [[ -e $dir/library/outbox/replication ]] || tags+=,nocdc
 [[ -e $dir/library/story ]] || tags+=,nostory
 [[ -e $dir/library/inbox/timer.go ]] || tags+=,notimers
+[[ -e $dir/library/service.go ]] || tags+=,noservice
 grep -rqs '^func Queued(' "$dir/library/handler" || tags+=,noqueued
 go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

@@ -82,6 +82,7 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	flags.IntVar(&b.handled, "handled", 10_000_000, "earlier records in growth.*")
 	flags.IntVar(&b.sized, "sized", 100_000, "rows in size.*")
 	flags.IntVar(&b.letters, "letters", 5_000_000, "dead letters in dlq.*_ms; twice as many messages are handled")
+	flags.IntVar(&b.tenants, "tenants", 200, "schemas in tenants.ready_s")
 	flags.StringVar(&b.old, "old", "", "compare with the library at these comma-separated git revisions, instead of the baselines")
 	flags.BoolVar(&b.standby, "standby", false, "measure on a private primary with a synchronous standby, instead of the test database")
 	flags.StringVar(&b.cpuProfile, "cpuprofile", "", "write a CPU profile of everything measured to this file")
@@ -103,6 +104,9 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	}
 	if b.rounds < 1 || b.round < 100*time.Millisecond || min(b.messages, b.rows, b.waiting, b.handled, b.sized) < workers || min(b.events, b.pending, b.letters) < fewestEvents {
 		return nil, fmt.Errorf("-rounds must be at least 1, -for at least 100ms, -messages, -rows, -waiting, -handled and -sized at least %d, -letters, -events and -pending at least %d", workers, fewestEvents)
+	}
+	if b.tenants < 1 {
+		return nil, errors.New("-tenants must be at least 1")
 	}
 	return b, nil
 }

@@ -1,0 +1,209 @@
+//go:build !noservice
+
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/memory"
+)
+
+// tenantConns is the size of the pool that all tenants share.
+const tenantConns = 10
+
+// manyTenants runs one service with a consumer and a relay in each of b.tenants schemas. Its
+// value is the time until each tenant has handled a stored message and published its event.
+func (b *bench) manyTenants(ctx context.Context) (result, error) {
+	names, drop, err := newTenants(ctx, b.tenants)
+	defer drop()
+	if err != nil {
+		return result{}, err
+	}
+	var sockets socketMeter
+	pool, err := newPool(ctx, "public", tenantConns-2, sockets.dial)
+	if err != nil {
+		return result{}, err
+	}
+	defer pool.Close()
+	service, err := semel.New(pool, tenantConfig(names))
+	if err != nil {
+		return result{}, err
+	}
+
+	var ready time.Duration
+	var idle string
+	ctx, stop := context.WithTimeout(ctx, 10*time.Minute)
+	defer stop()
+	began := time.Now()
+	err = service.Run(ctx, func(ctx context.Context) (err error) {
+		defer stop()
+		if err := serveEachTenant(ctx, service, names); err != nil {
+			return err
+		}
+		ready = time.Since(began)
+		idle, err = b.idleCost(ctx, pool, &sockets)
+		return err
+	})
+	if err != nil || idle == "" {
+		return result{}, errors.Join(err, ctx.Err())
+	}
+	peak := sockets.peak()
+	return result{value: ready.Seconds(), digits: 1, details: []string{
+		fmt.Sprintf("%d tenants on a pool of %d", len(names), tenantConns),
+		fmt.Sprintf("at most %d connections, %s", peak, atMost(20).verdict(float64(peak))),
+		idle,
+	}}, nil
+}
+
+// newTenants migrates n schemas. Call drop also after an error.
+func newTenants(ctx context.Context, n int) (names []string, drop func(), err error) {
+	pool, err := newPool(ctx, "public", 1, nil)
+	if err != nil {
+		return nil, func() {}, err
+	}
+	var made []string
+	drop = func() {
+		for _, name := range made { // one transaction would need too many locks
+			_, _ = pool.Exec(context.WithoutCancel(ctx), `DROP SCHEMA IF EXISTS `+pgx.Identifier{name}.Sanitize()+` CASCADE`)
+		}
+		pool.Close()
+	}
+	prefix := "semel_bench_" + strings.ToLower(rand.Text()[:12])
+	for i := range n {
+		made = append(made, fmt.Sprintf("%s_%d", prefix, i))
+		if _, err := schema.Up(ctx, pool, made[i], 0); err != nil {
+			return nil, drop, err
+		}
+	}
+	return made, drop, nil
+}
+
+func tenantConfig(names []string) semel.Config {
+	cfg := semel.Config{Logger: silent()}
+	for _, name := range names {
+		events := outbox.NewWriter(name)
+		writeEvent := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+			return events.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: name, Type: "paid"})
+		}
+		cfg.Consumers = append(cfg.Consumers, semel.Consumer{Name: name, Handler: writeEvent, Config: inbox.Config{Schema: name}})
+		cfg.Relays = append(cfg.Relays, semel.Relay{Publisher: memory.NewQueue(name), Config: outbox.RelayConfig{Schema: name}})
+	}
+	return cfg
+}
+
+// serveEachTenant stores one message for each tenant, and waits until all their events are published.
+func serveEachTenant(ctx context.Context, service *semel.Service, names []string) error {
+	for _, name := range names {
+		if _, err := service.Inbox(name).Store(ctx, &handler.Message{ID: "first"}); err != nil {
+			return err
+		}
+	}
+	for _, name := range names {
+		for service.Relay(name).Stats().Kinds["order"].Sent == 0 {
+			if err := pause(ctx, 10*time.Millisecond); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// idleCost describes the cost of an idle service. It measures for two rounds, so that the
+// default covers one write of the activity.
+func (b *bench) idleCost(ctx context.Context, pool *pgxpool.Pool, sockets *socketMeter) (string, error) {
+	if err := pause(ctx, b.round); err != nil { // after an event, a relay polls more often
+		return "", err
+	}
+	db := &database{pool: pool}
+	server, own, sent, began := db.serverCPU(ctx), processCPU(), sockets.writes.Load(), time.Now()
+	if err := pause(ctx, 2*b.round); err != nil {
+		return "", err
+	}
+	took := time.Since(began).Seconds()
+	cost := fmt.Sprintf("idle: %.1f round trips a second for each tenant, %.0f%% of a core in the process",
+		float64(sockets.writes.Load()-sent)/took/float64(b.tenants), 100*(processCPU()-own)/took)
+	if server == 0 {
+		return cost + ", database CPU unknown", nil
+	}
+	return fmt.Sprintf("%s and %.0f%% in the database", cost, 100*(db.serverCPU(ctx)-server)/took), nil
+}
+
+// pause waits for d, and returns an error if ctx ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// processCPU returns the CPU seconds that this process has used.
+func processCPU() float64 {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
+}
+
+// socketMeter counts the connections of a pool, and those that Semel opens with its settings.
+type socketMeter struct {
+	writes atomic.Int64
+
+	mu         sync.Mutex // guards the fields below
+	open, most int
+}
+
+func (m *socketMeter) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	m.add(1)
+	return meteredSocket{Conn: conn, writes: &m.writes, closed: sync.OnceFunc(func() { m.add(-1) })}, nil
+}
+
+func (m *socketMeter) add(n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.open += n
+	m.most = max(m.most, m.open)
+}
+
+func (m *socketMeter) peak() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.most
+}
+
+type meteredSocket struct {
+	net.Conn
+	writes *atomic.Int64
+	closed func()
+}
+
+func (s meteredSocket) Write(p []byte) (int, error) {
+	s.writes.Add(1)
+	return s.Conn.Write(p)
+}
+
+func (s meteredSocket) Close() error {
+	s.closed()
+	return s.Conn.Close()
+}

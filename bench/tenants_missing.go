@@ -1,0 +1,12 @@
+//go:build noservice
+
+package main
+
+import (
+	"context"
+	"errors"
+)
+
+// build-old.sh selects this file for a library without semel.Service.
+
+func (*bench) manyTenants(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
