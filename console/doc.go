@@ -16,6 +16,10 @@
 //
 // # Limits of the pages
 //
+// The overview shows a short outage, fresh failures and duplicates under "Recovers without you".
+// If an outage or a failure lasts, it moves to "Needs a person". So does an operator's pause after
+// an hour. A problem may hide in a table that is listed under "Could not be checked".
+//
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
 // Lost commits are shown, but only the command semel recover mends them.

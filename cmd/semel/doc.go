@@ -12,6 +12,7 @@
 //
 // A count that Semel cannot know is "unknown", and null in JSON. "semel status" exits with 1 if
 // it could not read everything. With -json, it also counts each consumer's stored messages by state.
+// With limits and -json, "semel check" prints each value beside its limit.
 // In "semel consumer list", STATE tells only whether an operator has paused a consumer.
 // CONDITION says whether it runs.
 //

@@ -68,7 +68,7 @@
 // at once with SourceConfig.AutoRecover.
 //
 // While the database is unavailable, the committed offset stays at the last written
-// one. After each failover or restart of the database, the source reads the records
+// one. After each failover, restart or VACUUM FULL, the source reads the records
 // from that offset again. Those that have survived are duplicates.
 //
 // A sink that wraps the inbox's own turns all this off, and so does shadow mode.
