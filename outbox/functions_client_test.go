@@ -72,6 +72,7 @@ func example(t *testing.T, language string) string {
 	page, err := os.ReadFile("../docs/guides/outbox.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Other languages\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(section, -1)
 	require.Len(t, blocks, 1)
 	return blocks[0][1]
