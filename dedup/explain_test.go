@@ -64,7 +64,7 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 			_, err = dedup.NewStore(db.Schema).Purge(t.Context(), recording, dedup.MinRetention, dedup.PurgeConfig{Batch: 1})
 			require.NoError(t, err)
 
-			plan := explain(t, conn, &pgx.QueuedQuery{SQL: recording.sent, Arguments: []any{"(128,0)", "(256,0)", "2026-01-01", 10_000, pgtype.Text{}}})
+			plan := explain(t, conn, &pgx.QueuedQuery{SQL: recording.sent, Arguments: []any{"(128,0)", "(256,0)", "2026-01-01", 10_000, pgtype.Text{}, pgtype.Text{}}})
 
 			require.NotContains(t, plan, "Seq Scan on "+db.Schema+".processed_messages")
 			require.Contains(t, plan, "Tid Range Scan on "+db.Schema+".processed_messages")

@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,12 +17,19 @@ import (
 // still in transit and transactions that are still open.
 const MinRetention = 24 * time.Hour
 
-const defaultPurgeBatch = 10_000
+const (
+	defaultPurgeBatch = 10_000
+	recordsTable      = "processed_messages"
+)
 
 // PurgeConfig holds the optional settings of a purge. The zero value works.
 type PurgeConfig struct {
 	// Consumer restricts the purge to one consumer. Empty means all consumers.
 	Consumer string
+
+	// Others adds further consumers to the purge of Consumer, each with its own retention.
+	// One scan of the table then serves them all. It requires Consumer, and defaults to none.
+	Others map[string]time.Duration
 
 	// Batch is the maximum number of rows that one transaction deletes. Defaults
 	// to 10,000.
@@ -62,11 +70,12 @@ type PurgeConfig struct {
 // short transaction, so db must be a pool or a connection. Purge waits between
 // batches to limit the load on consumers.
 //
-// It returns an error if the table is a view, is partitioned, has child tables, or is replaced meanwhile.
+// The table may be partitioned by hash. Purge returns an error if it has inheriting
+// tables, is a view, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	err = s.reportUnusedCalls(ctx, db, retention, cfg)
 	if err == nil {
-		deleted, err = s.purge(ctx, db, "processed_messages", s.queries().purge, retention, cfg, "calls")
+		deleted, err = s.purge(ctx, db, recordsTable, s.queries().purge, retention, cfg, "calls")
 	}
 	if err != nil {
 		return deleted, fmt.Errorf("purge message records older than %s (%d deleted): %w", retention, deleted, err)
@@ -88,8 +97,9 @@ func (s Store) reportUnusedCalls(ctx context.Context, db DB, retention time.Dura
 // purge scans a table and deletes rows older than retention. The query also
 // deletes from the dependent tables.
 func (s Store) purge(ctx context.Context, db DB, table, query string, retention time.Duration, cfg PurgeConfig, dependent ...string) (deleted int64, err error) {
-	if retention < MinRetention {
-		return 0, fmt.Errorf("retention is %s; it must be at least %s", retention, MinRetention)
+	retentions, shortest, err := cfg.retentions(retention)
+	if err != nil {
+		return 0, err
 	}
 	if cfg.Batch == 0 {
 		cfg.Batch = defaultPurgeBatch
@@ -97,17 +107,15 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 	if cfg.Batch < 0 {
 		return 0, fmt.Errorf("batch %d must not be negative", cfg.Batch)
 	}
-	var consumer pgtype.Int4
-	if cfg.Consumer != "" {
-		if err := CheckConsumer(cfg.Consumer); err != nil {
-			return 0, fmt.Errorf("consumer %.64q: %w", cfg.Consumer, err)
-		}
-		consumer = pgtype.Int4{Int32: ConsumerID(cfg.Consumer), Valid: true}
-	}
-	var before pgtype.Timestamptz
-	var blocks int64
-	if err := db.QueryRow(ctx, s.queries().sql("purge_start"), retention, s.queries().schema, table).Scan(pgscan.Time(&before), &blocks); err != nil {
+	var latest pgtype.Timestamptz
+	var blocks, partitions int64
+	if err := db.QueryRow(ctx, s.queries().sql("purge_start"), shortest, s.queries().schema, table).Scan(pgscan.Time(&latest), &blocks, &partitions); err != nil {
 		return 0, err
+	}
+	var consumers []int32 // nil means all
+	var cutoffs []time.Time
+	for id, own := range retentions {
+		consumers, cutoffs = append(consumers, id), append(cutoffs, latest.Time.Add(shortest-own))
 	}
 	heap := heapwalk.Tables{
 		Schema: s.queries().schema, Names: append([]string{table}, dependent...),
@@ -115,10 +123,41 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 			return db.QueryRow(ctx, sql, args...).Scan(targets...)
 		},
 	}
+	if table == recordsTable { // the other statements would confuse the rows of two partitions
+		heap.Partitions = partitions
+	}
 	return heap.Walk(ctx, blocks, cfg.Batch, func(ctx context.Context, from, to pgtype.TID, limit int) (found, gone int64, err error) {
-		err = db.QueryRow(ctx, query, from, to, before, limit, consumer).Scan(&found, &gone)
+		err = db.QueryRow(ctx, query, from, to, latest, limit, consumers, cutoffs).Scan(&found, &gone)
 		return found, gone, err
 	}, cfg.Progress)
+}
+
+// retentions returns the retention of each named consumer by its number, and the shortest one.
+// A consumer that is named twice keeps the longer time.
+func (c PurgeConfig) retentions(retention time.Duration) (byID map[int32]time.Duration, shortest time.Duration, err error) {
+	switch {
+	case retention < MinRetention:
+		return nil, 0, fmt.Errorf("retention is %s; it must be at least %s", retention, MinRetention)
+	case c.Consumer == "" && len(c.Others) > 0:
+		return nil, 0, errors.New("PurgeConfig.Others is set, but Consumer is empty")
+	case c.Consumer == "":
+		return nil, retention, nil
+	}
+	if err := CheckConsumer(c.Consumer); err != nil {
+		return nil, 0, fmt.Errorf("consumer %.64q: %w", c.Consumer, err)
+	}
+	byID, shortest = map[int32]time.Duration{ConsumerID(c.Consumer): retention}, retention
+	for name, own := range c.Others {
+		if err := CheckConsumer(name); err != nil {
+			return nil, 0, fmt.Errorf("consumer %.64q: %w", name, err)
+		}
+		if own < MinRetention {
+			return nil, 0, fmt.Errorf("retention of consumer %.64q is %s; it must be at least %s", name, own, MinRetention)
+		}
+		id := ConsumerID(name)
+		byID[id], shortest = max(byID[id], own), min(shortest, own)
+	}
+	return byID, shortest, nil
 }
 
 // TakePurgeTurn reports whether the caller gets the lease to purge the records of

@@ -140,6 +140,9 @@ func TestPurge_Refused(t *testing.T) {
 	require.ErrorContains(t, purge(dedup.MinRetention-1, dedup.PurgeConfig{}), "it must be at least 24h0m0s")
 	require.ErrorContains(t, purge(month, dedup.PurgeConfig{Batch: -1}), "must not be negative")
 	require.ErrorIs(t, purge(month, dedup.PurgeConfig{Consumer: " "}), dedup.ErrBadConsumer)
+	require.ErrorContains(t, purge(month, dedup.PurgeConfig{Others: map[string]time.Duration{"shipping": month}}), "Consumer is empty")
+	require.ErrorContains(t, purge(month, dedup.PurgeConfig{Consumer: "billing", Others: map[string]time.Duration{"shipping": 0}}), "it must be at least")
+	require.ErrorIs(t, purge(month, dedup.PurgeConfig{Consumer: "shipping", Others: map[string]time.Duration{"": month}}), dedup.ErrBadConsumer)
 	require.Equal(t, []string{"shipping old"}, b.left(t))
 
 	ctx, cancel := context.WithCancelCause(t.Context())

@@ -146,7 +146,7 @@ func TestPurge_CallsPlan(t *testing.T) {
 				_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
 				require.NoError(t, err)
 
-				plan := explain(t, conn, &pgx.QueuedQuery{SQL: recording.sent, Arguments: []any{"(128,0)", "(256,0)", "2026-01-01", 10_000, pgtype.Text{}}})
+				plan := explain(t, conn, &pgx.QueuedQuery{SQL: recording.sent, Arguments: []any{"(128,0)", "(256,0)", "2026-01-01", 10_000, pgtype.Text{}, pgtype.Text{}}})
 
 				require.NotContains(t, plan, "Seq Scan on "+b.Schema+".calls")
 				require.NotContains(t, plan, "Seq Scan on "+b.Schema+".processed_messages")

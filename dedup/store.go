@@ -43,7 +43,7 @@ func newQueries(schemaName string) *queries {
 	return &queries{
 		sql:    sql,
 		schema: schemaName,
-		purge:  schema.Qualify(heapwalk.ExpandPurgeable(sql("purge"), "$3"), schemaName),
+		purge:  schema.Qualify(heapwalk.ExpandPurgeable(sql("purge"), sqlfiles.Rule("purge_cutoff")), schemaName),
 	}
 }
 

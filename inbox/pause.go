@@ -170,7 +170,7 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 		in.writePauseBack(ctx, db)
 	}
 	p.known = state
-	p.hasBacklog.Store(state.Paused() || time.Since(state.ResumedAt) < catchUpFor)
+	p.hasBacklog.Store(leavesBacklog(state))
 	switch {
 	case state.Paused() && p.lift == nil:
 		p.lift = in.monitor.Pause()
@@ -186,6 +186,11 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 	p.misses = 0
 	p.readAt.Store(new(time.Now()))
 	return nil
+}
+
+// leavesBacklog reports whether messages of a pause may still wait.
+func leavesBacklog(state consumerpause.State) bool {
+	return state.Paused() || time.Since(state.ResumedAt) < catchUpFor
 }
 
 // writePauseBack stores the known pause again after a restore or a failover has removed it.

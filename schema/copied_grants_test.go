@@ -105,6 +105,24 @@ func TestUp_CopiesGrantsForPauses(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// A role that could take a turn to purge shares the scans without a new grant.
+func TestUp_CopiesGrantsForSharedPurges(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 22)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE (purging_at) ON semel.consumers`)
+	other, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE (settings) ON semel.consumers`)
+	b.up(t)
+
+	const request = `UPDATE semel.consumers SET purge_cutoff = now()`
+	_, err = app.Exec(t.Context(), schema.Qualify(request, b.name))
+	require.NoError(t, err)
+	b.refused(t, other, request)
+}
+
 // Roles that got their grants before migration 19 record and read alarms without new ones.
 func TestUp_CopiesGrantsForAlarms(t *testing.T) {
 	t.Parallel()

@@ -113,7 +113,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "INSERT", object: "outbox", unchecked: true},                            // not every application writes events
 		{privileges: "DELETE", object: "processed_messages", unchecked: true},                // not every application purges
 		{privileges: "DELETE", object: "dead_letters", unchecked: true},
-		{privileges: "UPDATE (purged_before, purging_at, settings, settings_at, provider_retention)", object: "consumers", unchecked: true},
+		{privileges: "UPDATE (purged_before, purging_at, settings, settings_at, provider_retention, purge_cutoff)", object: "consumers", unchecked: true},
 		{privileges: "UPDATE (paused_at, resumed_at, paused_by, pause_reason)", object: "consumers", unchecked: true},
 		{privileges: "UPDATE (retired_at)", object: "consumers", unchecked: true},
 		{privileges: "UPDATE (bucket_first, bucket_last, bucket_count)", object: "consumers", unchecked: true},

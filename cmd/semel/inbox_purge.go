@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -121,22 +122,24 @@ func chooseRetentions(ctx context.Context, c *invocation, conn *pgx.Conn, consum
 // purgeRecords deletes expired records, and the calls of messages that have no record.
 func purgeRecords(ctx context.Context, conn *pgx.Conn, store dedup.Store, retentions []recordRetention, batch int, line *output.Progress) ([]tally, error) {
 	records, calls := tally{done: "deleted"}, tally{done: "calls deleted"}
-	for _, r := range retentions {
-		if r.age <= 0 {
-			continue
-		}
-		cfg := dedup.PurgeConfig{Consumer: r.consumer, Batch: batch, Progress: scanProgress(line, "records deleted")}
-		n, err := store.Purge(ctx, conn, r.age, cfg)
-		if err != nil {
-			return nil, err
-		}
-		records.n += n
-		cfg.Progress = scanProgress(line, "calls deleted")
-		n, err = store.PurgeCalls(ctx, conn, r.age, cfg)
-		if err != nil {
-			return nil, err
-		}
-		calls.n += n
+	limited := slices.DeleteFunc(slices.Clone(retentions), func(r recordRetention) bool { return r.age <= 0 })
+	if len(limited) == 0 {
+		return []tally{records}, nil
+	}
+	first, others := limited[0], make(map[string]time.Duration)
+	for _, r := range limited[1:] {
+		others[r.consumer] = r.age
+	}
+	cfg := dedup.PurgeConfig{Consumer: first.consumer, Others: others, Batch: batch, Progress: scanProgress(line, "records deleted")}
+	var err error
+	records.n, err = store.Purge(ctx, conn, first.age, cfg)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Progress = scanProgress(line, "calls deleted")
+	calls.n, err = store.PurgeCalls(ctx, conn, first.age, cfg)
+	if err != nil {
+		return nil, err
 	}
 	if calls.n == 0 {
 		return []tally{records}, nil

@@ -1,20 +1,26 @@
--- Deletes up to $4 records older than $3 in the TID range [$1, $2), for
--- consumer $5 (NULL: all). Also deletes their calls and advances the watermark.
+-- Deletes up to $4 records older than their cutoff in the TID range [$1, $2), for the
+-- consumers $5 (NULL: all). Also deletes their calls and advances the watermark.
 -- Returns how many records it found and how many it deleted.
--- The relation purgeable is internal/postgres/heapwalk/purgeable.sql, with the cutoff $3.
+-- The relation purgeable is internal/postgres/heapwalk/purgeable.sql, with that cutoff.
+-- With partitions, the range is read in each of them.
 -- Locks: the rows it deletes, in the order of the table, then those of their
 -- consumers, which no claim takes.
 -- Index: none, a TID range scan; calls_pkey.
 WITH old AS MATERIALIZED (
-    SELECT o.ctid AS place
+    SELECT o.tableoid AS relation, o.ctid AS place
     FROM purgeable AS o
     WHERE o.ctid >= $1
       AND o.ctid < $2
-      AND ($5::int IS NULL OR o.consumer_id = $5)
+      AND o.processed_at < $3 -- spares most rows the search for their cutoff
+      AND ($5::int[] IS NULL OR o.consumer_id = ANY ($5))
     LIMIT $4
 ), gone AS (
     DELETE FROM semel.processed_messages AS p
     WHERE p.ctid = ANY (ARRAY(SELECT old.place FROM old))
+      AND ( -- a ctid repeats in each partition
+          p.tableoid = 'semel.processed_messages'::regclass
+          OR (p.tableoid, p.ctid) IN (SELECT old.relation, old.place FROM old)
+      )
       AND p.processed_at < $3 -- recheck: a replay may have claimed the row meanwhile
     RETURNING p.consumer_id, p.message_id, p.processed_at, p.outcome, p.message_text
 ), called AS MATERIALIZED ( -- one index lookup per message: OFFSET prevents a scan of all calls

@@ -1,4 +1,4 @@
--- Deletes up to $4 calls older than $3 in the TID range [$1, $2), for consumer
+-- Deletes up to $4 calls older than their cutoff in the TID range [$1, $2), for the consumers
 -- $5 (NULL: all). Keeps calls that have a message record, an unknown outcome or
 -- a lease. Returns the numbers found and deleted, which differ after concurrent
 -- changes.
@@ -9,7 +9,8 @@ WITH old AS MATERIALIZED (
     WHERE o.ctid >= $1
       AND o.ctid < $2
       AND o.updated_at < $3
-      AND ($5::int IS NULL OR o.consumer_id = $5)
+      AND o.updated_at < /* states/purge_cutoff.sql */
+      AND ($5::int[] IS NULL OR o.consumer_id = ANY ($5))
       AND o.state NOT IN (1, 4) -- started, unknown
       AND coalesce(o.lease_until, o.updated_at) < $3 -- not leased
       AND NOT EXISTS (

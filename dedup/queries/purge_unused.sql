@@ -1,5 +1,5 @@
--- Reports up to $4 unused calls in the TID range [$1, $2), for consumer $5 (NULL: all),
--- before the purge deletes records older than $3. The extra day covers an answer that
+-- Reports up to $4 unused calls in the TID range [$1, $2), for the consumers $5 (NULL: all),
+-- before the purge deletes records older than their cutoff. The extra day covers an answer that
 -- came after its message's end. Returns the numbers found and changed.
 -- Locks: the rows it changes. Index: none, a TID range scan; processed_messages_pkey.
 WITH old AS MATERIALIZED (
@@ -7,8 +7,8 @@ WITH old AS MATERIALIZED (
     FROM semel.calls AS o
     WHERE o.ctid >= $1
       AND o.ctid < $2
-      AND o.updated_at < $3::timestamptz + interval '1 day'
-      AND ($5::int IS NULL OR o.consumer_id = $5)
+      AND o.updated_at - interval '1 day' < /* states/purge_cutoff.sql */
+      AND ($5::int[] IS NULL OR o.consumer_id = ANY ($5))
       AND o.state = 2 -- done
       AND o.resolved_by IS NULL
       AND (

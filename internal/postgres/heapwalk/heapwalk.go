@@ -35,7 +35,12 @@ type Progress func(deleted int64, part float64)
 // limit the load, it waits between steps for twice the step's duration, up to
 // one second.
 func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Progress) (deleted int64, err error) {
-	size := int64(firstBlocks)
+	return walk(ctx, blocks, maxBlocks, batch, step, progress)
+}
+
+// walk is [Walk] with steps of at most largest blocks.
+func walk(ctx context.Context, blocks, largest int64, batch int, step Step, progress Progress) (deleted int64, err error) {
+	size := min(firstBlocks, largest)
 	for at := int64(0); at < blocks; {
 		end := min(at+size, blocks)
 		began := time.Now()
@@ -52,7 +57,7 @@ func Walk(ctx context.Context, blocks int64, batch int, step Step, progress Prog
 		case full:
 			size = max(size/2, 1)
 		case found < int64(batch)/2:
-			size = min(size*2, maxBlocks)
+			size = min(size*2, largest)
 		}
 		if progress != nil {
 			progress(deleted, float64(at)/float64(blocks))

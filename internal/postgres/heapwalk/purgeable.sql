@@ -1,4 +1,4 @@
--- The records that a purge may delete, because they are older than :cutoff. A record stays
+-- The records that a purge may delete, because they are older than the cutoff. A record stays
 -- while its message is stored, has an undecided dead letter, or has a call with an unknown outcome.
 -- A record that was manually dated before 2000 stays too: its age is unknown.
 -- A copy finds some messages only through an alias or a reused id. Those records stay
@@ -8,13 +8,13 @@
 -- every record, and start a JIT compilation for each batch.
 -- Locks: nothing. Index: dead_letters_consumer_id_message_id_idx, processed_messages_pkey,
 -- dead_letters_consumer_id_message_id_fingerprint_idx, calls_open_idx.
-SELECT o.ctid, o.consumer_id
+SELECT o.tableoid, o.ctid, o.consumer_id, o.processed_at
 FROM (
-    SELECT ctid, consumer_id, message_id, fingerprint, outcome, processed_at
+    SELECT tableoid, ctid, consumer_id, message_id, fingerprint, outcome, processed_at
     FROM semel.processed_messages
     WHERE (outcome = 2 AND starts_with(message_text, 'alias of ')) IS NOT TRUE
     UNION ALL
-    SELECT a.ctid, a.consumer_id, a.message_id, a.fingerprint, a.outcome, a.processed_at
+    SELECT a.tableoid, a.ctid, a.consumer_id, a.message_id, a.fingerprint, a.outcome, a.processed_at
     FROM semel.processed_messages AS a
     LEFT JOIN LATERAL (
         SELECT m.outcome IN (4, 5) OR m.processed_at >= :cutoff AS stays -- stored, dead

@@ -32,6 +32,10 @@ type Tables struct {
 	Lookup Lookup
 	Schema string
 	Names  []string
+
+	// Partitions is the number of partitions of the first table. Set it only for a step
+	// that reads its range in each of them, and tells their rows apart by tableoid.
+	Partitions int64
 }
 
 // Walk is [Walk] with a check at the start and before each step. It returns an
@@ -41,7 +45,8 @@ func (t Tables) Walk(ctx context.Context, blocks int64, batch int, step Step, pr
 	if err := t.check(ctx, oids); err != nil {
 		return 0, err
 	}
-	return Walk(ctx, blocks, batch, func(ctx context.Context, from, to pgtype.TID, limit int) (int64, int64, error) {
+	largest := max(maxBlocks/max(t.Partitions, 1), 1)
+	return walk(ctx, blocks, largest, batch, func(ctx context.Context, from, to pgtype.TID, limit int) (int64, int64, error) {
 		if err := t.check(ctx, oids); err != nil {
 			return 0, 0, err
 		}
@@ -50,14 +55,15 @@ func (t Tables) Walk(ctx context.Context, blocks int64, batch int, step Step, pr
 }
 
 func (t Tables) check(ctx context.Context, oids map[string]int64) error {
-	for _, name := range t.Names {
+	for i, name := range t.Names {
 		var oid int64
 		var plain bool
 		err := t.Lookup(ctx, tableSQL, []any{t.Schema, name}, []any{&oid, &plain})
+		expectsPartitions := i == 0 && t.Partitions > 0
 		switch {
 		case err != nil:
 			return fmt.Errorf("inspect table %s.%s: %w", t.Schema, name, err)
-		case !plain:
+		case !plain && !expectsPartitions:
 			return fmt.Errorf("table %s.%s is partitioned, has child tables, or is a view: make it a plain table, or turn the purge off and remove old rows manually", t.Schema, name)
 		case oids[name] != 0 && oids[name] != oid:
 			return fmt.Errorf("table %s.%s was replaced during the purge: purge again", t.Schema, name)

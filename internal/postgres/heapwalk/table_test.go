@@ -56,6 +56,9 @@ func TestTables_NotPlain(t *testing.T) {
 			refused(records.PurgeCalls(ctx, db.Pool, dedup.MinRetention, dedup.PurgeConfig{}))
 			refused(records.Purge(ctx, db.Pool, dedup.MinRetention, dedup.PurgeConfig{}))
 
+			if name == "Partitioned" { // the records may be; see case V4
+				return
+			}
 			db = pgtest.New(t) // otherwise the purge would refuse calls first
 			records = dedup.NewStore(db.Schema)
 			change("processed_messages", "consumer_id")

@@ -37,6 +37,9 @@ func Load(files embed.FS, schemaName string) Set {
 	}
 }
 
+// Rule returns a file of the folder states, for a statement that is put together in Go.
+func Rule(name string) string { return read(states, "states/"+name+".sql") }
+
 // read returns a file with the rules that it includes.
 func read(files embed.FS, path string) string {
 	text, err := files.ReadFile(path)

@@ -1,0 +1,110 @@
+package inbox_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// purger starts a consumer that has had a turn to purge, with records of 3, 10 and 30 days.
+// It returns the consumer's next turn, which returns the number of deleted rows.
+func (b *testBundle) purger(t *testing.T, consumer string, retention time.Duration) (turn func() int64) {
+	t.Helper()
+	in := b.InboxOn(t, b.Pool, consumer, effect, inbox.Config{Retention: retention})
+	require.NoError(t, in.Ready(t.Context()))
+	b.Exec(t, `UPDATE consumers SET purging_at = now() WHERE name = $1`, consumer)
+	for _, age := range []string{"3 days", "10 days", "30 days"} {
+		b.insertRecords(t, consumer, age, 1, age)
+	}
+	return func() int64 {
+		purged, err := inbox.PurgeOnce(t.Context(), in)
+		require.NoError(t, err)
+		return purged
+	}
+}
+
+// purgeStates returns the number of each consumer's records, and the age of its watermark in days.
+func (b *testBundle) purgeStates(t *testing.T) []string {
+	t.Helper()
+	rows, err := b.Pool.Query(t.Context(), `
+		SELECT concat_ws(' ', name, (SELECT count(*) FROM processed_messages WHERE consumer_id = c.id), round(extract(epoch FROM now() - purged_before) / 86400))
+		FROM consumers AS c ORDER BY name`)
+	require.NoError(t, err)
+	states, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	return states
+}
+
+// Case V2: the purge of each consumer read the whole table. Now a consumer's turn leaves
+// a request, and one scan serves all requests, each with its own retention.
+func TestPurge_OneScanServesAll(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	turns := make(map[string]func() int64)
+	for consumer, days := range map[string]time.Duration{"scans": 7, "short": 2, "long": 20, "paused": 2, "gap": 2, "stopped": 2, "older": 7} {
+		turns[consumer] = b.purger(t, consumer, days*day)
+	}
+	b.Exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state, updated_at)
+		SELECT id, message_id('no record'), 'pay', name, 2, now() - interval '10 days' FROM consumers WHERE name IN ('short', 'long')`)
+	for consumer, turn := range turns {
+		if consumer != "stopped" {
+			require.Zero(t, turn(), "%s only leaves a request", consumer)
+		}
+	}
+	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "paused", "ann", "")
+	require.NoError(t, err)
+	require.NoError(t, lostcommits.NewStore(b.Schema).Note(t.Context(), b.Pool, lostcommits.Loss{
+		ID: pgtype.UUID{Valid: true}, Consumer: "gap", Source: "gap", Since: time.Now(), Until: time.Now(),
+		Gap: &lostcommits.Gap{Partition: lostcommits.Partition{Topic: "payments"}, From: 1, To: 2},
+	}))
+	_, err = dedup.NewStore(b.Schema).Purge(t.Context(), b.Pool, 2*day, dedup.PurgeConfig{Consumer: "older"}) // as an earlier release does
+	require.NoError(t, err)
+
+	require.EqualValues(t, 6+1, turns["scans"](), "records and a call")
+
+	require.Equal(t, []string{"gap 3", "long 2 30", "older 0 3", "paused 3", "scans 1 10", "short 0 3", "stopped 3"}, b.purgeStates(t))
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE consumer_id = consumer_id('long')`))
+	b.insertRecords(t, "short", "late", 1, "3 days")
+	require.Zero(t, turns["short"](), "a consumer that was served does not scan at its next turn")
+}
+
+// Case V2: a request holds the cutoff of the process that purges. Another process of that
+// consumer starts with a shorter retention, which must not reach the scan.
+func TestPurge_IgnoresRecordedSettings(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	scans, long := b.purger(t, "scans", 7*day), b.purger(t, "long", 20*day)
+	require.Zero(t, scans()+long())
+	require.NoError(t, b.InboxOn(t, b.Pool, "long", effect, inbox.Config{Retention: 2 * day}).Ready(t.Context()))
+
+	scans()
+
+	require.Equal(t, []string{"long 2 30", "scans 1 10"}, b.purgeStates(t))
+}
+
+// A role that may not leave a request purges its own records at each turn.
+func TestPurge_AloneWithoutTheGrant(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.purger(t, "billing", 7*day)
+	b.insertRecords(t, "shipping", "old-", 2, "15 days")
+	pool := b.asApplication(t)
+	b.Exec(t, `REVOKE UPDATE (purge_cutoff) ON consumers FROM `+pool.Config().ConnConfig.User)
+	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{})
+	require.NoError(t, in.Ready(t.Context()))
+
+	purged, err := inbox.PurgeOnce(t.Context(), in)
+
+	require.NoError(t, err)
+	require.EqualValues(t, 2, purged)
+}
