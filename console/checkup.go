@@ -32,6 +32,7 @@ func (h *Handler) readCheckup(ctx context.Context) (*checkup, error) {
 		add(server.Durability()...)
 		add(server.Vacuum()...)
 	}
+	add(doctor.Layout(ctx, h.pool, h.cfg.Schema)...)
 	add(doctor.Retries(consumers)...)
 	add(doctor.DeadLetters(consumers)...)
 	add(doctor.ProviderRetentions(ctx, h.pool, h.cfg.Schema, consumers)...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/tables/responses"
 	"github.com/semel-go/semel/schema"
 )
@@ -30,8 +31,8 @@ const (
 // turns with the service's consumers, so that together they leave 2 connections free.
 //
 // Before its first purge, Run checks the installation. It returns an error if the schema is
-// missing, too old or too new, or if the role lacks a privilege that requests need. Other
-// errors, such as an outage, are logged and retried.
+// missing, too old or too new, or if the role lacks a privilege that requests need. It
+// also refuses tables that Citus distributes. Other errors, such as an outage, are logged and retried.
 func (k *Keys) Run(ctx context.Context) error {
 	k.shared.CompareAndSwap(nil, control.Permits(ctx, k.pool.Pool))
 	store, checked := responses.NewStore(k.cfg.Schema), false
@@ -64,6 +65,14 @@ func (k *Keys) check(ctx context.Context) error {
 	if err := schema.Check(ctx, k.pool, k.cfg.Schema); err != nil {
 		return err
 	}
+	tables, err := layout.Read(ctx, k.pool, k.cfg.Schema)
+	if err != nil {
+		return err
+	}
+	if err := tables.CheckLocal(); err != nil {
+		return err
+	}
+	tables.ReportMissingSetup(ctx, k.log)
 	var allowed bool
 	if err := k.pool.QueryRow(ctx, k.sql("access")).Scan(&allowed); err != nil {
 		return databaseError("check the privileges", err)
@@ -75,5 +84,6 @@ func (k *Keys) check(ctx context.Context) error {
 }
 
 func isMisinstalled(err error) bool {
-	return errors.Is(err, schema.ErrOutdated) || errors.Is(err, schema.ErrTooNew) || errors.Is(err, schema.ErrForbidden)
+	return errors.Is(err, schema.ErrOutdated) || errors.Is(err, schema.ErrTooNew) || errors.Is(err, schema.ErrForbidden) ||
+		errors.Is(err, layout.ErrUnsupported)
 }

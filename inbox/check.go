@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/perpool"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/postgres/sequences"
@@ -130,6 +131,9 @@ func (in *Inbox) check(ctx context.Context) error {
 	if err := schema.CheckAccess(ctx, conn, in.cfg.Schema, schema.Application); err != nil {
 		return err
 	}
+	if err := in.checkLayout(ctx, conn); err != nil {
+		return err
+	}
 	if err := in.checkSequences(ctx, conn); err != nil {
 		return err
 	}
@@ -238,6 +242,16 @@ func (in *Inbox) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
 }
 
 func (in *Inbox) explainPooler(err error) error { return pooler.Explain(err, in.startup.pooled.Load()) }
+
+// checkLayout refuses tables on which every claim would fail, and reports Citus without its set-up.
+func (in *Inbox) checkLayout(ctx context.Context, conn *pgxpool.Conn) error {
+	tables, err := layout.Read(ctx, conn, in.cfg.Schema)
+	if err != nil {
+		return err
+	}
+	tables.ReportMissingSetup(ctx, in.log())
+	return tables.CheckClaims()
+}
 
 // checkSequences detects a database that was restored or replicated without its sequences.
 // New messages would overtake the stored ones, and new dead letters collide with old ones.

@@ -160,6 +160,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		if usable {
 			add(doctor.Rights(ctx, conn, d.schema))
 			add(doctor.SharedSchema(ctx, conn, d.schema)...)
+			add(doctor.Layout(ctx, conn, d.schema)...)
 			recorded, loadErr = dedup.NewStore(d.schema).LoadSettings(ctx, conn)
 		}
 		consumers = doctor.Consumers(recorded, d.consumer, time.Duration(d.retention))

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -24,6 +25,7 @@ func migrateCommands() []command {
 		{name: "status", synopsis: " [flags]", summary: "Show which migrations are applied.", declare: migrateStatus},
 		{name: "print", synopsis: " [flags]", summary: "Print the SQL for a DBA, goose or golang-migrate; needs no database.", declare: migratePrint},
 		{name: "grants", synopsis: " [flags]", summary: "Print the minimal privileges for database roles.", declare: migrateGrants},
+		{name: "citus", synopsis: " [flags]", summary: "Print the SQL that a Citus cluster needs once; needs no database.", declare: migrateCitus},
 	}
 }
 
@@ -254,6 +256,13 @@ func migrateGrants(c *invocation) runFunc {
 			return c.usage("name a database role: -application, -operator, -relay or -writer")
 		}
 		_, err := io.WriteString(c.stdout, sql.String())
+		return err
+	}
+}
+
+func migrateCitus(c *invocation) runFunc {
+	return func(context.Context) error {
+		_, err := io.WriteString(c.stdout, layout.CitusSetup(c.schema))
 		return err
 	}
 }

@@ -39,6 +39,15 @@ func TestMigrateGrants(t *testing.T) {
 	requireGolden(t, "grants.txt", r.stdout)
 }
 
+// Package internal/suite/citus runs this SQL on a cluster.
+func TestMigrateCitus(t *testing.T) {
+	t.Parallel()
+
+	r := semel(t, "", "migrate", "citus", "-schema", `it's "mine"`)
+	require.Zero(t, r.code, r.stderr)
+	requireGolden(t, "citus.txt", r.stdout)
+}
+
 // An operator can read everything and change nothing.
 func TestMigrateGrants_Operator(t *testing.T) {
 	t.Parallel()

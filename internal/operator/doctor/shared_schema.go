@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
 )
@@ -81,5 +82,8 @@ func foreignTables(ctx context.Context, db DB, schemaName, query string) ([]stri
 		own[match[1]] = true
 	}
 	tables, err := texts(ctx, db, query, schemaName)
-	return slices.DeleteFunc(tables, func(table string) bool { return own[table] }), err
+	isOwn := func(table string) bool {
+		return own[table] || strings.HasPrefix(table, layout.Anchor) // Citus appends a number for the anchor's shard
+	}
+	return slices.DeleteFunc(tables, isOwn), err
 }

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -29,6 +31,9 @@ type Relay struct {
 
 	// usable reports that the start checks passed when they last ran.
 	usable atomic.Bool
+
+	// reportSetup keeps the repeated checks of Ready and reopen out of the log.
+	reportSetup sync.Once
 
 	// attempts is cancelled by EndAttempts.
 	attempts    context.Context //nolint:containedctx // It is a signal for all runs.
@@ -118,6 +123,14 @@ func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 	if err := schema.CheckAccess(ctx, pool, cfg.Schema, schema.Relay); err != nil {
 		return nil, err
 	}
+	tables, err := layout.Read(ctx, pool, cfg.Schema)
+	if err != nil {
+		return nil, err
+	}
+	if err := tables.CheckLocal(); err != nil {
+		return nil, err
+	}
+	r.reportSetup.Do(func() { tables.ReportMissingSetup(ctx, r.env.log) })
 	return openTable(ctx, r.env)
 }
 

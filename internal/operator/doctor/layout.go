@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"context"
+
+	"github.com/semel-go/semel/internal/postgres/layout"
+)
+
+const layoutCheck = "layout"
+
+// Layout reports tables on which no claim can work, and whether Citus has its set-up.
+// It has no finding for a usable schema without Citus.
+func Layout(ctx context.Context, db DB, schemaName string) []Finding {
+	tables, err := layout.Read(ctx, db, schemaName)
+	if err != nil {
+		return []Finding{QueryFailed(layoutCheck, "", err)}
+	}
+	switch refusal := tables.CheckClaims(); {
+	case refusal != nil:
+		return []Finding{{
+			Check: layoutCheck, Level: Problem, Found: refusal.Error(),
+			Why: "consumers do not start, and running ones report an outage", Do: "stop all programs, and convert the table",
+		}}
+	case tables.NeedsSetup:
+		return []Finding{{
+			Check: layoutCheck, Level: Problem, Found: "Citus may commit a worker's writes before the claim or the event",
+			Why: "a crash of the coordinator can double effects and lose events", Do: "apply the output of semel migrate citus",
+		}}
+	case tables.Citus:
+		return []Finding{{Check: layoutCheck, Level: OK, Found: "Citus commits claims and events together with the workers' writes"}}
+	}
+	return nil
+}

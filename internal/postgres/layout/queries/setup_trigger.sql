@@ -1,0 +1,2 @@
+CREATE OR REPLACE TRIGGER citus_anchor BEFORE INSERT OR UPDATE OR DELETE ON semel.semel_table
+    FOR EACH STATEMENT EXECUTE FUNCTION semel.citus_anchor();
