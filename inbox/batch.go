@@ -162,6 +162,10 @@ func (t *task) mayShare() bool {
 	return t.Plan.Work == result.Handle && neverFailed
 }
 
+// awaitsItsPoll reports whether the task waits for the other rows of the worker's poll, so that they
+// form a batch. With a codec it does not, because each of them may call a key service.
+func (t *task) awaitsItsPoll() bool { return t.Row != nil && t.entry.Shares && t.in.cfg.Codec == nil }
+
 // handleGroup is [task.handle] for messages that share a slot. It makes their first attempt
 // in one transaction. A message gets a goroutine of its own only if it may have to wait.
 func (in *Inbox) handleGroup(group []*schedule.Entry) {
@@ -260,11 +264,13 @@ func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []res
 		}
 	}
 
+	t := policy.Transaction{Messages: len(jobs), Began: began, Ended: time.Now(), Handlers: jobs[0].HandlerTime(), Undone: undone >= 0}
 	b := &in.batchSize
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.Size
-	b.BatchSize = b.After(len(jobs), time.Since(began), undone >= 0)
+	b.BatchSize = b.After(t)
+	in.runner.SetBatchLockTimeout(b.LockTimeout())
 	if b.Size != before {
 		in.schedule.SetGroupSize(b.Size)
 	}

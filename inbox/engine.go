@@ -66,6 +66,9 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 	t.delivery, t.size = d, len(d.Message.Payload)
 	t.entry.Intake = r.intake
 	t.Context = r.handlers
+	if t.Row != nil && !r.budget.fits(t.size) { // only the appended rows may be able to make room
+		r.in.schedule.Dispatch()
+	}
 	if err := r.budget.take(ctx, r.drain.begun, t.size); err != nil {
 		return err
 	}
@@ -76,7 +79,11 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 		return ErrDraining
 	}
 	r.unanswered.Add(1)
-	r.in.schedule.Enter(&t.entry)
+	if t.awaitsItsPoll() {
+		r.in.schedule.Append(&t.entry)
+	} else {
+		r.in.schedule.Enter(&t.entry)
+	}
 	r.watchRevocation(d.Revoked)
 	return nil
 }

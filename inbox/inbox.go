@@ -150,6 +150,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
+	in.runner.SetBatchLockTimeout(in.batchSize.LockTimeout())
 	in.monitor = availability.New(availability.Config{
 		Schedule: in.schedule,
 		Gates:    cfg.Gates,

@@ -120,6 +120,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	w := newWorker(in)
 	in.serve(ctx, w, draining, func(r *run) {
 		r.helpers.Go(func() { in.purge(ctx) })
+		r.helpers.Go(func() { in.checkDates(ctx) })
 		r.helpers.Go(func() { in.catchUpSettings(ctx) })
 		r.helpers.Go(func() { in.lossWatch.run(ctx, r.drain.ended) })
 		w.run(ctx, r)
@@ -324,8 +325,7 @@ func (b *budget) take(ctx context.Context, stopping <-chan struct{}, size int) e
 func (b *budget) try(size int) (room <-chan struct{}, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	fits := b.messages < b.maxMessages && b.bytes+size <= b.maxBytes
-	if fits || b.messages == 0 {
+	if b.hasRoom(size) {
 		b.messages++
 		b.bytes += size
 		return nil, true
@@ -334,6 +334,17 @@ func (b *budget) try(size int) (room <-chan struct{}, ok bool) {
 		b.room = make(chan struct{})
 	}
 	return b.room, false
+}
+
+// fits reports whether a message would get room without a wait.
+func (b *budget) fits(size int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.hasRoom(size)
+}
+
+func (b *budget) hasRoom(size int) bool {
+	return b.messages == 0 || b.messages < b.maxMessages && b.bytes+size <= b.maxBytes
 }
 
 func (b *budget) give(size int) {

@@ -22,8 +22,7 @@ const (
 	checkDatesEvery = time.Minute
 )
 
-// stuckRows readies the rows that wait for a predecessor that is gone, or for a wrong time.
-// It belongs to the worker.
+// stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the worker.
 //
 // A process with [PerKey] removes a row without readying the next one of its key. In a rolling
 // deploy, a process with [Strict] stores rows behind such a row. Their keys would stall.
@@ -31,7 +30,6 @@ type stuckRows struct {
 	in                    *Inbox
 	search                stored.Search
 	nextSearch, nextSweep time.Time
-	nextDateCheck         time.Time
 	logged                throttle
 }
 
@@ -44,9 +42,6 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	if time.Now().After(s.nextSweep) {
 		s.sweep(ctx) // before the poll, so that later rows do not overtake those that it readies
 		s.nextSweep = time.Now().Add(sweepEvery)
-	}
-	if time.Now().After(s.nextDateCheck) {
-		s.checkDates(ctx)
 	}
 	began := time.Now()
 	if began.Before(s.nextSearch) {
@@ -67,16 +62,6 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	return true
 }
 
-// checkDates readies the rows that were written while the database's clock was fast.
-// It reads all delayed rows, so it runs less often if they are many.
-func (s *stuckRows) checkDates(ctx context.Context) {
-	began := time.Now()
-	if n, _ := s.in.rows.ResumeFuture(ctx, s.in.watched); n > 0 {
-		s.in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
-	}
-	s.nextDateCheck = time.Now().Add(max(checkDatesEvery, searchShare*time.Since(began)))
-}
-
 // sweep frees the rows behind a parked row that no longer counts, and with [PerKey] behind any row.
 // It is rare, so that a process with PerKey seldom undoes the order of the others during a deploy.
 func (s *stuckRows) sweep(ctx context.Context) {
@@ -89,5 +74,20 @@ func (s *stuckRows) sweep(ctx context.Context) {
 	}
 	if n, _ := in.rows.ResumeAll(ctx, in.watched); n > 0 {
 		in.log().WarnContext(ctx, "readied messages whose ordering is off", slog.Int64("messages", n))
+	}
+}
+
+// checkDates readies the rows that were written while the database's clock was fast, until ctx ends.
+// It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
+func (in *Inbox) checkDates(ctx context.Context) {
+	for {
+		began := time.Now()
+		if n, _ := in.rows.ResumeFuture(ctx, in.watched); n > 0 {
+			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
+			signal(in.rowReady)
+		}
+		if !sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
+			return
+		}
 	}
 }

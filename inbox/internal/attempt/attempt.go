@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -18,7 +19,7 @@ import (
 // and key, and all or none must have a row. If one fails, all get [result.Undone].
 func (r *Runner) Run(ctx context.Context, jobs []*Job, results []result.Result) {
 	for _, j := range jobs {
-		j.server = durable.Server{}
+		j.server, j.handlerTime = durable.Server{}, 0
 	}
 	r.run(ctx, jobs, results)
 	for i, j := range jobs {
@@ -65,6 +66,9 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).conclude); p != nil {
 		return p, res
 	}
+	if res := tx.leaveTogether(ctx); res.Kind != 0 {
+		return nil, res
+	}
 	return nil, tx.commit(ctx)
 }
 
@@ -106,6 +110,8 @@ func (*transaction) check(_ context.Context, p *part) result.Result {
 // workAll runs the handlers. Those of a batch share one goroutine, because a switch for each
 // would cost more than the batch's claim.
 func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
+	began := time.Now()
+	defer func() { tx.parts[0].handlerTime = time.Since(began) }()
 	if !tx.isBatch() {
 		return tx.each(ctx, (*transaction).work)
 	}

@@ -85,6 +85,7 @@ func setup(t *testing.T) *testBundle {
 		HandlerTimeout: time.Minute, LockTimeout: time.Minute, StatementTimeout: time.Minute,
 	}, stored.New(db.Schema, time.Minute).Of(dedup.ConsumerID("shipping")))
 	runner.BatchTime = time.Minute
+	runner.SetBatchLockTimeout(10 * time.Millisecond)
 	require.NoError(t, runner.ReadSettings(t.Context(), db.Pool))
 	return &testBundle{DB: db, runner: runner}
 }

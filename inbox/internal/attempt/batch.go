@@ -16,13 +16,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
 const (
-	// batchLockTimeout is short, because all messages of a batch would wait for one lock.
-	batchLockTimeout = 10 * time.Millisecond
-
 	// maxBatchTime is the longest time until a batch's COMMIT. It bounds the delay that a
 	// slow handler causes its neighbours, unless that handler ignores its context.
 	maxBatchTime = time.Second
@@ -64,6 +62,9 @@ type userCall struct {
 	part *part
 	view *handlerTx
 }
+
+// SetBatchLockTimeout sets the lock_timeout of the next batches. It is at least a millisecond.
+func (r *Runner) SetBatchLockTimeout(d time.Duration) { r.batchLockTimeout.Store(d.Milliseconds()) }
 
 // runBatch handles several jobs in one transaction. The end of any job's context ends it.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
@@ -119,15 +120,13 @@ func (p *part) resultInBatch(cause *part, res result.Result) result.Result {
 	return own
 }
 
-// queueBatch queues the settings of a batch. If claim is set, one statement claims all its messages.
-func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
+// queueBatch queues the settings of a batch, one claim for all its messages, and their checks.
+func (tx *transaction) queueBatch(b *pgx.Batch) {
 	r := tx.runner
+	lock := strconv.FormatInt(max(r.batchLockTimeout.Load(), 1), 10) // 0 would mean no limit
 	idle := strconv.FormatInt((r.cfg.HandlerTimeout + r.cfg.WatchdogGrace).Milliseconds(), 10)
-	settings := b.Queue(r.sql("batch_settings"), r.batchLimits.Lock(), idle)
+	settings := b.Queue(r.sql("batch_settings"), lock, idle)
 	b.Queue(r.sql("batch_guard"))
-	if !claim {
-		return
-	}
 	settings.QueryRow(func(row pgx.Row) error {
 		var common receipt
 		var server durable.Server
@@ -137,10 +136,72 @@ func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
 		}
 		return err
 	})
-	b.Queue(r.sql("batch_claim"), tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
+	claim := "batch_claim"
+	if tx.parts[0].Row != nil {
+		claim = "batch_reclaim"
+	}
+	b.Queue(r.sql(claim), tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
 		tx.batch.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
 		return nil
 	})
+	var unordered []*part
+	for i := range tx.parts {
+		p := &tx.parts[i]
+		r.queueChecks(b, p.Job, &p.checks)
+		switch {
+		case p.Row == nil:
+		case p.Ordered: // the row keeps its key's place until the handlers have run
+			p.leavesWithBatch = !r.swapsSettings.Load()
+		default:
+			unordered = append(unordered, p)
+		}
+	}
+	r.queueRemoval(b, unordered)
+}
+
+// queueRemoval removes the rows of some parts in one statement. If one is missing, no part counts as removed.
+func (r *Runner) queueRemoval(b *pgx.Batch, parts []*part) {
+	if len(parts) == 0 {
+		return
+	}
+	rows := make([]*stored.Row, len(parts))
+	for i, p := range parts {
+		rows[i] = p.Row
+	}
+	r.rows.QueueRemoveAllTaken(b, rows, func() {
+		for _, p := range parts {
+			p.removed = true
+		}
+	})
+}
+
+// leaveTogether removes the ordered rows of a batch and readies their successors, in one round trip.
+func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
+	var parts []*part
+	var keys []pgtype.Int8
+	for i := range tx.parts {
+		if p := &tx.parts[i]; p.leavesWithBatch {
+			parts, keys = append(parts, p), append(keys, p.Row.Key)
+		}
+	}
+	if len(parts) == 0 {
+		return result.Result{}
+	}
+	r, b := tx.runner, &pgx.Batch{}
+	r.rows.QueueLockAll(b, keys)
+	r.queueRemoval(b, parts)
+	for _, p := range parts {
+		r.rows.QueueNext(b, p.Row.Key, &p.readied)
+	}
+	tx.limit(r.cfg.StatementTimeout)
+	defer tx.limit(0)
+	if err := tx.SendBatch(context.WithoutCancel(ctx), b).Close(); err != nil || !parts[0].removed {
+		return result.Result{Kind: result.Undone, Err: err}
+	}
+	for _, p := range parts {
+		p.reach(&p.ctx, Leaving)
+	}
+	return result.Result{}
 }
 
 // findBatchDuplicates gives each unclaimed part of a batch its record. If a record is
@@ -148,6 +209,9 @@ func (tx *transaction) queueBatch(b *pgx.Batch, claim bool) {
 func (tx *transaction) findBatchDuplicates(ctx context.Context) result.Result {
 	if tx.batch.unclaimed == 0 {
 		return result.Result{}
+	}
+	if tx.parts[0].Row != nil { // the row of a settled message needs a follow-up
+		return result.Result{Kind: result.Undone}
 	}
 	ids := make([]pgtype.UUID, len(tx.parts))
 	for i := range tx.parts {

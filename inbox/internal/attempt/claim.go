@@ -53,24 +53,18 @@ func (tx *transaction) queueOpening(b *pgx.Batch, outcome handler.Outcome) (sing
 	options, limits := r.cfg.TxOptions, r.limits
 	switch {
 	case tx.isBatch():
-		options.CommitQuery, limits = batchCommit, r.batchLimits
+		options.CommitQuery = batchCommit
 	case outcome == handler.Stored:
 		limits = r.storeLimits
 	}
 	b.BeginTx(options)
-	if !tx.isBatch() || tx.parts[0].Row != nil {
-		singles = len(tx.parts)
-	}
-	for i := range singles {
-		r.queueClaim(b, tx.parts[i].Job, outcome, limits)
-	}
 	if tx.isBatch() {
-		tx.queueBatch(b, singles == 0)
+		tx.queueBatch(b)
+		return 0
 	}
-	for i := range tx.parts {
-		r.queueAfterClaim(b, &tx.parts[i])
-	}
-	return singles
+	r.queueClaim(b, tx.parts[0].Job, outcome, limits)
+	r.queueAfterClaim(b, &tx.parts[0])
+	return 1
 }
 
 func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome, limits dedup.Limits) {

@@ -29,7 +29,7 @@ func (tx *transaction) conclude(ctx context.Context, p *part) result.Result {
 	}
 	err := record(context.WithoutCancel(ctx), p)
 	switch {
-	case err == nil && p.Row != nil && !p.removed:
+	case err == nil && p.Row != nil && !p.removed && !p.leavesWithBatch:
 		return result.Result{Kind: result.Gone}
 	case err == nil:
 		return result.Result{}
@@ -49,8 +49,10 @@ func mayBeDueToSettings(err error) bool {
 	return sqlstate.Of(err) != "" && !sqlstate.IsCollision(err) && !sqlstate.IsOutage(err)
 }
 
-// leavesLate reports whether a row or a dead letter changes after the handler.
-func (j *Job) leavesLate() bool { return j.Row != nil && (j.Ordered || j.Replay != nil) }
+// leavesLate reports whether a row or a dead letter changes after this part's handler.
+func (p *part) leavesLate() bool {
+	return p.Row != nil && (p.Ordered || p.Replay != nil) && !p.leavesWithBatch
+}
 
 // recordOutcome writes an outcome that the handler chose, removes an ordered row and
 // resolves a replayed dead letter.

@@ -75,8 +75,10 @@ type Runner struct {
 	rows     *stored.Table
 	barrier  *durable.Barrier
 
-	limits      dedup.Limits
-	batchLimits dedup.Limits
+	limits dedup.Limits
+
+	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
+	batchLockTimeout atomic.Int64
 
 	// storeLimits are short, because a worker may hold the record of a stored copy.
 	storeLimits dedup.Limits
@@ -111,7 +113,6 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),
 		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
-		batchLimits: dedup.NewLimits(batchLockTimeout, idle),
 		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
 
 		preparedTypes: newPreparedTypes(),
@@ -165,7 +166,12 @@ type Job struct {
 	reserved bool
 
 	routing twopass.Routing
+
+	handlerTime time.Duration
 }
+
+// HandlerTime returns how long the handlers of the latest transaction took. In a batch, the first job has it.
+func (j *Job) HandlerTime() time.Duration { return j.handlerTime }
 
 // Routing returns the choice of a Mux in the latest handler that has succeeded.
 func (j *Job) Routing() twopass.Routing { return j.routing }

@@ -60,6 +60,9 @@ type part struct {
 	// of its key became ready.
 	removed, readied bool
 
+	// leavesWithBatch reports that [transaction.leaveTogether] removes the job's ordered row.
+	leavesWithBatch bool
+
 	// own is the attempt's copy of the message. It and the message of cause are set when
 	// user code first runs, see [part.ownMessage].
 	own handler.Message

@@ -3,48 +3,125 @@ package policy
 import "time"
 
 const (
-	// batchTarget is the longest intended time of a batch. Slow handlers gain nothing from
-	// a shared commit, and they would hold their neighbours' locks.
-	batchTarget = 250 * time.Millisecond
+	// Handlers are slow if together they take longer than slowHandlers, and slowShare times as long as
+	// the rest of their transaction. A shared commit then saves little, and they hold their neighbours'
+	// locks. A busy machine also slows the claim and the commit, so its batches may take longestHandlers.
+	// That is half of the time after which a batch is undone.
+	slowHandlers, longestHandlers = 250 * time.Millisecond, 500 * time.Millisecond
+	slowShare                     = 10
 
-	// The size grows after this many successful messages. The number doubles while
-	// even the smallest batches fail.
-	minPatience, maxPatience = 100, 12_800
+	// The size grows after patience successful transactions. While even pairs fail, the next
+	// pair waits for twice as many single messages each time, up to longestRest.
+	patience, longestRest = 10, 12_800
+
+	// Each step of growth adds one message, and one more for every stepsToHurry steps without a halving.
+	stepsToHurry = 8
+
+	// These are the bounds of [BatchSize.LockTimeout].
+	minLockTimeout, maxLockTimeout = 10 * time.Millisecond, 250 * time.Millisecond
 )
 
+// Transaction describes an ended transaction of one or more messages.
+type Transaction struct {
+	Messages     int
+	Began, Ended time.Time
+
+	// Handlers is the time that its handlers took together.
+	Handlers time.Duration
+
+	Undone bool
+}
+
+// isSlowWith reports whether the handlers of so many messages would be slow.
+func (t *Transaction) isSlowWith(messages int) bool {
+	handlers := t.Handlers * time.Duration(messages) / time.Duration(t.Messages)
+	engine := t.Ended.Sub(t.Began) - t.Handlers
+	return handlers > longestHandlers || handlers > slowHandlers && handlers > slowShare*engine
+}
+
 // BatchSize adapts the size of batches: it halves after a failure and grows slowly.
+//
+// Growth counts transactions, and not messages. So a size of n is kept only if about one in 5n
+// batches fails. Larger batches lose more by a failure, and save less by one more message.
 type BatchSize struct {
 	Size, Max int
 
-	// successes counts the messages since the last change. The size grows when it reaches patience.
-	successes, patience int
+	// halved is the time of the last halving. It has answered all batches that began earlier.
+	halved time.Time
+
+	// slow is the end of a slow batch, until a later one confirms or refutes it. One pause of the
+	// machine delays all running batches, so it proves nothing about the handlers.
+	slow time.Time
+
+	// usual is the moving average of the time of committed batches.
+	usual time.Duration
+
+	// successes counts the transactions since the last change.
+	successes int
+
+	// rest is the number of single messages before the next pair, or 0 if pairs have worked.
+	rest int
+
+	// steps counts the steps of growth since the last halving.
+	steps int
 }
 
-// After returns the state after a transaction of n messages.
-func (b BatchSize) After(n int, took time.Duration, undone bool) BatchSize {
-	b.patience = max(b.patience, minPatience)
-	failed := n > 1 && (undone || took > batchTarget)
+// LockTimeout is how long a batch may wait for a lock. The holder is usually another batch, and
+// to await its commit is cheaper than to run all messages again. A much longer wait is a deadlock.
+func (b BatchSize) LockTimeout() time.Duration {
+	return min(max(b.usual, minLockTimeout), maxLockTimeout)
+}
+
+// After returns the state after a transaction.
+func (b BatchSize) After(t Transaction) BatchSize {
 	switch {
-	case failed:
-		if n <= b.Size { // a larger batch began before the last change
-			b.Size, b.successes = b.Size/2, 0
-			if b.Size == 1 {
-				b.patience = min(2*b.patience, maxPatience)
-			}
-		}
-	case b.Size < b.Max && b.hasTimeForOneMore(took/time.Duration(n)):
-		b.successes += n
-		if b.successes >= b.patience {
-			b.Size, b.successes = min(b.Size+1+b.Size/10, b.Max), 0
-			if b.Size > 2 {
-				b.patience /= 2
-			}
-		}
+	case t.Began.Before(b.halved):
+		return b
+	case t.Messages == 1 && b.Size > 1: // the repeats of an undone batch must not make up for it
+		return b
+	case t.Messages == 1:
+		return b.grow(&t)
+	case t.Undone:
+		return b.halve(t.Ended)
+	}
+	took := t.Ended.Sub(t.Began)
+	if b.usual == 0 {
+		b.usual = took
+	}
+	b.usual += (took - b.usual) / 16
+	switch {
+	case t.Began.Before(b.slow):
+	case !t.isSlowWith(t.Messages):
+		b.slow = time.Time{}
+		return b.grow(&t)
+	case b.slow.IsZero():
+		b.slow = t.Ended
+	default:
+		return b.halve(t.Ended)
 	}
 	return b
 }
 
-// hasTimeForOneMore reports whether a batch with one more message would stay within batchTarget.
-func (b BatchSize) hasTimeForOneMore(perMessage time.Duration) bool {
-	return perMessage < batchTarget/time.Duration(b.Size+1)
+func (b BatchSize) halve(now time.Time) BatchSize {
+	next := BatchSize{Size: max(b.Size/2, 1), Max: b.Max, halved: now, usual: b.usual / 2, rest: b.rest}
+	if next.Size == 1 {
+		next.rest = min(2*max(b.rest, patience), longestRest)
+	}
+	return next
+}
+
+func (b BatchSize) grow(t *Transaction) BatchSize {
+	larger := min(b.Size+1+b.steps/stepsToHurry, b.Max)
+	if larger == b.Size || t.isSlowWith(larger) {
+		return b
+	}
+	b.successes++
+	if b.successes < patience || b.Size == 1 && b.successes < b.rest {
+		return b
+	}
+	if b.Size > 1 {
+		b.rest = 0
+	}
+	b.Size, b.successes, b.steps = larger, 0, b.steps+1
+	return b
 }

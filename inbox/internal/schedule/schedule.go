@@ -90,6 +90,20 @@ func (s *Schedule) Enter(e *Entry) bool {
 	return e.state == running
 }
 
+// Append is Enter for an entry of an intake that others follow at once, so that they can share
+// a slot. It may get no slot before [Schedule.Dispatch].
+func (s *Schedule) Append(e *Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.enqueue(e)
+}
+
+// Dispatch follows the last [Schedule.Append].
+func (s *Schedule) Dispatch() {
+	s.mu.Lock()
+	s.unlock()
+}
+
 // Submit enters entries without an intake at once, so that they can share slots. It calls
 // start when one of them gets its first slot.
 func (s *Schedule) Submit(entries []*Entry, start func(*Entry)) {

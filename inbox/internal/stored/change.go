@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
@@ -52,6 +53,25 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 // another worker holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
 	hit(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+}
+
+// QueueRemoveAllTaken is [Table.QueueRemoveTaken] for rows that replay no dead letter. It calls
+// removed if all are removed. Otherwise the caller must roll back.
+func (t *Table) QueueRemoveAllTaken(b *pgx.Batch, rows []*Row, removed func()) {
+	ids, seqs := make(pgtype.FlatArray[pgtype.UUID], len(rows)), make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i], seqs[i] = pgtype.UUID{Bytes: r.ID, Valid: true}, r.Seq
+	}
+	// A session keeps the plan that it made while the inbox was small, and would scan a later backlog.
+	// The handlers that share the transaction get their own setting back.
+	b.Queue("select set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true), set_config('enable_seqscan', 'off', true)")
+	b.Queue(t.sql("remove_places"), t.consumer, ids, seqs).Exec(func(tag pgconn.CommandTag) error {
+		if tag.RowsAffected() == int64(len(rows)) {
+			removed()
+		}
+		return nil
+	})
+	b.Queue("select set_config('enable_seqscan', current_setting('semel_saved.enable_seqscan'), true)")
 }
 
 // QueueRemove queues the removal of a row. If owner is not NULL, it must hold the lease.

@@ -1,7 +1,7 @@
 -- Sets the limits of a batch, and the marker that dedup's claim_timed.sql explains.
 -- Handlers in different batches lock shared rows in any order. The short lock_timeout
 -- ends such a deadlock long before the server would detect it.
--- The first two columns identify the transaction and the rows of batch_claim.sql.
+-- The first two columns identify the transaction and the rows of its claim.
 -- The last two are durable.Columns.
 -- Locks: the table, as a read does, so that no restore replaces it before the claim.
 SELECT
