@@ -78,14 +78,14 @@ func TestWork_FindsStuckKeysAmongMany(t *testing.T) {
 		_, err := in.Store(t.Context(), keyed(id, id))
 		require.NoError(t, err)
 	}
-	// The two messages wait for no predecessor, and 1,500 keys that wait for a retry lie between them.
+	// The two messages wait for no predecessor, and 1,500 keys whose second message waits for a retry lie between them.
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = NULL, key_hash = CASE WHEN key = 'first' THEN -9223372036854775808 ELSE 9223372036854775807 END`)
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, key_hash, ready_at)
-		SELECT (SELECT id FROM consumers), gen_random_uuid(), n, now() + interval '1 day' FROM generate_series(1, 1500) AS n`)
+		SELECT (SELECT id FROM consumers), gen_random_uuid(), n / 2, CASE WHEN n % 2 = 0 THEN now() + interval '1 day' END FROM generate_series(2, 3001) AS n`)
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 1500 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.inboxRows(t) == 3000 }, deadline, tick)
 	require.ElementsMatch(t, []string{"first", "last"}, s.seen(t))
 }
 

@@ -91,6 +91,7 @@ func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int6
 		return 0, err
 	}
 	s.reached = reached
+	t.noteReadied(readied)
 	return readied, nil
 }
 
@@ -109,7 +110,15 @@ func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total i
 	for n := int64(atOnce); n == atOnce && err == nil; total += n {
 		n, err = t.exec(ctx, db, sql, atOnce)
 	}
+	t.noteReadied(total)
 	return total, err
+}
+
+// noteReadied follows a statement that has made n rows ready in the past.
+func (t *Table) noteReadied(n int64) {
+	if n > 0 {
+		t.cursors.datedBack.Store(true)
+	}
 }
 
 func (t *Table) lockNumber(key int64) int64 {

@@ -58,37 +58,6 @@ func (t *Table) QueueServer(b *pgx.Batch, s *durable.Server) {
 	b.Queue(t.sql("server")).QueryRow(func(row pgx.Row) error { return row.Scan(s.Targets()...) })
 }
 
-// Take leases at most n ready rows of at most maxBytes, and returns the time until the
-// next one is due.
-// The commit does not wait for the disk, because a lost lease is harmless.
-func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
-	// If it were cancelled, rows could stay leased and later count as abandoned.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
-	defer cancel()
-	var until pgtype.Interval
-	b := &pgx.Batch{}
-	b.Queue("begin isolation level read committed")
-	b.Queue("select set_config('synchronous_commit', 'off', true), set_config('enable_seqscan', 'off', true)")
-	b.Queue(t.sql("take"), t.consumer, owner, Interval(lease), n, int64(maxBytes)).Query(func(rows pgx.Rows) (err error) {
-		taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
-		return err
-	})
-	b.Queue(t.sql("next_due"), t.consumer).QueryRow(func(row pgx.Row) error { return row.Scan(pgscan.Interval(&until)) })
-	var server durable.Server
-	t.QueueServer(b, &server)
-	b.Queue("commit")
-	if err := db.SendBatch(ctx, b).Close(); err != nil {
-		return nil, 0, err
-	}
-	for _, row := range taken {
-		row.Server = server
-	}
-	if !until.Valid {
-		return taken, math.MaxInt64, nil
-	}
-	return taken, duration(until), nil
-}
-
 func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	var (
 		r            = &Row{Owner: owner}
@@ -114,6 +83,7 @@ func (t *Table) Renew(ctx context.Context, db DB, owner pgtype.UUID, lease time.
 // Release ends leases and makes the rows ready in the order stored, even if ctx has ended.
 func (t *Table) Release(ctx context.Context, db DB, owner pgtype.UUID, ids ...dedup.ID) error {
 	_, err := t.exec(context.WithoutCancel(ctx), db, t.sql("release"), UUIDs(ids), owner)
+	t.cursors.datedBack.Store(true)
 	return err
 }
 

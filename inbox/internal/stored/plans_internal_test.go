@@ -41,6 +41,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 	q := New(db.Schema, time.Minute)
 	const (
 		byTime, byKey, byID = "inbox_messages_consumer_id_ready_at_idx", "inbox_messages_consumer_id_key_hash_seq_idx", "inbox_messages_pkey"
+		behind              = "inbox_messages_behind_idx"
 
 		id, owner = `'00000000-0000-0000-0000-000000000064'`, `'00000000-0000-7000-8000-000000000001'`
 	)
@@ -48,16 +49,17 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		name, sql, args string
 		indexes         []string
 	}{
-		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000`, []string{byTime, "Tid Scan"}},
-		{"NextDue", q.sql("next_due"), `0`, []string{byTime}},
+		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000, '-infinity', NULL, 0`, []string{byTime, "Tid Scan"}},
+		{"NextDue", q.sql("next_due"), `0, '-infinity', NULL`, []string{byTime}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
 		{"GoOn", q.sql("ready_next"), `0, 1`, []string{byKey, byID}},
 		{"PutBehind", q.sql("put_behind"), `0, ` + id + `, ` + owner, []string{byKey, byID}},
-		{"ResumeStuck", q.sql("resume_stuck"), `0, 0, 1000`, []string{byKey, "Tid Scan"}},
-		{"ResumeBehind", q.sql("resume_behind"), `0, 5000`, []string{byKey, byID}},
+		{"ResumeStuck", q.sql("resume_stuck"), `0, 0, 1000`, []string{behind, byKey, "Tid Scan"}},
+		{"ResumeBehind", q.sql("resume_behind"), `0, 5000`, []string{behind, "Tid Scan"}},
 		{"ResumeFuture", q.sql("resume_future"), `0, 5000`, []string{byTime, "Tid Scan"}},
 		{"Remove", q.sql("remove"), `0, ` + id + `, NULL`, []string{byID}},
 		{"RemovePlace", q.sql("remove_place"), `0, ` + id + `, 1, 0, NULL`, []string{byID}},
+		{"RemovePlaces", q.sql("remove_places"), `0, ARRAY[` + id + `]::uuid[], '{1}'`, []string{byID, "Tid Scan"}},
 		{"Retry", q.sql("retry"), `0, ` + id + `, ` + owner + `, '1 s', 1, '1 s', '{}'`, []string{byID}},
 		{"Release", q.sql("release"), `0, ARRAY[` + id + `]::uuid[], ` + owner, []string{byID}},
 		{"Renew", q.sql("renew"), `0, ARRAY[` + id + `]::uuid[], ` + owner + `, '1 min'`, []string{byID, "Tid Scan"}},
@@ -95,13 +97,13 @@ func TestPlans_TakeWithoutStatistics(t *testing.T) {
 	q := New(db.Schema, time.Minute)
 
 	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
-		plan := db.Explain(t, mode, q.sql("take"), `0, NULL, '1 min', 20, 1000000`)
+		plan := db.Explain(t, mode, q.sql("take"), `0, NULL, '1 min', 20, 1000000, '-infinity', NULL, 0`)
 		require.Contains(t, plan, "Tid Scan", plan)
 	}
 }
 
-// The statistics do not know a new consumer yet. A step of the search and each renewal of
-// leases then read its whole backlog, to find the rows that they update.
+// The statistics do not know a new consumer yet. A step of the search, a sweep and each renewal
+// of leases then read its whole backlog, to find the rows that they update.
 func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 	t.Parallel()
 
@@ -127,7 +129,12 @@ func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 	readied, err := table.ResumeFirst(t.Context(), tx, &Search{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, readied)
-	require.Less(t, count(rowsRead)-before, 2*keysPerStep, "a step of the search")
+	require.Less(t, count(rowsRead)-before, 100, "a step of the search")
+
+	before = count(rowsRead)
+	_, err = table.ResumeAll(t.Context(), tx)
+	require.NoError(t, err)
+	require.Less(t, count(rowsRead)-before, 100, "a sweep")
 
 	ids := make([]dedup.ID, 10)
 	for i := range ids {
@@ -165,9 +172,10 @@ func TestPlans_AdmitTimers(t *testing.T) {
 			const rowsRead = `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'timers'::regclass`
 			var before, after int
 			b := &pgx.Batch{}
-			b.Queue(`SET LOCAL enable_seqscan = off`)
+			b.Queue(table.sql("poll_begin"), "timers_pkey")
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&before) })
-			b.Queue(table.sql("admit"), 1, 10)
+			b.Queue(table.sql("admit"), 1, 10, time.Time{})
+			b.Queue(table.sql("next_timer"), 1, time.Time{}, nil)
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&after) })
 			err := tx.SendBatch(t.Context(), b).Close()
 			require.Less(t, after-before, 100, statistics)

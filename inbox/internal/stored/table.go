@@ -25,12 +25,13 @@ type DB interface {
 	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 }
 
-// Table is the inbox of one consumer. It is safe for concurrent use.
+// Table is the inbox of one consumer. It is safe for concurrent use, except for its polls.
 type Table struct {
 	schema   string
 	sql      sqlfiles.Set
 	consumer int32
 	timeout  time.Duration
+	cursors  *cursors
 }
 
 // New returns the table of a schema. Timeout bounds each round trip that a method
@@ -41,7 +42,7 @@ func New(schemaName string, timeout time.Duration) Table {
 
 // Of returns the inbox of a consumer.
 func (t Table) Of(consumer int32) *Table {
-	t.consumer = consumer
+	t.consumer, t.cursors = consumer, &cursors{}
 	return &t
 }
 

@@ -1,6 +1,6 @@
--- Moves at most $2 due timers into the inbox, the longest due first. A timer whose id is
--- there already is a copy. One whose row a trigger drops stays a timer.
--- Returns their number, and the time until the next scheduled timer is due, or NULL.
+-- Moves at most $2 due timers into the inbox, the longest due first, from the time $3 on.
+-- A timer whose id is there already is a copy. One whose row a trigger drops stays a timer.
+-- Returns their number, and the earliest due time, or NULL.
 -- The delete finds its rows by ctid, for the reason given in take.sql.
 -- Locks: the timers, and passes over those that others move or cancel.
 -- Index: timers_consumer_id_due_at_idx, inbox_messages_pkey.
@@ -9,7 +9,7 @@ WITH chosen AS MATERIALIZED (
     FROM semel.timers AS t
     WHERE t.consumer_id = $1
         AND isfinite(t.due_at)
-        AND t.due_at <= now()
+        AND t.due_at BETWEEN $3::timestamptz AND now()
     ORDER BY t.due_at
     LIMIT $2
     FOR UPDATE SKIP LOCKED
@@ -26,12 +26,4 @@ WITH chosen AS MATERIALIZED (
         END
     RETURNING 1
 )
-SELECT (SELECT count(*) FROM removed), interval_send((
-    SELECT t.due_at
-    FROM semel.timers AS t
-    WHERE t.consumer_id = $1
-        AND isfinite(t.due_at)
-        AND t.due_at > now()
-    ORDER BY t.due_at
-    LIMIT 1
-) - clock_timestamp())
+SELECT (SELECT count(*) FROM removed), timestamptz_send((SELECT min(c.due_at) FROM chosen AS c))

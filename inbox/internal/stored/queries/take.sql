@@ -1,6 +1,7 @@
 -- Leases the longest ready messages to $2 for $3. It takes at most $4 messages and,
 -- beyond the first, at most $5 bytes. A row with an expired lease is abandoned: its
 -- worker crashed or froze.
+-- It begins at the time $6. That is valid only on the server of start $7 and table $8, unless $7 is NULL.
 -- Writers give the rows of a key rising ready times. A second sort key could not use the index.
 -- The update finds its rows by ctid. By their key, a plan with old statistics reads the whole backlog.
 -- A row that changed after the statement began is left for the next one.
@@ -11,6 +12,8 @@ WITH due AS MATERIALIZED (
     FROM semel.inbox_messages AS i
     WHERE i.consumer_id = $1
         AND i.ready_at <= now()
+        AND i.ready_at >= $6::timestamptz
+        AND (SELECT coalesce(/* states/server.sql */ = timestamptz_send($7::timestamptz) || int8send($8::bigint), true))
     ORDER BY i.ready_at
     LIMIT $4
     FOR UPDATE SKIP LOCKED

@@ -29,6 +29,7 @@ func plants() map[string]Plant {
 		"settle-unhandled": {{"inbox/engine.go", "t.delivery.Returned(err)", "t.delivery.Settled()"}},
 		"not-lowest-seq": {
 			{"inbox/internal/stored/queries/take.sql", "i.ready_at <= now()", "(i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
+			{"inbox/internal/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
 			{"inbox/internal/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
 		},
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "seq := stored.Last", "seq := -stored.Last"}},

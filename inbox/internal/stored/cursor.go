@@ -1,0 +1,122 @@
+package stored
+
+import (
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/postgres/durable"
+)
+
+const (
+	// A read from the start that passes at most cheapRead index entries is made by every poll.
+	cheapRead = 1000
+
+	// Otherwise each entry delays the next such read by pausePerEntry, about 50 times its cost.
+	// The longest pause is the default lease, for which a crash delays a message too.
+	pausePerEntry = 4 * time.Microsecond
+	longestPause  = time.Minute
+
+	// The old lease of each handled row lies in the future. So a poll from the floor looks only this
+	// far for the next due row: busyAhead if the last poll took rows, and otherwise idleAhead.
+	busyAhead, idleAhead = 20 * time.Millisecond, time.Second
+)
+
+// cursor decides where a poll begins in an index of due times. It does no I/O.
+//
+// While any snapshot is open, as in pg_dump, the index keeps the entries of all rows that have
+// left since. A poll from the start would pass them all. So when such a read has become expensive,
+// polls begin at a floor.
+//
+// The floor passes no row that a poll has seen and left. It passes no row that commits late
+// either: a writer has its transaction id before it reads the clock, and the floor waits for all
+// earlier ids. A row that this process dates back lowers the floor. Another session may do so at
+// any time, so the reads from the start continue, with a fixed share of the time.
+type cursor struct {
+	// floor is zero if it is unknown. It is valid only on server.
+	floor  time.Time
+	server durable.Server
+
+	// settled is a time whose writers have all ended. It moves to mark when the writers of that have.
+	settled time.Time
+	mark    writers
+
+	// restart is the local time of the next read from the start, and pause the wait before it.
+	restart time.Time
+	pause   time.Duration
+
+	// busy reports that the last poll took rows.
+	busy bool
+}
+
+// writers describes the transactions at a time of the server.
+type writers struct {
+	at time.Time
+
+	// All transactions with an id below oldest have ended. Those that get an id later get at least next.
+	oldest, next int64
+}
+
+// poll is one read of an index, with its findings.
+type poll struct {
+	// from is the floor or -infinity. The poll looks ahead for the next due row, without a limit if that is NULL.
+	from  pgtype.Timestamptz
+	ahead pgtype.Interval
+
+	writers writers
+	server  durable.Server
+
+	// taken counts the rows that it took, and entries the index entries that it read.
+	taken   int
+	entries int64
+
+	// left is the earliest time among the rows that it left, and until the wait for the next due one. Each may be NULL.
+	left  pgtype.Timestamptz
+	until pgtype.Interval
+}
+
+func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.NegativeInfinity }
+
+// begin returns the next poll.
+func (c *cursor) begin(now time.Time) *poll {
+	if c.floor.Unix() <= 0 || !now.Before(c.restart) {
+		c.restart = now.Add(c.pause) // if this read times out, the next poll still has the floor
+		return &poll{from: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}}
+	}
+	ahead := idleAhead
+	if c.busy {
+		ahead = busyAhead
+	}
+	return &poll{from: pgtype.Timestamptz{Time: c.floor, Valid: true}, ahead: Interval(ahead)}
+}
+
+// end moves the cursor after a poll has committed. It reports whether that poll's floor was valid.
+func (c *cursor) end(p *poll, now time.Time) (valid bool) {
+	clockWentBack := p.writers.at.Before(c.mark.at)
+	if !p.server.Is(c.server) || clockWentBack {
+		*c = cursor{server: p.server}
+		if !p.isFromStart() {
+			return false
+		}
+	}
+	if p.writers.oldest >= c.mark.next {
+		c.settled, c.mark = c.mark.at, p.writers
+	}
+	c.floor, c.busy = c.settled, p.taken > 0
+	c.lower(p.left)
+	if p.isFromStart() {
+		c.pause = 0
+		if p.entries > cheapRead {
+			c.pause = min(time.Duration(p.entries)*pausePerEntry, longestPause)
+		}
+		c.restart = now.Add(c.pause)
+	}
+	return true
+}
+
+// lower makes the next poll begin at to or earlier, unless to is NULL.
+func (c *cursor) lower(to pgtype.Timestamptz) {
+	if to.Valid && to.Time.Before(c.floor) {
+		c.floor = to.Time
+	}
+}

@@ -1,0 +1,99 @@
+package stored
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// cursors holds the positions of a consumer's polls. Only the goroutine that polls uses rows and timers.
+type cursors struct {
+	rows, timers cursor
+
+	// datedBack reports that a statement of this process may have made a row ready in the past.
+	datedBack atomic.Bool
+}
+
+// Take leases at most n ready rows of at most maxBytes, and returns the time until the
+// next one may be due. Calls of Take and [Table.AdmitTimers] must not overlap.
+// The commit does not wait for the disk, because a lost lease is harmless.
+func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
+	c := &t.cursors.rows
+	if t.cursors.datedBack.Swap(false) {
+		c.floor = time.Time{}
+	}
+	p := c.begin(time.Now())
+	started := pgtype.Timestamptz{Time: c.server.Started, Valid: !p.isFromStart()}
+	due, err = t.poll(ctx, db, c, p, "inbox_messages_consumer_id_ready_at_idx", "next_due", func(b *pgx.Batch) {
+		args := []any{t.consumer, owner, Interval(lease), n, int64(maxBytes), p.from, started, c.server.Table}
+		b.Queue(t.sql("take"), args...).Query(func(rows pgx.Rows) (err error) {
+			taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
+			p.taken = len(taken)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, row := range taken {
+		row.Server = p.server
+	}
+	return taken, due, nil
+}
+
+// AdmitTimers moves at most n due timers into the inbox, and returns the time until it may have more to do.
+// The commit does not wait for the disk: after a crash the timers are back in their table.
+func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duration, err error) {
+	c := &t.cursors.timers
+	p := c.begin(time.Now())
+	var earliest pgtype.Timestamptz
+	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", "next_timer", func(b *pgx.Batch) {
+		b.Queue(t.sql("admit"), t.consumer, n, p.from).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
+	})
+	t.cursors.rows.lower(earliest) // each row is ready since the due time of its timer
+	if err != nil || p.taken == n {
+		return 0, err
+	}
+	return due, nil
+}
+
+// poll runs the statement that take queues, and then the named one that finds the next due row.
+// Both read index. It takes one round trip, and moves the cursor.
+func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next string, take func(*pgx.Batch)) (due time.Duration, err error) {
+	// If it were cancelled, rows could stay leased and later count as abandoned.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
+	defer cancel()
+	index = pgx.Identifier{t.schema, index}.Sanitize()
+	var at pgtype.Timestamptz
+	var before, after int64
+	b := &pgx.Batch{}
+	b.Queue("begin isolation level read committed")
+	b.Queue(t.sql("poll_begin"), index).QueryRow(func(row pgx.Row) error {
+		return row.Scan(pgscan.Time(&at), &p.writers.oldest, &p.writers.next, &before, nil, nil, nil)
+	})
+	take(b)
+	b.Queue(t.sql(next), t.consumer, p.from, p.ahead).QueryRow(func(row pgx.Row) error {
+		return row.Scan(pgscan.Time(&p.left), pgscan.Interval(&p.until))
+	})
+	b.Queue(t.sql("poll_end"), index).QueryRow(func(row pgx.Row) error { return row.Scan(p.server.Targets(&after)...) })
+	b.Queue("commit")
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return 0, err
+	}
+	p.writers.at, p.entries = at.Time, after-before
+	switch valid := c.end(p, time.Now()); {
+	case !valid:
+		return 0, nil
+	case p.until.Valid:
+		return duration(p.until), nil
+	case p.ahead.Valid:
+		return duration(p.ahead), nil
+	}
+	return math.MaxInt64, nil
+}
