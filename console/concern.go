@@ -63,6 +63,8 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 	case c.Unread != nil:
 		r.Error = describe(c.Unread.Err)
 		return []*row{r}
+	case c.IsOfServer():
+		return []*row{r}
 	case c.Consumer == "":
 		r.Outbox = s.Outbox
 		if c.Kind != health.Quarantine {

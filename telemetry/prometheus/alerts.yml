@@ -168,13 +168,22 @@ groups:
             Run "semel outbox list -quarantined". Fix the cause, then run "semel outbox retry" or "semel outbox
             discard".
 
+      - alert: SemelVacuumBehind
+        expr: max by (job, kind) (job:semel_concerns:held{kind=~"old_snapshot|wraparound"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The vacuum of the database is behind, cause {{ $labels.kind }}.
+          action: >-
+            Run "semel check". It names the session or the database, and what to do.
+
       # A newer library may know more kinds than this file.
       - alert: SemelOtherConcern
         expr: |
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
             kind!~"dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
-            kind!~"untyped|no_effect|refused|unwatched|disk_full"
+            kind!~"untyped|no_effect|refused|unwatched|disk_full|old_snapshot|wraparound"
           })
         for: 1m
         labels: {severity: warning}

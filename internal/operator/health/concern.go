@@ -44,6 +44,8 @@ const (
 	FailingEvents Kind = "failing_events" // events fail and are tried again
 	LateEvents    Kind = "late_events"    // events wait without a known reason
 	Quarantine    Kind = "quarantine"     // a relay has given up on events
+	OldSnapshot   Kind = "old_snapshot"   // a snapshot has kept vacuum from removing rows for hours
+	Wraparound    Kind = "wraparound"     // the server runs out of transaction ids
 	Unreadable    Kind = "unreadable"     // a part of the state cannot be read
 )
 
@@ -52,7 +54,7 @@ func Kinds() []Kind {
 	return []Kind{
 		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull,
+		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound,
 	}
 }
 
@@ -80,7 +82,7 @@ type Concern struct {
 	Kind     Kind
 	Severity Severity
 
-	// Consumer is empty for the outbox, and for the kind [Unreadable].
+	// Consumer is empty for the outbox, for the server, and for the kind [Unreadable].
 	Consumer string
 
 	// Since is zero if the start is unknown.

@@ -76,6 +76,13 @@ const (
 	// currentFor is how long the counts of a minute, counted from its start, describe the present.
 	currentFor = 2 * time.Minute
 
+	// oldSnapshotAfter is how long a snapshot may stay open, as for a dump.
+	oldSnapshotAfter = 2 * time.Hour
+
+	// wraparoundAge is about half of the age at which the server refuses writes. By default,
+	// autovacuum keeps a database near a fifth of it.
+	wraparoundAge = 1_000_000_000
+
 	// history is how far back the counts, outages and alarms are read.
 	history = time.Hour
 )
@@ -100,6 +107,7 @@ func Judge(s *State) []Concern {
 	if s.CountErr(PartEvents) == nil {
 		j.events(&s.Outbox)
 	}
+	j.vacuum(&s.Vacuum)
 	for i := range s.Unread {
 		j.add(Unknown, unreadable(&s.Unread[i]))
 	}

@@ -86,7 +86,7 @@ func (s Store) Read(ctx context.Context, db DB) *State {
 	r.part(ctx, PartConsumers, r.readConsumers)
 	r.part(ctx, PartEvents, r.countEvents, r.readOutboxStatus) // early, because each later part waits for a lock on consumers
 	r.part(ctx, PartLosses, r.readLosses)
-	r.part(ctx, PartActivity, r.readActivity)
+	r.part(ctx, PartActivity, r.readActivity, r.readVacuum)
 	r.part(ctx, PartCalls, r.countCalls, r.checkCalls)
 	r.part(ctx, PartLetters, r.countLetters, r.readCauses)
 	r.part(ctx, PartMessages, r.countMessages, r.explainMessages)

@@ -26,6 +26,9 @@ type State struct {
 
 	Outbox Outbox
 
+	// Vacuum is read with [PartActivity], whose rows date a snapshot.
+	Vacuum Vacuum
+
 	// Unread lists the parts whose fields are incomplete.
 	Unread []Unread
 

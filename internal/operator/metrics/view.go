@@ -127,6 +127,9 @@ func (v view) addConcerns() error {
 }
 
 func (v view) subjectOf(c *health.Concern) string {
+	if c.IsOfServer() {
+		return "database"
+	}
 	if c.Consumer == "" {
 		return "outbox"
 	}

@@ -1,0 +1,47 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// Vacuum describes how far the server's vacuum is behind.
+type Vacuum struct {
+	// Holder names the session, slot or prepared transaction that has kept dead rows for hours, or is empty.
+	Holder string
+
+	// Database has the server's oldest transaction id that is not frozen, and Age is the age of that id.
+	Database string
+	Age      int64
+}
+
+func (r *reading) readVacuum(ctx context.Context) error {
+	v := &r.state.Vacuum
+	if err := pgscan.Into(ctx, r.db, []any{&v.Holder, &v.Database, &v.Age}, r.sql("vacuum"), int(oldSnapshotAfter/time.Minute)); err != nil {
+		return fmt.Errorf("find the oldest snapshot: %w", err)
+	}
+	return nil
+}
+
+func (j *judge) vacuum(v *Vacuum) {
+	if v.Holder != "" {
+		j.add(NeedsPerson, Concern{
+			Kind: OldSnapshot, Count: Count{N: 1}, Unit: "snapshot", Growing: true,
+			Summary: fmt.Sprintf("%s has held a snapshot for over %.0f hours, so vacuum removes no row that was deleted since", v.Holder, oldSnapshotAfter.Hours()),
+			Action:  "let it finish if it is a backup, and otherwise end it; until then the tables grow",
+		})
+	}
+	if v.Age >= wraparoundAge {
+		j.add(NeedsPerson, Concern{
+			Kind: Wraparound, Count: Count{N: v.Age}, Unit: "transactions", Growing: true,
+			Summary: fmt.Sprintf("database %s is %d transactions old, and near 2.1 billion the server refuses all writes to prevent a wraparound", v.Database, v.Age),
+			Action:  "end old transactions and drop unused replication slots, then run VACUUM in that database",
+		})
+	}
+}
+
+// IsOfServer reports whether the concern belongs to the database server, and to no consumer or relay.
+func (c *Concern) IsOfServer() bool { return c.Kind == OldSnapshot || c.Kind == Wraparound }
