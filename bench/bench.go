@@ -27,6 +27,7 @@ type bench struct {
 	waiting  int
 	events   int
 	pending  int
+	passed   int
 	handled  int
 	sized    int
 	letters  int
@@ -72,13 +73,17 @@ func benchmarks() []benchmark {
 		{"sqltx.vs_stdlib", atLeast(0.9), (*bench).sqlTx},
 		{"store.vs_copy", atLeast(0.5), (*bench).storeBulk},
 		{"stored.vs_inline", atLeast(0.4), (*bench).storedToEffect},
+		{"stored.held_snapshot", atLeast(0.8), (*bench).storedUnderSnapshot},
 		{"poison.others", atLeast(0.9), (*bench).poison},
 		{"poison.others_retried", noTarget(), (*bench).poisonRetried},
 		{"inbox.rss_mb", atMost(100), (*bench).inboxMemory},
-		{"inbox.due_p99_ms", atMost(1000), (*bench).dueLatency},
+		{"inbox.due_p99_ms", atMost(50), (*bench).dueLatency},
 		{"timers.due_p99_ms", atMost(100), (*bench).timerLatency},
 		{"timers.overview_ms", atMost(300), (*bench).timerOverview},
 		{"batch.vs_inline", atLeast(2.5), (*bench).batchAgainstInline},
+		{"batch.beside_busy_loops", atLeast(2.5), (*bench).batchBesideBusyLoops},
+		{"batch.stored_conflicts", atLeast(2), (*bench).storedConflicts},
+		{"batch.stored_conflicts_remote", atLeast(2), (*bench).storedConflictsRemote},
 		{"batch.vs_handwritten", atLeast(0.9), (*bench).batchAgainstBaseline},
 		{"batchfunc.vs_handwritten", atLeast(0.85), (*bench).setAgainstBaseline},
 		{"batch.hot_1000", atLeast(1.2), (*bench).batchHot},
