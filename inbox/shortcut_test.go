@@ -178,7 +178,8 @@ func TestShortcut_OneReadForMany(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			config, trips := b.countingConfig(t)
+			config, wire := b.watchedConfig(t, 1)
+			trips := &wire.Trips
 			config.ConnConfig.DefaultQueryExecMode = tt.mode
 			pool, err := pgxpool.NewWithConfig(t.Context(), config)
 			require.NoError(t, err)
