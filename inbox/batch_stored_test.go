@@ -117,3 +117,26 @@ func TestStoredBatch_PollExceedsMaxInFlight(t *testing.T) {
 
 	testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
 }
+
+// Behind a pooler, pgx sends the arrays of a batch and the times of a poll as text.
+func TestStoredBatch_QueryModes(t *testing.T) {
+	t.Parallel()
+
+	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
+		t.Run(mode.String(), func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			config, _ := b.watchedConfig(t, 4)
+			config.ConnConfig.DefaultQueryExecMode = mode
+			in := b.InboxOn(t, openPool(t, config), "shipping", effect, inbox.Config{MaxBatch: 10})
+			_, err := in.StoreAll(t.Context(), distinctKeys(5))
+			require.NoError(t, err)
+
+			works(t, in)
+
+			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			require.Equal(t, 1, b.effectTransactions(t))
+		})
+	}
+}

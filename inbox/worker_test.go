@@ -188,7 +188,7 @@ func (n *timestampTracer) see(sql string, args []any) {
 		case time.Time:
 			n.found = append(n.found, sql)
 		case pgtype.Timestamptz:
-			if arg.Valid {
+			if arg.Valid && arg.InfinityModifier == pgtype.Finite { // a poll begins at -infinity
 				n.found = append(n.found, sql)
 			}
 		}
