@@ -46,7 +46,7 @@ type GuardConfig struct {
 	// time (see [ByTime]), simultaneous changes can run in either order. A value
 	// that compares only as text, such as a CloudEvents sequence, is unsuitable.
 	// Defaults to the message's version. A version of 0 counts only if the header
-	// message-version states it. Otherwise the message is unversioned.
+	// message-version or a webhook's body states it. Otherwise the message is unversioned.
 	Version func(*handler.Message) (version int64, ok bool)
 
 	// Required makes a message without an entity or a version fail permanently

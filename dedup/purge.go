@@ -55,8 +55,8 @@ type PurgeConfig struct {
 //   - The record was manually dated before the year 2000.
 //
 // A replay or a discard starts the retention again, also for the message's aliases. For a
-// mismatch, it also renews the record of the first message with that id. The versions of a
-// version guard stay until [Store.PurgeVersions].
+// mismatch, it also renews the record of the first message with that id, through which copies
+// are recognised. The versions of a version guard stay until [Store.PurgeVersions].
 //
 // Purge needs DELETE on processed_messages and calls, and UPDATE on some columns of consumers.
 // A consumer also starts without these privileges. With UPDATE on calls, Purge reports the

@@ -178,9 +178,9 @@ type Config struct {
 	// effects can happen twice. Each such message is logged at Info and counted in
 	// [Stats]. Ids are recorded, and retries and dead letters work as usual.
 	//
-	// A copy runs under a new id, so the ledger of calls treats it as a new message.
-	// Shadow therefore cannot be combined with Prepare. That id is "shadow copy of <id>", and
-	// the counts are [Stats.ShadowDuplicates] and [Stats.ShadowRejected].
+	// A copy runs under the new id "shadow copy of <id>", so the ledger of calls treats it as a
+	// new message. Shadow therefore cannot be combined with Prepare.
+	// The counts are [Stats.ShadowDuplicates] and [Stats.ShadowRejected].
 	//
 	// After you remove the setting, the copies of all messages that ran with it are recognised.
 	// That includes a known id with other content, and a message with two ids. There are two

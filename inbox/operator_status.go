@@ -124,7 +124,7 @@ const (
 //
 // They wait from the first failure on, and semel inbox list -state behind shows them at once.
 // [Stats.BlockedKeys], semel doctor and a warning every 5 minutes name the 20 blocked keys that
-// hold up the most messages.
+// hold up the most messages. A consumer looks for them every 10 s, with [Store.BlockedKeys].
 //
 // A mismatch dead letter does not block its key. A key does not count as blocked if it only has a
 // backlog without errors, or if it waits for an open breaker.

@@ -84,14 +84,12 @@ type Options struct {
 	// stays as it was before that request, so an earlier unknown outcome stays unknown.
 	//
 	// It does not apply if the function has sent more than one HTTP request, or has followed a
-	// redirect. The ledger sees only requests of net/http with the call's context, so any
-	// other client must not retry.
+	// redirect. An SDK's retry and a request for a token count too. The ledger sees only requests
+	// of net/http with the call's context, so any other client must not retry.
 	//
 	// If it is false, a 429 has an unknown outcome. Without idempotency keys and
-	// WasItDone, an operator must then resolve the call.
-	//
-	// With keys, the setting avoids that if the repeat is refused for another reason. An SDK's retry
-	// and a request for a token both count as further requests.
+	// WasItDone, an operator must then resolve the call. With keys, that is also needed if
+	// the repeat is refused for another reason. The setting avoids both.
 	RateLimitMeansNotDone bool
 }
 

@@ -51,7 +51,7 @@
 // percent-encode the commas in its password or virtual host. The log names the node in use.
 //
 // A frozen node accepts connections and never answers. A connection leaves it after 1.5 times the
-// heartbeat, which is 15 s by default. A publisher that waits for a confirm leaves it after
+// heartbeat, so after 15 s by default. A publisher that waits for a confirm leaves it after
 // RequestTimeout. The other nodes may keep its consumer and that consumer's messages until they
 // declare it down. That takes RabbitMQ's net_ticktime, by default about a minute.
 //
@@ -68,8 +68,8 @@
 //
 // # Two ids
 //
-// If a message has the new property message_id B and the header message-id A, the consumer looks up
-// A too:
+// Suppose that a message has the property message_id B and the header message-id A. If B is not yet
+// recorded, the consumer looks up A too:
 //
 //   - If A is not recorded, or is recorded with other content, the message runs.
 //   - If A is recorded with the same content, or a fingerprint is unknown, the message becomes a
