@@ -29,7 +29,7 @@ type Config struct {
 	// only that run counts as an attempt.
 	//
 	// The handlers of a batch share now(), SET LOCAL and other transaction state, and run
-	// under a short lock_timeout: the usual time of a batch, from 10 to 250 ms. Their contexts
+	// under a short lock_timeout. It is the usual time of a batch, 10 to 250 ms. Their contexts
 	// end with the batch. Keep the default if a handler sets a tenant or role, or fills a temporary
 	// table: the next one would inherit that. It has no effect with Prepare. Defaults to 1.
 	//
