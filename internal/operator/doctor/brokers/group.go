@@ -2,11 +2,13 @@ package brokers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/internal/operator/doctor"
@@ -54,7 +56,7 @@ func GroupTopics(ctx context.Context, kafka Kafka, given string, consumers []doc
 		for _, g := range groupsOf(c, given) {
 			offsets, err := kafka.FetchOffsets(ctx, g.name)
 			switch {
-			case err != nil:
+			case err != nil && !errors.Is(err, kerr.GroupIDNotFound):
 				findings = append(findings, g.unreadable(err))
 			case len(offsets) == 0 && !g.optional:
 				findings = append(findings, g.absent(c.Name))

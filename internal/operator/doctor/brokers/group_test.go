@@ -59,6 +59,9 @@ func (c cluster) FetchOffsets(_ context.Context, group string) (kadm.OffsetRespo
 	if group == "denied" {
 		return nil, kerr.GroupAuthorizationFailed
 	}
+	if group == "notfound" { // some brokers answer so, instead of with no offsets
+		return nil, kerr.GroupIDNotFound
+	}
 	offsets := kadm.OffsetResponses{}
 	for _, topic := range c[group] {
 		offsets.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic}})
@@ -86,6 +89,7 @@ func TestGroupTopics_RecordedGroups(t *testing.T) {
 		{name: "LatestGroupDenied", consumer: doctor.Consumer{Groups: []string{"denied"}}, want: []string{"group denied"}, wantFailed: true},
 		{name: "OlderRelease", consumer: doctor.Consumer{Name: "shipping"}, want: []string{"topic labels"}},
 		{name: "NothingKnown", consumer: doctor.Consumer{Name: "mail"}, want: []string{"group "}},
+		{name: "GroupNotFound", consumer: doctor.Consumer{Name: "notfound"}, want: []string{"group "}},
 		{name: "Webhooks", consumer: doctor.Consumer{Name: "payments", HasWebhooks: true}},
 		{name: "WebhooksDenied", consumer: doctor.Consumer{Name: "denied", HasWebhooks: true}, want: []string{"group denied"}},
 		{name: "WebhooksAndOwnLoop", consumer: doctor.Consumer{Name: "shipping", HasWebhooks: true}, want: []string{"topic labels"}},
