@@ -13,10 +13,14 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-var _ lostcommits.Sink = (*run)(nil)
+var (
+	_ lostcommits.Sink = (*run)(nil)
+	_ buckets.Sink     = (*run)(nil)
+)
 
 // errLostCommits is the cause of the interruption that waits for a decision on a loss.
 var errLostCommits = errors.New("the database has lost commits")
@@ -56,6 +60,19 @@ func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 	}
 	offsets := &lostcommits.Offsets{Pool: in.watched, Store: lostcommits.NewStore(in.cfg.Schema), Consumer: in.consumer, Group: group, Timeout: in.cfg.StatementTimeout}
 	return &tracker{Offsets: offsets, run: r}
+}
+
+// AdmitBuckets implements [buckets.Sink]. An outage does not keep the source from starting,
+// because [tracker.Sync] repeats the check before the first delivery. Shadow mode has no Sync.
+func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error {
+	in := r.in
+	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	err := buckets.NewStore(in.cfg.Schema).Admit(timed, in.watched, in.consumer, configured)
+	if errors.Is(err, buckets.ErrRefused) || sqlstate.Is(err, sqlstate.Forbidden) || in.cfg.Shadow {
+		return unlessEnded(ctx, err)
+	}
+	return nil
 }
 
 // Deliver implements [lostcommits.Tracker].

@@ -192,8 +192,8 @@ func (a *assignment) pin(offset int64) {
 // add queues the records of a non-empty fetch without blocking. It returns the
 // expected offset and the number of records that were deleted before the fetch.
 // If the log was rewound, add queues nothing and returns false. The caller must
-// then replace the assignment.
-func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int64, ok bool) {
+// then replace the assignment. Foreign is the result of [filter.sort].
+func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (expected, lost int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	first, expected := f.Records[0].Offset, a.tracker.next
@@ -215,7 +215,11 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int6
 	}
 	a.topicID = id
 	a.suspects.logEnds(f.HighWatermark)
-	for _, r := range f.Records {
+	for i, r := range f.Records {
+		if foreign != nil && foreign[i] {
+			a.tracker.skip(r, i == len(f.Records)-1)
+			continue
+		}
 		e := a.tracker.take(r)
 		e.delivered = a.suspects.covers(r.Offset)
 		if r.Attrs.IsControl() {
@@ -231,8 +235,19 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID) (expected, lost int6
 	if a.ownerState != ownerRunning {
 		a.member.commits.commitSoon()
 	}
+	if foreign != nil {
+		a.proveHalfWindow() // skipped records alone may fill it
+	}
 	a.signal()
 	return expected, lost, true
+}
+
+// proveHalfWindow asks for an early commit if that frees half of the window. The caller holds mu.
+func (a *assignment) proveHalfWindow() {
+	u, limit := a.tracker.uncommitted(), a.member.share()
+	if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
+		a.member.proofs.proveSoon()
+	}
 }
 
 // requeue schedules e for redelivery, unless the assignment has ended.
@@ -357,10 +372,7 @@ func (d *delivery) settled() {
 	d.finish(func(a *assignment) {
 		a.tracker.settle(d.entry)
 		a.backoff.Reset()
-		u, limit := a.tracker.uncommitted(), a.member.share()
-		if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
-			a.member.proofs.proveSoon()
-		}
+		a.proveHalfWindow()
 	})
 }
 

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// checkpointSuffix turns the name of a group into that of the group which holds its checkpoints.
-	checkpointSuffix = ".semel"
-
 	// checkpointFormat is the metadata of a checkpoint: the database's identity, the topic id, and the
 	// offset at which the row began. It repeats the offset, because a tool may move a commit
 	// and keep its metadata.

@@ -47,6 +47,10 @@ type SourceConfig struct {
 	// By default the source pauses until an operator runs semel recover.
 	AutoRecover bool
 
+	// Buckets limits the source to the records that its database owns, if several databases
+	// share the topics. It also adds the range to the name of Group. Nil delivers every record.
+	Buckets *Buckets
+
 	// Logger defaults to [slog.Default].
 	Logger *slog.Logger
 }
@@ -72,6 +76,14 @@ func (c SourceConfig) validate() error {
 	}
 	if c.WindowBytes < 0 {
 		wrong("SourceConfig.WindowBytes is %d: it must be 0 (the default) or more", c.WindowBytes)
+	}
+	if c.Buckets != nil {
+		if err := c.Buckets.owned().Validate(); err != nil {
+			wrong("SourceConfig.Buckets: %w", err)
+		}
+		if c.Buckets.Of == nil {
+			wrong("SourceConfig.Buckets.Of is nil: give the function that returns the bucket of a message")
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -139,6 +139,10 @@
 // received a record. If its process is killed, the name stays until the
 // partition's next commit.
 //
+// # Several databases
+//
+// With SourceConfig.Buckets, several databases share a topic. See [Buckets].
+//
 // # Shutdown
 //
 // When its context ends, Run stops delivering, waits for deliveries in flight,

@@ -59,6 +59,7 @@ type member struct {
 	commits *committer
 	proofs  *prover
 	polls   pollSync
+	filter  filter
 
 	// handover keeps the restart of an assignment apart from the loss of its partition.
 	handover sync.Mutex
@@ -83,6 +84,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m := &member{
 		source:          s,
 		sink:            sink,
+		filter:          filter{buckets: s.config.Buckets},
 		assignments:     map[partition]*assignment{},
 		partitionCounts: map[string]int{},
 		firstCounts:     map[string]int{},

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/base64"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,7 +17,15 @@ type topicID [16]byte
 // message converts any record to a message, including tombstones, records
 // without a key and headers without a value.
 func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
-	m := &handler.Message{
+	m := new(handler.Message)
+	fill(m, r, id, redelivered)
+	return m
+}
+
+// fill replaces m with the message of a record. It reuses the memory of m's headers.
+func fill(m *handler.Message, r *kgo.Record, id topicID, redelivered bool) {
+	headers := m.Headers[:0]
+	*m = handler.Message{
 		Key:     r.Key,
 		Payload: r.Value, // nil is a tombstone
 		Origin: handler.Origin{
@@ -29,7 +38,7 @@ func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 		},
 	}
 	if len(r.Headers) > 0 {
-		m.Headers = make(handler.Headers, len(r.Headers))
+		m.Headers = slices.Grow(headers, len(r.Headers))[:len(r.Headers):len(r.Headers)]
 		for i, h := range r.Headers {
 			m.Headers[i] = handler.Header{Name: h.Key, Value: h.Value}
 		}
@@ -40,7 +49,6 @@ func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {
 		m.Origin.Time = r.Timestamp
 	}
 	m.ReadHeaders()
-	return m
 }
 
 // position returns a record's Origin.Position. It formats the topic id as

@@ -42,7 +42,14 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 	if a == nil {
 		return // partition lost: the new owner fetches these records
 	}
-	expected, lost, ok := a.add(f, topic.TopicID)
+	foreign, err := m.filter.sort(f.Records, topic.TopicID)
+	if err != nil {
+		m.fail(err)
+	}
+	if ctx.Err() != nil {
+		return // a later fetch of this poll must not pass the record that ended the Run
+	}
+	expected, lost, ok := a.add(f, topic.TopicID, foreign)
 	if !ok {
 		m.source.health.rewound()
 		m.report.partition(p, "the log was rewound; reading the partition from its start",
@@ -53,7 +60,7 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 		if a == nil {
 			return
 		}
-		_, lost, _ = a.add(f, topic.TopicID)
+		_, lost, _ = a.add(f, topic.TopicID, foreign)
 	}
 	if lost > 0 {
 		m.source.health.lost(lost)

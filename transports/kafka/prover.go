@@ -2,10 +2,12 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -77,13 +79,13 @@ func (p *proof) admits() bool { return !p.server.Started.IsZero() || p.unwatched
 func newProver(m *member) *prover {
 	p := &prover{
 		member:      m,
-		checkpoints: checkpoints{client: m.client, report: m.report, group: m.source.config.Group + checkpointSuffix},
+		checkpoints: checkpoints{client: m.client, report: m.report, group: m.source.config.Group + lostcommits.CheckpointSuffix},
 		soon:        make(chan struct{}, 1),
 		flushes:     make(chan chan struct{}),
 		done:        make(chan struct{}),
 	}
 	if sink, ok := m.sink.(lostcommits.Sink); ok {
-		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover})
+		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
 	}
 	return p
 }
@@ -160,7 +162,11 @@ func (p *prover) prove(ctx context.Context) {
 	if err := p.load(ctx); err != nil && ctx.Err() == nil {
 		m.report.warn("new partitions are not checked for lost commits yet; retrying", err)
 	}
-	if err := p.sync(ctx); err != nil && ctx.Err() == nil {
+	err := p.sync(ctx)
+	switch {
+	case errors.Is(err, buckets.ErrRefused):
+		m.fail(err)
+	case err != nil && ctx.Err() == nil:
 		m.report.warn("offsets are not recorded in the database; their commit waits", err)
 	}
 	var failure error

@@ -62,6 +62,10 @@ type Source struct {
 // and resetting to the end.
 func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	config.Topics = slices.Clone(config.Topics)
+	if config.Buckets != nil && config.Group != "" {
+		config.Buckets = new(*config.Buckets)
+		config.Group = config.Buckets.owned().Group(config.Group)
+	}
 	return &Source{
 		config:        config,
 		opts:          slices.Clone(opts),
@@ -90,6 +94,11 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 }
 
 func (s *Source) run(ctx context.Context, sink handler.Sink) error {
+	// A refused source must not join, because its commits would stay in the group of its range.
+	if err := s.config.Buckets.admit(ctx, sink); err != nil {
+		s.health.failed(err)
+		return err
+	}
 	run, stop := context.WithCancelCause(control.WithGroup(ctx, s.config.Group))
 	defer stop(nil)
 	m, err := s.start(run, stop, sink)

@@ -18,6 +18,11 @@ type tracker struct {
 	// epoch is the leader epoch of the last record that left entries.
 	epoch int32
 
+	// skipped is the size of the records that were skipped since the last entry, and
+	// takenEpoch is the leader epoch of that entry.
+	skipped    int64
+	takenEpoch int32
+
 	// taken counts all records, passed those before the lowest in flight, and
 	// committed those before the committed offset.
 	taken     amount
@@ -64,12 +69,25 @@ func (t *tracker) follows(offset int64) bool { return offset >= t.next }
 
 // take adds a record. Its offset must satisfy follows.
 func (t *tracker) take(r *kgo.Record) *entry {
-	e := &entry{record: r, offset: r.Offset, epoch: r.LeaderEpoch, bytes: recordBytes(r)}
+	e := &entry{record: r, offset: r.Offset, epoch: r.LeaderEpoch, bytes: recordBytes(r) + t.skipped}
 	t.entries = append(t.entries, e)
-	t.next = r.Offset + 1
+	t.next, t.skipped, t.takenEpoch = r.Offset+1, 0, r.LeaderEpoch
 	t.taken.records++
 	t.taken.bytes += e.bytes
 	return e
+}
+
+// skip passes a record of another database. Most such records are only a gap in the offsets, so
+// they use no entry and cause no commit. Their bytes count, because they share the memory of a fetch.
+//
+// The last record of a fetch gets an entry, which moves the position. So does the first of a leader
+// epoch: after a commit with an earlier epoch, the client would report a truncated log.
+func (t *tracker) skip(r *kgo.Record, isLast bool) {
+	if isLast || t.taken.records == 0 || r.LeaderEpoch != t.takenEpoch {
+		t.settle(t.take(r))
+		return
+	}
+	t.skipped += recordBytes(r)
 }
 
 // settle marks e as settled. Entries may be settled in any order.

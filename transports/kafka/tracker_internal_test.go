@@ -52,6 +52,29 @@ func TestTracker_Gaps(t *testing.T) {
 	require.EqualValues(t, 91, tr.offset())
 }
 
+// The records of other databases use no room in the window, and the commit passes them.
+func TestTracker_Skips(t *testing.T) {
+	t.Parallel()
+
+	tr := newTracker()
+	var own *entry
+	var bytes int64
+	for offset := int64(11); offset <= 25; offset++ {
+		bytes += recordBytes(record(offset))
+		if offset == 22 {
+			own = tr.take(record(offset))
+			continue
+		}
+		tr.skip(record(offset), offset == 25)
+	}
+
+	point, _ := tr.position()
+	require.Equal(t, kgo.EpochOffset{Epoch: 2, Offset: 22}, point.offset, "the epoch is that of the skipped record before it")
+	require.Equal(t, amount{4, bytes}, tr.window(), "the first, the first of an epoch, the own one and the last")
+	tr.settle(own)
+	require.EqualValues(t, 26, tr.offset())
+}
+
 func TestTracker_Rewound(t *testing.T) {
 	t.Parallel()
 

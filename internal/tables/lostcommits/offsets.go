@@ -13,7 +13,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/buckets"
 )
+
+// CheckpointSuffix turns the name of a Kafka group into that of the group which holds its checkpoints.
+const CheckpointSuffix = ".semel"
 
 // errReadOnly keeps a standby, which may only be late, from looking like a loss.
 var errReadOnly = errors.New("the server is read-only")
@@ -43,6 +47,9 @@ type Group struct {
 
 	// AutoRecover decides each loss of the group with [GoBack].
 	AutoRecover bool
+
+	// Buckets is the range that the source delivers.
+	Buckets buckets.Range
 }
 
 // Identity names the consumer and, after a hyphen, its table. It survives failovers and restores.
@@ -71,6 +78,7 @@ func SameConsumer(a, b string) bool {
 // Sync compares the progress of partitions with their rows, and notes the losses that it
 // finds. It returns a verdict for each partition, and the group's open losses. The rows of
 // all partitions that may [Continue] are then durable. After an error nothing is proven.
+// The error wraps [buckets.ErrRefused] if the database no longer owns the group's range.
 func (o *Offsets) Sync(ctx context.Context, partitions []Progress) ([]Verdict, []Loss, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -125,6 +133,10 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 		}
 	}
 	if err := o.write(ctx, conn, writes, s.now); err != nil {
+		return nil, nil, err
+	}
+	// A split locks the table that was just written. So it either sees this write, or is seen here.
+	if err := o.Store.ranges.Admit(ctx, conn, o.Consumer, o.Group.Buckets); err != nil {
 		return nil, nil, err
 	}
 	return verdicts, s.losses, durable.Commit(ctx, conn.Conn().PgConn())

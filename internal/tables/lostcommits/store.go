@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
 //go:embed queries
@@ -29,11 +30,12 @@ type DB interface {
 type Store struct {
 	sql       sqlfiles.Set
 	consumers dedup.Store
+	ranges    buckets.Store
 }
 
 // NewStore returns the store of a schema. An empty name means the default schema.
 func NewStore(schemaName string) Store {
-	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName)}
+	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName), ranges: buckets.NewStore(schemaName)}
 }
 
 // Note records the Consumer, Source, Gap, Since and Until of l. It may be repeated if l

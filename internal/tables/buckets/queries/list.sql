@@ -1,0 +1,6 @@
+-- Returns the consumers that have buckets or have read Kafka, with their ranges.
+-- Locks: nothing. Index: partition_offsets_pkey.
+SELECT c.name, c.bucket_first, c.bucket_last, c.bucket_count
+FROM semel.consumers AS c
+WHERE c.bucket_count > 0
+   OR EXISTS (SELECT FROM semel.partition_offsets AS o WHERE o.consumer_id = c.id)
