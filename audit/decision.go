@@ -40,6 +40,9 @@ const (
 	Retire Action = "retire"
 )
 
+// Split narrows the buckets of a consumer. Its detail has the range before and after.
+const Split Action = "split"
+
 // maxByBytes is the length of the longest name of an operator.
 const maxByBytes = 255
 
@@ -74,7 +77,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

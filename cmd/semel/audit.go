@@ -69,7 +69,7 @@ func subjectOf(d *audit.Decision) string {
 		return "event " + d.EventID
 	case concernsLoss(d):
 		return "lost commits"
-	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire:
+	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire || d.Action == audit.Split:
 		return "the consumer"
 	}
 	return "message " + uuidText(d.MessageID)

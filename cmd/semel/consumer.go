@@ -33,6 +33,10 @@ func consumerCommands() []command {
 			name: "retire", synopsis: " NAME -yes [flags]", summary: "End the warning about a consumer that need not run any more.", note: retireNote,
 			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer runs, or the command failed"}, declare: consumerRetire,
 		},
+		{
+			name: "split", synopsis: " NAME -keep RANGE -clone DATABASE -yes [flags]", summary: "Divide a consumer's buckets between its database and a clone.", note: splitNote,
+			exits: exitCodes{zero: "the buckets are divided, or were already", one: "-yes is missing, the split is unsafe, or the command failed"}, declare: consumerSplit,
+		},
 	}
 }
 

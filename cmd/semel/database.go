@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,9 +29,16 @@ func (c *invocation) needsDatabase() {
 	c.flags.StringVar(&c.database, "database", "", "connection `string` of the database (default $DATABASE_URL)")
 }
 
+// otherDatabase returns a copy of c that connects to the database of another flag, whose value is not empty.
+func (c *invocation) otherDatabase(flagName, value string) *invocation {
+	other := *c
+	other.databaseFlag, other.database = flagName, value
+	return &other
+}
+
 // config parses the connection string, and returns its source. It accepts pgxpool parameters too.
 func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
-	dsn, from := input.Address("database", c.database, "DATABASE_URL")
+	dsn, from := input.Address(cmp.Or(c.databaseFlag, "database"), c.database, "DATABASE_URL")
 	switch {
 	case dsn == "":
 		return nil, from, c.usage("no database: set $DATABASE_URL or give -database, for example postgres://user@localhost:5432/name")

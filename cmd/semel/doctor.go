@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
 // managementVariable is the alternative to -amqp-management. Other users of the
@@ -45,6 +46,7 @@ type doctorCommand struct {
 	retention                 age
 	kafka                     kafkaconn.Flags
 	cluster                   *kafkaconn.Cluster
+	otherDatabases            []string
 	asJSON                    bool
 }
 
@@ -54,6 +56,10 @@ func examine(c *invocation) runFunc {
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
+	c.flags.Func("other-database", "connection `string` of another database on the same topics, to check that each bucket has one owner; repeat it for each", func(value string) error {
+		d.otherDatabases = append(d.otherDatabases, value)
+		return nil
+	})
 	d.kafka.Declare(c.flags, "also check Kafka topics")
 	c.offer("kafka-login", kafkaconn.Logins()...)
 	c.flags.StringVar(&d.topics, "topics", "", "Kafka: the `topics` that the consumers read, a,b,... (default those that the consumer's group has read)")
@@ -81,6 +87,8 @@ func (d *doctorCommand) run(ctx context.Context) error {
 		return d.usage("name the queues to check with -queues")
 	case d.topics != "" && len(input.Names(d.topics)) == 0, withManagement && len(input.Names(d.queues)) == 0:
 		return d.usage("-topics and -queues take comma-separated names, such as a,b")
+	case slices.Contains(d.otherDatabases, ""):
+		return d.usage("-other-database is empty")
 	case given["retention"] && d.retention == 0:
 		return d.usage("-retention must be more than 0")
 	case d.consumer != "" && dedup.CheckConsumer(d.consumer) != nil:
@@ -191,6 +199,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		add(doctor.DeadLetters(consumers)...)
 		if usable {
 			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
+			add(d.examineBuckets(ctx, conn)...)
 			if o, err := readOverview(ctx, d.invocation); err != nil {
 				add(doctor.QueryFailed("concern", "", err))
 			} else {
@@ -208,6 +217,26 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		return nil
 	})
 	return findings, consumers, err
+}
+
+// examineBuckets judges only if all databases answer, because a silent one would look like a missing owner.
+func (d *doctorCommand) examineBuckets(ctx context.Context, conn *pgx.Conn) []doctor.Finding {
+	var owners []doctor.Owner
+	read := func(conn *pgx.Conn) error {
+		ranges, err := buckets.NewStore(d.schema).List(ctx, conn)
+		config := conn.Config()
+		owners = append(owners, doctor.Owner{Name: fmt.Sprintf("%s:%d/%s", config.Host, config.Port, config.Database), Ranges: ranges})
+		return err
+	}
+	if err := read(conn); err != nil {
+		return []doctor.Finding{doctor.QueryFailed(doctor.BucketCheck, "", err)}
+	}
+	for _, other := range d.otherDatabases {
+		if err := d.otherDatabase("other-database", other).withSchema(ctx, read); err != nil {
+			return []doctor.Finding{doctor.CheckFailed(doctor.BucketCheck, "", err, "check -other-database, and that its role has the operator privileges")}
+		}
+	}
+	return doctor.Buckets(owners, d.consumer)
 }
 
 // examinePooler uses separate connections, because the check may leave them

@@ -29,6 +29,9 @@ type invocation struct {
 	schema   string
 	database string
 
+	// databaseFlag names the flag that has set database, if that is not -database.
+	databaseFlag string
+
 	// args holds the arguments that are not flags. It is empty unless hasArguments is set.
 	args         []string
 	hasArguments bool

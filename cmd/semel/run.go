@@ -83,7 +83,7 @@ func commands() []command {
 		{name: "dlq", summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
 		{name: "outbox", summary: "Manage the events in the outbox.", group: outboxCommands()},
 		{name: "inbox", summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
-		{name: "consumer", summary: "List, pause, resume and retire consumers.", group: consumerCommands()},
+		{name: "consumer", summary: "List, pause, resume, retire and split consumers.", group: consumerCommands()},
 		{name: "calls", summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
 		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
 		{name: "audit", summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},

@@ -29,6 +29,7 @@
 //
 //   - Pause or resume: [consumerpause.Store.Pause] and [consumerpause.Store.Resume].
 //   - Retire: [Store.Retire].
+//   - Divide its buckets between a database and its clone: [Store.Split].
 //   - Go back after lost commits, or accept the loss: [Store.DecideLoss].
 //
 // # Looks at payloads

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -33,6 +34,7 @@ type Store struct {
 	calls     calls.Store
 	outbox    outbox.Store
 	losses    lostcommits.Store
+	ranges    buckets.Store
 	decisions audit.Store
 }
 
@@ -45,6 +47,7 @@ func NewStore(schemaName string) Store {
 		calls:     calls.NewStore(schemaName),
 		outbox:    outbox.NewStore(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
+		ranges:    buckets.NewStore(schemaName),
 		decisions: audit.NewStore(schemaName),
 	}
 }

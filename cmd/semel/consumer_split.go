@@ -1,0 +1,244 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+const splitNote = "Stop all consumers of the database, and run this without -clone to see whether it can be split. Then clone the database, " +
+	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the Kafka group. " +
+	"If the command fails, repeat it before you start a consumer.\n\n" +
+	"Even without -yes, the role needs the application privileges in both databases (\"semel migrate grants\")."
+
+// splitCommand is semel consumer split with its command line.
+type splitCommand struct {
+	*invocation
+	keep, clone string
+	kafka       kafkaconn.Flags
+	by          *string
+	confirmed   *confirmation
+}
+
+func consumerSplit(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesConsumer()
+	s := &splitCommand{invocation: c, by: c.byFlag(), confirmed: c.confirmFlags("new ranges")}
+	c.flags.StringVar(&s.keep, "keep", "", "the `range` of buckets that the database keeps, such as 0-31/64 for the first 32 of 64")
+	c.flags.StringVar(&s.clone, "clone", "", "connection `string` of the clone; keep its password in $PGPASSWORD or a password file")
+	s.kafka.Declare(c.flags, "the cluster of the consumer's group")
+	c.offer("kafka-login", kafkaconn.Logins()...)
+	return s.run
+}
+
+func (s *splitCommand) run(ctx context.Context) error {
+	req, err := s.request()
+	if err != nil {
+		return err
+	}
+	cluster, err := s.kafka.Cluster()
+	if err != nil {
+		return s.usage("%s", err)
+	}
+	client, err := cluster.NewClient(kgo.ClientID("semel"), kgo.RequestRetries(3), kgo.RetryTimeout(kafkaTimeout/4))
+	if err != nil {
+		return s.usage("%s", err)
+	}
+	defer client.Close()
+
+	var plan actions.SplitPlan
+	changed := req.Confirmed
+	err = s.withSchema(ctx, func(conn *pgx.Conn) error {
+		if err := s.checkConsumer(ctx, conn, req.Consumer); err != nil {
+			return err
+		}
+		return s.withClone(ctx, func(clone inbox.DB) (err error) {
+			plan, err = actions.NewStore(s.schema).Split(ctx, conn, clone, kafkaGroups{kadm.NewClient(client)}, req)
+			if errors.Is(err, actions.ErrUnchanged) {
+				changed, req.Confirmed = false, true
+				return nil
+			}
+			return err
+		})
+	})
+	if err == nil {
+		err = s.print(req, plan, changed)
+	}
+	if err == nil && !req.Confirmed {
+		return errNotConfirmed
+	}
+	return err
+}
+
+// request validates the parsed command line.
+func (s *splitCommand) request() (req actions.Split, err error) {
+	switch {
+	case len(s.args) != 1:
+		return req, s.usage("%s needs the name of one consumer: see \"semel consumer list\"", s.path)
+	case s.confirmed.yes && s.clone == "":
+		return req, s.usage("-yes needs -clone")
+	}
+	req = actions.Split{Consumer: s.args[0], Confirmed: s.confirmed.yes}
+	req.Keep, err = buckets.Parse(s.keep)
+	if err != nil {
+		return req, s.usage("-keep: %s", err)
+	}
+	req.By, err = s.operatorName(*s.by)
+	return req, err
+}
+
+// withClone runs do on a connection to the clone, or on nil without -clone.
+func (s *splitCommand) withClone(ctx context.Context, do func(inbox.DB) error) error {
+	if s.clone == "" {
+		return do(nil)
+	}
+	return s.otherDatabase("clone", s.clone).withSchema(ctx, func(conn *pgx.Conn) error { return do(conn) })
+}
+
+func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed bool) error {
+	if s.confirmed.asJSON {
+		return output.JSON(s.stdout, output.Object{"consumer": req.Consumer, "changed": changed, "buckets": req.Keep.String(), "clone_buckets": plan.Rest.String()})
+	}
+	verb := "would split"
+	switch {
+	case changed:
+		verb = "split"
+	case req.Confirmed:
+		verb = "nothing to do for"
+	}
+	fmt.Fprintf(s.stdout, "%s %s: buckets %s in the database, and %s in the clone\n", verb, display.Escape(req.Consumer), req.Keep, plan.Rest)
+	for _, group := range plan.Groups {
+		group = display.Escape(group)
+		fmt.Fprintf(s.stdout, "the groups %s and %s continue where %s has stopped\n", req.Keep.Group(group), plan.Rest.Group(group), plan.Whole.Group(group))
+	}
+	if changed {
+		fmt.Fprintln(s.stdout, "before you start the consumers: divide the timers and your own rows, and back up both databases")
+	}
+	return nil
+}
+
+// kafkaGroups implements [actions.Groups].
+type kafkaGroups struct{ admin *kadm.Client }
+
+// copiedSuffixes name a group's checkpoints, and the group itself.
+var copiedSuffixes = [...]string{lostcommits.CheckpointSuffix, ""}
+
+func (k kafkaGroups) Check(ctx context.Context, from string, to []string, offsets []actions.Offset) error {
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	if err := k.checkEmpty(ctx, append([]string{from}, to...)); err != nil {
+		return err
+	}
+	if err := k.checkNotAhead(ctx, from, offsets); err != nil {
+		return err
+	}
+	for _, target := range to {
+		for _, suffix := range copiedSuffixes {
+			if err := k.checkUnused(ctx, from+suffix, target+suffix); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (k kafkaGroups) checkEmpty(ctx context.Context, names []string) error {
+	groups, err := k.admin.DescribeGroups(ctx, names...)
+	if err != nil {
+		return fmt.Errorf("describe the Kafka groups %q: %w", names, err)
+	}
+	modern, _ := k.admin.DescribeConsumerGroups(ctx, names...) // those of KIP-848, which older brokers do not know
+	for _, g := range groups.Sorted() {
+		switch {
+		case g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound):
+			return fmt.Errorf("describe the Kafka group %q: %w", g.Group, g.Err)
+		case len(g.Members)+len(modern[g.Group].Members) > 0:
+			return fmt.Errorf("the Kafka group %q has members: stop its processes, and wait until their sessions have ended", g.Group)
+		}
+	}
+	return nil
+}
+
+// checkNotAhead compares a group with the rows that prove its commits.
+func (k kafkaGroups) checkNotAhead(ctx context.Context, group string, offsets []actions.Offset) error {
+	commits, err := k.commits(ctx, group)
+	if err != nil {
+		return err
+	}
+	for _, commit := range commits.Sorted() {
+		proven := int64(-1)
+		for _, o := range offsets { // a recreated topic has several rows
+			if o.Topic == commit.Topic && o.Number == commit.Partition {
+				proven = max(proven, o.Next)
+			}
+		}
+		if proven >= 0 && commit.At > proven {
+			return fmt.Errorf("the Kafka group %q is at offset %d of %s/%d, but the database at %d: run the consumer and semel recover, then clone again",
+				group, commit.At, commit.Topic, commit.Partition, proven)
+		}
+	}
+	return nil
+}
+
+// checkUnused accepts only the commits that an interrupted copy has left.
+func (k kafkaGroups) checkUnused(ctx context.Context, from, to string) error {
+	original, err := k.commits(ctx, from)
+	if err != nil {
+		return err
+	}
+	existing, err := k.commits(ctx, to)
+	if err != nil {
+		return err
+	}
+	for _, commit := range existing.Sorted() {
+		if same, ok := original.Lookup(commit.Topic, commit.Partition); !ok || same.At != commit.At {
+			return fmt.Errorf("the Kafka group %q has offsets of its own: if no database has handled messages with it, delete it", to)
+		}
+	}
+	return nil
+}
+
+func (k kafkaGroups) Copy(ctx context.Context, from string, to []string) error {
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	for _, suffix := range copiedSuffixes {
+		commits, err := k.commits(ctx, from+suffix)
+		if err != nil {
+			return err
+		}
+		if len(commits) == 0 {
+			continue
+		}
+		for _, target := range to {
+			if err := k.admin.CommitAllOffsets(ctx, target+suffix, commits.Offsets()); err != nil {
+				return fmt.Errorf("commit to the Kafka group %q: %w", target+suffix, err)
+			}
+		}
+	}
+	return nil
+}
+
+// commits returns the commits of a group, with their metadata. An unknown group has none.
+func (k kafkaGroups) commits(ctx context.Context, group string) (kadm.OffsetResponses, error) {
+	commits, err := k.admin.FetchOffsets(ctx, group)
+	if err == nil {
+		err = commits.Error()
+	}
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("fetch the offsets of the Kafka group %q: %w", group, err)
+	}
+	return commits, nil
+}

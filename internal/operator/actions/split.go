@@ -1,0 +1,284 @@
+package actions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// This file divides a consumer's buckets between a database and its clone (ADR 28).
+//
+// Both halves must continue at the same offsets, with the same effects. A half that is behind
+// would handle messages again that the other has handled. A half that is ahead would skip some.
+// So a split sees both databases at once, and refuses unless they are equal and at rest.
+
+// Split is the request to divide the buckets of a consumer.
+type Split struct {
+	Consumer string
+
+	// Keep is the range that the database keeps. The clone gets the buckets after it.
+	Keep buckets.Range
+
+	// Confirmed applies the split. Without it, only the checks run.
+	Confirmed bool
+
+	By string
+}
+
+// SplitPlan is the result of a [Split].
+type SplitPlan struct {
+	// Whole is the range before the split, and Rest is that of the clone after it.
+	Whole, Rest buckets.Range
+
+	// Groups holds the values of SourceConfig.Group that the consumer has used with Whole.
+	Groups []string
+}
+
+// Offset is a consumer's row in partition_offsets.
+type Offset struct {
+	lostcommits.Partition
+	Group string
+	Next  int64
+
+	// writtenAt changes whenever a process is given the partition.
+	writtenAt time.Time
+}
+
+// Groups is the side of a split in Kafka.
+type Groups interface {
+	// Check returns an error unless the group from may be copied to the others. The offsets
+	// are those that the database has for from.
+	Check(ctx context.Context, from string, to []string, offsets []Offset) error
+
+	// Copy gives the other groups the commits and checkpoints of from. It may be repeated.
+	Copy(ctx context.Context, from string, to []string) error
+}
+
+// half is one database of a split, with the state that its transaction has read.
+type half struct {
+	name    string
+	tx      pgx.Tx
+	owned   buckets.Range
+	offsets []Offset
+
+	// lastSeen is the latest sign of life of any consumer.
+	lastSeen time.Time
+
+	// obstacles is nil if the database is at rest.
+	obstacles error
+}
+
+// Split narrows a consumer's range in db to req.Keep, and gives the rest to the clone. Each range
+// gets a copy of the offsets. Without a clone, Split checks only db, and changes nothing.
+//
+// The two databases commit one after the other. If only one has committed, a repeat completes
+// the split. If both have, it returns [ErrUnchanged].
+func (s Store) Split(ctx context.Context, db, clone inbox.DB, kafka Groups, req Split) (plan SplitPlan, err error) {
+	err = s.withHalf(ctx, db, "the database", req.Consumer, func(own *half) error {
+		if clone == nil {
+			req.Confirmed = false
+			plan, err = s.split(ctx, own, own, kafka, req)
+			return err
+		}
+		return s.withHalf(ctx, clone, "the clone", req.Consumer, func(other *half) error {
+			plan, err = s.split(ctx, own, other, kafka, req)
+			return err
+		})
+	})
+	if err != nil {
+		return plan, fmt.Errorf("split consumer %.64q: %w", req.Consumer, err)
+	}
+	return plan, nil
+}
+
+func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Split) (SplitPlan, error) {
+	plan, err := planSplit(own, clone, req.Keep)
+	if err != nil {
+		return plan, err
+	}
+	isFirstTry := own.owned == clone.owned // otherwise Kafka has the copies, and a half may have used them
+	if !slices.Equal(own.offsetsOf(plan.Whole), clone.offsetsOf(plan.Whole)) || isFirstTry && !own.lastSeen.Equal(clone.lastSeen) {
+		return plan, errors.New("the clone differs from the database, for example because a consumer has run since: stop all consumers, and clone again")
+	}
+	for _, h := range []*half{own, clone} {
+		if h.owned == plan.Whole && h.obstacles != nil {
+			return plan, h.obstacles
+		}
+	}
+	if isFirstTry {
+		if err := copyGroups(ctx, kafka, own.offsets, plan, req); err != nil {
+			return plan, err
+		}
+	}
+	if !req.Confirmed {
+		return plan, nil
+	}
+	if err := s.narrow(ctx, clone, plan, plan.Rest, req); err != nil {
+		return plan, err
+	}
+	return plan, s.narrow(ctx, own, plan, req.Keep, req)
+}
+
+// planSplit works out the ranges. One of the two databases may have its new range already.
+func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error) {
+	plan.Whole = own.owned
+	if own.owned == keep {
+		if clone.owned.Count == keep.Count && clone.owned.First == keep.Last+1 {
+			return SplitPlan{Rest: clone.owned}, ErrUnchanged
+		}
+		plan.Whole = clone.owned
+	}
+	whole := plan.Whole.Of(keep.Count)
+	if keep.Count != whole.Count || keep.First != whole.First || keep.Last >= whole.Last {
+		return plan, fmt.Errorf("the range to keep is %s: it must be the beginning of %s, and leave a bucket for the clone", keep, whole)
+	}
+	plan.Rest = buckets.Range{First: keep.Last + 1, Last: whole.Last, Count: whole.Count}
+	if clone.owned != plan.Whole && clone.owned != plan.Rest {
+		return plan, fmt.Errorf("the clone owns %s, and the database %s: it is no clone of this database", clone.owned, own.owned)
+	}
+	for _, o := range own.offsetsOf(plan.Whole) {
+		group, _ := plan.Whole.Configured(o.Group)
+		plan.Groups = append(plan.Groups, group)
+	}
+	plan.Groups = slices.Compact(plan.Groups)
+	if len(plan.Groups) == 0 {
+		return plan, errors.New("the database has no Kafka offsets of the consumer: let it read Kafka with this release first")
+	}
+	return plan, nil
+}
+
+// offsetsOf returns the rows of the groups that have read a range. A consumer without buckets
+// has no rows of other ranges, unless it is a half that has committed.
+func (h *half) offsetsOf(r buckets.Range) []Offset {
+	return slices.DeleteFunc(slices.Clone(h.offsets), func(o Offset) bool {
+		_, isOfRange := r.Configured(o.Group)
+		_, isOwned := h.owned.Configured(o.Group)
+		return !isOfRange || h.owned != r && isOwned
+	})
+}
+
+// copyGroups checks all groups, and copies them if the split is confirmed.
+func copyGroups(ctx context.Context, kafka Groups, offsets []Offset, plan SplitPlan, req Split) error {
+	names := func(group string) (from string, to []string) {
+		return plan.Whole.Group(group), []string{req.Keep.Group(group), plan.Rest.Group(group)}
+	}
+	for _, group := range plan.Groups {
+		from, to := names(group)
+		rows := slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { return o.Group != from })
+		if err := kafka.Check(ctx, from, to, rows); err != nil {
+			return err
+		}
+	}
+	if !req.Confirmed {
+		return nil
+	}
+	for _, group := range plan.Groups {
+		from, to := names(group)
+		if err := kafka.Copy(ctx, from, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// narrow stores the new range of a half with its offsets and the decision, unless the half has it.
+func (s Store) narrow(ctx context.Context, h *half, plan SplitPlan, to buckets.Range, req Split) error {
+	if h.owned == to {
+		return nil
+	}
+	id := dedup.ConsumerID(req.Consumer)
+	_, err := h.tx.Exec(ctx, s.sql("split_narrow"), id, to.First, to.Last, to.Count, plan.Groups, plan.Whole.Group(""), to.Group(""))
+	if err == nil {
+		detail := fmt.Sprintf("buckets %s, of %s", to, plan.Whole.Of(to.Count))
+		err = s.decisions.Record(ctx, h.tx, audit.Decision{Action: audit.Split, By: req.By, ConsumerID: id, Detail: detail})
+	}
+	if err != nil {
+		return fmt.Errorf("narrow the range in %s: %w", h.name, err)
+	}
+	return nil
+}
+
+// withHalf runs do in a transaction of db, during which no Kafka source can begin to deliver.
+func (s Store) withHalf(ctx context.Context, db inbox.DB, name, consumer string, do func(*half) error) error {
+	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		h := &half{name: name, tx: tx}
+		err := s.readHalf(ctx, h, consumer)
+		switch {
+		case sqlstate.Is(err, sqlstate.LockTimeout):
+			return fmt.Errorf("%s is locked: another split is in progress, or both connection strings name one database", name)
+		case err != nil:
+			return fmt.Errorf("read %s: %w", name, err)
+		}
+		return do(h)
+	})
+}
+
+func (s Store) readHalf(ctx context.Context, h *half, consumer string) (err error) {
+	if _, err := h.tx.Exec(ctx, s.sql("split_lock")); err != nil {
+		return err
+	}
+	h.owned, err = s.ranges.Load(ctx, h.tx, consumer)
+	if err != nil {
+		return err
+	}
+	var o Offset
+	targets := []any{&o.Group, &o.Topic, &o.TopicID, &o.Number, &o.Next, pgscan.FiniteTime(&o.writtenAt)}
+	err = pgscan.Each(ctx, h.tx, targets, func() {
+		o.writtenAt = o.writtenAt.UTC() // so that rows compare with ==
+		h.offsets = append(h.offsets, o)
+	}, s.sql("split_offsets"), dedup.ConsumerID(consumer))
+	if err != nil {
+		return err
+	}
+	return s.readObstacles(ctx, h)
+}
+
+// readObstacles finds the work that both halves would do. It covers all consumers, because the clone has them all.
+func (s Store) readObstacles(ctx context.Context, h *half) error {
+	losses, err := s.losses.List(ctx, h.tx, lostcommits.Filter{})
+	if err != nil {
+		return err
+	}
+	kinds := []struct {
+		noun, todo string
+		count      int64
+	}{
+		{noun: "running consumer", todo: "stop all processes"},
+		{noun: "stored message", todo: "see semel inbox list"},
+		{noun: "open dead letter", todo: "see semel dlq list"},
+		{noun: "unpublished event", todo: "see semel outbox list"},
+		{noun: "unfinished call", todo: "see semel calls list"},
+		{noun: "open loss report", todo: "see semel recover", count: int64(len(losses))},
+	}
+	var lastSeen pgtype.Timestamptz
+	targets := []any{pgscan.Time(&lastSeen), &kinds[0].count, &kinds[1].count, &kinds[2].count, &kinds[3].count, &kinds[4].count}
+	if err := pgscan.Into(ctx, h.tx, targets, s.sql("split_obstacles")); err != nil {
+		return err
+	}
+	h.lastSeen = lastSeen.Time
+	var found []string
+	for _, kind := range kinds {
+		if kind.count > 0 {
+			found = append(found, fmt.Sprintf("%s (%s)", display.Count(kind.count, kind.noun), kind.todo))
+		}
+	}
+	if len(found) > 0 {
+		h.obstacles = fmt.Errorf("%s has work that both halves would do: %s", h.name, strings.Join(found, ", "))
+	}
+	return nil
+}

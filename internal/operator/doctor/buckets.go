@@ -1,0 +1,97 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/semel-go/semel/internal/tables/buckets"
+)
+
+// BucketCheck is the name of the findings of [Buckets].
+const BucketCheck = "buckets"
+
+// Owner is one of the databases that share a topic.
+type Owner struct {
+	// Name identifies the database for an operator.
+	Name string
+
+	// Ranges is the result of [buckets.Store.List].
+	Ranges map[string]buckets.Range
+}
+
+// Buckets reports the buckets that have no owner, or several. It examines the named consumer,
+// or all if the name is empty. A consumer without buckets in any database has no finding.
+func Buckets(owners []Owner, consumer string) []Finding {
+	counts := make(map[string]int)
+	for _, o := range owners {
+		for name, r := range o.Ranges {
+			if !r.IsZero() && (consumer == "" || consumer == name) {
+				counts[name] = max(counts[name], r.Count)
+			}
+		}
+	}
+	var findings []Finding
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		findings = append(findings, coverage(owners, name, counts[name])...)
+	}
+	return findings
+}
+
+// coverage examines one consumer. A database in which it reads Kafka without buckets owns them all.
+func coverage(owners []Owner, consumer string, count int) []Finding {
+	f := Finding{Check: BucketCheck, Consumer: consumer, Level: Problem}
+	ownersOf := make([][]string, count)
+	for _, o := range owners {
+		r, ok := o.Ranges[consumer]
+		if !ok {
+			continue
+		}
+		r = r.Of(count)
+		if r.Count != count {
+			f.Found = fmt.Sprintf("%s owns %s, but another database counts %d buckets", o.Name, r, count)
+			f.Why = "a message may belong to no database, or to two"
+			f.Do = "stop the consumer in the database that has the wrong count, and check its effects"
+			return []Finding{f}
+		}
+		for bucket := r.First; bucket <= r.Last; bucket++ {
+			ownersOf[bucket] = append(ownersOf[bucket], o.Name)
+		}
+	}
+	var findings []Finding
+	for first, last := 0, 0; last < count; last++ {
+		if last+1 < count && slices.Equal(ownersOf[last+1], ownersOf[first]) {
+			continue
+		}
+		if names := ownersOf[first]; len(names) != 1 {
+			findings = append(findings, misowned(f, buckets.Range{First: first, Last: last, Count: count}, names, len(owners)))
+		}
+		first = last + 1
+	}
+	if len(findings) > 0 {
+		return findings
+	}
+	f.Level, f.Found = OK, fmt.Sprintf("each of the %d buckets has one owner", count)
+	return []Finding{f}
+}
+
+// misowned completes f for a range without exactly one owner.
+func misowned(f Finding, r buckets.Range, names []string, databases int) Finding {
+	f.Object = r.String()
+	switch {
+	case len(names) > 1:
+		f.Found = "these buckets have several owners: " + strings.Join(names, " and ")
+		f.Why = "their messages take effect twice, or each owner misses some"
+		f.Do = "stop the consumer in all owners but one; if semel consumer split was interrupted, repeat it"
+	case databases == 1:
+		f.Level, f.Found = NotChecked, "these buckets belong to other databases"
+		f.Why = "a bucket may have no owner, or two"
+		f.Do = "name each of the other databases with -other-database"
+	default:
+		f.Found = "none of the given databases owns these buckets"
+		f.Why = "no consumer handles their messages, and Kafka deletes them after its retention"
+		f.Do = "add the missing -other-database, or start the consumer with this range on a new database"
+	}
+	return f
+}
