@@ -90,6 +90,8 @@ func benchmarks() []benchmark {
 		{"batch.hot_1000_unkeyed", atLeast(0.95), (*bench).batchHotUnkeyed},
 		{"batch.latency_p99_vs_single", atMost(1.1), (*bench).batchLatency},
 		{"kafka.batch.vs_parts", atLeast(0.9), (*bench).kafkaBatch},
+		{"databases.two_vs_one", atMost(1.25), (*bench).twoDatabases},
+		{"databases.four_vs_one", atMost(1.25), (*bench).fourDatabases},
 		{"amqp.batch.vs_parts", atLeast(0.9), (*bench).amqpBatch},
 		{"queued.vs_handwritten", atLeast(0.85), (*bench).queuedAgainstBaseline},
 		{"queued.vs_inline", atLeast(6), (*bench).queuedAgainstInline},

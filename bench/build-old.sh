@@ -26,6 +26,7 @@ tags=
 [[ -e $dir/library/story ]] || tags+=,nostory
 [[ -e $dir/library/inbox/timer.go ]] || tags+=,notimers
 [[ -e $dir/library/service.go ]] || tags+=,noservice
+[[ -e $dir/library/transports/kafka/buckets.go ]] || tags+=,nobuckets
 grep -rqs '^func Queued(' "$dir/library/handler" || tags+=,noqueued
 go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

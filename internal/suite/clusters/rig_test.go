@@ -40,6 +40,9 @@ const (
 type setup struct {
 	transport transport
 
+	// otherBuckets, if set, feeds a further consumer, whose database is the producer's.
+	otherBuckets transport
+
 	failing      failing
 	asynchronous bool
 	route        route
@@ -66,6 +69,7 @@ type rig struct {
 	log   testkit.Log
 
 	producerDB, consumerDB *database
+	otherDB                *database // owns the buckets that consumerDB does not, or is nil
 	failingDB              *database
 	pair                   *pgserver.Pair // of failingDB
 
@@ -100,6 +104,10 @@ func start(t *testing.T, s setup) *rig {
 		r.provider = startProvider(t)
 	}
 	r.startConsumers()
+	if s.otherBuckets != nil {
+		r.otherDB = r.producerDB
+		r.startConsumerOn(r.otherDB, s.otherBuckets)
+	}
 	for range s.processes {
 		r.startRelay()
 	}
@@ -200,7 +208,12 @@ func (r *rig) awaitResume(moment time.Time) {
 func (r *rig) tables() clusters.Tables {
 	r.t.Helper()
 	// The effects come first, so that each one's change is visible too.
-	effects := rowsOf[clusters.Effect](r.t, r.consumerDB, `SELECT change, applied FROM public.effects ORDER BY position`)
+	var effects []clusters.Effect
+	for _, d := range []*database{r.otherDB, r.consumerDB} {
+		if d != nil {
+			effects = append(effects, rowsOf[clusters.Effect](r.t, d, `SELECT change, applied FROM public.effects ORDER BY position`)...)
+		}
+	}
 	return clusters.Tables{Effects: effects, Changes: rowsOf[clusters.Change](r.t, r.producerDB, `SELECT id, account, number, written FROM public.changes`)}
 }
 

@@ -57,7 +57,12 @@ type consumer struct {
 // startConsumer starts a consumer that remembers nothing of earlier ones.
 func (r *rig) startConsumer() *consumer {
 	r.t.Helper()
-	pool := connect(r.t, r.consumerDB.urls[applicationRole])
+	return r.startConsumerOn(r.consumerDB, r.setup.transport)
+}
+
+func (r *rig) startConsumerOn(d *database, from transport) *consumer {
+	r.t.Helper()
+	pool := connect(r.t, d.urls[applicationRole])
 	log := r.log.Logger(slog.LevelInfo).With(slog.String("process", fmt.Sprint("consumer-", len(r.consumers))))
 	config := inbox.Config{Ordering: inbox.Strict, MaxBatch: r.setup.maxBatch, Logger: log}
 	if r.setup.shortTimeouts {
@@ -77,7 +82,7 @@ func (r *rig) startConsumer() *consumer {
 	require.NoError(r.t, err)
 	c := &consumer{inbox: in, process: r.spawn(func(ctx context.Context) error {
 		defer pool.Close()
-		return r.setup.transport.consume(ctx, in, log)
+		return from.consume(ctx, in, log)
 	})}
 	r.consumers = append(r.consumers, c)
 	return c

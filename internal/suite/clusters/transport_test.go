@@ -36,6 +36,7 @@ type kafkaTopic struct {
 	producerOptions []kgo.Opt
 
 	autoRecover bool
+	buckets     *kafka.Buckets
 }
 
 // sharedKafka creates a topic on the broker of "make services-up".
@@ -54,7 +55,7 @@ func (k *kafkaTopic) publisher(t *testing.T, _ *slog.Logger) handler.Publisher {
 }
 
 func (k *kafkaTopic) consume(ctx context.Context, in *inbox.Inbox, log *slog.Logger) error {
-	return in.Run(ctx, k.Source(kafka.SourceConfig{AutoRecover: k.autoRecover, Logger: log}))
+	return in.Run(ctx, k.Source(kafka.SourceConfig{AutoRecover: k.autoRecover, Buckets: k.buckets, Logger: log}))
 }
 
 // rabbitQueue is a quorum queue with a single active consumer.
