@@ -135,6 +135,8 @@
 //     that remains counts as a crash
 //   - checkpoint: the copy in Kafka of an offset that the database has; it
 //     reveals lost commits
+//   - bucket: one of a fixed number of sets of messages; each of several
+//     databases on one topic owns a range of them
 //   - call: a request to an external provider; one step of a message
 //   - ledger: the table that records each call before it is sent
 //   - rate limit: a provider's 429 with a short Retry-After; the message waits
