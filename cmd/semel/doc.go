@@ -14,7 +14,8 @@
 // it could not read everything. With -json, it also counts each consumer's stored messages by state.
 // With limits and -json, "semel check" prints each value beside its limit.
 // In "semel consumer list", STATE tells only whether an operator has paused a consumer.
-// CONDITION says whether it runs.
+// CONDITION says whether it runs. "semel outbox status" omits the number of all events if the
+// table exceeds 256 MB.
 //
 // In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
 // TERM=dumb or a redirected standard error, imports and purges print a line every 10 seconds instead.
