@@ -2,7 +2,6 @@ package relay
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -14,7 +13,6 @@ func (b *testBundle) rest(t *testing.T) {
 		_, err := b.reader.poll(t.Context())
 		require.NoError(t, err)
 	}
-	b.reader.glanceFrom = time.Time{}
 }
 
 func TestPoll_AtRestIsOneRoundTrip(t *testing.T) {
@@ -60,7 +58,6 @@ func TestIsStillIdle_NoticesEachChange(t *testing.T) {
 
 			_, err = b.db.Pool.Exec(t.Context(), tt.change)
 			require.NoError(t, err)
-			b.reader.glanceFrom = time.Time{}
 			idle, err = b.reader.isStillIdle(t.Context())
 
 			require.ErrorIs(t, err, tt.wantErr)

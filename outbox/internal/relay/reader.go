@@ -28,9 +28,6 @@ type reader struct {
 	behind    bool      // behind is set if the shared cursor has not reached the horizon.
 	torn      bool      // torn is set if the last poll must be repeated, see [reader.mayAccept].
 
-	// glanceFrom is the earliest time of the next glance, see [reader.isStillIdle].
-	glanceFrom time.Time
-
 	tooManyBlocked trouble
 }
 
