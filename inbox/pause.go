@@ -143,9 +143,7 @@ func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration
 	if p.wasReadWithin(maxAge) {
 		return true
 	}
-	timed, cancel := context.WithTimeout(ctx, min(timeout, in.cfg.StatementTimeout))
-	defer cancel()
-	err := in.readPause(timed, in.watched)
+	err := in.readPauseWithin(ctx, min(timeout, in.cfg.StatementTimeout))
 	if err == nil || ctx.Err() != nil { // after an impatient caller, the next one reads again
 		return err == nil
 	}
@@ -156,6 +154,22 @@ func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration
 			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.explainPooler(err)))
 	}
 	return false
+}
+
+// readPauseWithin limits the wait for a connection and the read, each to timeout. With one limit,
+// a long queue at the pool would cut off the read, and pgx would close its connection. Hundreds
+// of consumers would replace the pool's connections all the time, and so keep the queue long.
+func (in *Inbox) readPauseWithin(ctx context.Context, timeout time.Duration) error {
+	waiting, stopWaiting := context.WithTimeout(ctx, timeout)
+	defer stopWaiting()
+	conn, err := in.watched.Acquire(waiting)
+	if err != nil {
+		return fmt.Errorf("read the operator's pause: %w", err)
+	}
+	defer conn.Release()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return conn.Explain(in.readPause(ctx, conn))
 }
 
 // readPause reads the pause and obeys it. The caller holds reading, or runs the start checks.

@@ -1,0 +1,56 @@
+package inbox_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
+)
+
+// pauseDeadlines is a tracer for one goroutine. It notes the deadlines of the last read of the pause.
+type pauseDeadlines struct{ acquire, wait, read time.Time }
+
+func (d *pauseDeadlines) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
+	d.acquire, _ = ctx.Deadline()
+	return ctx
+}
+
+func (d *pauseDeadlines) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(data.SQL, "paused_by") {
+		d.wait = d.acquire
+		d.read, _ = ctx.Deadline()
+	}
+	return ctx
+}
+
+func (*pauseDeadlines) TraceAcquireEnd(context.Context, *pgxpool.Pool, pgxpool.TraceAcquireEndData) {}
+
+func (*pauseDeadlines) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+// Case V3: Hundreds of consumers queue at one pool. A read of the pause had spent its time in
+// that queue, so it was cancelled at once, and pgx closed the connection.
+func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var deadlines pauseDeadlines
+	config := b.Pool.Config()
+	config.ConnConfig.Tracer = &deadlines
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Activity: inbox.ActivityOff})
+	control.Of(in).ReadPauseEvery(0)
+
+	requireOutcome(t, in, &handler.Message{ID: "evt_1"}, handler.Processed)
+
+	require.True(t, deadlines.read.After(deadlines.wait), "%+v", deadlines)
+}
