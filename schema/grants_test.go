@@ -136,6 +136,8 @@ func (b *testBundle) requireAllChecked(t *testing.T, pool *pgxpool.Pool, kind sc
 			continue // a program works without its records
 		case strings.Contains(grant, ".dead_letter_") || strings.Contains(grant, ".decisions ") || strings.Contains(grant, "(paused_at, ") || strings.Contains(grant, "(retired_at)"):
 			continue // only an operator's commands use them
+		case strings.Contains(grant, "(bucket_first, "):
+			continue // only a source with buckets needs it, and refuses to start without it
 		case strings.Contains(grant, ".partition_offsets ") || strings.Contains(grant, ".losses "):
 			continue // a consumer warns that losses go unnoticed
 		case kind == schema.Application && strings.Contains(grant, ".timers "):

@@ -1,4 +1,4 @@
--- Returns the consumers' last sign of life, and counts the work that a clone would repeat:
+-- Returns the consumers' last sign of life. Then it counts the work that a clone would repeat:
 -- running consumers, stored messages, open letters, unpublished events and unfinished calls.
 -- Locks: nothing. It may read whole tables, because all consumers are stopped.
 SELECT
