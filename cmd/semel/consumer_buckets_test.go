@@ -220,6 +220,18 @@ func TestBuckets_RefusesAStart(t *testing.T) {
 	}
 }
 
+// A sink that wraps the inbox's own hides the database, so the range could not be checked.
+func TestBuckets_RefusesAWrappedSink(t *testing.T) {
+	t.Parallel()
+
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+
+	err := newSharedTopic(t).Source(kafka.SourceConfig{Buckets: bucketsFrom(0, 3)}).Run(ctx, struct{ handler.Sink }{})
+
+	require.ErrorContains(t, err, "the sink cannot check the range")
+}
+
 // A restore, or a name that leads to the wrong server, can change the range under a running process.
 func TestBuckets_RangeChangesDuringTheRun(t *testing.T) {
 	t.Parallel()
