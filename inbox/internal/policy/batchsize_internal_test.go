@@ -97,7 +97,6 @@ func TestBatchSize_Pays(t *testing.T) {
 			}
 			b = b.After(Transaction{Messages: n, Began: now, Ended: now, Undone: undone})
 		}
-		t.Log(share, float64(messages*(1+commit))/float64(cost))
 		require.GreaterOrEqual(t, float64(messages*(1+commit))/float64(cost), gain, "with a share of %v", share)
 	}
 }

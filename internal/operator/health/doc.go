@@ -29,6 +29,8 @@
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
 //   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and the backlog does not shrink.
 //   - paused: an hour after an operator's pause.
+//   - old_snapshot: when a snapshot is 2 hours old. That of another role is dated by the consumers' activity.
+//   - wraparound: when a database of the server is a billion transactions old.
 //   - going_back: never. The consumer reads lost records again.
 //   - duplicates: never. It is shown from 60 a minute, if they are a fifth of the messages.
 //

@@ -17,7 +17,7 @@ import (
 // The operator's role may not see when the transaction of another role began.
 func TestRead_OldSnapshot(t *testing.T) {
 	t.Parallel()
-	services.Long(t)
+	services.Postgres(t)
 
 	ctx, server := t.Context(), pgserver.New(t, "fsync = off\nautovacuum = off")
 	connect := func() *pgx.Conn {
