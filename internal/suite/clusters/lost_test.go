@@ -102,7 +102,7 @@ func TestLostCommits_Recover(t *testing.T) {
 			t.Run(m.name+string(when), func(t *testing.T) { startAndLose(t, setup{}, m, when).recoverWith(semel) })
 		}
 	}
-	eachVariant(t, []variant{batches, viaInbox, twoOfEach, behindPooler, onNewest}, func(t *testing.T, s setup) {
+	eachVariant(t, []variant{batches, withCopies, viaInbox, twoOfEach, behindPooler, onNewest}, func(t *testing.T, s setup) {
 		startAndLose(t, s, laggingReplica, keptRunning).recoverWith(semel)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/suite/clusters"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
@@ -53,6 +54,7 @@ type setup struct {
 
 	processes     int // the number of consumers, and that of relays
 	maxBatch      int
+	copies        bool // the relays send each event again, and the consumers read before they claim
 	ledger        bool // the consumers call a provider
 	shortTimeouts bool // the consumers give up a COMMIT after 2 s
 	unordered     bool // the consumers promise no order, so the count ignores it
@@ -113,6 +115,9 @@ func start(t *testing.T, s setup) *rig {
 	}
 	r.load = startLoad(t, r.producerDB)
 	r.await("the work of all consumers and relays", r.allWork)
+	if s.copies {
+		r.await("a duplicate that needs no claim", func() bool { return r.shortcuts() > 0 })
+	}
 	r.awaitEffects(time.Now())
 	return r
 }
@@ -225,6 +230,14 @@ func (r *rig) total(of func(inbox.Stats) int64) (sum int64) {
 	return sum
 }
 
+// shortcuts adds up the duplicates that a read has proved.
+func (r *rig) shortcuts() (sum int) {
+	for _, c := range r.consumers {
+		sum += int(control.Of(c.inbox).Shortcuts())
+	}
+	return sum
+}
+
 // note adds a figure to the line of the situation.
 func (r *rig) note(name string, value int) {
 	r.notes = append(r.notes, fmt.Sprintf("%s=%d", name, value))
@@ -260,6 +273,9 @@ func (r *rig) count() clusters.Count {
 		count.Lost = max(count.Lost, len(tables.Changes)-invoiced)
 		count.Doubled += doubled
 		r.note("invoices", invoiced+doubled)
+	}
+	if r.setup.copies {
+		r.note("shortcuts", r.shortcuts())
 	}
 	dead := pgserver.Query[int](r.t, r.consumerDB.primary(), `SELECT count(*) FROM semel.dead_letters`)
 	r.print(fmt.Sprintf("%s continued=%.1fs resume=%.1fs attempts=%d dead=%d", count, r.continued.Seconds(), r.resume.Seconds(), r.attemptsUsed(), dead))

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
@@ -80,6 +81,9 @@ func (r *rig) startConsumerOn(d *database, from transport) *consumer {
 	}
 	in, err := inbox.New(pool, consumerName, handler.JSON(apply), config)
 	require.NoError(r.t, err)
+	if r.setup.copies {
+		control.Of(in).ExpectDuplicates()
+	}
 	c := &consumer{inbox: in, process: r.spawn(func(ctx context.Context) error {
 		defer pool.Close()
 		return from.consume(ctx, in, log)
@@ -121,7 +125,11 @@ func (r *rig) startRelay() {
 	if r.setup.followsLog {
 		config.Engine = replication.Engine{}
 	}
-	created, err := outbox.NewRelay(pool, r.setup.transport.publisher(r.t, log), config)
+	publisher := r.setup.transport.publisher(r.t, log)
+	if r.setup.copies {
+		publisher = &copying{Publisher: publisher}
+	}
+	created, err := outbox.NewRelay(pool, publisher, config)
 	require.NoError(r.t, err)
 	r.relays = append(r.relays, &relay{relay: created, process: r.spawn(func(ctx context.Context) error {
 		defer pool.Close()

@@ -3,6 +3,8 @@ package clusters_test
 import (
 	"context"
 	"log/slog"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,6 +26,30 @@ type transport interface {
 
 	// consume runs one consumer until ctx ends.
 	consume(ctx context.Context, in *inbox.Inbox, log *slog.Logger) error
+}
+
+// copying is a publisher that begins each call with copies of the events that it has published last.
+type copying struct {
+	handler.Publisher
+
+	mu        sync.Mutex // guards published
+	published []*handler.Message
+}
+
+func (c *copying) Publish(ctx context.Context, msgs []*handler.Message) []error {
+	c.mu.Lock()
+	copies := c.published
+	c.published = nil
+	c.mu.Unlock()
+	errs := c.Publisher.Publish(ctx, slices.Concat(copies, msgs))[len(copies):]
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, err := range errs {
+		if err == nil {
+			c.published = append(c.published, new(*msgs[i]))
+		}
+	}
+	return errs
 }
 
 const partitions = 4

@@ -12,6 +12,7 @@ type variant string
 const (
 	plain        variant = "Plain"
 	batches      variant = "Batches"
+	withCopies   variant = "Copies"
 	viaInbox     variant = "ViaInbox"
 	ledger       variant = "Ledger"
 	twoOfEach    variant = "TwoOfEach"
@@ -22,8 +23,8 @@ const (
 )
 
 var (
-	allVariants      = []variant{plain, batches, viaInbox, ledger, twoOfEach, relayOnLog, onRabbitMQ, behindPooler, onNewest}
-	consumerVariants = []variant{plain, batches, viaInbox, ledger, twoOfEach, onRabbitMQ, behindPooler, onNewest}
+	allVariants      = []variant{plain, batches, withCopies, viaInbox, ledger, twoOfEach, relayOnLog, onRabbitMQ, behindPooler, onNewest}
+	consumerVariants = []variant{plain, batches, withCopies, viaInbox, ledger, twoOfEach, onRabbitMQ, behindPooler, onNewest}
 	relayVariants    = []variant{plain, twoOfEach, relayOnLog, onRabbitMQ, behindPooler, onNewest}
 )
 
@@ -42,6 +43,8 @@ func (v variant) setup(t *testing.T) (s setup) {
 	case plain:
 	case batches:
 		s.maxBatch = 10
+	case withCopies:
+		s.copies = true
 	case viaInbox:
 		s.configure = func(c *inbox.Config) { c.Ordering = inbox.ViaInbox }
 	case ledger:

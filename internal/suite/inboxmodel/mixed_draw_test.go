@@ -116,6 +116,10 @@ func drawHistory(seed uint64) history {
 	} else if d.chance(0.25) {
 		h.Steps = d.withPause(h.Steps)
 	}
+	if d.chance(0.5) {
+		h.Settings = append(h.Settings, shortcut)
+		h.Steps = slices.Insert(h.Steps, 1+d.IntN(len(h.Steps)), step{Do: resend, All: true, After: 40})
+	}
 	h.Steps = withTimers(seed, h.Steps)
 	return h
 }

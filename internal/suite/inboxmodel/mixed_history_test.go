@@ -69,6 +69,9 @@ const (
 	autoRecover  feature = "Kafka with AutoRecover"
 )
 
+// shortcut makes all processes read before they claim. Otherwise only a run of duplicates does that.
+const shortcut feature = "shortcut"
+
 // Kinds of messages.
 const (
 	withoutID feature = "without an id"

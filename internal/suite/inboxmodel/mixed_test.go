@@ -73,6 +73,26 @@ func TestMixed(t *testing.T) {
 	})
 }
 
+// After a rewind, reads prove the duplicates. A message that reuses an id must still get its dead letter.
+func TestMixed_Shortcut(t *testing.T) {
+	t.Parallel()
+
+	d, th := &drawer{}, newTheatre(t, 1)
+	first, reuses := d.plainMessage("a"), d.plainMessage("a")
+	reuses.ID = first.ID
+
+	v := th.play(history{features{shortcut}, []step{
+		{Do: send, Messages: []sent{first, d.plainMessage("a"), d.plainMessage("b")}},
+		{Do: settle},
+		{Do: redeliver, All: true},
+		{Do: settle},
+		{Do: send, Messages: []sent{reuses}},
+	}})
+
+	require.Zero(t, v, "PROMISE BROKEN")
+	require.Positive(t, th.shortcuts.Load())
+}
+
 // TestMixed_FreshSeeds plays new seeds until one fails or the time is over.
 func TestMixed_FreshSeeds(t *testing.T) { //nolint:paralleltest // it uses all processors
 	services.Long(t)
@@ -96,6 +116,9 @@ type theatre struct {
 
 	// program is this test's binary, or one with a plant.
 	program string
+
+	// shortcuts counts the duplicates of all histories that needed no claim.
+	shortcuts atomic.Int64
 }
 
 func newTheatre(t *testing.T, stages int) *theatre {
@@ -147,7 +170,7 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 	players.Wait()
 	found := first.Load()
 	if found == nil {
-		t.Logf("MIXED histories=%d seconds=%.0f broken=0", played.Load(), time.Since(began).Seconds())
+		t.Logf("MIXED histories=%d seconds=%.0f shortcuts=%d broken=0", played.Load(), time.Since(began).Seconds(), th.shortcuts.Load())
 		return
 	}
 	t.Logf("MIXED histories=%d seconds=%.0f broken=%q seed=%d", played.Load(), found.after.Seconds(), found.Broken, found.seed)
@@ -160,6 +183,12 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 type request struct {
 	URL, Schema string
 	History     history
+}
+
+// answer is a child's report on its history.
+type answer struct {
+	Verdict   verdict
+	Shortcuts int64
 }
 
 // play plays a history in a child process, so that a panic of the engine is a verdict too.
@@ -175,15 +204,16 @@ func (th *theatre) play(h history) verdict {
 		return verdict{Broken: rigFailed, Detail: err.Error()}
 	}
 	defer p.Kill()
-	var v verdict
+	var a answer
 	err = p.Send(request{URL: stage.URL, Schema: stage.Schema, History: h})
 	if err == nil {
-		err = p.Receive(&v)
+		err = p.Receive(&a)
 	}
 	if exit := p.Wait(); err != nil || exit != nil { // the race detector fails a child when it exits
 		return verdict{Broken: processDied, Detail: fmt.Sprintf("%s\n%.6000s", p.Status(), stderr.String())}
 	}
-	return v
+	th.shortcuts.Add(a.Shortcuts)
+	return a.Verdict
 }
 
 // playAsChild reads a request, and writes the verdict of its history.

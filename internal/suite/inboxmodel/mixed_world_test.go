@@ -45,6 +45,9 @@ type world struct {
 	seen      *observations
 	consumers []*consumer
 
+	// shortcuts has a function for each process so far, which counts the duplicates that needed no claim.
+	shortcuts []func() int64
+
 	// outages counts the faults that have not ended.
 	outages sync.WaitGroup
 
@@ -81,19 +84,21 @@ type broken struct{ verdict }
 
 func (b *broken) Error() string { return b.Broken + ": " + b.Detail }
 
-func playHistory(ctx context.Context, r request) verdict {
+func playHistory(ctx context.Context, r request) (a answer) {
 	w := &world{request: r, queue: memory.NewQueue("mixed"), provider: &provider{}, seen: &observations{}, timersOf: map[int][]string{}}
 	err := w.play(ctx)
 	if w.topic != nil && w.topic.err != nil {
 		err = w.topic.err
 	}
 	if b, ok := errors.AsType[*broken](err); ok {
-		return b.verdict
+		a.Verdict = b.verdict
+	} else if err != nil {
+		a.Verdict = verdict{Broken: rigFailed, Detail: err.Error()}
 	}
-	if err != nil {
-		return verdict{Broken: rigFailed, Detail: err.Error()}
+	for _, count := range w.shortcuts {
+		a.Shortcuts += count()
 	}
-	return verdict{}
+	return a
 }
 
 func (w *world) play(ctx context.Context) (err error) {

@@ -41,6 +41,10 @@ func catalogue() []plant {
 		{"ack-cancelled-commit", []proof{ // the warning of a cancelled wait for the standby is ignored
 			unit("./inbox", "TestFailover_CancelledCommit"),
 		}},
+		{"shortcut-ignores-content", []proof{ // a shared read takes a mismatch for a duplicate
+			unit("./inbox", "TestShortcut_SameResults/Mismatch"),
+			unit("./internal/suite/inboxmodel", "TestMixed_Shortcut"),
+		}},
 		{"no-lanes", []proof{ // messages of a key run concurrently
 			unit("./inbox", "TestRun_OrderPerKey"),
 			chaos("memory", "after-claim", 10, "reordered"),

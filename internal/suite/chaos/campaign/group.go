@@ -47,6 +47,9 @@ type group struct {
 	// batches counts the batches that had committed after the last round.
 	batches int
 
+	// shortcuts counts the duplicates that needed no claim.
+	shortcuts int
+
 	// backlog is the result of the last poll.
 	backlog backlog
 }
@@ -74,7 +77,7 @@ func (c *campaign) consumers(ctx context.Context, db store, result *Result) erro
 		},
 	}
 	runErr := g.runWithOperator(ctx)
-	result.Work, result.Batches = g.processes.versions.work, g.batches
+	result.Work, result.Batches, result.Shortcuts = g.processes.versions.work, g.batches, g.shortcuts
 	result.Kills, result.Redelivered = g.killsDone, g.tracker.redelivered
 	countErr := finally(ctx, func(ctx context.Context) error {
 		cancelErr := g.timers.cancelDistant(ctx)
@@ -268,6 +271,8 @@ func (g *group) reported(_ context.Context, p *process, r wire.Report) error {
 		g.tracker.ended(p, n)
 	case wire.Leased:
 		g.tracker.leased[p] = r.Leased
+	case wire.Shortcut:
+		g.shortcuts++
 	case wire.Armed:
 		p.armed = true
 	case wire.Holding:

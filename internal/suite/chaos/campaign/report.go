@@ -23,6 +23,9 @@ type Result struct {
 	// Batches counts the transactions that committed several effects.
 	Batches int
 
+	// Shortcuts counts the duplicates that a read has proved, without a claim.
+	Shortcuts int
+
 	// Timers counts the timers that were set.
 	Timers int
 
@@ -85,6 +88,7 @@ func (s Summary) Total() (total Result) {
 		total.Kills += r.Kills
 		total.Redelivered += r.Redelivered
 		total.Batches += r.Batches
+		total.Shortcuts += r.Shortcuts
 		total.Lost += r.Lost
 		total.Doubled += r.Doubled
 		total.Reordered += r.Reordered
@@ -109,6 +113,9 @@ func (r Result) numbers() string {
 	numbers := fmt.Sprintf("kills=%d redelivered=%d lost=%d doubled=%d reordered=%d", r.Kills, r.Redelivered, r.Lost, r.Doubled, r.Reordered)
 	if r.maxBatch > 1 || r.Batches > 0 {
 		numbers += fmt.Sprintf(" batches=%d", r.Batches)
+	}
+	if r.Shortcuts > 0 {
+		numbers += fmt.Sprintf(" shortcuts=%d", r.Shortcuts)
 	}
 	if r.Timers > 0 {
 		numbers += fmt.Sprintf(" timers=%d early=%d", r.Timers, r.Early)

@@ -4,10 +4,12 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
 	"os"
 	"time"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
 )
 
@@ -25,6 +27,10 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	in, err := inbox.New(pool, setup.Consumer, work(trap), config(setup, trap))
 	if err != nil {
 		return err
+	}
+	trap.shortcuts = control.Of(in).Shortcuts
+	if rand.IntN(2) == 0 { // a child may be killed before it has met enough duplicates
+		control.Of(in).ExpectDuplicates()
 	}
 	src, err := source(setup)
 	if err != nil {

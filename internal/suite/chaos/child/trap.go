@@ -35,6 +35,10 @@ type trap struct {
 
 	// sourced holds the unanswered messages of the source.
 	sourced map[*handler.Message]bool
+
+	// shortcuts returns the inbox's count of duplicates without a claim. Reported is the parent's count.
+	shortcuts func() int64
+	reported  int64
 }
 
 func newTrap(w io.Writer) *trap {
@@ -80,6 +84,9 @@ func (t *trap) settle(msg *handler.Message) {
 	delete(t.phases, wire.CopyOf(msg))
 	if !t.sourced[msg] {
 		t.lease(-1)
+	}
+	for ; t.reported < t.shortcuts(); t.reported++ {
+		t.write(wire.Shortcut, noCopy)
 	}
 }
 

@@ -88,6 +88,7 @@ const (
 	Acked     Kind = "acked"     // the source's Settled has returned
 	Returned  Kind = "returned"  // the engine calls Returned
 	Leased    Kind = "leased"    // the number of leased inbox messages has changed
+	Shortcut  Kind = "shortcut"  // a read has proved a duplicate, which needed no claim
 	Armed     Kind = "armed"     // an order was applied
 	Holding   Kind = "holding"   // held for MidDrain: send SIGTERM now
 	Reached   Kind = "reached"   // held at the armed point: kill the process now

@@ -38,6 +38,8 @@ func plants() map[string]Plant {
 		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !j.Unconfirmed(res) {", "if true {"}},
 		"ack-cancelled-commit":    {{"inbox/internal/attempt/standby.go", "if !tx.parts[0].server.Standby {", "if true {"}},
 
+		"shortcut-ignores-content": {{"inbox/internal/attempt/records.go", "res := j.recorded(rs.byIndex[index])", "res := j.recorded(rs.byIndex[index]); res.Differs = false"}},
+
 		"batch-runs-duplicate": {{"inbox/internal/attempt/transaction.go", "!p.record.Found && ", ""}},
 		"batch-acks-undone":    {{"inbox/internal/policy/policy.go", "Action{Kind: RetryHere, Err: err}", "Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
 		"batch-without-guard":  {{"inbox/internal/attempt/queries/batch_guard.sql", "CURSOR WITH HOLD FOR", "CURSOR FOR"}},
