@@ -27,8 +27,8 @@ const (
 	maxSharedRead = 100
 
 	// trustReadFor bounds the age of a read. A message may wait for hours, for example in a
-	// pause, and a restore may remove its record meanwhile.
-	trustReadFor = 250 * time.Millisecond
+	// pause, and a restore may remove its record meanwhile. A busy machine must not reach this bound.
+	trustReadFor = 2 * time.Second
 
 	// allDuplicates is the highest value of shortcut.share, which averages about shareWindow messages.
 	allDuplicates, shareWindow = 1 << 16, 32
@@ -70,7 +70,7 @@ type readPlace struct {
 	index int
 	id    dedup.ID
 
-	// missed reports that the read was sent, and the task still needs its claim.
+	// missed reports that the read was sent, and has found no matching record.
 	missed bool
 }
 
@@ -109,8 +109,8 @@ func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result 
 		return result.Result{}
 	}
 	res := p.read.records.Duplicate(p.index, j)
-	if res.Kind == 0 || time.Since(p.read.ended) > s.trustFor {
-		p.missed = true
+	p.missed = res.Kind == 0
+	if time.Since(p.read.ended) > s.trustFor {
 		return result.Result{}
 	}
 	return res
