@@ -28,9 +28,9 @@ const (
 // left since. A poll from the start would pass them all. So when such a read has become expensive,
 // polls begin at a floor.
 //
-// The floor passes no row that a poll has seen and left. It passes no row that commits late
-// either: a writer has its transaction id before it reads the clock, and the floor waits for all
-// earlier ids. A row that this process dates back lowers the floor. Another session may do so at
+// The floor passes no row that a poll has seen and left, and none that commits late. A writer has
+// its transaction id before it reads the clock, and the floor waits for all earlier ids.
+// A row that this process dates back lowers the floor. Another session may date a row back at
 // any time, so the reads from the start continue, with a fixed share of the time.
 type cursor struct {
 	// floor is zero if it is unknown. It is valid only on server.

@@ -1,6 +1,7 @@
 -- Readies at most $2 messages that wait behind others, for a consumer that has turned
 -- ordering off. Using stored_at keeps the order of each key.
--- The update finds its rows by ctid, for the reason given in take.sql.
+-- The update finds its rows by ctid, for the reason given in take.sql. IS TRUE prevents
+-- a join, for which the planner would scan the whole table.
 -- Locks: the rows. Index: inbox_messages_behind_idx.
 WITH waiting AS MATERIALIZED (
     SELECT b.tableoid AS relation, b.ctid AS location
@@ -15,6 +16,5 @@ WITH waiting AS MATERIALIZED (
 )
 UPDATE semel.inbox_messages AS i
 SET ready_at = i.stored_at
-FROM waiting AS w
-WHERE i.ctid = w.location
-    AND i.tableoid = w.relation
+WHERE i.ctid = ANY (ARRAY(SELECT w.location FROM waiting AS w))
+    AND ((i.tableoid, i.ctid) IN (SELECT w.relation, w.location FROM waiting AS w)) IS TRUE
