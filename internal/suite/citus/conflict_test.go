@@ -56,10 +56,11 @@ func TestFailedCommit(t *testing.T) {
 
 // conflictTables are plain tables of the coordinator. The COMMIT of a transaction that has
 // written mine waits for an advisory lock, before Citus turns to the workers.
+// The short lock_timeout of a batch must not end that wait.
 const conflictTables = `
 	CREATE TABLE mine (n int);
 	CREATE TABLE theirs (n int);
-	CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS $$
+	CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 		BEGIN PERFORM pg_advisory_xact_lock_shared(TG_RELID::bigint); RETURN NULL; END $$;
 	CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON mine INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION wait()`
 
