@@ -137,6 +137,17 @@ tests:
         eval_time: 3m
         exp_samples: []
 
+  - name: an old snapshot raises the alert of the vacuum
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x1}
+      - {series: 'semel_concerns{job="shop", kind="old_snapshot", subject="database"}', values: 1x1}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelVacuumBehind", alertstate="firing", severity="warning", job="shop", kind="old_snapshot"}'}
+
   - name: a lag, a forgotten pause and a newer kind raise their alerts
     interval: 1m
     input_series:
