@@ -196,6 +196,27 @@ func TestShortcut_OneReadForMany(t *testing.T) {
 	}
 }
 
+// Behind PgBouncer, each read may run in another session.
+func TestShortcut_PgBouncer(t *testing.T) {
+	t.Parallel()
+
+	for _, mode := range []string{"cache_statement", "exec"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+
+			b, msgs := setup(t), distinctKeys(30)
+			pool := through(t, b.pgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
+			in := expectingDuplicates(b.InboxOn(t, pool, "shipping", effect, inbox.Config{}))
+			processAll(t, in, msgs[:20]...)
+
+			processAll(t, in, msgs...)
+
+			require.Equal(t, 20, shortcuts(in))
+			require.Equal(t, 30, b.Count(t, `SELECT count(*) FROM effects`))
+		})
+	}
+}
+
 // backlogBundle is a source whose deliveries wait behind a running handler of their key.
 type backlogBundle struct {
 	*testBundle
@@ -218,7 +239,7 @@ func setupBacklog(t *testing.T, handled ...*handler.Message) *backlogBundle {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	h := &blocking{release: make(chan struct{})}
-	b.in, b.release = expectingDuplicates(b.InboxOn(t, pool, "shipping", h.handle, inbox.Config{})), func() { close(h.release) }
+	b.in, b.release = expectingDuplicates(b.pausable(t, pool, h.handle, inbox.Config{})), func() { close(h.release) }
 	b.run = start(t, b.in, b.source)
 	t.Cleanup(func() { require.NoError(t, b.run.wait(t)) })
 	b.deliver(t, keyed("blocks", "k"))
@@ -285,6 +306,28 @@ func TestShortcut_OldReadProvesNothing(t *testing.T) {
 
 	b.awaitSettled(t, "evt_1")
 	require.Equal(t, 1, b.Effects(t, "evt_1"), "PROMISE BROKEN")
+}
+
+// A pause holds a duplicate too, although a read has found its record.
+func TestShortcut_Pause(t *testing.T) {
+	t.Parallel()
+
+	waits, reads := keyed("evt_1", "k"), keyed("evt_2", "other")
+	b := setupBacklog(t, waits, reads)
+	b.deliver(t, waits, reads)
+	b.awaitSettled(t, "evt_2")
+
+	b.pause(t)
+	awaitPausedBy(t, b.in, "operator")
+	b.release()
+
+	awaitHeld(t, b.in, 1)
+	_, err := b.in.Process(t.Context(), reads)
+	require.ErrorIs(t, err, inbox.ErrOutage)
+	require.Equal(t, 1, shortcuts(b.in))
+	b.resume(t)
+	b.awaitSettled(t, "evt_1")
+	require.Equal(t, 2, shortcuts(b.in))
 }
 
 // A record may be the claim that a handler has committed itself. Its message must become a dead letter.
