@@ -21,6 +21,9 @@ type Config struct {
 
 	// Workers is the number of handlers that run at once. The default and the maximum is the
 	// pool's size minus 2, at least 1. That leaves connections for the engine's own writes.
+	//
+	// The command semel doctor recommends a larger pool when 1,000 messages wait for a consumer
+	// that is limited by a pool of fewer than 10 connections.
 	Workers int
 
 	// MaxBatch is the most messages that share one transaction, at most 1,000. A free

@@ -46,8 +46,13 @@ func BacklogUnknown(object string, err error, do string) Finding {
 // CouldBeFaster reports whether c would get advice if it had a backlog.
 func (c Consumer) CouldBeFaster() bool { return c.hasSmallPool() || c.couldBatch() }
 
+// hasSmallPool reports whether the pool limits the workers of c. If c has a pool for itself
+// and leaves connections unused, its Config.Workers is the limit.
 func (c Consumer) hasSmallPool() bool {
-	return c.Settings.PoolSize > 0 && c.Settings.PoolSize < enoughConnections
+	s := c.Settings
+	hasOwnPool := s.PoolID != "" && len(c.SamePool) == 0
+	hasRoom := hasOwnPool && s.Workers < s.PoolSize-engineConns
+	return s.PoolSize > 0 && s.PoolSize < enoughConnections && !hasRoom
 }
 
 // couldBatch reports whether c handles single messages and could use batches

@@ -31,6 +31,7 @@ func TestBrokerBacklogs(t *testing.T) {
 		name           string
 		broker         backlog
 		maxBatch, pool int
+		workers        int // if set, the consumer has the pool for itself
 		want           int
 	}{
 		{name: "ManyWait", broker: backlog{1000, 1}, maxBatch: 1, want: 1},
@@ -41,6 +42,8 @@ func TestBrokerBacklogs(t *testing.T) {
 		{name: "SmallPool", broker: backlog{1000, 1}, maxBatch: 10, pool: 9, want: 1},
 		{name: "SmallPoolAndNoBatches", broker: backlog{1000, 1}, maxBatch: 1, pool: 4, want: 2},
 		{name: "SmallPoolKeepsUp", broker: backlog{999, 1}, maxBatch: 10, pool: 4},
+		{name: "WorkersFillThePool", broker: backlog{1000, 1}, maxBatch: 10, pool: 8, workers: 6, want: 1},
+		{name: "PoolHasRoom", broker: backlog{1000, 1}, maxBatch: 10, pool: 8, workers: 5},
 		{name: "LargePool", broker: backlog{1000, 1}, maxBatch: 10, pool: 10},
 	}
 	for _, tt := range tests {
@@ -49,6 +52,9 @@ func TestBrokerBacklogs(t *testing.T) {
 
 			consumers := []doctor.Consumer{shipping()}
 			consumers[0].Settings.MaxBatch, consumers[0].Settings.PoolSize = tt.maxBatch, tt.pool
+			if tt.workers > 0 {
+				consumers[0].Settings.Workers, consumers[0].Settings.PoolID = tt.workers, "own"
+			}
 
 			require.Len(t, brokers.GroupBacklogs(t.Context(), tt.broker, "", consumers), tt.want)
 			consumers[0].Name, consumers[0].Groups = "renamed", []string{"other", "shipping"}
