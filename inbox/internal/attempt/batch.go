@@ -136,11 +136,11 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		}
 		return err
 	})
-	claim := "batch_claim"
+	claim := r.sql("batch_claim")
 	if tx.parts[0].Row != nil {
-		claim = "batch_reclaim"
+		claim = r.sql("batch_reclaim")
 	}
-	b.Queue(r.sql(claim), tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
+	b.Queue(claim, tx.claimArguments()...).Exec(func(tag pgconn.CommandTag) error {
 		tx.batch.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
 		return nil
 	})

@@ -30,7 +30,7 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.D
 	}
 	p := c.begin(time.Now())
 	started := pgtype.Timestamptz{Time: c.server.Started, Valid: !p.isFromStart()}
-	due, err = t.poll(ctx, db, c, p, "inbox_messages_consumer_id_ready_at_idx", "next_due", func(b *pgx.Batch) {
+	due, err = t.poll(ctx, db, c, p, "inbox_messages_consumer_id_ready_at_idx", t.sql("next_due"), func(b *pgx.Batch) {
 		args := []any{t.consumer, owner, Interval(lease), n, int64(maxBytes), p.from, started, c.server.Table}
 		b.Queue(t.sql("take"), args...).Query(func(rows pgx.Rows) (err error) {
 			taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
@@ -53,7 +53,7 @@ func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duratio
 	c := &t.cursors.timers
 	p := c.begin(time.Now())
 	var earliest pgtype.Timestamptz
-	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", "next_timer", func(b *pgx.Batch) {
+	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", t.sql("next_timer"), func(b *pgx.Batch) {
 		b.Queue(t.sql("admit"), t.consumer, n, p.from).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
 	})
 	t.cursors.rows.lower(earliest) // each row is ready since the due time of its timer
@@ -63,7 +63,7 @@ func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duratio
 	return due, nil
 }
 
-// poll runs the statement that take queues, and then the named one that finds the next due row.
+// poll runs the statement that take queues, and then next, which finds the next due row.
 // Both read index. It takes one round trip, and moves the cursor.
 func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next string, take func(*pgx.Batch)) (due time.Duration, err error) {
 	// If it were cancelled, rows could stay leased and later count as abandoned.
@@ -78,7 +78,7 @@ func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next
 		return row.Scan(pgscan.Time(&at), &p.writers.oldest, &p.writers.next, &before, nil, nil, nil)
 	})
 	take(b)
-	b.Queue(t.sql(next), t.consumer, p.from, p.ahead).QueryRow(func(row pgx.Row) error {
+	b.Queue(next, t.consumer, p.from, p.ahead).QueryRow(func(row pgx.Row) error {
 		return row.Scan(pgscan.Time(&p.left), pgscan.Interval(&p.until))
 	})
 	b.Queue(t.sql("poll_end"), index).QueryRow(func(row pgx.Row) error { return row.Scan(p.server.Targets(&after)...) })
