@@ -1,7 +1,8 @@
 -- Readies at most $2 messages that were stored, or last failed, in the future: the server's
 -- clock was fast then. Rising ready times keep the order of each key.
 -- A message that is due well before that date was postponed after the clock's correction.
--- The update finds its rows by ctid, for the reason given in take.sql.
+-- The update finds its rows by ctid, for the reason given in take.sql. ANY keeps the
+-- planner from a join with the whole table.
 -- Locks: the rows, and passes over those that others hold.
 -- Index: inbox_messages_consumer_id_ready_at_idx.
 WITH misdated AS MATERIALIZED (
@@ -21,5 +22,6 @@ WITH misdated AS MATERIALIZED (
 UPDATE semel.inbox_messages AS i
 SET ready_at = now() + n.number * interval '1 microsecond'
 FROM numbered AS n
-WHERE i.ctid = n.location
+WHERE i.ctid = ANY (ARRAY(SELECT m.location FROM misdated AS m))
+    AND i.ctid = n.location
     AND i.tableoid = n.relation
