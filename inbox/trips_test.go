@@ -259,9 +259,11 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	suspect := message("suspect")
 	suspect.Origin.Redelivered = true
 
+	// On a slow machine, the periodic write of the activity would fall into a count.
+	cfg := inbox.Config{Activity: inbox.ActivityOff}
 	without, with := setup(t), setup(t)
 	pool, statements := without.statementPool(t)
-	in := without.InboxOn(t, pool, "shipping", h, inbox.Config{})
+	in := without.InboxOn(t, pool, "shipping", h, cfg)
 	_, err := in.Process(t.Context(), keyed("first", "k")) // runs the start checks
 	require.NoError(t, err)
 	statements.Store(0)
@@ -269,7 +271,7 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	healthy := statements.Load()
 
 	pool, statements = with.statementPool(t)
-	in = with.InboxOn(t, pool, "shipping", h, inbox.Config{})
+	in = with.InboxOn(t, pool, "shipping", h, cfg)
 	_, err = in.Process(t.Context(), keyed("first", "k"))
 	require.NoError(t, err)
 	statements.Store(0)
