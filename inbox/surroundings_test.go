@@ -82,7 +82,7 @@ func TestWorker_ClockWasFast(t *testing.T) {
 	testkit.Await(t, "three messages", func() bool { return in.Stats().Processed >= 3 })
 	require.Equal(t, []string{"first", "second", "failed"}, []string{<-handled, <-handled, <-handled})
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > now() + '30 minutes'`))
-	require.True(t, log.Has("readied messages that are dated in the future"))
+	testkit.Await(t, "the warning", func() bool { return log.Has("readied messages that are dated in the future") })
 }
 
 // Case N15: the disk of the handler's table was full, and Semel's tables had room.

@@ -3,13 +3,17 @@ package inbox_test
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 // Case E7: in a rolling deploy, a process with Strict stored messages behind one that a process with PerKey was running.
@@ -109,3 +113,38 @@ func TestOrdering_ChangedToPerKeyKeepsTheStoredOrder(t *testing.T) {
 	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, []string{"m1", "m2", "m3", "m4"}, s.seen(t))
 }
+
+// The search for rows that are dated in the future reads all delayed rows. Due messages waited for it.
+func TestWork_PollsDuringTheDateCheck(t *testing.T) {
+	t.Parallel()
+
+	b, check := setup(t), &heldDateCheck{release: make(chan struct{})}
+	config, err := pgxpool.ParseConfig(b.URL)
+	require.NoError(t, err)
+	config.MaxConns, config.ConnConfig.Tracer = 6, check
+	in := b.InboxOn(t, openPool(t, config), "shipping", effect, inbox.Config{})
+	works(t, in)
+	defer close(check.release)
+	testkit.Await(t, "the date check", check.began.Load)
+
+	_, err = in.Store(t.Context(), message("due"))
+
+	require.NoError(t, err)
+	testkit.Await(t, "the due message", func() bool { return in.Stats().Processed == 1 })
+}
+
+// heldDateCheck is a tracer that delays the statement of the date check until release is closed.
+type heldDateCheck struct {
+	began   atomic.Bool
+	release chan struct{}
+}
+
+func (h *heldDateCheck) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(data.SQL, "WITH misdated") {
+		h.began.Store(true)
+		<-h.release
+	}
+	return ctx
+}
+
+func (*heldDateCheck) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
