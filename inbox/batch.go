@@ -264,7 +264,10 @@ func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []res
 		}
 	}
 
-	t := policy.Transaction{Messages: len(jobs), Began: began, Ended: time.Now(), Handlers: jobs[0].HandlerTime(), Undone: undone >= 0}
+	t := policy.Transaction{
+		Messages: len(jobs), Began: began, Ended: time.Now(),
+		Handlers: jobs[0].HandlerTime(), Started: jobs[0].HandlersStarted(), Undone: undone >= 0,
+	}
 	b := &in.batchSize
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -386,6 +386,27 @@ func TestBatch_HandlerTimeoutBoundsTheBatch(t *testing.T) {
 	require.EqualValues(t, 1, in.Stats().BatchesUndone)
 }
 
+// MaxBatch was far too large for the handler. The size only halved after each batch that ran
+// out of time, so the workers wasted several seconds on handlers whose writes were rolled back.
+func TestBatch_TooLargeShrinksAtOnce(t *testing.T) {
+	t.Parallel()
+
+	var calls atomic.Int64
+	in := setup(t).Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
+		if calls.Add(1) == 90 { // the first batch runs out of time here
+			time.Sleep(time.Second)
+			return errors.New("out of time")
+		}
+		return nil
+	}, inbox.Config{MaxBatch: 100, Workers: 1})
+
+	processAll(t, in, distinctKeys(100)...)
+
+	require.EqualValues(t, 1, in.Stats().BatchesUndone)
+	require.Less(t, inbox.BatchSize(in), 50, "more than a halving")
+	require.Greater(t, inbox.BatchSize(in), 2, "the handlers that began count")
+}
+
 // A handler starts a goroutine with its context. That goroutine must not outlive the batch.
 func TestBatch_ContextEndsWithTheBatch(t *testing.T) {
 	t.Parallel()

@@ -38,8 +38,8 @@ type Config struct {
 	//
 	// Stored messages form batches too. A batch is also rolled back if it takes a second, or
 	// HandlerTimeout. A lock timeout fails it even if the handler rolls back to a savepoint and
-	// continues. After a rollback the batch size halves, and then grows back slowly. A handler that
-	// ignores its context delays the whole batch, and counts as stuck only after HandlerTimeout and
+	// continues. After a rollback the batch size at least halves, and then grows back slowly. A handler
+	// that ignores its context delays the whole batch, and counts as stuck only after HandlerTimeout and
 	// WatchdogGrace.
 	//
 	// Retries, replays, redeliveries and payloads above 256 KiB always run alone. So do the messages

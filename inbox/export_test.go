@@ -22,6 +22,13 @@ func ReadPauseEvery(in *Inbox, every time.Duration) { in.pause.readEvery(every) 
 // BatchTime sets how long a batch may take until its COMMIT.
 func BatchTime(in *Inbox, limit time.Duration) { in.runner.BatchTime = limit }
 
+// BatchSize returns the current size of batches.
+func BatchSize(in *Inbox) int {
+	in.batchSize.mu.Lock()
+	defer in.batchSize.mu.Unlock()
+	return in.batchSize.Size
+}
+
 // TrustReadFor sets how long a shared read can prove a duplicate.
 func TrustReadFor(in *Inbox, age time.Duration) { in.shortcut.trustFor = age }
 

@@ -19,7 +19,7 @@ import (
 // and key, and all or none must have a row. If one fails, all get [result.Undone].
 func (r *Runner) Run(ctx context.Context, jobs []*Job, results []result.Result) {
 	for _, j := range jobs {
-		j.server, j.handlerTime = durable.Server{}, 0
+		j.server, j.handlerTime, j.handlersStarted = durable.Server{}, 0, 0
 	}
 	r.run(ctx, jobs, results)
 	for i, j := range jobs {
@@ -123,6 +123,7 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 		p, res = tx.each(ctx, (*transaction).work, (*transaction).runCollected)
 	})
 	last := tx.batch.last
+	tx.parts[0].handlersStarted = tx.batch.started
 	if failure.Kind != 0 {
 		return last.part, tx.afterCall(ctx, last.part, last.view, failure)
 	}
@@ -139,6 +140,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	p.forHandler = handlerTx{Tx: tx.Tx, txState: &p.state}
 	if tx.isBatch() {
 		p.forHandler.collections, p.forHandler.key = &tx.batch.collections, p.Message.Key
+		tx.batch.started++
 	}
 	res := tx.call(ctx, p, tx.runner.cfg.Handler, &p.forHandler)
 	if res.Kind == 0 {

@@ -53,6 +53,9 @@ type batch struct {
 	// then on can that handler count as stuck.
 	watchdog batchContext
 
+	// started counts the handlers that have begun.
+	started int
+
 	// last is the latest run of user code. It gets the blame if the batch's goroutine is lost.
 	last userCall
 }

@@ -167,11 +167,15 @@ type Job struct {
 
 	routing twopass.Routing
 
-	handlerTime time.Duration
+	handlerTime     time.Duration
+	handlersStarted int
 }
 
 // HandlerTime returns how long the handlers of the latest transaction took. In a batch, the first job has it.
 func (j *Job) HandlerTime() time.Duration { return j.handlerTime }
+
+// HandlersStarted returns how many handlers the latest batch began. The first job has it.
+func (j *Job) HandlersStarted() int { return j.handlersStarted }
 
 // Routing returns the choice of a Mux in the latest handler that has succeeded.
 func (j *Job) Routing() twopass.Routing { return j.routing }

@@ -29,6 +29,9 @@ type Transaction struct {
 	// Handlers is the time that its handlers took together.
 	Handlers time.Duration
 
+	// Started counts the handlers that began. It is set only for a batch.
+	Started int
+
 	Undone bool
 }
 
@@ -48,6 +51,9 @@ type BatchSize struct {
 
 	// halved is the time of the last halving. It has answered all batches that began earlier.
 	halved time.Time
+
+	// proven reports that a batch of more than half of Size has committed since the last halving.
+	proven bool
 
 	// slow is the end of a slow batch, until a later one confirms or refutes it. One pause of the
 	// machine delays all running batches, so it proves nothing about the handlers.
@@ -82,8 +88,9 @@ func (b BatchSize) After(t Transaction) BatchSize {
 	case t.Messages == 1:
 		return b.grow(&t)
 	case t.Undone:
-		return b.halve(t.Ended)
+		return b.shrink(b.sizeAfterFailure(&t), t.Ended)
 	}
+	b.proven = b.proven || t.Messages > b.Size/2
 	took := t.Ended.Sub(t.Began)
 	if b.usual == 0 {
 		b.usual = took
@@ -97,13 +104,23 @@ func (b BatchSize) After(t Transaction) BatchSize {
 	case b.slow.IsZero():
 		b.slow = t.Ended
 	default:
-		return b.halve(t.Ended)
+		return b.shrink(b.Size/2, t.Ended)
 	}
 	return b
 }
 
-func (b BatchSize) halve(now time.Time) BatchSize {
-	next := BatchSize{Size: max(b.Size/2, 1), Max: b.Max, halved: now, usual: b.usual / 2, rest: b.rest}
+// sizeAfterFailure usually halves the size. If the handlers ran out of time, each further halving
+// could waste a second of every worker. So the size drops to the number of handlers that fit.
+// A proven size only halves, because one hanging handler or a pause of the machine may be the cause.
+func (b BatchSize) sizeAfterFailure(t *Transaction) int {
+	if b.proven || t.Handlers <= longestHandlers {
+		return b.Size / 2
+	}
+	return min(b.Size/2, int(time.Duration(t.Started)*slowHandlers/t.Handlers))
+}
+
+func (b BatchSize) shrink(size int, now time.Time) BatchSize {
+	next := BatchSize{Size: max(size, 1), Max: b.Max, halved: now, usual: b.usual / 2, rest: b.rest}
 	if next.Size == 1 {
 		next.rest = min(2*max(b.rest, patience), longestRest)
 	}

@@ -10,16 +10,16 @@ import (
 
 // round is some transactions of n messages in a row, in each of several workers.
 type round struct {
-	times, workers, n int
-	handlers, rest    time.Duration
-	undone            bool
+	times, workers, n, started int
+	handlers, rest             time.Duration
+	undone                     bool
 }
 
 func after(b BatchSize, rounds ...round) BatchSize {
 	now := time.Unix(1, 0)
 	for _, r := range rounds {
 		for range r.times {
-			t := Transaction{Messages: r.n, Began: now, Ended: now.Add(r.handlers + r.rest + 1), Handlers: r.handlers, Undone: r.undone}
+			t := Transaction{Messages: r.n, Began: now, Ended: now.Add(r.handlers + r.rest + 1), Handlers: r.handlers, Started: r.started, Undone: r.undone}
 			for range max(r.workers, 1) {
 				b = b.After(t)
 			}
@@ -48,6 +48,10 @@ func TestBatchSize(t *testing.T) {
 		{"PausesAreIgnored", 100, 100, []round{
 			{times: 1, workers: 16, n: 100, handlers: 900 * ms}, {times: 1, n: 100}, {times: 1, workers: 16, n: 100, handlers: 900 * ms},
 		}},
+		{"TimeoutDropsToWhatFits", 100, 3, []round{{times: 1, workers: 16, n: 100, started: 12, handlers: time.Second, undone: true}}},
+		{"SmallBatchProvesNothing", 100, 3, []round{{times: 1, n: 2}, {times: 1, n: 100, started: 12, handlers: time.Second, undone: true}}},
+		{"OneHangingHandlerOnlyHalves", 100, 50, []round{{times: 1, n: 100}, {times: 1, n: 100, started: 1, handlers: time.Second, undone: true}}},
+		{"SecondTimeoutDropsToWhatFits", 100, 3, []round{{times: 1, n: 100}, {times: 2, n: 50, started: 12, handlers: time.Second, undone: true}}},
 		{"GrowsSlowly", 5, 6, []round{{times: 19, n: 5}}},
 		{"RecoversFromAnyFall", 2, 100, []round{{times: 400, n: 2}}},
 		{"SlowHandlersStayAlone", 1, 1, []round{{times: 1000, n: 1, handlers: 200 * ms, rest: 2 * ms}}},
