@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -135,6 +137,39 @@ type kafkaGroups struct{ admin *kadm.Client }
 
 // copiedSuffixes name a group's checkpoints, and the group itself.
 var copiedSuffixes = [...]string{lostcommits.CheckpointSuffix, ""}
+
+// CheckKnown notices another cluster, expired commits, and a topic that the ACLs hide.
+// The new groups would then start without offsets, and repeat or skip messages.
+func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []actions.Offset) error {
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	commits, err := k.commits(ctx, group)
+	if err != nil {
+		return err
+	}
+	ids := make(map[string][]string) // a recreated topic has several
+	for _, o := range offsets {
+		ids[o.Topic] = append(ids[o.Topic], o.TopicID)
+	}
+	for topic, known := range ids {
+		if len(commits[topic]) == 0 {
+			return fmt.Errorf("the Kafka group %q has no offsets of the topic %q: check -kafka, -keep and the ACLs; "+
+				"if the consumer no longer uses this group or topic, delete their rows from partition_offsets", group, topic)
+		}
+		details, err := k.admin.ListTopics(ctx, topic)
+		if err == nil {
+			err = details.Error()
+		}
+		if err != nil {
+			return fmt.Errorf("describe the Kafka topic %q: %w", topic, err)
+		}
+		id := details[topic].ID // zero on brokers without topic ids
+		if id != (kadm.TopicID{}) && !slices.Contains(known, base64.RawURLEncoding.EncodeToString(id[:])) {
+			return fmt.Errorf("the Kafka topic %q is not the one that the consumer has read: check -kafka", topic)
+		}
+	}
+	return nil
+}
 
 func (k kafkaGroups) Check(ctx context.Context, from string, to []string, offsets []actions.Offset) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)

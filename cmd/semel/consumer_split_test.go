@@ -13,9 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/kafka"
 )
 
 // cloneOf copies a database of the test server, or creates an empty one if from is nil.
@@ -158,6 +160,12 @@ func TestConsumerSplit_Refuses(t *testing.T) {
 
 	s.requireRefusal(s.db, "both connection strings name one database")
 
+	// With the address of another cluster, the new groups would get no offsets.
+	elsewhere := splitting{newSharedTopic(t), s.db}
+	elsewhere.requireRefusal(clone, `group "shop" has no offsets of the topic "payments"`)
+	elsewhere.commit("shop", 0)
+	elsewhere.requireRefusal(clone, `topic "payments" is not the one that the consumer has read`)
+
 	s.commit("shop.4-7of8", 1000)
 	s.requireRefusal(clone, `group "shop.4-7of8" has offsets of its own`)
 	_, err := s.Admin.DeleteGroup(t.Context(), "shop.4-7of8")
@@ -185,14 +193,106 @@ func TestConsumerSplit_Refuses(t *testing.T) {
 	require.Contains(t, s.split("0-3/8").stderr, `group "shop" is at offset 1000 of payments/0`)
 }
 
+// A consumer that starts in the middle of a split waits for it, and is then refused.
+func TestConsumerSplit_ConcurrentStart(t *testing.T) {
+	t.Parallel()
+
+	s := newSplitting(t)
+	s.publish(10)
+	clone := cloneOf(t, s.db)
+	valueOf(t, clone, `
+		CREATE TABLE gate ();
+		CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+			WHILE NOT EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.02); END LOOP;
+			RETURN NULL;
+		END$$;
+		CREATE TRIGGER wait AFTER UPDATE ON semel.consumers EXECUTE FUNCTION wait()`)
+	waitsFor := func(db *pgtest.DB, event string) bool {
+		return valueOf(t, db, `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = '`+event+`'`) != "0"
+	}
+	split, ended := make(chan result, 1), make(chan error, 1)
+	go func() { split <- s.split("0-3/8", "-clone", clone.URL, "-yes") }()
+	testkit.Await(t, "the split to pass its checks", func() bool { return waitsFor(clone, "PgSleep") })
+
+	go func() { ended <- s.failure(s.db, nil, inbox.Config{}) }()
+	const effects = `SELECT count(*) FROM effects`
+	testkit.Await(t, "the consumer to wait or deliver", func() bool { return waitsFor(s.db, "relation") || valueOf(t, s.db, effects) != "20" })
+	valueOf(t, clone, `INSERT INTO gate DEFAULT VALUES`)
+
+	require.Zero(t, (<-split).code)
+	require.ErrorContains(t, <-ended, "is none, but this database owns 0-3/8")
+	require.Equal(t, "20", valueOf(t, s.db, effects))
+}
+
+// The clone is lost, and its only backup is older than the split. A repeat of the split and
+// semel recover bring back its messages from before and after the split.
+func TestConsumerSplit_EarlierBackup(t *testing.T) {
+	t.Parallel()
+
+	s := newSplitting(t)
+	backup := cloneOf(t, s.db)
+	s.publish(10)
+	s.catchUp(s.db, nil, "shop")
+	clone, unsplit := cloneOf(t, s.db), cloneOf(t, s.db)
+	require.Zero(t, s.split("0-3/8", "-clone", clone.URL, "-yes").code)
+	s.publish(10)
+	s.catchUp(clone, bucketsFrom(4, 7), "shop.4-7of8")
+	require.ErrorContains(t, s.failure(backup, bucketsFrom(4, 7), inbox.Config{}), "repeat semel consumer split")
+
+	// A copy that has passed the split has handled messages of the other half.
+	valueOf(t, unsplit, `UPDATE semel.partition_offsets SET next_offset = next_offset + 1`)
+	require.Contains(t, s.split("0-3/8", "-clone", unsplit.URL, "-yes").stderr, "the clone differs")
+	repeat := s.split("0-3/8", "-clone", backup.URL, "-yes")
+	require.Zero(t, repeat.code, repeat.stderr)
+
+	valueOf(t, backup, `DELETE FROM effects WHERE account <= 3`)
+	s.start(backup, bucketsFrom(4, 7))
+	testkit.Await(t, "the recovery", func() bool {
+		if valueOf(t, backup, `SELECT count(*) FROM semel.losses`) != "0" {
+			semel(t, backup.URL, "recover", "-by", "ana", "-yes")
+		}
+		return valueOf(t, backup, `SELECT count(*) >= 20 FROM effects`) == "t"
+	})
+	s.requireEffects(backup, 4, 7)
+
+	// After a second split, the first one's backups would get a range that never existed.
+	valueOf(t, unsplit, `UPDATE semel.partition_offsets SET next_offset = next_offset - 1`)
+	require.Zero(t, s.split("0-1/8", "-clone", cloneOf(t, s.db).URL, "-yes").code)
+	require.Contains(t, s.split("0-1/8", "-clone", unsplit.URL, "-yes").stderr, `group "shop.2-7of8" has no offsets`)
+}
+
+// guideSQL returns the first statements after a heading of the guide.
+func guideSQL(t *testing.T, heading string) string {
+	t.Helper()
+	guide, err := os.ReadFile("../../docs/guides/databases.md")
+	require.NoError(t, err)
+	_, section, _ := strings.Cut(string(guide), "# "+heading+"\n")
+	_, statements, found := strings.Cut(section, "```sql")
+	require.True(t, found, heading)
+	statements, _, _ = strings.Cut(statements, "```")
+	return statements
+}
+
+// After the guide's correction, the new group reads the topic again. Only the added buckets take effect.
+func TestBuckets_GuideCorrectsTheFirstRange(t *testing.T) {
+	t.Parallel()
+
+	topic, db := newSharedTopic(t), withEffects(t)
+	topic.publish(24)
+	topic.catchUp(db, &kafka.Buckets{Last: 3, Count: 64, Of: accountOf}, "shop.0-3of64")
+
+	statement := strings.Replace(guideSQL(t, "Correct a first range"), "'balances'", "'shipping'", 1)
+	valueOf(t, db, schema.Qualify(statement, db.Schema))
+
+	topic.catchUp(db, &kafka.Buckets{Last: 31, Count: 64, Of: accountOf}, "shop.0-31of64")
+	topic.requireEffects(db, 0, 7)
+}
+
 // The guide's statements remove the other half's timers, also a due one, and leave no record of them.
 func TestConsumerSplit_GuideDividesTimers(t *testing.T) {
 	t.Parallel()
 
-	guide, err := os.ReadFile("../../docs/guides/databases.md")
-	require.NoError(t, err)
-	_, statements, _ := strings.Cut(string(guide), "```sql")
-	statements, _, _ = strings.Cut(statements, "```")
+	statements := guideSQL(t, "Timers and your own rows")
 	db := pgtest.New(t)
 	valueOf(t, db, `CREATE TABLE accounts AS SELECT id FROM unnest('{31,32,64}'::int[]) AS id`)
 	require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {

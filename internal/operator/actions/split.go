@@ -61,6 +61,9 @@ type Offset struct {
 
 // Groups is the side of a split in Kafka.
 type Groups interface {
+	// CheckKnown returns an error unless the group has commits for each topic of the offsets.
+	CheckKnown(ctx context.Context, group string, offsets []Offset) error
+
 	// Check returns an error unless the group from may be copied to the others. The offsets
 	// are those that the database has for from.
 	Check(ctx context.Context, from string, to []string, offsets []Offset) error
@@ -87,7 +90,8 @@ type half struct {
 // gets a copy of the offsets. Without a clone, Split checks only db, and changes nothing.
 //
 // The two databases commit one after the other. If only one has committed, a repeat completes
-// the split. If both have, it returns [ErrUnchanged].
+// the split. If both have, it returns [ErrUnchanged]. A repeat also narrows a half that was
+// restored from before the split. Its consumer then finds the lost commits by the checkpoints.
 func (s Store) Split(ctx context.Context, db, clone inbox.DB, kafka Groups, req Split) (plan SplitPlan, err error) {
 	err = s.withHalf(ctx, db, "the database", req.Consumer, func(own *half) error {
 		if clone == nil {
@@ -112,12 +116,28 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 		return plan, err
 	}
 	isFirstTry := own.owned == clone.owned // otherwise Kafka has the copies, and a half may have used them
-	if !slices.Equal(own.offsetsOf(plan.Whole), clone.offsetsOf(plan.Whole)) || isFirstTry && !own.lastSeen.Equal(clone.lastSeen) {
+	late, other, lacking := own, clone, req.Keep
+	if own.owned != plan.Whole {
+		late, other, lacking = clone, own, plan.Rest
+	}
+	offsets, atSplit := late.offsetsOf(plan.Whole), other.offsetsOf(plan.Whole)
+	isEqual := slices.Equal(offsets, atSplit) && own.lastSeen.Equal(clone.lastSeen)
+	if !precede(offsets, atSplit) || isFirstTry && !isEqual {
 		return plan, errors.New("the clone differs from the database, for example because a consumer has run since: stop all consumers, and clone again")
 	}
 	for _, h := range []*half{own, clone} {
 		if h.owned == plan.Whole && h.obstacles != nil {
 			return plan, h.obstacles
+		}
+	}
+	for _, group := range plan.Groups {
+		from := plan.Whole.Group(group)
+		needed := from
+		if !isFirstTry {
+			needed = lacking.Group(group)
+		}
+		if err := kafka.CheckKnown(ctx, needed, ofGroup(offsets, from)); err != nil {
+			return plan, err
 		}
 	}
 	if isFirstTry {
@@ -172,6 +192,21 @@ func (h *half) offsetsOf(r buckets.Range) []Offset {
 	})
 }
 
+func ofGroup(offsets []Offset, group string) []Offset {
+	return slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { return o.Group != group })
+}
+
+// precede reports whether the rows are the later ones, or an earlier state of them.
+func precede(rows, later []Offset) bool {
+	for _, row := range rows {
+		i := slices.IndexFunc(later, func(o Offset) bool { return o.Group == row.Group && o.Partition == row.Partition })
+		if i < 0 || row.Next > later[i].Next || row.writtenAt.After(later[i].writtenAt) {
+			return false
+		}
+	}
+	return len(rows) > 0
+}
+
 // copyGroups checks all groups, and copies them if the split is confirmed.
 func copyGroups(ctx context.Context, kafka Groups, offsets []Offset, plan SplitPlan, req Split) error {
 	names := func(group string) (from string, to []string) {
@@ -179,8 +214,7 @@ func copyGroups(ctx context.Context, kafka Groups, offsets []Offset, plan SplitP
 	}
 	for _, group := range plan.Groups {
 		from, to := names(group)
-		rows := slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { return o.Group != from })
-		if err := kafka.Check(ctx, from, to, rows); err != nil {
+		if err := kafka.Check(ctx, from, to, ofGroup(offsets, from)); err != nil {
 			return err
 		}
 	}

@@ -69,7 +69,7 @@ func (s Store) Admit(ctx context.Context, db dedup.DB, consumer string, configur
 		return err
 	case stored.IsZero():
 		return fmt.Errorf("%w: SourceConfig.Buckets is %s, but the consumer has run without buckets in this database: "+
-			"remove the setting, or divide the database with semel consumer split", ErrRefused, configured)
+			"if it is a backup from before a split, repeat semel consumer split; otherwise split it, or remove the setting", ErrRefused, configured)
 	}
 	return fmt.Errorf("%w: SourceConfig.Buckets is %s, but this database owns %s: "+
 		"correct the setting or the connection string; only semel consumer split changes a range", ErrRefused, configured, stored)
