@@ -91,10 +91,11 @@ func (s *sharedTopic) start(db *pgtest.DB, b *kafka.Buckets) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.consume(ctx, db, b, inbox.Config{}) }()
-	stop = sync.OnceFunc(func() {
+	result := sync.OnceValue(func() error { return <-ended })
+	stop = func() {
 		cancel()
-		require.NoError(s.t, <-ended)
-	})
+		require.NoError(s.t, result())
+	}
 	s.t.Cleanup(stop)
 	return stop
 }
