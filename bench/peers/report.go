@@ -19,6 +19,7 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
 	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
 	fmt.Fprintf(w, "Each side runs on %s, then with %s to the database. The BENCH lines judge %[1]s.\n", loopback, remote)
+	fmt.Fprintln(w, "A side that ends in .handling has no such warm-up. Its clock starts when a tenth of its stored messages is handled.")
 	fmt.Fprintln(w, "Each peer is compared with the side of Semel that stores and handles as many messages at once.")
 	for _, s := range sides {
 		fmt.Fprintf(w, "\n%s\n", s.name)
