@@ -116,6 +116,7 @@ func (in *Inbox) scanRecords(ctx context.Context, retention time.Duration, progr
 
 // takePurgeRequests returns the present age of the cutoff that each other consumer has requested.
 // It drops the request of a consumer that has since been paused, or has lost commits.
+// After a raise of the retention, it leaves the request to that consumer.
 func (in *Inbox) takePurgeRequests(ctx context.Context) (map[string]time.Duration, error) {
 	ages := make(map[string]time.Duration)
 	var name string
@@ -125,7 +126,7 @@ func (in *Inbox) takePurgeRequests(ctx context.Context) (map[string]time.Duratio
 		if name != in.consumer && age >= dedup.MinRetention { // a younger one comes from another server's clock
 			ages[name] = age
 		}
-	}, in.store.t.sql("take_purge_requests"))
+	}, in.store.t.sql("take_purge_requests"), dedup.ConsumerID(in.consumer))
 	if err != nil || len(ages) == 0 {
 		return nil, err
 	}

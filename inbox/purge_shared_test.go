@@ -91,6 +91,36 @@ func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	require.Equal(t, []string{"long 2 30", "scans 1 10"}, b.purgeStates(t))
 }
 
+// A consumer left a request, and its retention was then raised. The scan of another
+// consumer still served that request, and deleted records that had to stay.
+func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	turns := make(map[string]func() int64)
+	for _, consumer := range []string{"scans", "raised", "forever", "provider"} {
+		turns[consumer] = b.purger(t, consumer, 7*day)
+	}
+	for consumer, turn := range turns {
+		require.Zero(t, turn(), "%s only leaves a request", consumer)
+	}
+	raised := b.InboxOn(t, b.Pool, "raised", effect, inbox.Config{Retention: 20 * day})
+	require.NoError(t, raised.Ready(t.Context()))
+	require.NoError(t, b.InboxOn(t, b.Pool, "forever", effect, inbox.Config{Retention: inbox.KeepForever}).Ready(t.Context()))
+	b.Exec(t, `UPDATE consumers SET provider_retention = '32 days' WHERE name = 'provider'`)
+
+	turns["scans"]()
+
+	require.Equal(t, []string{"forever 3", "provider 3", "raised 3", "scans 1 10"}, b.purgeStates(t))
+
+	// Each of them now scans at its own turn, by the retention of the process that purges.
+	_, err := inbox.PurgeOnce(t.Context(), raised)
+	require.NoError(t, err)
+	turns["provider"]()
+	require.Equal(t, []string{"forever 3", "provider 1 10", "raised 2 30", "scans 1 10"}, b.purgeStates(t))
+	require.Equal(t, 1, b.Count(t, `SELECT count(purge_cutoff) FROM consumers`), "a scan ends the consumer's own request")
+}
+
 // A role that may not leave a request purges its own records at each turn.
 func TestPurge_AloneWithoutTheGrant(t *testing.T) {
 	t.Parallel()
