@@ -3,6 +3,7 @@ package citus_test
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/postgres/layout"
@@ -24,6 +26,15 @@ func (b *testBundle) relay(t *testing.T, queue *memory.Queue) *outbox.Relay {
 	relay, err := outbox.NewRelay(b.pool, queue, outbox.RelayConfig{Schema: b.schema, Logger: b.log.Logger(slog.LevelWarn)})
 	require.NoError(t, err)
 	return relay
+}
+
+func (b *testBundle) keys(t *testing.T) *idempotency.Keys {
+	t.Helper()
+	keys, err := idempotency.New(b.pool, "shop", idempotency.Config{
+		Schema: b.schema, Logger: b.log.Logger(slog.LevelWarn), Scope: func(*http.Request) string { return "ann" },
+	})
+	require.NoError(t, err)
+	return keys
 }
 
 // requireReported starts a consumer and a relay, and asks the doctor.
@@ -61,6 +72,19 @@ func TestSetup_MissingIsReported(t *testing.T) {
 		b.requireReported(t, doctor.OK)
 	}
 	require.Empty(t, doctor.SharedSchema(t.Context(), b.pool, b.schema), "the anchor is no table of the application")
+}
+
+// A program that only serves an API has no consumer to report the missing set-up.
+func TestSetup_MissingIsReportedByKeys(t *testing.T) {
+	b := setup(t)
+	b.exec(t, `INSERT INTO semel.responses (idempotency_key, scope, api, fingerprint, route, keep_until)
+		VALUES ('expired', 'ann', 'shop', gen_random_uuid(), 'POST', now() - interval '1 day')`)
+
+	stop := background(t, b.keys(t).Run)
+	testkit.Await(t, "the first purge", func() bool { return b.count(t, `SELECT count(*) FROM semel.responses`) == 0 })
+	stop()
+
+	require.Len(t, b.log.Lines("level=ERROR", "semel migrate citus"), 1)
 }
 
 // All transactions write the anchor. They need no privilege for that, and do not wait for each other.
@@ -106,6 +130,9 @@ func TestStart_DistributedTables(t *testing.T) {
 	require.ErrorContains(t, err, cause)
 	require.NotErrorIs(t, err, inbox.ErrOutage)
 	require.ErrorContains(t, b.relay(t, memory.NewQueue("orders")).Ready(t.Context()), cause)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	require.ErrorContains(t, b.keys(t).Run(ctx), cause)
 	require.Contains(t, doctor.Layout(t.Context(), b.pool, b.schema)[0].Found, cause)
 
 	b.exec(t, `SELECT undistribute_table('`+b.schema+`.processed_messages')`)
