@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -30,6 +31,15 @@ func setup(t *testing.T) *testBundle {
 		Pool: db.Pool, Schema: db.Schema, Consumer: pgtype.Int4{Int32: 7, Valid: true},
 		Retention: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	}}
+}
+
+// connect gives later recorders a pool with other settings.
+func (b *testBundle) connect(t *testing.T, config *pgxpool.Config) {
+	t.Helper()
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	b.cfg.Pool = pool
 }
 
 // recorder returns a recorder whose timer fires after interval.

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/postgres/perpool"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 const (
@@ -28,6 +29,14 @@ var errPoolBusy = errors.New("the pool has no spare connection")
 type connections struct {
 	pool  *pgxpool.Pool
 	turns chan struct{} // turns has an element for each write in progress.
+
+	mu sync.Mutex // guards the fields below
+
+	// users counts the writes that wait or are in progress.
+	users int
+
+	// temporary lasts while there are users, because a new session costs more than a write. It may be nil.
+	temporary *pgxpool.Pool
 }
 
 var sharedConnections perpool.Shared[connections]
@@ -36,40 +45,81 @@ func connectionsOf(pool *pgxpool.Pool) *connections {
 	return sharedConnections.Of(pool, func() *connections { return &connections{pool: pool, turns: make(chan struct{}, writesAtOnce)} })
 }
 
-// use is [withConnection], once it is the caller's turn.
+// use waits for the caller's turn, and then is [connections.withConnection]. Each of the two may
+// take writeTimeout. With one limit, a long queue would cut off every write.
 func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+	waiting, stopWaiting := context.WithTimeout(ctx, writeTimeout)
+	defer stopWaiting()
+	c.enter()
+	defer c.leave()
 	select {
 	case c.turns <- struct{}{}:
 		defer func() { <-c.turns }()
-		return withConnection(ctx, c.pool, f)
-	case <-ctx.Done():
-		return ctx.Err()
+	case <-waiting.Done():
+		return waiting.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return c.withConnection(ctx, f)
+}
+
+func (c *connections) enter() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.users++
+}
+
+// leave closes the temporary connections after the last user.
+func (c *connections) leave() {
+	var unused *pgxpool.Pool
+	c.mu.Lock()
+	c.users--
+	if c.users == 0 {
+		unused, c.temporary = c.temporary, nil
+	}
+	c.mu.Unlock()
+	if unused != nil {
+		unused.Close()
 	}
 }
 
-// withConnection calls f on a spare connection of pool. If there is none, or if the
+// withConnection calls f on a spare connection of the pool. If there is none, or if the
 // pool runs out meanwhile, it calls f on a temporary connection outside of the pool.
-func withConnection(ctx context.Context, pool *pgxpool.Pool, f func(context.Context, *pgx.Conn) error) error {
+func (c *connections) withConnection(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := borrow(ctx, pool, f); !errors.Is(err, errPoolBusy) {
+	if err := borrow(ctx, c.pool, f); !errors.Is(err, errPoolBusy) {
 		return err
 	}
-	if pool.Stat().TotalConns() == 0 { // a closed pool must not be bypassed
-		if err := pool.Ping(ctx); err != nil {
+	if c.pool.Stat().TotalConns() == 0 { // a closed pool must not be bypassed
+		if err := c.pool.Ping(ctx); err != nil {
 			return err
 		}
 	}
-	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
-	config := pool.Config()
-	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
-	temporary, err := pgxpool.NewWithConfig(ctx, config)
+	temporary, err := c.temporaryPool(ctx)
 	if err != nil {
 		return err
 	}
-	defer temporary.Close()
-	return temporary.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return f(ctx, conn.Conn()) })
+	return temporary.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		err := f(ctx, conn.Conn())
+		if sqlstate.Is(err, sqlstate.ReadOnly) {
+			_ = conn.Conn().Close(ctx) // the next write may reach a new primary
+		}
+		return err
+	})
+}
+
+// temporaryPool does no I/O. Only a pool runs the user's hooks, which may fetch a password or set a role.
+func (c *connections) temporaryPool(ctx context.Context) (_ *pgxpool.Pool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.temporary == nil {
+		config := c.pool.Config()
+		config.MaxConns, config.MinConns, config.MinIdleConns = writesAtOnce, 0, 0
+		c.temporary, err = pgxpool.NewWithConfig(ctx, config)
+	}
+	return c.temporary, err
 }
 
 // borrow never takes the pool's last connection. It cancels f with errPoolBusy when all

@@ -74,13 +74,13 @@ type writer struct {
 // write sends the report of a failed write, then the buffer. It also purges and samples.
 func (r *Recorder) write(ctx context.Context, why occasion) error {
 	w := &r.writer
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	waiting, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	select {
 	case w.lock <- struct{}{}:
 		defer func() { <-w.lock }()
-	case <-ctx.Done():
-		return fmt.Errorf("record activity: %w", ctx.Err())
+	case <-waiting.Done():
+		return fmt.Errorf("record activity: %w", waiting.Err())
 	}
 	minute := time.Now().Truncate(time.Minute)
 	w.inBroker = pgtype.Text{String: w.cfg.Destination, Valid: w.cfg.Destination != ""}

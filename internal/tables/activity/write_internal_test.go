@@ -2,14 +2,17 @@ package activity
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 func TestWrite_FailureLosesNothing(t *testing.T) {
@@ -102,6 +105,26 @@ func TestWrite_Purges(t *testing.T) {
 	require.Equal(t, "true", b.text(t, `SELECT keep_until BETWEEN at + interval '59 minutes' AND now() + interval '1 hour' FROM activity_messages WHERE consumer_id = 7`))
 }
 
+// Hundreds of idle recorders write every 10 s. Only the first write of a minute purges.
+func TestWrite_IdleRecorderPurgesOnceAMinute(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	r := b.recorder(time.Hour)
+	leavesExpiredRow := func() bool {
+		b.exec(t, `INSERT INTO activity_processes (id, name, started_at, seen_at, keep_until) VALUES (gen_random_uuid(), 'old', now(), now(), now())`)
+		require.NoError(t, r.write(t.Context(), periodic))
+		return b.text(t, `SELECT count(*) FROM activity_processes WHERE name = 'old'`) != "0"
+	}
+
+	require.False(t, leavesExpiredRow())
+	require.True(t, leavesExpiredRow() || leavesExpiredRow(), "a minute may begin before one of the two")
+	r.writer.sampled = r.writer.sampled.Add(-time.Minute)
+	require.False(t, leavesExpiredRow(), "in the next minute")
+	r.Settled(t.Context(), subject("evt_1"), handler.Processed)
+	require.False(t, leavesExpiredRow(), "after a message")
+}
+
 func TestWrite_LeavesTheLastConnectionToWorkers(t *testing.T) {
 	t.Parallel()
 
@@ -128,7 +151,7 @@ func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
 	defer cancel()
 	calls := 0
 
-	err := withConnection(ctx, pool, func(writing context.Context, _ *pgx.Conn) error {
+	err := connectionsOf(pool).use(ctx, func(writing context.Context, _ *pgx.Conn) error {
 		worker, err := pool.Acquire(ctx)
 		require.NoError(t, err)
 		defer worker.Release()
@@ -166,6 +189,69 @@ func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
 	<-others.turns
 	require.NoError(t, r.Flush(t.Context()))
 	require.NoError(t, r.Flush(t.Context()), "a write ends its turn")
+}
+
+// queue starts n writes, and returns when all wait for a turn. Calling finish frees one turn, and
+// returns when they have ended.
+func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
+	t.Helper()
+	shared := connectionsOf(b.cfg.Pool)
+	for range writesAtOnce {
+		shared.turns <- struct{}{}
+	}
+	var writes errgroup.Group
+	for range n {
+		writes.Go(func() error { return b.recorder(time.Hour).Flush(t.Context()) })
+	}
+	testkit.Await(t, "the waiting writes", func() bool {
+		shared.mu.Lock()
+		defer shared.mu.Unlock()
+		return shared.users == n
+	})
+	return func() {
+		<-shared.turns
+		require.NoError(t, writes.Wait())
+	}
+}
+
+// Case V3: Hundreds of recorders found the pool busy. Each opened a session with cold caches,
+// which cost more than its write, and so kept the pool busy.
+func TestWrite_QueueSharesTheTemporaryConnection(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var opened, closed atomic.Int32
+	config := b.Pool.Config()
+	config.MaxConns = 1
+	config.AfterConnect = func(context.Context, *pgx.Conn) error { opened.Add(1); return nil }
+	config.BeforeClose = func(*pgx.Conn) { closed.Add(1) }
+	b.connect(t, config)
+	require.NoError(t, b.cfg.Pool.Ping(t.Context()))
+
+	b.queue(t, 4)()
+
+	require.EqualValues(t, 2, opened.Load(), "the pool's connection, and a temporary one")
+	require.EqualValues(t, 1, closed.Load())
+}
+
+// Case V3: In a long queue, each write got its turn just before its deadline, and was cut off.
+func TestWrite_HasItsOwnTimeout(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var end time.Time
+	config := b.Pool.Config()
+	config.PrepareConn = func(ctx context.Context, _ *pgx.Conn) (bool, error) {
+		end, _ = ctx.Deadline()
+		return true, nil
+	}
+	b.connect(t, config)
+	finish := b.queue(t, 1)
+	turn := time.Now()
+
+	finish()
+
+	require.False(t, end.Before(turn.Add(writeTimeout)))
 }
 
 func TestWrite_NeverBypassesAClosedPool(t *testing.T) {
