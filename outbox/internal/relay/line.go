@@ -192,6 +192,8 @@ func (l *line) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
 	for {
 		got, err := conn.WaitForNotification(waiting)
 		switch {
+		case err == nil && got == nil: // The pool's own OnNotification has taken it.
+			return errNoNotifications
 		case err == nil && got.Payload == word:
 			return nil
 		case err == nil:

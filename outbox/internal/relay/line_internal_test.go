@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -133,4 +136,22 @@ func TestLine_BelongsToOneServer(t *testing.T) {
 	testkit.Await(t, "a refused server", func() bool { return late.logged.Has("another server is the primary") })
 
 	b.listen(t).requireNotified(t)
+}
+
+// The program's own OnNotification takes all notifications, and pgx then returns nil for each.
+func TestLine_PoolHandlesItsNotifications(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	config := b.db.Pool.Config()
+	config.ConnConfig.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	run := *b.env
+	run.db.pool = primary.Watch(pool)
+
+	n := listenAs(t, run, rand.Text())
+
+	testkit.Await(t, "a relay that polls", func() bool { return n.logged.Has("relay polls") })
 }
