@@ -29,6 +29,10 @@ const (
 	// pollAtRest is the delay after a poll that finds no row due sooner.
 	pollAtRest = time.Second
 
+	// longestRest is how long glances may replace the polls of an idle worker. Only a poll notices
+	// that the reads from the start have become expensive, and only then does the sweep run.
+	longestRest = 30 * time.Second
+
 	// lockedDelay is the shortest delay after a poll that was not full. A ready row that
 	// it did not take is locked, so polling at once would be a busy loop.
 	lockedDelay = 20 * time.Millisecond
@@ -64,6 +68,9 @@ type worker struct {
 
 	// nextTimers is the earliest time at which a poll looks at the timers. Only the polls use it.
 	nextTimers time.Time
+
+	// restUntil is the time until which a glance precedes each poll. Only the polls use it.
+	restUntil time.Time
 
 	mu sync.Mutex // guards the fields below
 
@@ -120,6 +127,7 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 			return
 		case <-timer.C:
 		case <-in.rowReady:
+			w.restUntil = time.Time{}
 			if wait := gather - time.Since(polled); wait > 0 {
 				timer.Reset(wait)
 				continue
@@ -132,7 +140,7 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 		timer.Reset(pollAtRest)
 		in.checkBlocked(ctx)
 		room := w.room()
-		if room == 0 {
+		if room == 0 || w.isStillIdle(ctx) {
 			continue
 		}
 		resumed := stuck.resume(ctx)
@@ -147,6 +155,26 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 			timer.Reset(trouble.NextBackOff())
 		}
 	}
+}
+
+// isStillIdle reports whether a worker at rest may skip a poll and the search for stuck keys.
+// A process may have hundreds of idle workers. After an error the poll follows, and reports it.
+func (w *worker) isStillIdle(ctx context.Context) bool {
+	if time.Now().After(w.restUntil) {
+		return false
+	}
+	idle, err := w.in.rows.IsIdle(ctx, w.in.watched, pollAtRest)
+	if errors.Is(err, primary.ErrSilent) {
+		w.in.noticeOutage(ctx)
+	}
+	return idle
+}
+
+// isEmpty reports whether the worker holds no row, and has none to release.
+func (w *worker) isEmpty() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.held)+len(w.returned) == 0
 }
 
 // poll takes and delivers at most n rows. It returns the time until the next poll, or
@@ -165,7 +193,12 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		next = min(max(due, lockedDelay), pollAtRest)
 	}
 	rows = w.hold(rows) // all first, so that their leases are renewed while deliver waits
+	w.restUntil = time.Time{}
 	if len(rows) == 0 {
+		mayReadTimers := time.Until(w.nextTimers) <= pollAtRest
+		if err == nil && mayReadTimers && w.isEmpty() {
+			w.restUntil = time.Now().Add(longestRest)
+		}
 		return next, err == nil
 	}
 	in.observe(ctx, Event{Kind: Taken, Messages: len(rows)})

@@ -63,6 +63,25 @@ func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duratio
 	return due, nil
 }
 
+// IsIdle reports whether no row and no timer is due within ahead, and no row waits behind its key.
+// It asks with one small read, the glance, which costs a fraction of the polls that it replaces.
+//
+// A glance reads from the start, and moves no cursor. So IsIdle returns false without one while
+// polls need a floor. It must not overlap with a poll.
+func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
+	if t.cursors.rows.pause > 0 || t.cursors.timers.pause > 0 {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	var writable, idle bool
+	b := &pgx.Batch{}
+	b.Queue(t.sql("glance_begin")).QueryRow(func(row pgx.Row) error { return row.Scan(&writable, nil, nil) })
+	b.Queue(t.sql("glance"), t.consumer, Interval(ahead)).QueryRow(func(row pgx.Row) error { return row.Scan(&idle) })
+	err := db.SendBatch(ctx, b).Close()
+	return err == nil && writable && idle, err
+}
+
 // poll runs the statement that take queues, and then next, which finds the next due row.
 // Both read index. It takes one round trip, and moves the cursor.
 func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next string, take func(*pgx.Batch)) (due time.Duration, err error) {
