@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
@@ -25,8 +26,13 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// tenantConns is the size of the pool that all tenants share.
-const tenantConns = 10
+const (
+	// tenantConns is the size of the pool that all tenants share.
+	tenantConns = 10
+
+	// schemasAtOnce are created or dropped together. One session would use only one core.
+	schemasAtOnce = 4
+)
 
 // manyTenants runs one service with a consumer and a relay in each of b.tenants schemas. Its
 // value is the time until each tenant has handled a stored message and published its event.
@@ -74,25 +80,35 @@ func (b *bench) manyTenants(ctx context.Context) (result, error) {
 
 // newTenants migrates n schemas. Call drop also after an error.
 func newTenants(ctx context.Context, n int) (names []string, drop func(), err error) {
-	pool, err := newPool(ctx, "public", 1, nil)
+	pool, err := newPool(ctx, "public", schemasAtOnce, nil)
 	if err != nil {
 		return nil, func() {}, err
 	}
-	var made []string
-	drop = func() {
-		for _, name := range made { // one transaction would need too many locks
-			_, _ = pool.Exec(context.WithoutCancel(ctx), `DROP SCHEMA IF EXISTS `+pgx.Identifier{name}.Sanitize()+` CASCADE`)
-		}
-		pool.Close()
-	}
 	prefix := "semel_bench_" + strings.ToLower(rand.Text()[:12])
 	for i := range n {
-		made = append(made, fmt.Sprintf("%s_%d", prefix, i))
-		if _, err := schema.Up(ctx, pool, made[i], 0); err != nil {
-			return nil, drop, err
-		}
+		names = append(names, fmt.Sprintf("%s_%d", prefix, i))
 	}
-	return made, drop, nil
+	drop = func() {
+		defer pool.Close()
+		_ = forEach(names, schemasAtOnce, func(name string) error { // one transaction would need too many locks
+			_, err := pool.Exec(context.WithoutCancel(ctx), `DROP SCHEMA IF EXISTS `+pgx.Identifier{name}.Sanitize()+` CASCADE`)
+			return err
+		})
+	}
+	return names, drop, forEach(names, schemasAtOnce, func(name string) error {
+		_, err := schema.Up(ctx, pool, name, 0)
+		return err
+	})
+}
+
+// forEach calls f for all names, at most limit at once, and returns the first error.
+func forEach(names []string, limit int, f func(name string) error) error {
+	var group errgroup.Group
+	group.SetLimit(limit)
+	for _, name := range names {
+		group.Go(func() error { return f(name) })
+	}
+	return group.Wait()
 }
 
 func tenantConfig(names []string) semel.Config {
@@ -110,10 +126,12 @@ func tenantConfig(names []string) semel.Config {
 
 // serveEachTenant stores one message for each tenant, and waits until all their events are published.
 func serveEachTenant(ctx context.Context, service *semel.Service, names []string) error {
-	for _, name := range names {
-		if _, err := service.Inbox(name).Store(ctx, &handler.Message{ID: "first"}); err != nil {
-			return err
-		}
+	err := forEach(names, tenantConns, func(name string) error { // a tenant does not wait for another's request
+		_, err := service.Inbox(name).Store(ctx, &handler.Message{ID: "first"})
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	for _, name := range names {
 		for service.Relay(name).Stats().Kinds["order"].Sent == 0 {
