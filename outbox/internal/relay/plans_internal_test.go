@@ -59,7 +59,7 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 			t.Run(tt.name+"/"+mode, func(t *testing.T) {
 				plan := db.Explain(t, mode, tt.sql, tt.args)
 
-				require.NotContains(t, plan, "Seq Scan on outbox", plan)
+				require.NotContains(t, plan, "Seq Scan on outbox ", plan) // a sequence is always scanned
 				require.Contains(t, plan, tt.index, plan)
 				require.NotContains(t, plan, "Sort Key: o.seq\n", "the backlog is not sorted")
 			})
