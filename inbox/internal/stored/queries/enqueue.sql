@@ -1,12 +1,14 @@
 -- Queues the messages of dead letters, each in its parked place or else at the end of its
 -- key. No key occurs twice. If $6 is set, that owner holds a lease for $7.
 -- A replay in progress keeps its stored_at, by which its worker recognises the row.
+-- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
 -- The caller holds the keys' locks. Locks: the rows.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place)
 SELECT
     $1::int, m.message_id, m.key_hash, m.key, m.letter_id, $6::uuid,
-    clock_timestamp() + CASE WHEN $6 IS NOT NULL THEN $7::interval ELSE interval '0' END,
+    CASE WHEN pg_current_xact_id() IS NOT NULL THEN clock_timestamp() END
+        + CASE WHEN $6 IS NOT NULL THEN $7::interval ELSE interval '0' END,
     coalesce((
         SELECT CASE WHEN l.place BETWEEN 1 AND 4611686018427387903 THEN l.place ELSE 0 END
         FROM semel.inbox_messages AS l

@@ -1,5 +1,6 @@
 -- Returns a message that was taken before its turn. It becomes ready when its
 -- predecessors are gone.
+-- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i
@@ -12,7 +13,7 @@ SET lease_owner = NULL,
                 AND b.key_hash = i.key_hash
                 AND b.seq < i.seq
         ) THEN NULL
-        ELSE clock_timestamp()
+        WHEN pg_current_xact_id() IS NOT NULL THEN clock_timestamp()
     END
 WHERE i.consumer_id = $1
     AND i.message_id = $2
