@@ -27,7 +27,7 @@ func TestStoredBatch_IsOneSet(t *testing.T) {
 				_, err := tx.Exec(ctx, `INSERT INTO effects VALUES ('seqscan ' || current_setting('enable_seqscan'))`)
 				return err
 			}, inbox.Config{MaxBatch: 10, Workers: 4, Ordering: ordering})
-			_, err := in.StoreAll(t.Context(), distinctKeys(10))
+			_, err := in.StoreAll(t.Context(), b.ownKeys(10))
 			require.NoError(t, err)
 			b.Exec(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 					INSERT INTO effects SELECT TG_OP || ' of ' || count(*) FROM changed HAVING count(*) > 0; RETURN NULL; END $$;
@@ -64,7 +64,7 @@ func TestStoredBatch_MemberHasChanged(t *testing.T) {
 						_, _ = b.Pool.Exec(ctx, change) // without the change, m2 has an effect
 					}
 				})})
-				_, err := in.StoreAll(t.Context(), distinctKeys(4))
+				_, err := in.StoreAll(t.Context(), b.ownKeys(4))
 				require.NoError(t, err)
 
 				stop := works(t, in)
@@ -93,7 +93,7 @@ func TestStoredBatch_ReadiesSuccessors(t *testing.T) {
 		return nil
 	}, inbox.Config{MaxBatch: 10, Ordering: inbox.Strict})
 	for i := range 6 {
-		_, err := in.Store(t.Context(), keyed(fmt.Sprint("m", i), fmt.Sprint(i%3)))
+		_, err := in.Store(t.Context(), keyed(fmt.Sprint("m", i), fmt.Sprint(b.Schema, i%3)))
 		require.NoError(t, err)
 	}
 
@@ -110,7 +110,7 @@ func TestStoredBatch_PollExceedsMaxInFlight(t *testing.T) {
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{MaxBatch: 10, Workers: 1, MaxInFlight: 3})
-	_, err := in.StoreAll(t.Context(), distinctKeys(10))
+	_, err := in.StoreAll(t.Context(), b.ownKeys(10))
 	require.NoError(t, err)
 
 	works(t, in)
@@ -130,7 +130,7 @@ func TestStoredBatch_QueryModes(t *testing.T) {
 			config, _ := b.watchedConfig(t, 4)
 			config.ConnConfig.DefaultQueryExecMode = mode
 			in := b.InboxOn(t, openPool(t, config), "shipping", effect, inbox.Config{MaxBatch: 10})
-			_, err := in.StoreAll(t.Context(), distinctKeys(5))
+			_, err := in.StoreAll(t.Context(), b.ownKeys(5))
 			require.NoError(t, err)
 
 			works(t, in)
@@ -139,4 +139,14 @@ func TestStoredBatch_QueryModes(t *testing.T) {
 			require.Equal(t, 1, b.effectTransactions(t))
 		})
 	}
+}
+
+// ownKeys is distinctKeys with keys that no other test uses. The lock of a key spans all
+// schemas, and a batch that waits for it is undone.
+func (b *testBundle) ownKeys(n int) []*handler.Message {
+	msgs := distinctKeys(n)
+	for _, msg := range msgs {
+		msg.Key = append(msg.Key, b.Schema...)
+	}
+	return msgs
 }
