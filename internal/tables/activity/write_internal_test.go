@@ -118,7 +118,8 @@ func TestWrite_IdleRecorderPurgesOnceAMinute(t *testing.T) {
 	}
 
 	require.False(t, leavesExpiredRow())
-	require.True(t, leavesExpiredRow() || leavesExpiredRow(), "a minute may begin before one of the two")
+	first, second := leavesExpiredRow(), leavesExpiredRow()
+	require.True(t, first || second, "a minute may begin before one of the two")
 	r.writer.sampled = r.writer.sampled.Add(-time.Minute)
 	require.False(t, leavesExpiredRow(), "in the next minute")
 	r.Settled(t.Context(), subject("evt_1"), handler.Processed)
