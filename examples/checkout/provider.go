@@ -40,7 +40,7 @@ func (p provider) charge(ctx context.Context, key string, o order) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	return []byte("accepted"), nil
 }
 
