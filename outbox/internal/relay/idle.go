@@ -12,7 +12,8 @@ import (
 // A poll would then find nothing. Skipping it changes none of the reader's state, so the next
 // poll is as safe as one after a longer [Config.Poll].
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
-	if !r.rhythm.atRest || r.follower.hasEngine() || r.remembersEvents() {
+	leasesChanged := r.noteLeases()
+	if leasesChanged || !r.rhythm.atRest || r.follower.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
 	var last int64
@@ -29,4 +30,14 @@ func (r *reader) remembersEvents() bool {
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
 	return r.state.memory.count() > 0 || r.state.blocked.Count() > 0
+}
+
+// noteLeases reports whether the relay's leases have changed since its last call.
+// A relay that has just acquired its leases must first find its position with a poll.
+func (r *reader) noteLeases() (changed bool) {
+	r.state.mu.Lock()
+	defer r.state.mu.Unlock()
+	before := r.polledLeases
+	r.polledLeases = r.state.leases.Held()
+	return r.polledLeases != before
 }

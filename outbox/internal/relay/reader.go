@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/outbox/internal/lease"
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
@@ -27,6 +28,9 @@ type reader struct {
 	horizonAt time.Time // horizonAt is when the horizon was last moved.
 	behind    bool      // behind is set if the shared cursor has not reached the horizon.
 	torn      bool      // torn is set if the last poll must be repeated, see [reader.mayAccept].
+
+	// polledLeases are the leases that the relay had at the start of its last poll.
+	polledLeases lease.Set
 
 	tooManyBlocked trouble
 }
