@@ -128,7 +128,7 @@ func catalogue() []plant {
 			unit("./outbox", "TestRelay_ClockSetBack"),
 		}},
 		{"batch-with-changed-plan", []proof{ // a message that must be stored joins a batch
-			{pkg: "./inbox", test: "TestNearLimit_FollowerIsNotBatched", panics: true, shows: `(?s)\npanic: .*QueuePut`},
+			{pkg: "./inbox", test: "TestNearLimit_FollowerIsNotBatched", shows: "it follows a1 into the inbox"},
 		}},
 		{"same-body-is-a-copy", []proof{ // messages without an id are told apart by their body alone
 			unit("./inbox", "TestIDs_SameBodyWithoutID"),

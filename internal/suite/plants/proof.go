@@ -27,10 +27,6 @@ type proof struct {
 	// shows, if set, must match the output, which confirms that the test failed
 	// for the right reason.
 	shows string
-
-	// panics reports that the plant kills the test's process, which then prints no result.
-	// Only shows can confirm such a failure.
-	panics bool
 }
 
 // tries is the maximum number of runs to catch a plant. Kill timing and races
@@ -106,7 +102,7 @@ func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
 		switch {
 		case err == nil:
 			missed = fmt.Errorf("%s passes with the plant", p.test)
-		case !failed.MatchString(out) && !p.panics:
+		case !failed.MatchString(out):
 			return fmt.Errorf("%s did not run: %w\n%s", p.test, err, out)
 		case p.shows != "" && !regexp.MustCompile(p.shows).MatchString(out):
 			missed = fmt.Errorf("%s failed, but not with %s\n%s", p.test, p.shows, out)
