@@ -297,8 +297,7 @@ type Retry struct {
 // A rolling deploy may change the ordering. The stricter order holds once the last process with
 // PerKey has stopped. Until then a key can wait for a few seconds, and about one second more for
 // each 1,000 keys in the inbox. A process with PerKey frees the messages that wait behind their key
-// when it starts, and then every 10 minutes. That reads all stored messages, and due ones wait
-// meanwhile.
+// when it starts, and then every 10 minutes.
 type Ordering int
 
 const (
