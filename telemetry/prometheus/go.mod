@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/prometheus/client_golang v1.25.0
-	github.com/semel-go/semel v0.0.0-20261228064348-4a1ec4d048fa
+	github.com/semel-go/semel v0.0.0-20261228114929-61603ce4ed07
 	github.com/stretchr/testify v1.12.1
 )
 
