@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/examples/internal/broker"
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/kafka"
@@ -48,25 +48,30 @@ func run(ctx context.Context, _ []string, out io.Writer) error {
 	defer cluster.DeleteTopic(context.WithoutCancel(ctx), topic) //nolint:errcheck // the topic is tiny
 
 	var pools []*pgxpool.Pool
+	var services []*semel.Service
 	var inboxes router
-	for range 2 {
+	for i := range 2 {
 		pool, stop, err := startDatabase(ctx, out)
 		if err != nil {
 			return err
 		}
 		defer stop()
-		in, err := inbox.New(pool, "balances", deposit, inbox.Config{Workers: 2})
+		consumer := balances(32*i, 32*i+31, topic, cluster.Brokers)
+		service, err := semel.New(pool, semel.Config{Consumers: []semel.Consumer{consumer}})
 		if err != nil {
 			return err
 		}
-		pools, inboxes = append(pools, pool), append(inboxes, in)
+		pools = append(pools, pool)
+		services = append(services, service)
+		inboxes = append(inboxes, service.Inbox("balances"))
 	}
 
 	running, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
 	parts, running := errgroup.WithContext(running)
-	parts.Go(func() error { return consume(running, inboxes[0], 0, 31, topic, cluster.Brokers) })
-	parts.Go(func() error { return consume(running, inboxes[1], 32, 63, topic, cluster.Brokers) })
+	for _, service := range services {
+		parts.Go(func() error { return service.Run(running) })
+	}
 	parts.Go(func() error {
 		defer stop()
 		if err := send(running, kafka.NewPublisher(cluster.Client).To(topic), inboxes, "record", accounts); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/transports/kafka"
@@ -21,13 +22,14 @@ func bucketOf(msg *handler.Message) int {
 	return int(account % 64)
 }
 
-// consume runs in the processes of one database, which owns the buckets first to last.
-func consume(ctx context.Context, in *inbox.Inbox, first, last int, topic string, brokers []string) error {
-	return in.Run(ctx, kafka.NewSource(kafka.SourceConfig{
+// balances returns the consumer for the service of one database, which owns the buckets first to last.
+func balances(first, last int, topic string, brokers []string) semel.Consumer {
+	source := kafka.NewSource(kafka.SourceConfig{
 		Group:   topic + ".balances",
 		Topics:  []string{topic},
 		Buckets: &kafka.Buckets{First: first, Last: last, Count: 64, Of: bucketOf},
-	}, kgo.SeedBrokers(brokers...)))
+	}, kgo.SeedBrokers(brokers...))
+	return semel.Consumer{Name: "balances", Source: source, Handler: deposit}
 }
 
 // deposit is the handler in every database.
@@ -40,7 +42,7 @@ func deposit(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	return err
 }
 
-// router holds an inbox for each database. They own equal ranges, in order.
+// router holds service.Inbox("balances") of each database. They own equal ranges, in order.
 type router []*inbox.Inbox
 
 // Store makes the router a webhook.Storer.
