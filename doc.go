@@ -26,6 +26,23 @@
 // events if the database and the broker answer in time. Otherwise, and after a
 // crash, the next process does so.
 //
+// # Without a service
+//
+// A program that calls inbox.New or outbox.NewRelay does the work of a Service itself:
+//
+//   - Create the tables with "semel migrate up".
+//   - Answer health probes with Inbox.Ready and Relay.Ready. Both wait for a connection of the
+//     pool.
+//   - If consumers share a pool, set their Workers so that together they leave 2 connections free.
+//     Otherwise handlers can hold up dead letters, leases and a relay. The command semel doctor
+//     warns of that, but can miss consumers that last started in different processes.
+//   - For a consumer without a source, some process must call Inbox.Work. Otherwise webhooks are
+//     stored, but never handled.
+//   - At shutdown, first stop all code that writes events. Then call Relay.Flush with a deadline,
+//     and only then end the context of Relay.Run.
+//   - Allow Inbox.Run more than 35 seconds before SIGKILL, for DrainTimeout and WatchdogGrace. With
+//     Kafka, add 5 seconds for the last write of the offsets.
+//
 // # Packages
 //
 // The parts also work without a Service, and without each other.

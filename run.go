@@ -30,7 +30,8 @@ import (
 //
 //  1. [Service.Ready] fails. Servers, tasks and sources stop taking work.
 //  2. Consumers handle the stored messages that are ready, for 5 s, and at most until second 10.
-//  3. Running handlers and requests finish. At second 15 they are cancelled.
+//  3. Running handlers and requests finish. At second 15 they are cancelled. A consumer's
+//     DrainTimeout limits its handlers too.
 //  4. Relays publish the pending events, for 5 s. At second 20 their attempts are cancelled.
 //  5. Relays release their leases, and the publishers are closed.
 //
