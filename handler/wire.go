@@ -68,6 +68,16 @@ const headerDebeziumID = "id"
 // differing values. On Kafka it also records the position of such an event, for earlier releases.
 // That costs three more round trips, also in a batch, so prefer "ce_".
 //
+// # Repeated id headers
+//
+// A stream processor may copy the headers of its input, and append its own. Two lines of an order
+// then both have ce_id=order-1, followed by line-1 or line-2.
+//
+// The first value is the id. A later message with that id is a copy only if the other values match
+// too. Otherwise it becomes a dead letter ambiguous_id. To choose the last value, set the inbox's
+// Config.ID to IDFromHeaders("ce_source", "ce_id") of examples/manual/frameworks.go, and replay
+// those letters. Read "An id of your own" in docs/guides/consuming.md before that change.
+//
 // # Spring Kafka
 //
 // Spring Kafka can write header values in JSON quotes, and then adds the header

@@ -267,8 +267,11 @@ type Config struct {
 // Retry is a schedule of attempts. The first ones are quick, see [Config.QuickAttempts].
 // Before each later one the message waits in the inbox, without blocking its source.
 //
-// With the defaults a failing message is retried for more than 1 hour, typically 2. Its
-// delays add up to at most 4 h 9 min.
+// With the defaults, the delays of a failing message add up to between 1 h 3 min and 4 h 9 min, and
+// typically to 2 hours. Fewer than one message in ten million ends before that shortest total.
+//
+// With 8 Attempts, the limit of a delay grows from 1 s to 16 s. The delays then add up to between
+// less than 1 s and 33 s, and typically to 16 s.
 type Retry struct {
 	// Attempts is the total number of attempts, including the quick ones. Then the message
 	// becomes a dead letter. Defaults to QuickAttempts plus 57, which is 60.

@@ -44,8 +44,15 @@
 // dependency. When the breaker opens, the attempts that failed on it since it last
 // closed are refunded. If it is in [Config.Gates], all intake pauses.
 //
-// A message that fails while others succeed spends its attempts. If it is the only
-// caller, its failures look like an outage, so it waits and is tried periodically.
+// A message that fails while others succeed spends its attempts. But suppose that a provider
+// answers one message with 500 every time. In light traffic, those failures alone can open the
+// breaker, and the message then uses no attempts.
+//
+// The consumer notices this when other calls succeed and close the breaker, but the message fails
+// again. After the second such recovery, its attempts count, so it ends as a dead letter. A restart
+// forgets these recoveries. If no other call succeeds, the consumer cannot tell the message from an
+// outage. The message then waits, and is tried periodically.
+//
 // Each process has its own breakers. Only the process that stored a message can refund
 // its attempts.
 //
