@@ -47,6 +47,10 @@ const (
 // REPORT_AVAILABLE, and otherwise merchantReference. A colon in another signed field gets status
 // 401, because the signature could then belong to another item.
 //
+// After a rotation, keep the old key for a while, because Adyen needs time to spread the new one.
+// The preset checks no basic authentication. If you turn that on, check it in your proxy or an HTTP
+// middleware.
+//
 // Open points: a change to Adyen's Java SDK said in 2019 that some reports arrive unsigned. They
 // would get status 401, which holds up the endpoint's queue. So send REPORT_AVAILABLE to an
 // endpoint of its own. It is not known whether a request in JSON ever holds several items.

@@ -62,6 +62,9 @@
 //	503  storing failed or timed out, or verification was unavailable; the
 //	     provider must resend (Retry-After)
 //
+// Storing fails if the database or its synchronous standby is unavailable or slow, and if the inbox
+// is full.
+//
 // The handler never responds with a redirect or 410. Register exactly the path
 // that the provider uses. A mux that adds a slash responds with a redirect,
 // which providers count as a failure.
@@ -154,4 +157,28 @@
 // # Testing
 //
 // [Preset.Sign] signs a request as the provider would.
+//
+// # How the presets were checked
+//
+// No preset has seen a provider's sandbox, or a real request. The tests use made-up requests, which
+// follow the providers' documentation. These SDKs confirm their signatures:
+//
+//   - The provider's Go SDK: Razorpay and Stripe.
+//   - The provider's Python SDK: Adyen (both presets), Braintree, GoCardless, Mollie next-gen,
+//     Paddle and Square.
+//   - An older Python SDK, without the certificate's chain: PayPal.
+//   - No SDK: Checkout.com, Mollie classic and Shopify.
+//
+// The providers' documents leave some questions open. Check these in your sandbox, and any open
+// point in your preset's docstring:
+//
+//   - How large can a request be? Only GitHub states that. Above [Config.MaxBody], a request gets
+//     413 and is logged.
+//   - For how long can an operator resend an event? GoCardless, Mollie next-gen, PayPal and Square
+//     do not say. Their presets assume 90 days, the longest time that others state. After the
+//     retention, a resend runs again.
+//   - Is a copy identical? That is open for Checkout.com, GoCardless, Mollie next-gen, PayPal,
+//     Razorpay and Square. If it is not, it becomes a dead letter mismatch.
+//   - Does a retry of Braintree keep its timestamp? If not, the example of [Custom] takes it for a
+//     new notification.
 package webhook
