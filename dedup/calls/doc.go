@@ -125,6 +125,12 @@
 // The ordering ViaInbox keeps a newer version of the same key from overtaking. Strict is enough for
 // stored messages and for an ordered source, but not if several processes call Process.
 //
+// # Two messages with one id
+//
+// A replayed mismatch is a separate message, and makes its own calls. But two messages with one id
+// share a call if they run at the same time. The one that became the mismatch may have made that
+// call, so check at the provider before you replay it.
+//
 // # Errors of Do
 //
 // Do returns the error of the call with its marks. The ledger marks its own
