@@ -109,6 +109,16 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // silent one once another server is the primary. Both need a connection string that finds the new
 // primary. A failover can also undo the release of a stopped relay's shards, whose events then wait
 // until its lease ends.
+//
+// # Replacing the outbox table or its sequence
+//
+// Run notices such a change, and starts again. If the sequence needs a repair, it logs the
+// statement every minute, and waits for it. The events in a replaced table are not published, and
+// the view semel.events still shows that table.
+//
+// Before you restart or lower the sequence, wait until no event is pending or in quarantine.
+// Otherwise new events overtake those for good. Also stop the relays before you use setval, because
+// they can miss that change.
 func (r *Relay) Run(ctx context.Context) error { return r.inner.Run(ctx) }
 
 // Flush wakes the relays and waits until the events that were committed before the call are

@@ -156,6 +156,13 @@
 // of Redpanda send no topic id. Position is then empty, so a record needs an id in a
 // header, or the inbox needs Config.ID.
 //
+// # Azure Event Hubs
+//
+// Event Hubs throttles offset commits at 4 a second for a partition, or 2 by one report. A busy
+// source makes 4, half of them for its marks, and no setting lowers that. It makes more if half of
+// its window fills within 500 ms, so raise WindowRecords and WindowBytes then. We have not run
+// Semel on Event Hubs.
+//
 // # Timestamps
 //
 // A record's timestamp is its Origin.Time. If the timestamp is missing, lies
