@@ -70,8 +70,13 @@ type PurgeConfig struct {
 // short transaction, so db must be a pool or a connection. Purge waits between
 // batches to limit the load on consumers.
 //
-// The table may be partitioned by hash. Purge returns an error if it has inheriting
-// tables, is a view, or is replaced meanwhile.
+// Running consumers and relays purge every six hours, and each process checks at least every 20
+// minutes whether a purge is due. The consumers of a schema share one scan of the records, so a
+// record can stay up to 13 hours beyond its retention.
+//
+// You may partition processed_messages by hash of message_id, but not by time. Consumers then do
+// not notice lost commits from a restore that only truncates and refills the table. Purge returns
+// an error if the table has inheriting tables, is a view, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	err = s.reportUnusedCalls(ctx, db, retention, cfg)
 	if err == nil {

@@ -52,6 +52,22 @@
 // call. With -payload - it reads standard input. Without -yes, "semel dlq purge" counts the letters,
 // in JSON as to_delete and to_redact.
 //
+// # The doctor
+//
+// If 1,000 messages wait for a running consumer, "semel doctor" names the settings that limit the
+// rate. These are a pool of fewer than 10 connections, and a MaxBatch of 1. It also finds a
+// RabbitMQ queue that is a stream, and unsafe values of client_encoding and
+// standard_conforming_strings.
+//
+// The concerns of "semel check", such as open dead letters, are only warnings here. So the doctor
+// does not block the deploy that mends them. Lost commits do count as a problem.
+//
+// A consumer records its Kafka group when it gets its first partition, except in shadow mode or in
+// a loop of your own. Without a record, the doctor tries the Kafka group with the consumer's name.
+// If that has no offsets, it reports "not checked", which does not change the exit code. Ignore
+// that report for a consumer that reads no Kafka. The doctor omits it if the consumer has stored a
+// retention for webhooks.
+//
 // # Health probes
 //
 // With -metrics-listen, the relay and the console serve /metrics and these two paths:

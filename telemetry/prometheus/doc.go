@@ -10,6 +10,7 @@
 //
 // That reports all consumers, their gates and all relays. A service does not know the other
 // breakers that your handlers use: pass them to [Collector.AddBreaker] or [Collector.AddBreakers].
+// For those of an HTTP transport, call collector.AddBreakers(transport.Stats).
 //
 // Without a service, set the collector as [inbox.Config.Observer], and call
 // [Collector.AddConsumer] and [Collector.AddRelay].
