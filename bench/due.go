@@ -40,7 +40,7 @@ func (b *bench) delayed(ctx context.Context) (*database, error) {
 			FROM generate_series(1, $2) AS n`, dedup.ConsumerID("bench"), b.waiting, payloadBytes)
 	}
 	if err == nil {
-		err = db.exec(ctx, `VACUUM ANALYZE inbox_messages`)
+		err = db.exec(ctx, `VACUUM ANALYZE inbox_messages`, `CHECKPOINT`) // otherwise the writes of the fill delay the commits
 	}
 	if err != nil {
 		db.drop()
