@@ -30,6 +30,9 @@ const (
 	// tenantConns is the size of the pool that all tenants share.
 	tenantConns = 10
 
+	// statementsPerTenant sizes pgx's statement cache, as docs/guides/service.md advises.
+	statementsPerTenant = 10
+
 	// schemasAtOnce are created or dropped together. One session would use only one core.
 	schemasAtOnce = 4
 )
@@ -43,7 +46,7 @@ func (b *bench) manyTenants(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	var sockets socketMeter
-	pool, err := newPool(ctx, "public", tenantConns-2, sockets.dial)
+	pool, err := newTenantPool(ctx, len(names), sockets.dial)
 	if err != nil {
 		return result{}, err
 	}
@@ -72,10 +75,22 @@ func (b *bench) manyTenants(ctx context.Context) (result, error) {
 	}
 	peak := sockets.peak()
 	return result{value: ready.Seconds(), digits: 1, details: []string{
-		fmt.Sprintf("%d tenants on a pool of %d", len(names), tenantConns),
+		fmt.Sprintf("%d tenants on a pool of %d that caches %d statements", len(names), tenantConns, pool.Config().ConnConfig.StatementCacheCapacity),
 		fmt.Sprintf("at most %d connections, %s", peak, atMost(20).verdict(float64(peak))),
 		idle,
 	}}, nil
+}
+
+// newTenantPool returns the pool that n tenants share.
+func newTenantPool(ctx context.Context, n int, dial dialFunc) (*pgxpool.Pool, error) {
+	config, err := databaseConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.MaxConns = tenantConns
+	config.ConnConfig.DialFunc = dial
+	config.ConnConfig.StatementCacheCapacity = max(config.ConnConfig.StatementCacheCapacity, n*statementsPerTenant)
+	return pgxpool.NewWithConfig(ctx, config)
 }
 
 // newTenants migrates n schemas. Call drop also after an error.
