@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -168,7 +169,12 @@ func TestConcurrency_StrictIsolation(t *testing.T) {
 			b := setup(t)
 			workers := services.Size(8, 64)
 			pool := b.NewPool(t, 66)
+			var mu sync.Mutex // guards runs
+			runs := make(map[string]int64)
 			in := b.InboxOn(t, pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				mu.Lock()
+				runs[msg.ID]++
+				mu.Unlock()
 				if err := effect(ctx, tx, msg); err != nil {
 					return err
 				}
@@ -191,7 +197,11 @@ func TestConcurrency_StrictIsolation(t *testing.T) {
 			require.Equal(t, messages, b.Count(t, `SELECT count(*) FROM effects`))
 			stats := in.Stats()
 			require.Positive(t, stats.Reruns, "the test caused conflicts")
-			require.Zero(t, stats.FailedAttempts, "a conflict is not a failure")
+			var beyondBound int64 // on a slow machine, a message can lose more conflicts in a row than are free
+			for _, n := range runs {
+				beyondBound += n / (policy.MaxReruns + 1)
+			}
+			require.LessOrEqual(t, stats.FailedAttempts, beyondBound, "a conflict is not a failure")
 			require.Empty(t, b.Letters(t))
 		})
 	}

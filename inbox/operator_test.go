@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -429,7 +430,11 @@ type queryRecorder struct {
 
 // Query records the query and runs it.
 func (r *queryRecorder) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	r.sent = append(r.sent, pgx.QueuedQuery{SQL: sql, Arguments: args})
+	values := slices.DeleteFunc(slices.Clone(args), func(arg any) bool {
+		_, isMode := arg.(pgx.QueryExecMode)
+		return isMode
+	})
+	r.sent = append(r.sent, pgx.QueuedQuery{SQL: sql, Arguments: values})
 	return r.Pool.Query(ctx, sql, args...)
 }
 
