@@ -48,8 +48,8 @@ func dlqList(c *invocation) runFunc {
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
-	wide := c.flags.Bool("wide", false, "print all columns, in lines that may exceed 120 characters")
-	keys := c.flags.Bool("keys", false, "add the column KEY in a pipe or a file too; a terminal always has it")
+	wide := c.flags.Bool("wide", false, "print all columns, in lines that may be wider than the terminal")
+	keys := c.flags.Bool("keys", false, "add the column KEY in a pipe or a file too; a terminal shows keys without this flag")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 || f.Before < 0 {
@@ -127,7 +127,8 @@ type letterColumns struct{ wide, key bool }
 func (c letterColumns) print(w io.Writer, letters []dlq.Letter) error {
 	t := output.NewTable(w, c.titles()...)
 	if !c.wide {
-		t.Fit(output.Shares{"REASON": 3, "ERROR": 3, "CONSUMER": 1, "MESSAGE": 1, "OWNER": 1, "KEY": 1})
+		// MESSAGE has the largest share, because semel show needs the whole id.
+		t.Fit(output.Shares{"REASON": 3, "ERROR": 3, "CONSUMER": 1, "MESSAGE": 8, "OWNER": 1, "KEY": 1})
 	}
 	for i := range letters {
 		t.Row(c.cells(&letters[i])...)

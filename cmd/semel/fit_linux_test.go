@@ -25,7 +25,7 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 
 	list, groups := onScreen("dlq", "list"), onScreen("dlq", "groups")
 
-	require.Regexp(t, `\n1 +own_reason +charge card: x+\.\.\..*timeout`, list)
+	require.Regexp(t, `\n1 +own_reason +charge.*\.\.\..*out `, list)
 	for line := range strings.SplitSeq(list+groups, "\n") {
 		require.LessOrEqual(t, utf8.RuneCountInString(line)+strings.Count(line, "語"), 120, line)
 	}
@@ -60,4 +60,54 @@ func TestConsumer_ListIsWideInATerminal(t *testing.T) {
 
 	require.Zero(t, term.wait())
 	require.Regexp(t, `\nshipping +not paused .* does not run +unknown +3`, term.screen())
+}
+
+// Every terminal was taken to have 120 columns, and the list cut even a short message id.
+// An operator could not copy that id into semel show.
+func TestDLQ_ListUsesTheTerminalsWidth(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	cause := strings.Repeat("no carrier ", 8) + "at all"
+	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, reason, errors)
+		VALUES (1, gen_random_uuid(), 'standard:evt_7', 'permanent', ARRAY[$1::text])`, cause)
+
+	tests := []struct {
+		name    string
+		columns uint16
+		width   int
+	}{
+		{name: "NoSize", columns: 0, width: 120},
+		{name: "Tiny", columns: 2, width: 80},
+		{name: "Narrow", columns: 80, width: 80},
+		{name: "Wide", columns: 200, width: 200},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			term := semelInTerminal(t, s.db, "xterm", tt.columns, "dlq", "list")
+
+			require.Zero(t, term.wait())
+			list := term.screen()
+			require.Contains(t, list, "standard:evt_7")
+			require.Equal(t, tt.name == "Wide", strings.Contains(list, cause), list)
+			require.Equal(t, tt.name == "Wide", strings.Contains(list, "OWNER"), "an empty column stays only if there is room")
+			for line := range strings.SplitSeq(list, "\n") {
+				require.LessOrEqual(t, len(line), tt.width, line)
+			}
+		})
+	}
+}
+
+// A column with a title of two letters must keep room for the ellipsis.
+func TestConsumer_ListFitsANarrowTerminal(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	mustRun(t, db, "consumer", "pause", "mail", "-by", "annabelle", "-why", "bad deploy", "-yes")
+
+	term := semelInTerminal(t, db, "xterm", 80, "consumer", "list")
+
+	require.Zero(t, term.wait(), term.screen())
 }

@@ -21,11 +21,25 @@ func terminalOf(w io.Writer) *os.File {
 	return nil
 }
 
-// Line prints one line. On a terminal, it cuts the line to [ScreenWidth].
+// screenWidth returns the width of the terminal w, or [ScreenWidth] if it is unknown. A terminal
+// with fewer than usualColumns wraps the lines, because cells that fit it would be unreadable.
+func screenWidth(w io.Writer) int {
+	f := terminalOf(w)
+	if f == nil {
+		return ScreenWidth
+	}
+	columns, _, err := term.GetSize(int(f.Fd()))
+	if err != nil || columns <= 0 {
+		return ScreenWidth
+	}
+	return max(columns, usualColumns)
+}
+
+// Line prints one line. On a terminal, it cuts the line to [ScreenWidth], or to the width of a wider terminal.
 func Line(w io.Writer, format string, args ...any) {
 	line := OneLine(strings.TrimRight(fmt.Sprintf(format, args...), " "), math.MaxInt)
 	if IsTerminal(w) {
-		line = shorten(line, ScreenWidth)
+		line = shorten(line, max(screenWidth(w), ScreenWidth))
 	}
 	fmt.Fprintln(w, line)
 }

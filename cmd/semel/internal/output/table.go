@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 )
 
 const (
-	// ScreenWidth is the number of terminal columns that a fitted table or line takes at most.
+	// ScreenWidth is the number of columns that is assumed if the width of a terminal is unknown.
 	ScreenWidth = 120
 
 	// CellWidth is the number of characters that a terminal shows of a cell, unless its table is fitted.
@@ -17,6 +18,7 @@ const (
 
 	columnGap = 2
 	ellipsis  = "..."
+	emptyCell = "-"
 )
 
 // Table collects rows, and prints them in aligned columns. It shortens cells only on a
@@ -33,7 +35,7 @@ type Table struct {
 }
 
 // Shares has the weights, by title, with which columns divide a screen that is too narrow.
-// A column without a share is never shortened.
+// A column without a share is never shortened. An empty column with a share is left out of such a screen.
 type Shares map[string]int
 
 // NewTable returns a table that [Table.Flush] prints to w.
@@ -41,14 +43,14 @@ func NewTable(w io.Writer, titles ...string) *Table {
 	return &Table{w: w, onScreen: IsTerminal(w), rows: [][]string{titles}}
 }
 
-// Fit limits the table to [ScreenWidth] on a terminal. Call it before [Table.Row].
+// Fit limits the table to the width of a terminal. Call it before [Table.Row].
 func (t *Table) Fit(shares Shares) { t.shares = shares }
 
 // Row adds a row, which must have one cell for each title. It formats cells as [fmt.Sprint] does.
 func (t *Table) Row(cells ...any) {
 	row := make([]string, len(cells))
 	for i, cell := range cells {
-		row[i] = cmp.Or(OneLine(fmt.Sprint(cell), t.cellWidth()), "-")
+		row[i] = cmp.Or(OneLine(fmt.Sprint(cell), t.cellWidth()), emptyCell)
 	}
 	t.rows = append(t.rows, row)
 }
@@ -72,10 +74,13 @@ func (t *Table) cellWidth() int {
 
 // Flush prints the table.
 func (t *Table) Flush() error {
-	widths := t.widths()
+	screen := screenWidth(t.w)
+	widths := t.widths(screen)
 	mustFit := t.onScreen && t.shares != nil
-	if mustFit {
-		t.narrow(widths)
+	if mustFit && lineWidth(widths) > screen {
+		t.dropEmptyColumns()
+		widths = t.widths(screen)
+		t.narrow(widths, screen)
 	}
 	var out strings.Builder
 	for _, row := range t.rows {
@@ -94,29 +99,47 @@ func (t *Table) Flush() error {
 }
 
 // widths returns the width of each column. A fitted table pads no column beyond a screen, also in a pipe.
-func (t *Table) widths() []int {
+func (t *Table) widths(screen int) []int {
 	widths := make([]int, len(t.rows[0]))
 	for i := range widths {
 		for _, row := range t.rows {
 			widths[i] = max(widths[i], textWidth(row[i]))
 		}
 		if t.shares != nil {
-			widths[i] = min(widths[i], ScreenWidth)
+			widths[i] = min(widths[i], screen)
 		}
 	}
 	return widths
 }
 
-// narrow reduces widths until the table fits. Titles stay whole.
-func (t *Table) narrow(widths []int) {
-	titles, total := t.rows[0], -columnGap
+func lineWidth(widths []int) int {
+	total := -columnGap
 	for _, width := range widths {
 		total += width + columnGap
 	}
-	for ; total > ScreenWidth; total-- {
+	return total
+}
+
+// dropEmptyColumns removes the columns that have a share and no value.
+func (t *Table) dropEmptyColumns() {
+	for i := len(t.rows[0]) - 1; i >= 0; i-- {
+		hasValue := slices.ContainsFunc(t.rows[1:], func(row []string) bool { return row[i] != emptyCell })
+		if hasValue || t.shares[t.rows[0][i]] == 0 {
+			continue
+		}
+		for n, row := range t.rows {
+			t.rows[n] = slices.Delete(row, i, i+1)
+		}
+	}
+}
+
+// narrow reduces widths until the table fits. Titles stay whole, and each cell keeps room for the ellipsis.
+func (t *Table) narrow(widths []int, screen int) {
+	titles := t.rows[0]
+	for total := lineWidth(widths); total > screen; total-- {
 		widest := -1
 		for i, title := range titles {
-			canShrink := t.shares[title] > 0 && widths[i] > len(title)
+			canShrink := t.shares[title] > 0 && widths[i] > max(len(title), len(ellipsis))
 			if !canShrink {
 				continue
 			}
