@@ -74,6 +74,10 @@ type Inbox struct {
 
 	fullDiskLog throttle
 
+	// pauseCauses counts the causes that keep intake paused, so that only the last one logs a resume.
+	// A cause is counted before its first log line, and until just before its last.
+	pauseCauses atomic.Int64
+
 	// probeFailed reports that the last probe found the database unavailable.
 	probeFailed atomic.Bool
 

@@ -166,16 +166,23 @@ func (k *tracker) reportInterruption(ctx context.Context) {
 	in, group := k.run.in, slog.String("group", k.Group.Name)
 	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
 	case i >= 0 && k.endInterruption == nil:
+		in.beginPauseCause()
 		in.log().ErrorContext(ctx, "lost commits: intake paused; run semel recover", group)
 		cause := fmt.Errorf("%w since %s", errLostCommits, k.open[i].Since.UTC().Format(time.RFC3339))
 		endRecord := in.activity.Pause(activity.LostCommits, "", cause)
 		ended := in.reportInterruption(context.WithoutCancel(ctx), cause, nil)
 		k.endInterruption = func(recovered bool) {
+			switch staysPaused := in.endPauseCause(); {
+			case !recovered:
+			case staysPaused:
+				in.log().InfoContext(ctx, "lost commits are decided: intake stays paused for another reason", group)
+			default:
+				in.log().InfoContext(ctx, "lost commits are decided: intake resumed", group)
+			}
 			endRecord()
 			ended(recovered)
 		}
 	case i < 0 && k.endInterruption != nil:
-		in.log().InfoContext(ctx, "lost commits are decided: intake resumed", group)
 		k.resume(true)
 	}
 }

@@ -105,6 +105,9 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 	if o.Breaker != nil {
 		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
 	}
+	if o.AffectsAll {
+		in.beginPauseCause()
+	}
 	switch {
 	case o.Breaker == nil:
 		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
@@ -116,8 +119,16 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
 	}
 	return func(recovered bool) {
+		staysPaused := false
+		if o.AffectsAll {
+			staysPaused = in.endPauseCause()
+		}
 		switch after := slog.Duration("after", time.Since(began)); {
 		case !recovered:
+		case staysPaused && o.Breaker == nil:
+			log.InfoContext(ctx, "database recovered: intake stays paused for another reason", after)
+		case staysPaused:
+			log.InfoContext(ctx, "dependency recovered: intake stays paused for another reason", after)
 		case o.Breaker == nil:
 			log.InfoContext(ctx, "database recovered: intake resumed", after)
 		case o.AffectsAll:
@@ -129,6 +140,11 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 		resumed(recovered)
 	}
 }
+
+func (in *Inbox) beginPauseCause() { in.pauseCauses.Add(1) }
+
+// endPauseCause reports whether another cause still pauses a source of the consumer.
+func (in *Inbox) endPauseCause() (staysPaused bool) { return in.pauseCauses.Add(-1) > 0 }
 
 // reportInterruption counts an interruption and tells the observer. Dependency is the
 // Err of its Resumed event.
@@ -154,6 +170,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		return
 	}
 	in, began, handled := r.in, time.Now(), r.in.counters.handled()
+	in.beginPauseCause()
 	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
 	r.helpers.Go(func() {
 		endRecord := in.activity.Pause(activity.Stalled, "", cause)
@@ -164,6 +181,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 				break
 			}
 		}
+		in.endPauseCause()
 		endRecord()
 		ended(!isClosed(r.drain.ended))
 		resume()
@@ -179,9 +197,11 @@ func (r *run) halt(ctx context.Context, cause error) {
 	if r.interruptions.halted.Swap(true) {
 		return
 	}
+	in.beginPauseCause()
 	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
 		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
 	r.helpers.Go(func() {
+		defer in.endPauseCause()
 		defer in.activity.Pause(activity.TooOld, "", cause)()
 		defer in.reportInterruption(ctx, cause, nil)(false)
 		defer in.monitor.Interrupt(&r.source)()

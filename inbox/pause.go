@@ -189,13 +189,18 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 	case state.Paused() && p.lift == nil:
 		p.lift = in.monitor.Pause()
 		p.inForce.Store(true)
+		in.beginPauseCause()
 		in.log().WarnContext(ctx, "paused by an operator: intake paused",
 			slog.String("by", state.By), slog.String("reason", state.Reason), slog.Time("since", state.Since))
 	case !state.Paused() && p.lift != nil:
 		p.inForce.Store(false)
 		p.lift()
 		p.lift = nil
-		in.log().InfoContext(ctx, "resumed by an operator: intake resumed")
+		if staysPaused := in.endPauseCause(); staysPaused {
+			in.log().InfoContext(ctx, "resumed by an operator: intake stays paused for another reason")
+		} else {
+			in.log().InfoContext(ctx, "resumed by an operator: intake resumed")
+		}
 	}
 	p.misses = 0
 	p.readAt.Store(new(time.Now()))

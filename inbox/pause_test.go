@@ -475,3 +475,46 @@ func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 		})
 	}
 }
+
+// After a restore, the end of the outage was logged as "intake resumed", although another
+// cause kept intake paused. Only the last cause that ends may say so.
+func TestPause_OnlyTheLastCauseLogsTheResume(t *testing.T) {
+	t.Parallel()
+
+	for _, first := range []string{"dependency recovered", "resumed by an operator"} {
+		t.Run(first, func(t *testing.T) {
+			t.Parallel()
+
+			b, log, p := setup(t), &testkit.Log{}, newProvider(breaker.Config{})
+			cfg := p.gated()
+			cfg.Logger = log.Logger(slog.LevelInfo)
+			in := b.pausable(t, b.Pool, p.handle, cfg)
+			defer runs(t, in, memory.NewSource(memory.NewQueue("payments")))()
+			awaitLog := func(text string) { testkit.Await(t, text, func() bool { return log.Has(text) }) }
+			ends := []func(){
+				func() {
+					p.down.Store(false)
+					testkit.Await(t, "a closed breaker", func() bool {
+						return p.breaker.Do(t.Context(), func(context.Context) error { return nil }) == nil && p.breaker.State() == breaker.Closed
+					})
+				},
+				func() { b.resume(t) },
+			}
+			if first == "resumed by an operator" {
+				slices.Reverse(ends)
+			}
+			p.goesDown()
+			b.pause(t)
+			awaitLog("dependency unavailable: intake paused")
+			awaitLog("paused by an operator: intake paused")
+
+			ends[0]()
+			awaitLog(first)
+			require.Empty(t, log.Lines("intake resumed"))
+			require.True(t, log.Has(first+": intake stays paused"))
+
+			ends[1]()
+			awaitLog("intake resumed")
+		})
+	}
+}
