@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -64,7 +65,7 @@ func consumerList(c *invocation) runFunc {
 			}
 			var rows [][]any
 			for _, s := range registered {
-				rows = append(rows, append(pauseCells(s.Operator), s.Condition(), s.Waiting, s.OpenLetters))
+				rows = append(rows, summaryCells(s))
 			}
 			return printConsumerList(c.stdout, rows, "CONDITION", "WAITING", "DEAD")
 		})
@@ -90,6 +91,16 @@ func pauseCells(s consumerpause.State) []any {
 		return []any{s.Consumer, "paused", output.Time(s.Since), s.By, s.Reason}
 	}
 	return []any{s.Consumer, "not paused", "", s.By, s.Reason}
+}
+
+// summaryCells returns a row of the wide list. A consumer that has paused itself has its own state,
+// because "semel consumer resume" does not end that pause.
+func summaryCells(s *health.Summary) []any {
+	cells, condition := pauseCells(s.Operator), s.Condition()
+	if !s.Operator.Paused() && strings.HasPrefix(condition, "paused") {
+		cells[1] = "self-paused"
+	}
+	return append(cells, condition, s.Waiting, s.OpenLetters)
 }
 
 // printConsumerList prints rows that begin with [pauseCells], and have a cell for each further title.
@@ -236,7 +247,7 @@ func (p *pauseChange) result(state consumerpause.State, changed bool) string {
 // pauseText completes the sentence "The consumer is ...".
 func pauseText(s consumerpause.State) string {
 	if !s.Paused() {
-		return "not paused"
+		return "not paused by an operator"
 	}
 	text := "paused since " + output.Time(s.Since)
 	if s.By != "" {

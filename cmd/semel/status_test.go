@@ -327,3 +327,13 @@ func TestConsumer_ListSaysMore(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(asJSON), &consumers))
 	require.Subset(t, consumers[1], map[string]any{"consumer": "shipping", "paused": false, "condition": "does not run", "dead": 3.0})
 }
+
+// The list said "not paused" beside the condition "paused: commits are lost".
+func TestConsumer_StateAgreesWithCondition(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+
+	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list", "-wide")), "shipping self-paused - - - paused: commits are lost")
+	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), "shipping is not paused by an operator")
+}
