@@ -185,7 +185,7 @@ func (j *judge) progress(c *Consumer) {
 }
 
 // outage judges the outage of a consumer's processes, and reports whether it stops all messages.
-func (j *judge) outage(c *Consumer) (stopsIntake bool) {
+func (j *judge) outage(c *Consumer) bool {
 	p := c.Outage()
 	switch {
 	case p == nil:
@@ -201,6 +201,10 @@ func (j *judge) outage(c *Consumer) (stopsIntake bool) {
 		since := outageStart(c.Outages, p)
 		j.add(personIf(j.hasLasted(since, outageAfter)), j.waiting(c, p, since))
 	}
+	return stopsIntake(p)
+}
+
+func stopsIntake(p *story.Pause) bool {
 	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
 }
 
@@ -386,7 +390,26 @@ func (s *State) Backlog(c *Consumer) Count {
 	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor), c.lacksBroker():
 		return atLeast(stored)
 	}
+	// The broker is counted once a minute, and its backlog only grows while intake is paused.
+	// A count from before the pause is no lower bound, because its messages may have been handled.
+	if since := c.intakePausedSince(); c.Sample.HasBroker && !since.IsZero() {
+		if c.Sample.At.Before(since) {
+			return atLeast(stored)
+		}
+		return atLeast(stored + c.Sample.InBroker)
+	}
 	return Count{N: stored + c.Sample.InBroker, AtLeast: c.StoredAtLeast}
+}
+
+// intakePausedSince returns the start of the operator's pause or of an outage that stops all messages, or zero.
+func (c *Consumer) intakePausedSince() time.Time {
+	if c.Operator.Paused() {
+		return c.Operator.Since
+	}
+	if p := c.Outage(); p != nil && stopsIntake(p) {
+		return p.BeganAt
+	}
+	return time.Time{}
 }
 
 func (c *Consumer) lacksBroker() bool {

@@ -225,6 +225,13 @@ func TestState_Backlog(t *testing.T) {
 	}{
 		{"Runs", consumer{Running: true, Stored: stored, Sample: sample(1)}, "42"},
 		{"HasNoBroker", consumer{Running: true}, "0"},
+
+		// The broker is counted once a minute, and that count was shown as exact while a pause let the backlog grow.
+		{"Paused", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(2)}}, "at least 42"},
+		{"PausedAfterTheCount", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(0.5)}}, "at least 2"},
+		{"PausedWithoutBroker", consumer{Running: true, Stored: stored, Operator: consumerpause.State{Since: ago(2)}}, "2"},
+		{"PausedByALoss", consumer{Running: true, Sample: sample(1), Outages: []story.Pause{outageOf(activity.LostCommits, ago(2), time.Time{})}}, "at least 40"},
+
 		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},
 		{"BrokerDoesNotAnswer", consumer{Running: true, Sample: sample(3)}, "unknown"},
 		{"BrokerNeverAnswered", consumer{Running: true, Outages: []story.Pause{outageOf(story.PauseBroker, ago(1), time.Time{})}}, "unknown"},
