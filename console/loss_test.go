@@ -23,6 +23,10 @@ func TestOverview_Losses(t *testing.T) {
 		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: commits are lost"}},
 		{name: "OnlyThePause", sql: pause, want: []string{alarm, "mail has paused: the database has lost its commits"}},
 		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "mail goes back to lost commits"}},
+		{
+			name: "GoingBackInAPause", sql: gap + `UPDATE losses SET decision = 'go_back'; UPDATE consumers SET paused_at = now(), paused_by = 'ann'`,
+			want: []string{"The recovery waits until an operator resumes mail"},
+		},
 		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "mailhas lost commits"}},
 		{name: "Accepted", sql: span + `UPDATE losses SET decision = 'accept'`, want: []string{calm}},
 	}

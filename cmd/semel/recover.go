@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -66,11 +67,15 @@ func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 			return err
 		}
 	}
+	pauses, err := consumerpause.NewStore(r.schema).List(ctx, conn)
+	if err != nil {
+		return err
+	}
 	chosen := r.choose(open)
 	decided, err := applyEach(chosen, func(l lostcommits.Loss) error {
 		return actions.NewStore(r.schema).DecideLoss(ctx, conn, l, r.answer(), r.by)
 	})
-	if err := errors.Join(err, r.print(open, decided)); err != nil {
+	if err := errors.Join(err, r.print(open, decided, pauses)); err != nil {
 		return err
 	}
 	if len(decided) < len(chosen) {
@@ -146,7 +151,7 @@ sets them. The calls keep their keys.
 )
 
 // print shows the losses that stay open, and what happens to those that were decided.
-func (r *recoverCommand) print(open, decided []lostcommits.Loss) error {
+func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consumerpause.State) error {
 	if r.asJSON {
 		return output.JSON(r.stdout, output.Objects(open, func(l lostcommits.Loss) output.Object { return r.lossObject(l, decided) }))
 	}
@@ -165,6 +170,7 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss) error {
 		fmt.Fprint(r.stdout, unnoticedText, repeatWarning)
 	}
 	r.printNext(open, decided)
+	r.printPauses(inState(left, lostcommits.Paused, lostcommits.GoingBack), pauses)
 	return err
 }
 
@@ -242,6 +248,18 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 	}
 	if len(inState(open, lostcommits.GoingBack))+len(inState(decided, lostcommits.Paused)) > 0 {
 		fmt.Fprint(r.stdout, followText)
+	}
+}
+
+// printPauses names the operator's pauses that keep gaps from being read. A restored backup
+// may hold a pause that had ended long ago.
+func (r *recoverCommand) printPauses(gaps []lostcommits.Loss, pauses []consumerpause.State) {
+	for _, pause := range pauses {
+		hasGap := slices.ContainsFunc(gaps, func(l lostcommits.Loss) bool { return l.Consumer == pause.Consumer })
+		if hasGap && pause.Paused() {
+			fmt.Fprintf(r.stdout, "\n%s is %s\n", output.OneLine(pause.Consumer, output.LineWidth), pauseText(pause))
+			fmt.Fprintln(r.stdout, `Its recovery waits for the end of an operator's pause: run "semel consumer resume" with its name.`)
+		}
 	}
 }
 

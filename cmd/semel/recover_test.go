@@ -155,3 +155,20 @@ func TestDoctor_Losses(t *testing.T) {
 	require.Contains(t, text, "warning lost commits, consumer shipping: up to 41 Kafka records")
 	require.NotContains(t, text, "billing")
 }
+
+// A restored backup held an operator's pause. Recover and status said that the consumer
+// goes back, but nothing moved until the resume.
+func TestRecover_NamesTheOperatorsPause(t *testing.T) {
+	t.Parallel()
+
+	const waits = "waits for the end of an operator's pause"
+	db := withLosses(t)
+	mustRun(t, db, "consumer", "pause", "shipping", "-by", "ann", "-yes")
+
+	for _, command := range []string{"recover", "recover -yes", "recover", "status"} {
+		require.Contains(t, unwrapped(transcript(t, db, command)), waits)
+	}
+
+	mustRun(t, db, "consumer", "resume", "shipping", "-yes")
+	require.NotContains(t, unwrapped(transcript(t, db, "recover", "status")), waits)
+}

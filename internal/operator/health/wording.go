@@ -25,6 +25,10 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 		found.Kind = GoingBack
 		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
 		found.Action = "keep the consumer running; semel recover shows its progress"
+		if c.Operator.Paused() {
+			found.Summary = fmt.Sprintf("%s waits for the end of an operator's pause, and then reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
+			found.Action = resumeAction
+		}
 	case lostcommits.Resend:
 		found.Kind, found.Count, found.Unit = Resend, Count{N: 1}, "span to resend"
 		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.Name, utc(l.Since), utc(l.Until))
@@ -33,7 +37,10 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 	return found
 }
 
-const recoverAction = "read the output of semel recover, then add -yes to read the records again"
+const (
+	recoverAction = "read the output of semel recover, then add -yes to read the records again"
+	resumeAction  = "when the reason is gone, run semel consumer resume with its name"
+)
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
@@ -67,7 +74,7 @@ func (s *State) paused(c *Consumer) Concern {
 	if c.Operator.Reason != "" {
 		found.Summary += ": " + c.Operator.Reason
 	}
-	found.Action = "when the reason is gone, run semel consumer resume with its name"
+	found.Action = resumeAction
 	return found
 }
 
