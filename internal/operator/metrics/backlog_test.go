@@ -230,7 +230,7 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 
 	db := pgtest.New(t)
 	fill(t, db, services.Size(2_000, 50_000))
-	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000; ANALYZE consumers, dead_letters, calls, inbox_messages, outbox`)
+	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000; ANALYZE consumers, dead_letters, calls, inbox_messages, timers, outbox`)
 	counting, config := &limited{limit: 77}, db.Pool.Config()
 	config.ConnConfig.Tracer = counting
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
