@@ -36,8 +36,10 @@ func TestCommands(t *testing.T) {
 				t.Errorf("%s names make %s, which the Makefile does not have", document, m[1])
 			}
 		}
+		// The examples are slow to build. The tutorial's programs exist only on its page, and its own test runs them.
+		buildsPrograms := services.All() && document != tutorialPage
 		for _, m := range goRunCommand.FindAllStringSubmatch(code(text), -1) {
-			if m[1] != "./cmd/semel" && services.All() { // the examples are slow to build
+			if buildsPrograms && m[1] != "./cmd/semel" {
 				requireFlags(t, document, m[2], "go", "run", "-C", root, m[1], "-h")
 			}
 		}
