@@ -83,7 +83,9 @@ func (c *consumer) source() handler.Source {
 	if c.target.Broker == onKafka {
 		return brokertest.SharedTopic(c.target.Name).Source(kafka.SourceConfig{}, kgo.Dialer(c.dialer.dial), kgo.SessionTimeout(sessionTimeout))
 	}
-	return brokertest.SharedQueue(c.target.Name).Source(rabbitmq.SourceConfig{Dial: c.dialer.dial, AMQP: amqp.Config{Heartbeat: heartbeat}})
+	// The order is counted, and a source that shares its queue promises none after a pause.
+	config := rabbitmq.SourceConfig{Exclusive: true, Dial: c.dialer.dial, AMQP: amqp.Config{Heartbeat: heartbeat}}
+	return brokertest.SharedQueue(c.target.Name).Source(config)
 }
 
 // counts are the messages settled since the start of the process.
