@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -149,7 +150,7 @@ func (r *runner) collectSamples(ctx context.Context, enough chan<- struct{}) err
 func (r *runner) awaitIdle(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	changed, before := time.Now(), int64(-1)
+	advanced, best := time.Now(), int64(math.MinInt64)
 	for idle := 0; idle < 2; { // look twice, because a message can be between the broker and the child
 		reported, err := r.child.do(ctx, measure)
 		if err != nil {
@@ -168,10 +169,10 @@ func (r *runner) awaitIdle(ctx context.Context) error {
 		if open {
 			idle = 0
 		}
-		if now != before {
-			changed, before = time.Now(), now
+		if now > best { // messages that are fetched and returned again and again are no progress
+			advanced, best = time.Now(), now
 		}
-		if silent := r.cfg.stallTimeout(); time.Since(changed) > silent {
+		if silent := r.cfg.stallTimeout(); time.Since(advanced) > silent {
 			r.logf("no progress for %s: counting the current results", silent)
 			return nil
 		}

@@ -8,6 +8,8 @@ func plants() map[string]Plant {
 			{"dedup/store.go", "claimed[i] = tag.RowsAffected() == 1", "claimed[i] = tag.RowsAffected() >= 0"},
 			{"dedup/claim.go", "return tag.RowsAffected() == 1, err", "return tag.RowsAffected() >= 0, err"},
 			{"inbox/internal/attempt/sametx.go", "if xid != p.xid {", "if false {"}, // the real check would refuse the COMMIT
+			// A copy's claim returns no row, and so no server. The real check would return it to Kafka for ever.
+			{"inbox/internal/attempt/unchecked.go", "if !j.isBound() ||", "if !j.isBound() || j.server.Started.IsZero() ||"},
 		},
 		"ack-before-commit": {
 			{"inbox/engine.go", "r.answer(t, err)", "if t.size >= 0 { r.answer(t, err) }"},
