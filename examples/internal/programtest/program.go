@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -26,8 +25,13 @@ type Program struct {
 	ErrOut bytes.Buffer
 
 	out *bufio.Scanner
-	// mark is in the environment of every process that the program starts.
+
+	// mark is in the environment of every process that the program starts, except its database.
 	mark string
+
+	// family has the process ids that [Program.Processes] has found. A descendant loses its
+	// parent when the program is killed.
+	family map[string]bool
 }
 
 // Start starts a program without the variables that name services. It is
@@ -35,6 +39,7 @@ type Program struct {
 func Start(t *testing.T, binary string, args ...string) *Program {
 	t.Helper()
 	p := &Program{Cmd: exec.Command(binary, args...), mark: fmt.Sprintf("SEMEL_TEST_RUN=%s-%d", t.Name(), time.Now().UnixNano())}
+	p.family = make(map[string]bool)
 	for _, kv := range os.Environ() {
 		if !strings.HasPrefix(kv, "DATABASE_URL=") && !strings.HasPrefix(kv, "KAFKA_BROKERS=") {
 			p.Cmd.Env = append(p.Cmd.Env, kv)
@@ -79,26 +84,4 @@ func (p *Program) End(t *testing.T) (output string, status int) {
 	}
 	t.Logf("%s%s", read.String(), p.ErrOut.String())
 	return read.String(), p.Cmd.ProcessState.ExitCode()
-}
-
-// LeavesNothing waits until no process that the program started runs.
-func (p *Program) LeavesNothing(t *testing.T) {
-	t.Helper()
-	require.Eventually(t, func() bool { return len(p.Processes(t)) == 0 }, time.Minute, 50*time.Millisecond,
-		"still running: %v", p.Processes(t))
-}
-
-// Processes lists the program and its running descendants.
-func (p *Program) Processes(t *testing.T) (running []string) {
-	t.Helper()
-	environments, err := filepath.Glob("/proc/[0-9]*/environ")
-	require.NoError(t, err)
-	for _, path := range environments {
-		env, err := os.ReadFile(path)
-		if err == nil && bytes.Contains(env, []byte(p.mark+"\x00")) { // those of other users cannot be read
-			name, _ := os.ReadFile(filepath.Join(filepath.Dir(path), "cmdline"))
-			running = append(running, filepath.Dir(path)+" "+string(bytes.ReplaceAll(name, []byte{0}, []byte(" "))))
-		}
-	}
-	return running
 }
