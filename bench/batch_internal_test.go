@@ -45,7 +45,7 @@ func TestRun_BatchesAndGrowth(t *testing.T) {
 
 	require.NoError(t, err, stderr.String())
 	require.Regexp(t, `(?m)^BENCH batch\.vs_inline [0-9.]+ .*mean size [0-9.]+`, stdout.String())
-	require.Equal(t, 8, strings.Count(stdout.String(), "BENCH "), stdout.String())
+	require.Equal(t, 11, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }
 
 // kafka.batch.vs_parts is included, because it shares its Run side with queued.kafka_vs_direct.
