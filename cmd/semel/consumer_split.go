@@ -154,7 +154,8 @@ func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []act
 	for topic, known := range ids {
 		if len(commits[topic]) == 0 {
 			return fmt.Errorf("the Kafka group %q has no offsets of the topic %q: check -kafka, -keep and the ACLs; "+
-				"if the consumer no longer uses this group or topic, delete their rows from partition_offsets", group, topic)
+				"if the consumer no longer uses this group or topic, delete their rows from partition_offsets; "+
+				"after a restore, keep them for the recovery", group, topic)
 		}
 		details, err := k.admin.ListTopics(ctx, topic)
 		if err == nil {
@@ -240,7 +241,8 @@ func (k kafkaGroups) checkUnused(ctx context.Context, from, to string) error {
 	}
 	for _, commit := range existing.Sorted() {
 		if same, ok := original.Lookup(commit.Topic, commit.Partition); !ok || same.At != commit.At {
-			return fmt.Errorf("the Kafka group %q has offsets of its own: if no database has handled messages with it, delete it", to)
+			return fmt.Errorf("the Kafka group %q has offsets of its own: if no database has handled messages with it, delete it; "+
+				"after a restore, keep it for the recovery", to)
 		}
 	}
 	return nil

@@ -241,7 +241,7 @@ func TestConsumerSplit_EarlierBackup(t *testing.T) {
 
 	// A copy that has passed the split has handled messages of the other half.
 	valueOf(t, unsplit, `UPDATE semel.partition_offsets SET next_offset = next_offset + 1`)
-	require.Contains(t, s.split("0-3/8", "-clone", unsplit.URL, "-yes").stderr, "the clone differs")
+	require.Contains(t, s.split("0-3/8", "-clone", unsplit.URL, "-yes").stderr, "the clone is ahead")
 	repeat := s.split("0-3/8", "-clone", backup.URL, "-yes")
 	require.Zero(t, repeat.code, repeat.stderr)
 
@@ -259,6 +259,32 @@ func TestConsumerSplit_EarlierBackup(t *testing.T) {
 	valueOf(t, unsplit, `UPDATE semel.partition_offsets SET next_offset = next_offset - 1`)
 	require.Zero(t, s.split("0-1/8", "-clone", cloneOf(t, s.db).URL, "-yes").code)
 	require.Contains(t, s.split("0-1/8", "-clone", unsplit.URL, "-yes").stderr, `group "shop.2-7of8" has no offsets`)
+}
+
+// Both halves are restored from before the split. The refusals used to advise deleting the
+// offsets that a recovery needs, or cloning again, which would discard the other half.
+func TestConsumerSplit_BothHalvesRestored(t *testing.T) {
+	t.Parallel()
+
+	s := newSplitting(t)
+	oldOwn, oldClone := splitting{s.sharedTopic, cloneOf(t, s.db)}, cloneOf(t, s.db)
+	s.publish(10)
+	s.catchUp(s.db, nil, "shop")
+	newOwn, newClone, clone := splitting{s.sharedTopic, cloneOf(t, s.db)}, cloneOf(t, s.db), cloneOf(t, s.db)
+	require.Zero(t, s.split("0-3/8", "-clone", clone.URL, "-yes").code)
+	s.publish(10)
+	s.catchUp(clone, bucketsFrom(4, 7), "shop.4-7of8")
+
+	require.Contains(t, newOwn.split("0-3/8", "-clone", newClone.URL, "-yes").stderr, "after a restore, keep it for the recovery")
+	_, err := s.Admin.DeleteGroup(t.Context(), "shop") // the last step of a split
+	require.NoError(t, err)
+	require.Contains(t, newOwn.split("0-3/8", "-clone", newClone.URL, "-yes").stderr, "after a restore, keep them for the recovery")
+
+	// One half is repaired first. It then has older offsets than the other half's newest backup.
+	require.Zero(t, s.split("0-3/8", "-clone", oldClone.URL, "-yes").code)
+	require.Contains(t, newOwn.split("0-3/8", "-clone", oldClone.URL, "-yes").stderr, "restore an older backup of it")
+	repeat := oldOwn.split("0-3/8", "-clone", oldClone.URL, "-yes")
+	require.Zero(t, repeat.code, repeat.stderr)
 }
 
 // guideSQL returns the first statements after a heading of the guide.

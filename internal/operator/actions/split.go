@@ -122,8 +122,12 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 	}
 	offsets, atSplit := late.offsetsOf(plan.Whole), other.offsetsOf(plan.Whole)
 	isEqual := slices.Equal(offsets, atSplit) && own.lastSeen.Equal(clone.lastSeen)
-	if !precede(offsets, atSplit) || isFirstTry && !isEqual {
+	if isFirstTry && !isEqual {
 		return plan, errors.New("the clone differs from the database, for example because a consumer has run since: stop all consumers, and clone again")
+	}
+	if !precede(offsets, atSplit) {
+		return plan, fmt.Errorf("%s is ahead of the offsets that %s has from the split: if it was restored, restore an older backup of it; "+
+			"if the split has failed and the clone has never run, clone again", late.name, other.name)
 	}
 	for _, h := range []*half{own, clone} {
 		if h.owned == plan.Whole && h.obstacles != nil {
