@@ -121,6 +121,7 @@ func TestConsole_Header(t *testing.T) {
 	require.False(t, proxy.may("payload", "X-User", "vera"))
 }
 
+// Case N14: a proxy sent the name of its upstream as Host, and the manual did not expect the refusal.
 func TestConsole_PublicURLKeepsTheGuard(t *testing.T) {
 	t.Parallel()
 
@@ -128,6 +129,7 @@ func TestConsole_PublicURLKeepsTheGuard(t *testing.T) {
 
 	require.Contains(t, v.send("", nil, "Host", "OPS.example:443"), "<bdi>ann</bdi>")
 	require.Contains(t, v.send("", nil, "Host", "other.example"), "answers only to localhost")
+	require.Contains(t, v.send("", nil, "Host", "semel"), "the host of -public-url")
 }
 
 func TestPasswd_Refused(t *testing.T) {
