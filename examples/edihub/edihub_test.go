@@ -170,6 +170,7 @@ func TestEdihub_LeavesNothing(t *testing.T) {
 			t.Parallel()
 			p := programtest.Start(t, "env", "TMPDIR="+t.TempDir(), program.Build(t, "")) // a killed program cannot remove its stores
 			p.Until(t, "killed with SIGKILL")
+			p.RunsDatabase(t)
 
 			require.NoError(t, p.Cmd.Process.Signal(signal))
 

@@ -120,6 +120,7 @@ func TestOrders_LeavesNothing(t *testing.T) {
 			t.Parallel()
 			p := programtest.Start(t, program.Build(t, ""))
 			p.Until(t, "killed with SIGKILL") // all kinds of processes run
+			p.RunsDatabase(t)
 
 			require.NoError(t, p.Cmd.Process.Signal(signal))
 

@@ -19,6 +19,12 @@ func (p *Program) LeavesNothing(t *testing.T) {
 		"still running: %v", p.Processes(t))
 }
 
+// RunsDatabase requires a PostgreSQL server among the program's descendants.
+func (p *Program) RunsDatabase(t *testing.T) {
+	t.Helper()
+	require.Contains(t, strings.Join(p.Processes(t), "\n"), "postgres: checkpointer")
+}
+
 // Processes lists the program and its running descendants.
 func (p *Program) Processes(t *testing.T) (running []string) {
 	t.Helper()
