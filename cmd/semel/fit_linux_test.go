@@ -78,8 +78,7 @@ func TestDLQ_ListUsesTheTerminalsWidth(t *testing.T) {
 		width   int
 	}{
 		{name: "NoSize", columns: 0, width: 120},
-		{name: "Tiny", columns: 2, width: 80},
-		{name: "Narrow", columns: 80, width: 80},
+		{name: "Narrow", columns: 90, width: 90},
 		{name: "Wide", columns: 200, width: 200},
 	}
 	for _, tt := range tests {
@@ -97,6 +96,26 @@ func TestDLQ_ListUsesTheTerminalsWidth(t *testing.T) {
 				require.LessOrEqual(t, len(line), tt.width, line)
 			}
 		})
+	}
+}
+
+// On 80 columns, the reason was cut to "un...e", and the message id was still not whole.
+func TestDLQ_ListWrapsToStayReadable(t *testing.T) {
+	t.Parallel()
+
+	const id = "3f2b8c1e-5d0a-4c55-9a41-0e6f1c2d7b13"
+	s := newShop(t)
+	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, reason, errors)
+		VALUES (1, gen_random_uuid(), $1, 'unknown_type', ARRAY['no carrier ' || repeat('x', 200)])`, id)
+
+	for _, columns := range []uint16{2, 80} {
+		term := semelInTerminal(t, s.db, "xterm", columns, "dlq", "list")
+
+		require.Zero(t, term.wait())
+		require.Regexp(t, `unknown_type +no carrier .* `+id, term.screen())
+		for line := range strings.SplitSeq(term.screen(), "\n") {
+			require.LessOrEqual(t, len(line), 2*80, line)
+		}
 	}
 }
 

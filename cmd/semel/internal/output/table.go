@@ -16,6 +16,9 @@ const (
 	// CellWidth is the number of characters that a terminal shows of a cell, unless its table is fitted.
 	CellWidth = 60
 
+	// readableWidth is the narrowest column that fitting leaves. It holds each of Semel's reasons for a dead letter.
+	readableWidth = 14
+
 	columnGap = 2
 	ellipsis  = "..."
 	emptyCell = "-"
@@ -43,7 +46,8 @@ func NewTable(w io.Writer, titles ...string) *Table {
 	return &Table{w: w, onScreen: IsTerminal(w), rows: [][]string{titles}}
 }
 
-// Fit limits the table to the width of a terminal. Call it before [Table.Row].
+// Fit limits the table to the width of a terminal. If its cells would become unreadable, each row
+// wraps into as few lines as possible. Call it before [Table.Row].
 func (t *Table) Fit(shares Shares) { t.shares = shares }
 
 // Row adds a row, which must have one cell for each title. It formats cells as [fmt.Sprint] does.
@@ -79,8 +83,12 @@ func (t *Table) Flush() error {
 	mustFit := t.onScreen && t.shares != nil
 	if mustFit && lineWidth(widths) > screen {
 		t.dropEmptyColumns()
-		widths = t.widths(screen)
-		t.narrow(widths, screen)
+		for room := screen; ; room += screen {
+			widths = t.widths(screen)
+			if t.narrow(widths, room) {
+				break
+			}
+		}
 	}
 	var out strings.Builder
 	for _, row := range t.rows {
@@ -133,13 +141,13 @@ func (t *Table) dropEmptyColumns() {
 	}
 }
 
-// narrow reduces widths until the table fits. Titles stay whole, and each cell keeps room for the ellipsis.
-func (t *Table) narrow(widths []int, screen int) {
+// narrow reduces widths until a row fits into room, and reports whether it does. Titles stay whole.
+func (t *Table) narrow(widths []int, room int) bool {
 	titles := t.rows[0]
-	for total := lineWidth(widths); total > screen; total-- {
+	for total := lineWidth(widths); total > room; total-- {
 		widest := -1
 		for i, title := range titles {
-			canShrink := t.shares[title] > 0 && widths[i] > max(len(title), len(ellipsis))
+			canShrink := t.shares[title] > 0 && widths[i] > max(len(title), readableWidth)
 			if !canShrink {
 				continue
 			}
@@ -149,8 +157,9 @@ func (t *Table) narrow(widths []int, screen int) {
 			}
 		}
 		if widest < 0 {
-			return
+			return false
 		}
 		widths[widest]--
 	}
+	return true
 }
