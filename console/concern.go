@@ -47,7 +47,7 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 			s.Mine = append(s.Mine, r)
 		case r.Severity == health.Unknown:
 			s.Unknown = append(s.Unknown, r)
-		case r.Kind == health.Paused:
+		case r.Kind == health.Paused, r.Kind == health.GoingBack && r.State.Operator.Paused():
 			s.Paused = append(s.Paused, r)
 		default:
 			s.Recovering = append(s.Recovering, r)

@@ -3,6 +3,8 @@ package console_test
 import (
 	"net/http"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestOverview_Losses(t *testing.T) {
@@ -18,6 +20,7 @@ func TestOverview_Losses(t *testing.T) {
 	tests := []struct {
 		name, sql string
 		want      []string
+		unwanted  string
 	}{
 		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records are gone, from 1 Mar 2020, 10:00:05 on", "paused: commits are lost"}},
 		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: commits are lost"}},
@@ -25,7 +28,7 @@ func TestOverview_Losses(t *testing.T) {
 		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "mail goes back to lost commits"}},
 		{
 			name: "GoingBackInAPause", sql: gap + `UPDATE losses SET decision = 'go_back'; UPDATE consumers SET paused_at = now(), paused_by = 'ann'`,
-			want: []string{"The recovery waits until an operator resumes mail"},
+			want: []string{"The recovery of mail waits until an operator resumes it"}, unwanted: "Recovers without you",
 		},
 		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "mailhas lost commits"}},
 		{name: "Accepted", sql: span + `UPDATE losses SET decision = 'accept'`, want: []string{calm}},
@@ -37,7 +40,12 @@ func TestOverview_Losses(t *testing.T) {
 			b := setup(t)
 			b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');`+tt.sql)
 
-			b.visit(t, "ann").get("").says(http.StatusOK, tt.want...)
+			page := b.visit(t, "ann").get("")
+
+			page.says(http.StatusOK, tt.want...)
+			if tt.unwanted != "" {
+				require.NotContains(t, page.html, tt.unwanted)
+			}
 		})
 	}
 }

@@ -34,7 +34,7 @@ type snapshot struct {
 	Jobs []jobState
 
 	// Mine holds the concerns that need a person, and Unknown the parts that could not be read.
-	// Paused holds the recent pauses of operators, and Recovering the rest.
+	// Paused holds the recent pauses of operators with the recoveries that wait for them, and Recovering the rest.
 	Mine, Unknown, Paused, Recovering []*row
 
 	// HasLosses is set if Mine has a concern about lost commits.
