@@ -23,6 +23,7 @@ import (
 func TestRelay_Outage(t *testing.T) {
 	t.Parallel()
 
+	const openTransactions = `SELECT count(*)::int FROM pg_stat_activity WHERE state LIKE 'idle in transaction%' AND query LIKE '%' || $1 || '%'`
 	answers := map[string]func(context.Context) error{
 		"Unavailable": func(context.Context) error { return handler.Unavailable(errNo) },
 		"Silent": func(ctx context.Context) error {
@@ -38,7 +39,15 @@ func TestRelay_Outage(t *testing.T) {
 				b := setup(t)
 				var unavailable atomic.Bool
 				unavailable.Store(true)
+				held := make(chan struct{})
+				hold, release := context.WithCancel(t.Context())
+				defer release()
 				p := &recorder{ordered: ordered, answer: func(ctx context.Context, _ *handler.Message) error {
+					select {
+					case held <- struct{}{}:
+						<-hold.Done()
+					default:
+					}
 					if unavailable.Load() {
 						return answer(ctx)
 					}
@@ -59,7 +68,16 @@ func TestRelay_Outage(t *testing.T) {
 
 				require.Eventually(t, func() bool { return relay.Stats().Outages >= 5 }, deadline, 10*time.Millisecond)
 				require.Eventually(t, func() bool { return log.Has("circuit breaker open") }, deadline, 10*time.Millisecond)
-				require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM pg_stat_activity WHERE state LIKE 'idle in transaction%' AND query LIKE '%' || $1 || '%'`, b.Schema), "no transaction is open")
+
+				// The relay records its activity in short transactions. One around the held call would not end.
+				select {
+				case <-held:
+				case <-time.After(deadline):
+					require.FailNow(t, "the relay makes no further attempt")
+				}
+				require.Eventually(t, func() bool { return query[int](t, b, openTransactions, b.Schema) == 0 },
+					deadline, 10*time.Millisecond, "no transaction is open")
+				release()
 				unavailable.Store(false)
 
 				b.awaitPublished(t, 300)
