@@ -123,17 +123,26 @@ func (s Store) WriteBack(ctx context.Context, db dedup.DB, lost State) (written 
 	return tag.RowsAffected() > 0, nil
 }
 
-// decide runs an update that returns the consumer's id if it applies. The decision commits with it.
+// decide runs an update, and records the decision with it if the pause begins or ends. It locks the
+// row first. Otherwise a consumer could register after the update, and seem to need no pause.
 func (s Store) decide(ctx context.Context, db DB, d *audit.Decision, update string, args ...any) (state State, changed bool, err error) {
 	err = errors.Join(dedup.CheckConsumer(d.Consumer), dlq.CheckOwner(d.By), CheckReason(d.Detail))
 	if err == nil {
 		err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-			err := pgscan.Each(ctx, tx, []any{&d.ConsumerID}, func() { changed = true }, update, args...)
-			if err == nil && changed {
-				err = s.decisions.Record(ctx, tx, *d)
+			var wasPaused bool
+			err := tx.QueryRow(ctx, s.sql("lock"), d.Consumer).Scan(&d.ConsumerID, &wasPaused)
+			if errors.Is(err, pgx.ErrNoRows) {
+				return ErrNoConsumer
+			}
+			if err == nil {
+				_, err = tx.Exec(ctx, update, args...)
 			}
 			if err == nil {
 				state, err = s.Load(ctx, tx, d.Consumer)
+			}
+			changed = state.Paused() != wasPaused
+			if err == nil && changed {
+				err = s.decisions.Record(ctx, tx, *d)
 			}
 			return err
 		})

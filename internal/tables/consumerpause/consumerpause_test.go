@@ -1,11 +1,15 @@
 package consumerpause_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -66,6 +70,46 @@ func TestStore_PauseAndResume(t *testing.T) {
 		require.Equal(t, consumerpause.State{Consumer: "shipping", ResumedAt: resumed.ResumedAt}, resumed)
 	}
 	require.Equal(t, []string{"resume|shipping|ben|", "pause|shipping|ann|bad deploy"}, b.decisions(t))
+}
+
+// afterStatement is a tracer that calls its function after each statement.
+type afterStatement func()
+
+func (afterStatement) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return ctx
+}
+
+func (f afterStatement) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) { f() }
+
+// A consumer started for the first time between the update of a pause and its read.
+// Pause then reported that the consumer was paused already, and the consumer kept running.
+func TestStore_PauseDuringTheFirstStart(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var name string
+	var untilStart int
+	config, err := pgx.ParseConfig(b.URL)
+	require.NoError(t, err)
+	config.Tracer = afterStatement(func() {
+		untilStart--
+		if untilStart == 0 {
+			require.NoError(t, dedup.NewStore(b.Schema).Register(t.Context(), b.Pool, name))
+		}
+	})
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, conn.Close(t.Context())) }()
+
+	var outcomes []string
+	for statement := range 3 {
+		name, untilStart = fmt.Sprint("new-", statement), statement+1
+
+		state, _, err := b.store.Pause(t.Context(), conn, name, "ann", "")
+
+		outcomes = append(outcomes, fmt.Sprintf("paused=%t unknown=%t", state.Paused(), errors.Is(err, consumerpause.ErrNoConsumer)))
+	}
+	require.Equal(t, []string{"paused=true unknown=false", "paused=false unknown=true", "paused=false unknown=true"}, outcomes)
 }
 
 // Case M8: an operator decides between a process's read of the restored row and its write.
