@@ -280,6 +280,10 @@ func TestConsumerSplit_BothHalvesRestored(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, newOwn.split("0-3/8", "-clone", newClone.URL, "-yes").stderr, "after a restore, keep them for the recovery")
 
+	// This backup is from before the consumer's first message.
+	valueOf(t, newClone, `DELETE FROM semel.partition_offsets`)
+	require.Contains(t, s.split("0-3/8", "-clone", newClone.URL, "-yes").stderr, "restore a later backup of it")
+
 	// One half is repaired first. It then has older offsets than the other half's newest backup.
 	require.Zero(t, s.split("0-3/8", "-clone", oldClone.URL, "-yes").code)
 	require.Contains(t, newOwn.split("0-3/8", "-clone", oldClone.URL, "-yes").stderr, "restore an older backup of it")

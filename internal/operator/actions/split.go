@@ -125,6 +125,9 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 	if isFirstTry && !isEqual {
 		return plan, errors.New("the clone differs from the database, for example because a consumer has run since: stop all consumers, and clone again")
 	}
+	if len(offsets) == 0 {
+		return plan, fmt.Errorf("%s has no Kafka offsets of the consumer: restore a later backup of it", late.name)
+	}
 	if !precede(offsets, atSplit) {
 		return plan, fmt.Errorf("%s is ahead of the offsets that %s has from the split: if it was restored, restore an older backup of it; "+
 			"if the split has failed and the clone has never run, clone again", late.name, other.name)
@@ -208,7 +211,7 @@ func precede(rows, later []Offset) bool {
 			return false
 		}
 	}
-	return len(rows) > 0
+	return true
 }
 
 // copyGroups checks all groups, and copies them if the split is confirmed.
