@@ -137,7 +137,12 @@ test-suites: test-setup ## run the system tests and the inbox's model; test the 
 # The system tests often wait for brokers, so examples and bench run beside them.
 .PHONY: test-suites-root test-suites-modules
 test-suites-root:
-	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS)
+	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed_FreshSeeds$$'
+
+# The fresh seeds use all processors for minutes. System tests beside them would time out.
+.PHONY: test-seeds
+test-seeds: services-up
+	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed_FreshSeeds$$'
 
 test-suites-modules:
 	@$(call test_in,examples) -p 1
@@ -154,8 +159,8 @@ test-setup: services-up
 .PHONY: test-all
 test-all: ## run make test-full and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) -k test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium test-telemetry test-console \
-		test-migrators tidy-migrators test-install test-release \
+	@SEMEL_TEST_ALL=1 $(MAKE) -k test-seeds test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium \
+		test-telemetry test-console test-migrators tidy-migrators test-install test-release \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
