@@ -407,6 +407,9 @@ func (c *consumer) handle(ctx context.Context, msg *handler.Message, set setter,
 // prepare calls the provider through the ledger.
 func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
 	c.noteStart(msg)
+	if !c.settings.has(naturalIDs) {
+		c.w.seen.update(nameOf(msg), func(m *fate) { m.calledWithoutID = true })
+	}
 	provider := c.w.provider
 	call := func(ctx context.Context, key string) ([]byte, error) {
 		return nil, c.breaker.Do(ctx, func(context.Context) error {

@@ -220,7 +220,8 @@ func (j *judge) lacksStableID(m *fate) bool {
 	// Config.ID came or went. That is safe only for a letter whose replay finds the new id.
 	ranInShadow := slices.ContainsFunc(m.handovers, func(h handover) bool { return h.to.settings.has(shadow) })
 	ranWithoutID := slices.ContainsFunc(j.effects[m.Name], func(e took) bool { return !j.allLives(period{e.Moment, e.Moment}, findsIDs) })
-	return m.HasPosition || ranInShadow || ranWithoutID
+	supersededWithoutID := m.calledWithoutID && j.isSuperseded(m) // it has no effect that would show the run
+	return m.HasPosition || ranInShadow || ranWithoutID || supersededWithoutID
 }
 
 // sharedCalls is 1 for a mismatch that may have made the call of an overlapping message with its id.

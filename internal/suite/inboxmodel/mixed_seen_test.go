@@ -60,6 +60,9 @@ type fate struct {
 	// preparedAt is the start of the latest first pass that has led to a prepare function.
 	preparedAt moment
 
+	// calledWithoutID reports that a process without Config.ID has prepared its call.
+	calledWithoutID bool
+
 	// reasons holds the reasons of all letters that it has had.
 	reasons []dlq.Reason
 

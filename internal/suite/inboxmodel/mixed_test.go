@@ -93,6 +93,25 @@ func TestMixed_Shortcut(t *testing.T) {
 	require.Positive(t, th.shortcuts.Load())
 }
 
+// Without Config.ID, a replayed copy is a new message, and Config.Prepare calls the provider again.
+// The judge knew that only from an effect, which a superseded message does not have.
+func TestMixed_SupersededWithoutID(t *testing.T) {
+	t.Parallel()
+
+	d := &drawer{}
+	newer, older := d.plainMessage("a"), d.plainMessage("a")
+	newer.Version, older.Version, older.ID = 2, 1, ""
+
+	v := newTheatre(t, 1).play(history{features{ledger, naturalIDs, versionGuard}, []step{
+		{Do: send, Messages: []sent{newer, older}},
+		{Do: settle},
+		{Do: reconfigure, Settings: features{ledger}},
+		{Do: redeliver, All: true},
+	}})
+
+	require.Zero(t, v, "PROMISE BROKEN")
+}
+
 // TestMixed_FreshSeeds plays new seeds until one fails or the time is over.
 func TestMixed_FreshSeeds(t *testing.T) { //nolint:paralleltest // it uses all processors
 	services.Long(t)
