@@ -50,6 +50,15 @@ func TestMixed_Timers(t *testing.T) {
 	require.Zero(t, newTheatre(t, 1).play(h))
 }
 
+// The manual says that a removed timer runs at once if its letter is reopened. The judge called that early.
+func TestMixed_ReopenedTimer(t *testing.T) {
+	t.Parallel()
+
+	h := history{Steps: []step{{Do: setTimer, Days: 20}, {Do: remove, All: true}, {Do: reopen, All: true}}}
+
+	require.Zero(t, newTheatre(t, 1).play(h))
+}
+
 // withTimers adds timers to some histories. It has its own random numbers, so that the other steps of a seed stay.
 func withTimers(seed uint64, steps []step) []step {
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 1))}
@@ -156,7 +165,8 @@ func (c *consumer) fireTimers(next handler.Func) handler.Func {
 
 func isTimer(msg *handler.Message) bool { return msg.Origin.Transport == "timer" }
 
-// findBrokenTimer returns a broken promise and its timer. $1 lists the discarded ones.
+// findBrokenTimer returns a broken promise and its timer. $1 lists the discarded ones,
+// which may run early if they were reopened.
 const findBrokenTimer = `
 	SELECT broken, detail
 	FROM (
@@ -164,7 +174,7 @@ const findBrokenTimer = `
 			CASE
 				WHEN w.cancelled IS NOT FALSE THEN CASE WHEN f.n > 0 OR s.state IS NOT NULL THEN '` + notCancelled + `' END
 				WHEN f.n > 1 THEN '` + doubled + `'
-				WHEN f.at < w.not_before THEN '` + early + `'
+				WHEN f.at < w.not_before AND (name = ANY ($1)) IS NOT TRUE THEN '` + early + `'
 				WHEN f.body NOT IN (w.body, '` + editedBody + `') THEN '` + altered + `'
 				WHEN f.n = 1 OR name = ANY ($1) OR name IN (SELECT message_text FROM dead_letters WHERE state = 'open') THEN NULL
 				WHEN s.state = 'scheduled' AND s.ready_at - w.not_before BETWEEN '0' AND '1 minute' THEN NULL
