@@ -313,21 +313,6 @@ func (in *Inbox) checkCodec(ctx context.Context) error {
 	return err
 }
 
-// checkOrder refuses a source that cannot keep the order that was asked for.
-func (in *Inbox) checkOrder(src handler.Source) error {
-	if in.cfg.Ordering != Strict {
-		return nil
-	}
-	ordered, ok := src.(handler.OrderedSource)
-	if !ok {
-		return fmt.Errorf("%w: ordering %s was asked for, and %T has no KeepsOrder (handler.OrderedSource)", ErrUnordered, Strict, src)
-	}
-	if err := ordered.KeepsOrder(); err != nil {
-		return fmt.Errorf("%w: ordering %s was asked for: %w", ErrUnordered, Strict, err)
-	}
-	return nil
-}
-
 // checkIsolation asks the server, because a role or database default may set the level.
 func (in *Inbox) checkIsolation(ctx context.Context, conn *pgxpool.Conn) error {
 	if in.cfg.Ordering == PerKey {

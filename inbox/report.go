@@ -208,6 +208,9 @@ func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	t.in.counters.outcomes[outcome].Add(1)
 	t.in.activity.Settled(ctx, t.subject(), outcome)
 	t.noteSilence(ctx, outcome)
+	if outcome == handler.Processed {
+		t.noteKey(ctx)
+	}
 }
 
 func (t *task) recordAction(ctx context.Context, a policy.Action) {

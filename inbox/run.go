@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/internal/control"
 )
 
 // run is one source and its deliveries. It is the source's [handler.Sink].
@@ -80,7 +81,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	helpers.Go(func() { beside(consuming) })
 	pauser, _ := src.(handler.Pauser)
 	var err error
-	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(ctx, r) })
+	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, r), r) })
 	if err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// silence is the state for reporting the messages that end without an effect and without a
-// dead letter. One such message is normal. If all end so, an operator must learn of it.
+// silence is the state for reporting the messages that lack a key or an effect, and cause no
+// dead letter. One such message is normal. If all are so, an operator must learn of it.
 type silence struct {
 	untypedLog throttle
+	keys       firstKeys
 
 	// mu guards the fields below.
 	mu sync.Mutex

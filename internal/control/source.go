@@ -1,5 +1,7 @@
 package control
 
+import "context"
+
 // SourceDownError is the error of a source's method Backlog while the source cannot get all
 // its messages. Any other error of that method says only that the count has failed.
 type SourceDownError struct{ Err error }
@@ -7,3 +9,33 @@ type SourceDownError struct{ Err error }
 func (e *SourceDownError) Error() string { return e.Err.Error() }
 
 func (e *SourceDownError) Unwrap() error { return e.Err }
+
+// Consumer is what a source can learn from the inbox that runs it, and tell it. It travels in the
+// context of the source's Run, so it passes the wrappers that users write.
+type Consumer interface {
+	NeedsOrder() bool
+	AlarmUnordered(subject string, cause error) (end func())
+}
+
+type consumerKey struct{}
+
+// WithConsumer returns the context for the Run of a source that delivers to c.
+func WithConsumer(ctx context.Context, c Consumer) context.Context {
+	return context.WithValue(ctx, consumerKey{}, c)
+}
+
+// NeedsOrder reports whether the source's consumer has the ordering Strict.
+func NeedsOrder(ctx context.Context) bool {
+	c, ok := ctx.Value(consumerKey{}).(Consumer)
+	return ok && c.NeedsOrder()
+}
+
+// AlarmUnordered tells operators that a source does not keep the order that its settings promise,
+// until the caller calls end. The subject names the place, such as "queue orders", and the cause
+// gives evidence and remedy. It does not log, and does nothing under the ordering PerKey.
+func AlarmUnordered(ctx context.Context, subject string, cause error) (end func()) {
+	if c, ok := ctx.Value(consumerKey{}).(Consumer); ok {
+		return c.AlarmUnordered(subject, cause)
+	}
+	return func() {}
+}

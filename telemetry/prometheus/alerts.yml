@@ -53,6 +53,15 @@ groups:
           action: >-
             Run "semel check". It says why the messages are skipped or refused, and what to do.
 
+      - alert: SemelOrderNotKept
+        expr: max by (job, consumer) (job:semel_concerns:held{kind="unordered"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} can handle messages out of order.
+          action: >-
+            Run "semel check". It says whether the keys or the source are the cause, and what to do.
+
       - alert: SemelCommitsUnwatched
         expr: max by (job, consumer) (job:semel_concerns:held{kind="unwatched"})
         for: 1m
@@ -183,7 +192,7 @@ groups:
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
             kind!~"dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
-            kind!~"untyped|no_effect|refused|unwatched|disk_full|old_snapshot|wraparound"
+            kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound"
           })
         for: 1m
         labels: {severity: warning}

@@ -64,6 +64,10 @@ func (j *judge) alarms(c *Consumer) {
 			j.add(personIf(j.hasLasted(a.BeganAt, unwatchedAfter)), unwatched(c, a))
 		case a.Kind == activity.DiskFull && !j.hasLasted(a.SeenAt, currentFor):
 			j.add(NeedsPerson, diskFull(c, a))
+		case a.Kind == activity.Unordered && a.Reason == activity.NoKey && j.lacksKeys(a):
+			j.add(NeedsPerson, keyless(c, a))
+		case a.Kind == activity.Unordered && a.Reason != activity.NoKey && j.stands(a):
+			j.add(NeedsPerson, unordered(c, a))
 		default:
 			continue
 		}
@@ -95,6 +99,11 @@ func (s *State) isSilence(a *Alarm) bool {
 	}
 	wasSteady := a.SucceededAt.Sub(a.SteadySince) >= steadyAfter
 	return a.Count >= silentMany && (neverWorked || persists && (knownFor < newFor || wasSteady))
+}
+
+// lacksKeys reports whether the messages never had keys, or have lost them.
+func (s *State) lacksKeys(a *Alarm) bool {
+	return a.Count >= activity.ManyKeyless && (a.SucceededAt.IsZero() || s.isSilence(a))
 }
 
 func ofAlarm(kind Kind, c *Consumer, a *Alarm, noun string) Concern {
@@ -132,6 +141,21 @@ func diskFull(c *Consumer, a *Alarm) Concern {
 	found.Summary, found.Error = c.Name+" cannot write: a disk of the database is full", a.Detail
 	found.Action = "free or add space, before the waiting messages use up their attempts"
 	return found
+}
+
+func keyless(c *Consumer, a *Alarm) Concern {
+	found := ofAlarm(Unordered, c, a, "message")
+	found.Summary = c.Name + " gets no message with a key, so Strict orders nothing"
+	found.Action = "let the producer send a key, as the Kafka record's key or the header message-key; if these messages need no order, use PerKey"
+	return found
+}
+
+func unordered(c *Consumer, a *Alarm) Concern {
+	return Concern{
+		Kind: Unordered, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "source", Error: a.Detail, Growing: true,
+		Summary: fmt.Sprintf("%s can get messages out of order (%s)", c.Name, a.Subject),
+		Action:  "fix the cause, then check the effects that depend on the order",
+	}
 }
 
 func unwatched(c *Consumer, a *Alarm) Concern {

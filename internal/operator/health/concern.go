@@ -35,6 +35,7 @@ const (
 	Refused      Kind = "refused"       // one of its endpoints refuses all webhooks
 	Unwatched    Kind = "unwatched"     // it would not notice lost commits
 	DiskFull     Kind = "disk_full"     // its messages fail on a full disk of the database
+	Unordered    Kind = "unordered"     // its ordering lacks keys, or a source that keeps the order
 )
 
 // The kinds without a consumer.
@@ -54,7 +55,7 @@ func Kinds() []Kind {
 	return []Kind{
 		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound,
+		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered,
 	}
 }
 

@@ -17,6 +17,9 @@
 //   - disk_full: at once, and until no write has met a full disk for 2 minutes.
 //   - stalled: at once, when the database answers but Semel's own statements keep failing.
 //   - too_old: at once, when many messages in a row are older than the retention.
+//   - unordered: at once, when a source has evidence that it does not keep the order, or when Strict has
+//     processed 20 messages and none had a key. If earlier ones had keys, the rules for a routine reason of
+//     no_effect apply too. One message with a key ends it, and so does an hour without a keyless one.
 //   - no_relay: when an event has waited for 30 seconds.
 //   - stopped: 2 minutes after the last sign of Run or Work.
 //   - unwatched: when the detection of lost commits has not run for 2 minutes.
@@ -40,7 +43,7 @@
 //
 // A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
 // still raise no_worker. With ActivityOff, a consumer does not report stopped, untyped,
-// no_effect, refused, unwatched or disk_full. A retired consumer's dead letters and stored
+// no_effect, refused, unordered, unwatched or disk_full. A retired consumer's dead letters and stored
 // messages still need a person. Without retiring, stopped stays even after the activity is purged.
 //
 // # Failing consumers

@@ -19,6 +19,15 @@ const (
 	Refused   = "refused"   // a webhook has got another status than 200
 	Unwatched = "unwatched" // the detection of lost commits is not running
 	DiskFull  = "disk_full" // a write has met a full disk, although the probe succeeds
+	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
+)
+
+const (
+	// NoKey is the reason of [Unordered] for a message without a key. A message with a key is its success.
+	NoKey = "no key"
+
+	// ManyKeyless is the number of such messages in a row that is worth a report.
+	ManyKeyless = 20
 )
 
 const (
@@ -51,7 +60,7 @@ func (c Condition) maxGap() time.Duration {
 	switch {
 	case c.Kind == Untyped:
 		return time.Hour
-	case c.Reason != "" && (c.Kind == NoEffect || c.Kind == Refused):
+	case c.Reason != "" && (c.Kind == NoEffect || c.Kind == Refused), c.Reason == NoKey:
 		return 0
 	}
 	return time.Minute

@@ -30,6 +30,17 @@ func MessagesHaveNoType(t *testing.T, db *pgtest.DB) {
 	Deliver(t, in, msgs...)
 }
 
+// MessagesHaveNoKey is a consumer with the ordering Strict, whose producer sends no keys.
+func MessagesHaveNoKey(t *testing.T, db *pgtest.DB) {
+	t.Helper()
+	in := NewInbox(t, db, inbox.Config{Ordering: inbox.Strict}, func(*handler.Message) error { return nil })
+	msgs := Orders(20)
+	for _, msg := range msgs {
+		msg.Key = nil
+	}
+	Deliver(t, in, msgs...)
+}
+
 // EveryWebhookRefused is a process that only serves webhooks, and was first deployed 3 minutes
 // ago with the wrong secret.
 func EveryWebhookRefused(t *testing.T, db *pgtest.DB) {

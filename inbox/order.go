@@ -1,0 +1,73 @@
+package inbox
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// An ordering needs two things from outside: a source that keeps the order, and messages with keys.
+// This file refuses or reports their absence.
+
+// checkOrder refuses a source that cannot keep the order that was asked for.
+func (in *Inbox) checkOrder(src handler.Source) error {
+	if in.cfg.Ordering != Strict {
+		return nil
+	}
+	ordered, ok := src.(handler.OrderedSource)
+	if !ok {
+		return fmt.Errorf("%w: ordering %s was asked for, and %T has no KeepsOrder (handler.OrderedSource)", ErrUnordered, Strict, src)
+	}
+	if err := ordered.KeepsOrder(); err != nil {
+		return fmt.Errorf("%w: ordering %s was asked for: %w", ErrUnordered, Strict, err)
+	}
+	return nil
+}
+
+// NeedsOrder implements [control.Consumer].
+func (r *run) NeedsOrder() bool { return r.in.cfg.Ordering == Strict }
+
+// AlarmUnordered implements [control.Consumer].
+func (r *run) AlarmUnordered(subject string, cause error) (end func()) {
+	if r.in.cfg.Ordering == PerKey {
+		return func() {}
+	}
+	return r.in.activity.Alarm(activity.Unordered, subject, cause)
+}
+
+// noteKey records whether a processed message had a key, if the ordering needs one.
+func (t *task) noteKey(ctx context.Context) {
+	in := t.in
+	if in.cfg.Ordering == PerKey || t.Message.Origin.Transport == timerTransport {
+		return
+	}
+	if in.silence.keys.provesKeyless(t.Ordered) {
+		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
+	}
+	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer
+		return
+	}
+	c := activity.Condition{Kind: activity.Unordered}
+	if !t.Ordered {
+		c.Reason, c.Routine = activity.NoKey, true
+	}
+	in.activity.Note(ctx, c, nil)
+}
+
+// firstKeys watches the first messages of a process for a key.
+type firstKeys struct {
+	found   atomic.Bool
+	keyless atomic.Int64
+}
+
+// provesKeyless counts a message. It reports true once, if many have come and none had a key.
+func (k *firstKeys) provesKeyless(hasKey bool) bool {
+	if hasKey {
+		k.found.Store(true)
+	}
+	return !k.found.Load() && k.keyless.Add(1) == activity.ManyKeyless
+}
