@@ -25,6 +25,10 @@ var ErrUnknownType = errors.New("unknown message type")
 // such a message, or skips all messages, the inbox reports that to its operators.
 // A type whose own route is [Skip] is never reported.
 //
+// The fallback [Skip] drops no timer, because a timer is set for this very consumer. It fails with
+// ErrUnknownType instead, so the inbox leaves it to a process that has its route. Any other
+// fallback gets timers too.
+//
 // Spring Kafka may write the type in JSON quotes. If the message has the header
 // spring_json_header_types, a route matches with or without them.
 //
@@ -35,18 +39,15 @@ func Mux(routes map[string]Func, fallback Func) Func {
 		if h == nil {
 			panic(fmt.Sprintf("handler: Mux route %q is nil", kind))
 		}
-		if reflect.ValueOf(h).Pointer() == reflect.ValueOf(Skip).Pointer() {
+		if isSkip(h) {
 			routes[kind] = skipOnPurpose
 		}
 	}
-	if fallback == nil {
-		fallback = func(_ context.Context, _ pgx.Tx, msg *Message) error {
-			advice := "add a route, or handler.Skip as the fallback"
-			if msg.Type == "" { // that fallback would skip all messages of this producer
-				advice = "set the type in the producer, or in a middleware before the Mux"
-			}
-			return Permanent(fmt.Errorf("route message of type %.255q: %w: %s", msg.Type, ErrUnknownType, advice))
-		}
+	switch {
+	case fallback == nil:
+		fallback = refuseUnknown
+	case isSkip(fallback):
+		fallback = skipUnlessTimer
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		if h, ok := routeOf(routes, msg); ok {
@@ -56,6 +57,27 @@ func Mux(routes map[string]Func, fallback Func) Func {
 		twopass.NoteRouting(ctx, twopass.Routing{ToFallback: true, Type: msg.Type})
 		return fallback(ctx, tx, msg)
 	}
+}
+
+func isSkip(h Func) bool { return reflect.ValueOf(h).Pointer() == reflect.ValueOf(Skip).Pointer() }
+
+func refuseUnknown(_ context.Context, _ pgx.Tx, msg *Message) error {
+	advice := "add a route, or handler.Skip as the fallback"
+	switch {
+	case msg.Origin.Transport == producers.Timer:
+		advice = "add a route for this timer; to drop it, let that route be handler.Skip"
+	case msg.Type == "": // that fallback would skip all messages of this producer
+		advice = "set the type in the producer, or in a middleware before the Mux"
+	}
+	return Permanent(fmt.Errorf("route message of type %.255q: %w: %s", msg.Type, ErrUnknownType, advice))
+}
+
+// skipUnlessTimer replaces the fallback [Skip], which is meant for the messages of other consumers.
+func skipUnlessTimer(ctx context.Context, tx pgx.Tx, msg *Message) error {
+	if msg.Origin.Transport == producers.Timer {
+		return refuseUnknown(ctx, tx, msg)
+	}
+	return Skip(ctx, tx, msg)
 }
 
 // skipOnPurpose replaces a route to [Skip], so that its messages raise no alarm.

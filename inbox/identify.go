@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // names is a message's id and fingerprint before they are checked and hashed.
@@ -46,7 +47,7 @@ func (t *task) identity(ctx context.Context) (attempt.Identity, result.Result) {
 // Without Config.ID a usable id stays, because a process that only calls Work may lack that function.
 // A timer keeps its id: Config.ID could give it that of the message that set it.
 func (t *task) mayHaveNewID() bool {
-	if t.Replay == nil || t.Message.Origin.Transport == timerTransport {
+	if t.Replay == nil || t.Message.Origin.Transport == producers.Timer {
 		return false
 	}
 	return t.in.cfg.ID != nil || t.Replay.Reason == dlq.BadID || t.Replay.MessageID == surrogateID(t.Replay.Message)

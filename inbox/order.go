@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -42,7 +43,7 @@ func (r *run) AlarmUnordered(subject string, cause error) (end func()) {
 // noteKey records whether a processed message had a key, if the ordering needs one.
 func (t *task) noteKey(ctx context.Context) {
 	in := t.in
-	if in.cfg.Ordering == PerKey || t.Message.Origin.Transport == timerTransport {
+	if in.cfg.Ordering == PerKey || t.Message.Origin.Transport == producers.Timer {
 		return
 	}
 	if in.silence.keys.provesKeyless(t.Ordered) {

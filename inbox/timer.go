@@ -18,9 +18,6 @@ import (
 )
 
 const (
-	// timerTransport is the origin of a timer's message, as the statements write it.
-	timerTransport = "timer"
-
 	// maxTimerWait keeps a due time within the range of a time.Duration.
 	maxTimerWait = 100 * 365 * 24 * time.Hour
 

@@ -631,3 +631,74 @@ func TestTimers_MigrateDown(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []any{inbox.StateDelayed, at, "secret"}, []any{whole.State, whole.ReadyAt, string(whole.Message.Payload)})
 }
+
+// A deploy added a type of timer. A process of the previous deploy took one, and its Mux dropped
+// it through the fallback Skip.
+func TestTimers_FallbackSkipDropsNone(t *testing.T) {
+	t.Parallel()
+
+	const letter = `SELECT count(*) FROM dead_letters WHERE reason = 'unknown_type'`
+	remind := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		_, err := tx.Exec(ctx, `INSERT INTO effects (message_id) VALUES ($1)`, msg.ID)
+		return err
+	}
+	// The timer was set long ago. Its wait for a route must begin only when it is due.
+	setTimer := func(t *testing.T) *testBundle {
+		t.Helper()
+		b := setup(t)
+		require.NoError(t, b.setTimer(t, inbox.Timer{ID: "remind:7", Type: "remind"}))
+		b.Exec(t, `UPDATE timers SET set_at = set_at - interval '30 days'`)
+		return b
+	}
+	leaveToOthers := func(t *testing.T, b *testBundle) {
+		t.Helper()
+		var log testkit.Log
+		stop := works(t, b.Inbox(t, handler.Mux(nil, handler.Skip), inbox.Config{Logger: log.Logger(slog.LevelWarn)}))
+		testkit.Await(t, "the first attempt", func() bool {
+			return log.Has("left to other processes") || b.Count(t, `SELECT count(*) FROM stored`) == 0
+		})
+		stop()
+		require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM stored`))
+		b.Exec(t, `UPDATE inbox_messages SET ready_at = now()`)
+	}
+
+	t.Run("NewProcessHandlesIt", func(t *testing.T) {
+		t.Parallel()
+
+		b := setTimer(t)
+		leaveToOthers(t, b)
+
+		works(t, b.Inbox(t, handler.Mux(map[string]handler.Func{"remind": remind}, handler.Skip), inbox.Config{}))
+
+		b.awaitEffect(t, "remind:7")
+	})
+	t.Run("NoProcessKnowsIt", func(t *testing.T) {
+		t.Parallel()
+
+		b := setTimer(t)
+		leaveToOthers(t, b)
+		b.Exec(t, `UPDATE inbox_messages SET stored_at = stored_at - interval '25 hours'`)
+
+		works(t, b.Inbox(t, handler.Mux(nil, handler.Skip), inbox.Config{}))
+
+		testkit.Await(t, "the dead letter", func() bool { return b.Count(t, letter) == 1 })
+	})
+	t.Run("RouteToSkip", func(t *testing.T) {
+		t.Parallel()
+
+		in := setTimer(t).Inbox(t, handler.Mux(map[string]handler.Func{"remind": handler.Skip}, handler.Skip), inbox.Config{})
+
+		works(t, in)
+
+		testkit.Await(t, "the skip", func() bool { return in.Stats().Skipped == 1 })
+	})
+	t.Run("OtherFallback", func(t *testing.T) {
+		t.Parallel()
+
+		b := setTimer(t)
+
+		works(t, b.Inbox(t, handler.Mux(nil, remind), inbox.Config{}))
+
+		b.awaitEffect(t, "remind:7")
+	})
+}
