@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -35,13 +36,31 @@ func (r *run) start(ctx context.Context) error {
 		if err := r.migrate(ctx); err != nil {
 			return err
 		}
-		return r.checkParts(ctx)
+		if err := r.checkParts(ctx); err != nil {
+			return err
+		}
+		return r.checkSources(ctx)
 	})
 	if err == nil && ctx.Err() == nil {
 		r.log.InfoContext(ctx, "service started")
 		close(r.started)
 	}
 	return err
+}
+
+// checkSources runs before any part does. A database that refuses the buckets of a source may be
+// the wrong one, and hold the timers and events of another service.
+func (r *run) checkSources(ctx context.Context) error {
+	for i, in := range r.inboxes {
+		source := r.cfg.Consumers[i].Source
+		if source == nil {
+			continue
+		}
+		if err := control.Of[control.Inbox](in).CheckSource(ctx, source); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *run) migrate(ctx context.Context) error {

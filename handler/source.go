@@ -17,6 +17,9 @@ import (
 // Run must not acknowledge a message before its Settled was called. It must
 // redeliver a returned message: immediately if possible, otherwise through the
 // broker's redelivery.
+//
+// To wrap a source, embed its concrete type. An embedded Source hides its other
+// methods, such as those of [Pauser]; for Kafka and RabbitMQ, the inbox then warns.
 type Source interface {
 	Run(ctx context.Context, sink Sink) error
 }
@@ -121,6 +124,9 @@ type OrderedSource interface {
 // cannot fix an error for which [IsPermanent] is true. After any other error
 // the broker may or may not have the message; publish it again under the same
 // id. Publish is safe for concurrent use.
+//
+// To wrap a publisher, embed its concrete type. An embedded Publisher hides its
+// limits, its Close, and the destination by which relays notice that they disagree.
 type Publisher interface {
 	Publish(ctx context.Context, msgs []*Message) []error
 }

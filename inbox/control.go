@@ -22,6 +22,7 @@ type controlled = control.Handle[control.Inbox]
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
 		SharePermits: in.sharePermits,
+		CheckSource:  in.checkSource,
 		Consume:      in.consumeOnly,
 		Flush:        in.flush,
 		EndDrain:     sync.OnceFunc(func() { close(in.drainEnded) }),

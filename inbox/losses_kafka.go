@@ -65,14 +65,11 @@ func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 // AdmitBuckets implements [buckets.Sink]. An outage does not keep the source from starting,
 // because [tracker.Sync] repeats the check before the first delivery. Shadow mode has no Sync.
 func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error {
-	in := r.in
-	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
-	defer cancel()
-	err := buckets.NewStore(in.cfg.Schema).Admit(timed, in.watched, in.consumer, configured)
-	if errors.Is(err, buckets.ErrRefused) || sqlstate.Is(err, sqlstate.Forbidden) || in.cfg.Shadow {
-		return unlessEnded(ctx, err)
+	err := r.in.admitBuckets(ctx, configured)
+	if errors.Is(err, ErrOutage) && !r.in.cfg.Shadow {
+		return nil
 	}
-	return nil
+	return unlessEnded(ctx, err)
 }
 
 // Deliver implements [lostcommits.Tracker].

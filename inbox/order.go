@@ -29,17 +29,6 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 	return nil
 }
 
-// NeedsOrder implements [control.Consumer].
-func (r *run) NeedsOrder() bool { return r.in.cfg.Ordering == Strict }
-
-// AlarmUnordered implements [control.Consumer].
-func (r *run) AlarmUnordered(subject string, cause error) (end func()) {
-	if r.in.cfg.Ordering == PerKey {
-		return func() {}
-	}
-	return r.in.activity.Alarm(activity.Unordered, subject, cause)
-}
-
 // noteKey records whether a processed message had a key, if the ordering needs one.
 func (t *task) noteKey(ctx context.Context) {
 	in := t.in

@@ -60,7 +60,11 @@ type run struct {
 //
 // Run returns the error of a start check or of the source.
 func (in *Inbox) Run(ctx context.Context, src handler.Source) error {
-	return in.consume(ctx, src, func(ctx context.Context) { in.work(ctx, func(context.Context, Event) {}) })
+	return in.consume(ctx, src, func(ctx context.Context) {
+		if in.awaitBuckets(ctx, src) {
+			in.work(ctx, func(context.Context, Event) {})
+		}
+	})
 }
 
 // consume handles the messages of src. It runs beside for as long as the source runs.
@@ -81,7 +85,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	helpers.Go(func() { beside(consuming) })
 	pauser, _ := src.(handler.Pauser)
 	var err error
-	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, r), r) })
+	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, in.linkTo(src)), r) })
 	if err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}

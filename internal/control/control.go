@@ -18,6 +18,10 @@ type Inbox struct {
 	// before the inbox is used.
 	SharePermits func(permits *semaphore.Weighted)
 
+	// CheckSource returns the error for which Run would refuse src: its order or its buckets. It asks
+	// no broker. The error wraps inbox.ErrOutage if the database has not decided.
+	CheckSource func(ctx context.Context, src handler.Source) error
+
 	// Consume is Run without the job of Work. The worker of Run would stop with the source,
 	// and no other worker could start until its slowest handler has ended.
 	Consume func(ctx context.Context, src handler.Source) error

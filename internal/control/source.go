@@ -1,6 +1,10 @@
 package control
 
-import "context"
+import (
+	"context"
+
+	"github.com/semel-go/semel/handler"
+)
 
 // SourceDownError is the error of a source's method Backlog while the source cannot get all
 // its messages. Any other error of that method says only that the count has failed.
@@ -15,6 +19,7 @@ func (e *SourceDownError) Unwrap() error { return e.Err }
 type Consumer interface {
 	NeedsOrder() bool
 	AlarmUnordered(subject string, cause error) (end func())
+	WarnIfHidden(ctx context.Context, src handler.Source)
 }
 
 type consumerKey struct{}
@@ -38,4 +43,11 @@ func AlarmUnordered(ctx context.Context, subject string, cause error) (end func(
 		return c.AlarmUnordered(subject, cause)
 	}
 	return func() {}
+}
+
+// WarnIfHidden logs the abilities of src that a wrapper hides from its inbox. A source calls it when it starts.
+func WarnIfHidden(ctx context.Context, src handler.Source) {
+	if c, ok := ctx.Value(consumerKey{}).(Consumer); ok {
+		c.WarnIfHidden(ctx, src)
+	}
 }

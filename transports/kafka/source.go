@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
 var (
@@ -23,9 +24,14 @@ var (
 // errAlreadyRunning is returned by [Source.Run] when another Run has not ended.
 var errAlreadyRunning = errors.New("source is already running: create one source for each Run")
 
+// declared lets an inbox check the buckets before it runs any timer.
+type declared = buckets.Declaration
+
 // Source consumes Kafka topics as one member of a consumer group. Create one
 // with [NewSource]. It is safe for concurrent use.
 type Source struct {
+	declared
+
 	config SourceConfig
 	opts   []kgo.Opt
 	paused atomic.Bool
@@ -67,6 +73,7 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 		config.Group = config.Buckets.owned().Group(config.Group)
 	}
 	return &Source{
+		declared:      buckets.Declare(config.Buckets.owned(), config.validate()),
 		config:        config,
 		opts:          slices.Clone(opts),
 		recommitAfter: recommitDelay,
@@ -86,6 +93,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	if err := s.config.validate(); err != nil {
 		return fmt.Errorf("consume from Kafka: %w", err)
 	}
+	control.WarnIfHidden(ctx, s)
 	err := s.run(ctx, sink)
 	if err != nil {
 		return fmt.Errorf("consume topics %q as group %q: %w", s.config.Topics, s.config.Group, err)

@@ -25,10 +25,10 @@ const (
 )
 
 // run is one call of [Recorder.Attend].
-type run struct{ source backlogSource }
+type run struct{ source BacklogSource }
 
-// backlogSource is a source that knows the number of messages in each of its queues or partitions.
-type backlogSource interface {
+// BacklogSource is a source that knows the number of messages in each of its queues or partitions.
+type BacklogSource interface {
 	Backlog(ctx context.Context) (map[string]int64, error)
 }
 
@@ -47,7 +47,7 @@ func (r *Recorder) Attend(source any) (leave func()) {
 		return func() {}
 	}
 	this := &run{}
-	this.source, _ = source.(backlogSource)
+	this.source, _ = source.(BacklogSource)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.runs[this], r.hasRun = true, true

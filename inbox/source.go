@@ -1,0 +1,115 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/buckets"
+)
+
+// checkSource is [control.Inbox.CheckSource].
+func (in *Inbox) checkSource(ctx context.Context, src handler.Source) error {
+	err := in.checkOrder(src)
+	if err == nil {
+		err = in.checkBuckets(ctx, src)
+	}
+	if err != nil {
+		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
+	}
+	return nil
+}
+
+func (in *Inbox) checkBuckets(ctx context.Context, src handler.Source) error {
+	owned, known, err := buckets.Declared(src)
+	if !known || err != nil {
+		return err
+	}
+	return in.admitBuckets(ctx, owned)
+}
+
+// admitBuckets returns an error unless the database owns the range. It wraps [ErrOutage] if the
+// database has not decided.
+func (in *Inbox) admitBuckets(ctx context.Context, configured buckets.Range) error {
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	err := buckets.NewStore(in.cfg.Schema).Admit(ctx, in.watched, in.consumer, configured)
+	if err == nil || errors.Is(err, buckets.ErrRefused) || sqlstate.Is(err, sqlstate.Forbidden) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrOutage, err)
+}
+
+// awaitBuckets waits until the database has admitted the source, because it may hold the timers of
+// other buckets. It reports false when ctx ends. A refused source ends it, with the same error.
+func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
+	for n := 1; in.checkBuckets(ctx, src) != nil; n++ {
+		if !sleep(jitter.Draw(in.cfg.QuickDelay, in.cfg.OutageMaxDelay, n), ctx.Done()) {
+			return false
+		}
+	}
+	return true
+}
+
+// sourceLink is the [control.Consumer] of one source.
+type sourceLink struct {
+	// given is the source that the inbox runs. It may wrap the one that uses the link.
+	given handler.Source
+
+	ordering Ordering
+	activity *activity.Recorder
+	log      *slog.Logger
+
+	// warned is needed because a wrapper may restart its source.
+	warned sync.Once
+}
+
+func (in *Inbox) linkTo(src handler.Source) *sourceLink {
+	return &sourceLink{given: src, ordering: in.cfg.Ordering, activity: in.activity, log: in.log()}
+}
+
+func (l *sourceLink) NeedsOrder() bool { return l.ordering == Strict }
+
+func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
+	if l.ordering == PerKey {
+		return func() {}
+	}
+	return l.activity.Alarm(activity.Unordered, subject, cause)
+}
+
+func (l *sourceLink) WarnIfHidden(ctx context.Context, src handler.Source) {
+	var off []string
+	if hides[handler.Pauser](l.given, src) {
+		off = append(off, "the pause during an outage")
+	}
+	if hides[handler.RecallingPauser](l.given, src) {
+		off = append(off, "the use of held messages as trials")
+	}
+	if hides[activity.BacklogSource](l.given, src) {
+		off = append(off, "the alarms for the broker's lag and outages")
+	}
+	owned, _, _ := buckets.Declared(src)
+	if _, known, _ := buckets.Declared(l.given); !known && !owned.IsZero() {
+		off = append(off, "the check of the buckets before timers run")
+	}
+	if len(off) > 0 {
+		l.warned.Do(func() {
+			l.log.WarnContext(ctx, "a wrapper hides the source's methods: safety checks are off",
+				slog.String("wrapper", fmt.Sprintf("%T", l.given)), slog.String("off", strings.Join(off, "; ")))
+		})
+	}
+}
+
+// hides reports whether src has an ability that its wrapper lacks.
+func hides[Ability any](wrapper, src handler.Source) bool {
+	_, has := src.(Ability)
+	_, shows := wrapper.(Ability)
+	return has && !shows
+}
