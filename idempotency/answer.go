@@ -62,6 +62,7 @@ func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*respo
 	if found != nil {
 		return found.replay(ctx, k.cfg.Codec)
 	}
+	k.warnings.check(ctx, req, resp)
 	t.cause.Committed()
 	return resp, nil
 }

@@ -35,6 +35,8 @@ type Keys struct {
 	sql     sqlfiles.Set
 	barrier *durable.Barrier
 
+	warnings warnings
+
 	// permits has one unit for each of Config.MaxConcurrent.
 	permits *semaphore.Weighted
 
@@ -54,8 +56,9 @@ func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 	if err := errors.Join(dedup.CheckConsumer(api), cfg.validate()); err != nil {
 		return nil, fmt.Errorf("make the idempotency keys of %.64q: %w", api, err)
 	}
+	log := cfg.Logger.With(slog.String("api", api))
 	return &Keys{
-		api: api, cfg: cfg, log: cfg.Logger.With(slog.String("api", api)),
+		api: api, cfg: cfg, log: log, warnings: warnings{log: log},
 		pool: primary.Watch(pool), sql: sqlfiles.Load(queryFiles, cfg.Schema),
 		barrier: durable.NewBarrier(pool, endTimeout), permits: semaphore.NewWeighted(int64(cfg.MaxConcurrent)),
 	}, nil
@@ -72,6 +75,9 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // client then gets the response of h if its status is at least 400, or else 500 or 503. So h
 // refuses an invalid request with a 400 and an error, and the client may correct it under the
 // same key. A panic rolls back, and continues to the server.
+//
+// h must also return an error with a temporary refusal: 408, 425, 429, or any 4xx with
+// Retry-After. Otherwise each repeat gets that refusal, and the log warns once for each route.
 //
 // # The transaction
 //
@@ -96,6 +102,10 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // w buffers the response, so h cannot flush, hijack, or send trailers or a 1xx status.
 // Its headers start empty. Those of outer middleware are not stored, and h overrides them,
 // except that Vary and Set-Cookie add up. Set-Cookie is sent with the first response only.
+//
+// h must answer through w. The writer of a framework's context would answer before the commit,
+// and a repeat would get an empty 200. If h commits without writing to w, the log warns once
+// for each route. Routes are told apart by [http.Request.Pattern].
 func (k *Keys) Handler(h func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error) http.Handler {
 	if h == nil {
 		panic("idempotency: handler is nil")

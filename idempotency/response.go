@@ -12,6 +12,9 @@ type response struct {
 	status int
 	header http.Header
 	body   []byte
+
+	// implicit is set if the handler wrote neither a status nor a body.
+	implicit bool
 }
 
 // problem returns an answer in the format of RFC 9457.
@@ -95,6 +98,7 @@ func (w *recorder) Write(p []byte) (int, error) {
 
 // finish returns the response, or an error if it is too large. A handler may ignore that of Write.
 func (w *recorder) finish() (*response, error) {
+	w.written.implicit = w.written.status == 0
 	w.WriteHeader(http.StatusOK)
 	resp := w.written
 	return &resp, w.checkSize()
