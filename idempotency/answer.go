@@ -27,8 +27,9 @@ const (
 func (k *Keys) answer(w http.ResponseWriter, r *http.Request, h handlerFunc) *response {
 	ctx, cancel := context.WithTimeout(r.Context(), k.cfg.Timeout)
 	defer cancel()
-	req, err := k.read(ctx, w, r)
-	if err != nil {
+	req := &request{original: r}
+	defer req.removeUploads()
+	if err := k.read(ctx, w, req); err != nil {
 		return k.failure(ctx, r, err)
 	}
 	for n := 1; ; n++ {

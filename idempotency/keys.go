@@ -79,6 +79,16 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // h must also return an error with a temporary refusal: 408, 425, 429, or any 4xx with
 // Retry-After. Otherwise each repeat gets that refusal, and the log warns once for each route.
 //
+// # The request
+//
+// Each run of h gets its own copy of the request. The temporary files of a form that h parses
+// are removed before the response is sent.
+//
+// Outer middleware may parse a form, as a CSRF check does. Requests are then compared by the
+// form's fields and files. Middleware that reads the body in any other way must restore it, or
+// the request fails with 500. That check cannot notice a partial read, or a read of a body
+// without Content-Length: only the remaining bytes are compared then.
+//
 // # The transaction
 //
 // tx has the pool's default isolation level. After a serialization failure or a deadlock, h
@@ -99,7 +109,7 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 //
 // # The response
 //
-// w buffers the response, so h cannot flush, hijack, or send trailers or a 1xx status.
+// w buffers the response, so h cannot flush, hijack, set deadlines, or send trailers or a 1xx status.
 // Its headers start empty. Those of outer middleware are not stored, and h overrides them,
 // except that Vary and Set-Cookie add up. Set-Cookie is sent with the first response only.
 //

@@ -19,10 +19,16 @@ import (
 // A key and a scope are stored whole, so both must fit into an index entry.
 const maxKey, maxScope = 255, 255
 
-// request is a request whose body has arrived.
+// request is an HTTP request, with the values that all its attempts share.
 type request struct {
 	original *http.Request
 	body     []byte
+
+	// form stands for the body, if outer middleware has consumed that by parsing a form.
+	form []byte
+
+	// copies are the requests that the application has got.
+	copies []*http.Request
 
 	key   string
 	scope []byte
@@ -32,29 +38,35 @@ type request struct {
 	fingerprint dedup.ID
 }
 
-func (k *Keys) read(ctx context.Context, w http.ResponseWriter, r *http.Request) (*request, error) {
-	key, ok := parseKey(r.Header.Values("Idempotency-Key"))
-	if !ok {
-		return nil, refuse(http.StatusBadRequest, fmt.Sprintf("Send one Idempotency-Key header with 1 to %d printable ASCII characters.", maxKey))
-	}
-	body, err := readBody(ctx, w, r, int64(k.cfg.MaxBody))
+// read completes req from its original.
+func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (err error) {
+	r := req.original
+	req.key, err = parseKey(r.Header.Values("Idempotency-Key"))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	req := &request{original: r, body: body, key: key}
+	req.body, err = readBody(ctx, w, r, int64(k.cfg.MaxBody))
+	if errors.Is(err, errConsumed) {
+		req.form, err = describeForm(r, int64(k.cfg.MaxBody))
+	}
+	if err != nil {
+		return err
+	}
 	req.scope = []byte(k.cfg.Scope(req.copy(ctx)))
 	if len(req.scope) == 0 || len(req.scope) > maxScope {
-		return nil, fmt.Errorf("the result of Scope has %d bytes, but needs 1 to %d: authenticate requests before this handler", len(req.scope), maxScope)
+		return fmt.Errorf("the result of Scope has %d bytes, but needs 1 to %d: authenticate requests before this handler", len(req.scope), maxScope)
 	}
-	target := cmp.Or(r.RequestURI, r.URL.RequestURI()) // a router may have stripped a prefix from the URL
-	req.fingerprint = dedup.HashID([]byte(r.Method), []byte(target), body)
-	return req, nil
+	req.fingerprint = req.defaultFingerprint()
+	return nil
 }
 
 // copy returns the request with ctx and an unread body.
 func (req *request) copy(ctx context.Context) *http.Request {
 	r := req.original.Clone(ctx)
-	r.Body = io.NopCloser(bytes.NewReader(req.body))
+	if r.Body != http.NoBody {
+		r.Body = io.NopCloser(bytes.NewReader(req.body))
+	}
+	req.copies = append(req.copies, r)
 	return r
 }
 
@@ -67,20 +79,27 @@ func routeOf(r *http.Request) string {
 var quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
 
 // parseKey accepts a key with quotes, as the IETF's draft writes it, and without, as most clients do.
-func parseKey(values []string) (key string, ok bool) {
+func parseKey(values []string) (key string, err error) {
 	if len(values) != 1 || len(values[0]) > 2*maxKey+2 {
-		return "", false
+		return "", invalidKey()
 	}
 	key = values[0]
 	if strings.HasPrefix(key, `"`) {
 		parts := quotedKey.FindStringSubmatch(key)
 		if parts == nil {
-			return "", false
+			return "", invalidKey()
 		}
 		key = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(parts[1])
 	}
 	unprintable := strings.ContainsFunc(key, func(c rune) bool { return c < ' ' || c > '~' })
-	return key, key != "" && len(key) <= maxKey && !unprintable
+	if key == "" || len(key) > maxKey || unprintable {
+		return "", invalidKey()
+	}
+	return key, nil
+}
+
+func invalidKey() error {
+	return refuse(http.StatusBadRequest, fmt.Sprintf("Send one Idempotency-Key header with 1 to %d printable ASCII characters.", maxKey))
 }
 
 func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
@@ -96,13 +115,14 @@ func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit
 		return nil, bodyTooLarge(tooLarge.Limit) // outer middleware may have a lower limit
 	}
 	switch {
+	case errors.Is(err, http.ErrBodyReadAfterClose):
+		return nil, errConsumed
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, refuse(http.StatusRequestTimeout, "The body did not arrive in time.")
 	case err != nil:
 		return nil, refuse(http.StatusBadRequest, "The body is incomplete.")
 	case len(body) == 0 && (r.ContentLength > 0 || len(r.PostForm) > 0 || r.MultipartForm != nil):
-		// All bodies would look the same, so another request would get the first one's response.
-		return nil, errors.New("outer middleware has read the body: it must restore Request.Body")
+		return nil, errConsumed
 	}
 	return body, nil
 }

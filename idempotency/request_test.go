@@ -156,3 +156,30 @@ func TestRequest_FrozenHandler(t *testing.T) {
 	require.Equal(t, second.replayed(), post(other, "k"))
 	require.Equal(t, 1, b.count(t, "orders"))
 }
+
+// The handler's copy shows all that the server and the router have added to the request.
+// It lacked the value by which a handler knows that an optional body is absent.
+func TestRequest_AsWithoutKeys(t *testing.T) {
+	t.Parallel()
+
+	b, mux := setup(t), http.NewServeMux()
+	mux.Handle("POST /{kind}", b.keys(t, idempotency.Config{}).Handler(func(w http.ResponseWriter, r *http.Request, _ pgx.Tx) error {
+		_, hasServer := r.Context().Value(http.ServerContextKey).(*http.Server)
+		fmt.Fprintf(w, "%s server=%t empty=%t trailer=%s", r.PathValue("kind"), hasServer, r.Body == http.NoBody, r.Trailer.Get("Checksum"))
+		return nil
+	}))
+	server := listen(t, mux)
+	empty, chunked := newRequest("a", ""), newRequest("b", "a book")
+	empty.Body = http.NoBody
+	chunked.ContentLength, chunked.Trailer = -1, http.Header{"Checksum": {"42"}}
+	chunked.Header.Set("Expect", "100-continue")
+
+	for want, r := range map[string]*http.Request{
+		"orders server=true empty=true trailer=":    empty,
+		"orders server=true empty=false trailer=42": chunked,
+	} {
+		a, err := send(server, r)
+		require.NoError(t, err)
+		require.Equal(t, want, a.Body)
+	}
+}

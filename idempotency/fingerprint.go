@@ -1,0 +1,22 @@
+package idempotency
+
+import (
+	"cmp"
+
+	"github.com/semel-go/semel/dedup"
+)
+
+// defaultFingerprint is stored, and processes of all releases compare it. So its formula never changes.
+func (req *request) defaultFingerprint() dedup.ID {
+	if req.form != nil {
+		return req.hash([]byte("form"), req.form)
+	}
+	return req.hash(req.body)
+}
+
+// hash returns a hash of the method, the path, the query and content.
+func (req *request) hash(content ...[]byte) dedup.ID {
+	r := req.original
+	target := cmp.Or(r.RequestURI, r.URL.RequestURI()) // a router may have stripped a prefix from the URL
+	return dedup.HashID(append([][]byte{[]byte(r.Method), []byte(target)}, content...)...)
+}
