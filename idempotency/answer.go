@@ -30,7 +30,7 @@ func (k *Keys) answer(w http.ResponseWriter, r *http.Request, h handlerFunc) *re
 	req := &request{original: r}
 	defer req.removeUploads()
 	if err := k.read(ctx, w, req); err != nil {
-		return k.failure(ctx, r, err)
+		return k.failure(ctx, req, err)
 	}
 	for n := 1; ; n++ {
 		resp, err := k.attempt(ctx, req, h)
@@ -38,11 +38,11 @@ func (k *Keys) answer(w http.ResponseWriter, r *http.Request, h handlerFunc) *re
 			return resp
 		}
 		if !sqlstate.IsCollision(err) || n == maxAttempts {
-			return k.failure(ctx, r, err)
+			return k.failure(ctx, req, err)
 		}
 		select {
 		case <-ctx.Done():
-			return k.failure(ctx, r, err)
+			return k.failure(ctx, req, err)
 		case <-time.After(jitter.Draw(rerunDelay, rerunMaxDelay, n)):
 		}
 	}
@@ -90,12 +90,15 @@ func refuse(status int, detail string) error {
 }
 
 // failure returns the response for err, and logs err unless the client has caused it.
-func (k *Keys) failure(ctx context.Context, r *http.Request, err error) *response {
+func (k *Keys) failure(ctx context.Context, req *request, err error) *response {
 	const advice = "Repeat the request with the same Idempotency-Key."
-	resp := problem(http.StatusInternalServerError, advice)
-	if refusal, ok := errors.AsType[*refusalError](err); ok {
+	r, resp := req.original, problem(http.StatusInternalServerError, advice)
+	switch refusal, refused := errors.AsType[*refusalError](err); {
+	case refused:
 		resp = refusal.response
-	} else if ctx.Err() != nil || isUnavailable(err) {
+	case req.keyless: // clients and proxies repeat after a 503, which could double the effect
+		resp = problem(http.StatusInternalServerError, "The request may have taken effect. Only a request with an Idempotency-Key is safe to repeat.")
+	case ctx.Err() != nil || isUnavailable(err):
 		resp = problem(http.StatusServiceUnavailable, advice)
 	}
 	// Clients also give up during an outage. So a disconnect excuses only the error that it has caused.

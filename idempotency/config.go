@@ -25,6 +25,17 @@ type Config struct {
 	// A repeat does not reach the handler. So check permissions before [Keys.Handler].
 	Scope func(r *http.Request) string
 
+	// FallbackKey returns the key of a request without the header Idempotency-Key, or "" if it
+	// has none. It may read another header or the body. Its result follows the rules of that
+	// header. It must be safe for concurrent use. Defaults to no other source of keys.
+	FallbackKey func(r *http.Request) string
+
+	// AllowMissingKey lets a request without a key run, in a transaction like any other. Each of
+	// its repeats takes effect again, and its response is not stored. It still needs a Scope.
+	// It gets 500 in place of this package's 503, which would invite a repeat. An empty header
+	// Idempotency-Key or an invalid key still gets 400. Defaults to false.
+	AllowMissingKey bool
+
 	// Schema is the schema of Semel's tables. Defaults to [schema.Default].
 	Schema string
 

@@ -68,7 +68,7 @@ func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 
 // Handler returns a handler whose requests take effect once for each key. Every request needs
-// a key, whatever its method. It panics if h is nil.
+// a key, whatever its method, unless [Config.AllowMissingKey] is set. It panics if h is nil.
 //
 // If h returns nil and its status is below 500, its writes through tx and its response commit.
 // The response is sent afterwards. Otherwise nothing is kept, and the key is free again. The

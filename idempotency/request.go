@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
@@ -33,6 +31,9 @@ type request struct {
 	key   string
 	scope []byte
 
+	// keyless is set if the client sent no key. Its row has no response, and expires at once.
+	keyless bool
+
 	// fingerprint tells two requests with one key apart. It leaves out the headers, because
 	// a repeat may have a new token or trace.
 	fingerprint dedup.ID
@@ -41,7 +42,7 @@ type request struct {
 // read completes req from its original.
 func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (err error) {
 	r := req.original
-	req.key, err = parseKey(r.Header.Values("Idempotency-Key"))
+	req.key, err = k.headerKey(r)
 	if err != nil {
 		return err
 	}
@@ -51,6 +52,12 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	}
 	if err != nil {
 		return err
+	}
+	if req.key == "" {
+		req.key, req.keyless, err = k.otherKey(ctx, req)
+		if err != nil {
+			return err
+		}
 	}
 	req.scope = []byte(k.cfg.Scope(req.copy(ctx)))
 	if len(req.scope) == 0 || len(req.scope) > maxScope {
@@ -70,36 +77,23 @@ func (req *request) copy(ctx context.Context) *http.Request {
 	return r
 }
 
+// copyForSetting returns a copy for a function of [Config] that identifies a request. A consumed
+// body fails to read, because an empty one would give all forms the same identity.
+func (req *request) copyForSetting(ctx context.Context) *http.Request {
+	r := req.copy(ctx)
+	if req.form != nil {
+		r.Body = io.NopCloser(consumedBody{})
+	}
+	return r
+}
+
+type consumedBody struct{}
+
+func (consumedBody) Read([]byte) (int, error) { return 0, errConsumed }
+
 // routeOf names a request for operators. Its path could hold a secret.
 func routeOf(r *http.Request) string {
 	return msgrow.MakeStorable(fmt.Sprintf("%.200s", cmp.Or(r.Pattern, r.Method)))
-}
-
-// quotedKey matches a string of RFC 8941, whose only escapes are \" and \\.
-var quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
-
-// parseKey accepts a key with quotes, as the IETF's draft writes it, and without, as most clients do.
-func parseKey(values []string) (key string, err error) {
-	if len(values) != 1 || len(values[0]) > 2*maxKey+2 {
-		return "", invalidKey()
-	}
-	key = values[0]
-	if strings.HasPrefix(key, `"`) {
-		parts := quotedKey.FindStringSubmatch(key)
-		if parts == nil {
-			return "", invalidKey()
-		}
-		key = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(parts[1])
-	}
-	unprintable := strings.ContainsFunc(key, func(c rune) bool { return c < ' ' || c > '~' })
-	if key == "" || len(key) > maxKey || unprintable {
-		return "", invalidKey()
-	}
-	return key, nil
-}
-
-func invalidKey() error {
-	return refuse(http.StatusBadRequest, fmt.Sprintf("Send one Idempotency-Key header with 1 to %d printable ASCII characters.", maxKey))
 }
 
 func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {

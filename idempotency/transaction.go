@@ -87,6 +87,9 @@ func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *r
 // row returns the parameters with which claim.sql and store.sql begin.
 func (t *transaction) row() []any {
 	req, retention := t.req, int64(t.keys.cfg.Retention/time.Second)
+	if req.keyless {
+		retention = 0
+	}
 	return []any{req.key, req.scope, t.keys.api, req.fingerprint, routeOf(req.original), retention}
 }
 
@@ -148,6 +151,9 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 }
 
 func (t *transaction) store(ctx context.Context, resp *response) error {
+	if t.req.keyless {
+		resp = &response{status: resp.status}
+	}
 	content, err := msgrow.Encode(ctx, t.keys.cfg.Codec, resp.marshal())
 	if err != nil {
 		return fmt.Errorf("store the response: %w", err)

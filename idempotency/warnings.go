@@ -24,7 +24,7 @@ func (w *warnings) check(ctx context.Context, req *request, resp *response) {
 	switch {
 	case resp.implicit:
 		message = "handler committed without writing a response: write its status to the ResponseWriter that it is given"
-	case resp.invitesRepeat():
+	case resp.invitesRepeat() && !req.keyless:
 		message = "temporary refusal stored for all repeats: return an error from the handler to keep the key free"
 	default:
 		return

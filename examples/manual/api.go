@@ -47,3 +47,12 @@ func RefuseForNow(w http.ResponseWriter) error {
 	w.WriteHeader(http.StatusTooManyRequests)
 	return errors.New("too many orders")
 }
+
+// ForOldClients returns the settings of an API whose clients send another header, or no key.
+func ForOldClients(accountOf func(*http.Request) string) idempotency.Config {
+	return idempotency.Config{
+		Scope:           accountOf,
+		FallbackKey:     func(r *http.Request) string { return r.Header.Get("X-Idempotency-Key") },
+		AllowMissingKey: true, // each repeat of a request without a key takes effect again
+	}
+}
