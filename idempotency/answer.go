@@ -61,7 +61,7 @@ func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*respo
 		return nil, err
 	}
 	if found != nil {
-		return found.replay(ctx, k.cfg.Codec)
+		return found.replay(ctx, k.cfg.Codec, req.custom)
 	}
 	k.warnings.check(ctx, req, resp)
 	t.cause.Committed()

@@ -28,6 +28,8 @@ type Config struct {
 	// FallbackKey returns the key of a request without the header Idempotency-Key, or "" if it
 	// has none. It may read another header or the body. Its result follows the rules of that
 	// header. It must be safe for concurrent use. Defaults to no other source of keys.
+	//
+	// If outer middleware has parsed a form, reads of r.Body fail: use the form of r.
 	FallbackKey func(r *http.Request) string
 
 	// AllowMissingKey lets a request without a key run, in a transaction like any other. Each of
@@ -35,6 +37,17 @@ type Config struct {
 	// It gets 500 in place of this package's 503, which would invite a repeat. An empty header
 	// Idempotency-Key or an invalid key still gets 400. Defaults to false.
 	AllowMissingKey bool
+
+	// Fingerprint recognises a repeat whose body was encoded again, for example with another order
+	// of JSON fields. It returns all that matters of the body, in a fixed form of any length.
+	// Only a hash is stored. It must be safe for concurrent use. Defaults to none.
+	//
+	// Two requests with the same method, path and query match if their bodies are equal, or if
+	// their results are. So identical repeats still match after you add, change or remove the
+	// function. After an error or an empty result, the request runs and only its body counts.
+	//
+	// If outer middleware has parsed a form, reads of r.Body fail: use the form of r.
+	Fingerprint func(r *http.Request) ([]byte, error)
 
 	// Schema is the schema of Semel's tables. Defaults to [schema.Default].
 	Schema string

@@ -20,7 +20,7 @@
 //	408  the body did not arrive within Config.Timeout
 //	409  a request with this key is in progress
 //	413  the body is larger than Config.MaxBody
-//	422  the key was used with another method, path, query or body
+//	422  the key was used with another method, path, query or body; see Config.Fingerprint
 //	500  the handler or Config.Scope failed, or the stored response is unreadable
 //	503  the database is unavailable, or the time is up; the outcome may be unknown
 //

@@ -2,6 +2,7 @@ package idempotency
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/semel-go/semel/dedup"
 )
@@ -12,6 +13,18 @@ func (req *request) defaultFingerprint() dedup.ID {
 		return req.hash([]byte("form"), req.form)
 	}
 	return req.hash(req.body)
+}
+
+// customFingerprint returns the hash of the result of [Config.Fingerprint], or "" if there is none.
+func (k *Keys) customFingerprint(ctx context.Context, req *request) string {
+	if k.cfg.Fingerprint == nil || req.keyless {
+		return ""
+	}
+	content, err := k.cfg.Fingerprint(req.copyForSetting(ctx))
+	if err != nil || len(content) == 0 { // the handler answers an invalid body in its own way
+		return ""
+	}
+	return req.hash(content).String()
 }
 
 // hash returns a hash of the method, the path, the query and content.

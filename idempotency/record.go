@@ -23,20 +23,26 @@ import (
 //
 //	{"order": 42}
 
+// replayedHeader marks the response to a repeat. In the stored form, it holds the request's custom
+// fingerprint instead. Every release overwrites it, so no client sees that value.
+const replayedHeader = "Idempotent-Replayed"
+
 // errDamaged has no detail, because a response is as confidential as a payload.
 var errDamaged = errors.New("the stored response is damaged")
 
 // record is the row of an earlier request with the same key.
 type record struct {
+	// sameRequest is set if the default fingerprints are equal.
 	sameRequest bool
-	status      int
-	content     msgrow.Payload
+
+	status  int
+	content msgrow.Payload
 }
 
-// replay returns the answer to a later request.
-func (r *record) replay(ctx context.Context, codec handler.Codec) (*response, error) {
-	if !r.sameRequest {
-		return nil, refuse(http.StatusUnprocessableEntity, "This Idempotency-Key was used for a request with another method, path, query or body.")
+// replay returns the answer to a later request, whose custom fingerprint may be "".
+func (r *record) replay(ctx context.Context, codec handler.Codec, custom string) (*response, error) {
+	if !r.sameRequest && custom == "" {
+		return nil, anotherRequest()
 	}
 	content, err := r.content.Decode(ctx, codec)
 	if err != nil {
@@ -46,8 +52,28 @@ func (r *record) replay(ctx context.Context, codec handler.Codec) (*response, er
 	if err != nil {
 		return nil, err
 	}
-	resp.header.Set("Idempotent-Replayed", "true")
+	if !r.sameRequest && resp.header.Get(replayedHeader) != custom {
+		return nil, anotherRequest()
+	}
+	resp.header.Set(replayedHeader, "true")
 	return resp, nil
+}
+
+func anotherRequest() error {
+	return refuse(http.StatusUnprocessableEntity, "This Idempotency-Key was used for a request with another method, path, query or body.")
+}
+
+// storedFor returns the response that the row of req holds.
+func (r *response) storedFor(req *request) *response {
+	switch {
+	case req.keyless:
+		return &response{status: r.status}
+	case req.custom == "":
+		return r
+	}
+	header := r.header.Clone()
+	header.Set(replayedHeader, req.custom)
+	return &response{status: r.status, header: header, body: r.body}
 }
 
 // marshal returns the stored form. It leaves out cookies, which are often credentials of one client.

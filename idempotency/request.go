@@ -37,6 +37,9 @@ type request struct {
 	// fingerprint tells two requests with one key apart. It leaves out the headers, because
 	// a repeat may have a new token or trace.
 	fingerprint dedup.ID
+
+	// custom is a second fingerprint, or "". A repeat needs to match only one of the two.
+	custom string
 }
 
 // read completes req from its original.
@@ -63,7 +66,7 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	if len(req.scope) == 0 || len(req.scope) > maxScope {
 		return fmt.Errorf("the result of Scope has %d bytes, but needs 1 to %d: authenticate requests before this handler", len(req.scope), maxScope)
 	}
-	req.fingerprint = req.defaultFingerprint()
+	req.fingerprint, req.custom = req.defaultFingerprint(), k.customFingerprint(ctx, req)
 	return nil
 }
 

@@ -116,7 +116,7 @@ func (t *transaction) claim(ctx context.Context) (claimed bool, err error) {
 func (t *transaction) load(ctx context.Context) (*record, error) {
 	var found record
 	var keyID pgtype.Text
-	row := t.tx.QueryRow(ctx, t.keys.sql("load"), t.req.key, t.req.scope, t.keys.api, t.req.fingerprint)
+	row := t.tx.QueryRow(ctx, t.keys.sql("load"), t.req.key, t.req.scope, t.keys.api, t.req.fingerprint, t.req.custom != "")
 	err := row.Scan(&found.sameRequest, &found.status, pgscan.Bytes(&found.content.Bytes), &keyID)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -151,10 +151,7 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 }
 
 func (t *transaction) store(ctx context.Context, resp *response) error {
-	if t.req.keyless {
-		resp = &response{status: resp.status}
-	}
-	content, err := msgrow.Encode(ctx, t.keys.cfg.Codec, resp.marshal())
+	content, err := msgrow.Encode(ctx, t.keys.cfg.Codec, resp.storedFor(t.req).marshal())
 	if err != nil {
 		return fmt.Errorf("store the response: %w", err)
 	}

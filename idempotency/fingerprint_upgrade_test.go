@@ -1,0 +1,104 @@
+package idempotency_test
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/idempotency"
+)
+
+var treeOfFa78e7c0 = flag.String("fa78e7c0", "", "the `folder` with the files of that release, from git archive")
+
+// These are rows for the body "a book". [TestFa78e7c0_SideBySide] shows that fa78e7c0 writes
+// the first and reads the second, which has the fingerprint of [ignoreCase].
+const (
+	rowColumns = `fingerprint, status, response`
+	oldRow     = `'3d991153-2445-83c8-a23b-1bdd140d1d6c', 201, E'"Content-Type" "text/plain"\n\nold order'`
+	newRow     = `'3d991153-2445-83c8-a23b-1bdd140d1d6c', 201, E'"Content-Type" "text/plain"\n` +
+		`"Idempotent-Replayed" "671391e2-762a-80b0-a044-d6668f1d2a5d"\n"Location" "/orders/1"\n\norder 1: a book'`
+)
+
+func (b *testBundle) requireRow(t *testing.T, row string) {
+	t.Helper()
+	require.Equal(t, 1, b.count(t, `responses WHERE (`+rowColumns+`) = (`+row+`)`))
+}
+
+// A deploy sets Fingerprint. Repeats of earlier requests still get their responses, and new
+// rows have the form that the remaining old processes read.
+func TestFa78e7c0_Rows(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.exec(t, `INSERT INTO responses (idempotency_key, scope, api, route, keep_until, `+rowColumns+`)
+		VALUES ('old', 'ann', 'shop', 'POST', 'infinity', `+oldRow+`)`)
+	for _, cfg := range []idempotency.Config{{Fingerprint: ignoreCase}, {}} {
+		h := b.keys(t, cfg).Handler(placeOrder)
+
+		require.Equal(t, answer{201, http.Header{"Content-Type": {"text/plain"}}, "old order", true}, post(h, "old"))
+		require.Equal(t, 422, serve(h, newRequest("old", "A BOOK")).Status)
+		require.Equal(t, "order 1: a book", post(h, "new").Body)
+	}
+	b.requireRow(t, newRow)
+	require.Equal(t, 1, b.count(t, "orders"))
+}
+
+// Processes of fa78e7c0 and of this tree get each other's repeats, with and without Fingerprint.
+func TestFa78e7c0_SideBySide(t *testing.T) {
+	t.Parallel()
+
+	if *treeOfFa78e7c0 == "" {
+		t.Skip("pass -fa78e7c0 FOLDER to build and run that release")
+	}
+	old := buildFa78e7c0(t)
+	for _, cfg := range []idempotency.Config{{Fingerprint: ignoreCase}, {}} {
+		b := setup(t)
+		h := b.keys(t, cfg).Handler(placeOrder)
+		current := func(key string) string {
+			w := httptest.NewRecorder()
+			h.ServeHTTP(w, newRequest(key, "a book"))
+			return fmt.Sprintln(w.Code, w.Header(), w.Body)
+		}
+
+		require.Equal(t, "201 map[Content-Type:[text/plain] Location:[/orders/1]] order 1: a book\n", current("new"))
+		require.Equal(t, "201 map[Content-Type:[text/plain]] old order\n", old(b, "old", "a book"))
+
+		for _, key := range []string{"new", "old"} {
+			require.Contains(t, current(key), "Idempotent-Replayed:[true]")
+			require.Equal(t, current(key), old(b, key, "a book"))
+			require.Regexp(t, "^422 ", old(b, key, "A BOOK"))
+		}
+		require.Equal(t, 2, b.count(t, "orders"))
+		b.requireRow(t, oldRow)
+		if cfg.Fingerprint != nil {
+			b.requireRow(t, newRow)
+		}
+	}
+}
+
+// buildFa78e7c0 returns a function that passes a request to a process of that release.
+func buildFa78e7c0(t *testing.T) func(b *testBundle, key, body string) string {
+	t.Helper()
+	source, err := filepath.Abs("../internal/suite/released/testdata/fa78e7c0/requests/main.go")
+	require.NoError(t, err)
+	binary := filepath.Join(t.TempDir(), "old")
+	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfFa78e7c0, "build", "-o", binary, source)
+	build.Env = append(os.Environ(), "GOWORK=off")
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	return func(b *testBundle, key, body string) string {
+		process := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, key, body)
+		process.Stderr = t.Output()
+		out, err := process.Output()
+		require.NoError(t, err)
+		return string(out)
+	}
+}
