@@ -39,6 +39,7 @@ type Config struct {
 
 	// Telemetry, if set, reports all consumers, their gates and all relays. Do not also pass it
 	// to [inbox.Observers] for one of these consumers: it would count each event twice.
+	// The telemetry modules also count the requests of each idempotency.Keys whose Run is a task.
 	Telemetry Telemetry
 
 	// Logger is also the default of the parts. Defaults to [slog.Default].

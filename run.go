@@ -89,7 +89,7 @@ func (s *Service) newRun(ctx context.Context) *run {
 		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
 	}
 	lasting := context.WithoutCancel(ctx)
-	r.intake = newStage(control.WithPermits(ctx, s.pool, s.permits), r.fail)
+	r.intake = newStage(control.WithPermits(control.WithAPIs(ctx, s.apis), s.pool, s.permits), r.fail)
 	r.working = newStage(lasting, r.fail)
 	r.relaying = newStage(lasting, r.fail)
 	r.closing = newStage(lasting, r.fail)

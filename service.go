@@ -27,6 +27,9 @@ type Service struct {
 	// permits has one unit for each connection that handlers may hold.
 	permits *semaphore.Weighted
 
+	// apis holds the counts of the idempotency keys whose Run is a task.
+	apis *control.APIs
+
 	// run is nil until Run is called.
 	run atomic.Pointer[run]
 
@@ -46,7 +49,7 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 		return nil, errors.New("make service: pool is nil")
 	}
 	maxConns := pool.Config().MaxConns
-	s := &Service{pool: pool, cfg: cfg.withDefaults(maxConns)}
+	s := &Service{pool: pool, cfg: cfg.withDefaults(maxConns), apis: &control.APIs{}}
 	errs := []error{s.cfg.validate()}
 	for _, c := range s.cfg.Consumers {
 		in, err := inbox.New(pool, c.Name, c.Handler, observed(c.Config, cfg.Telemetry))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -49,15 +50,17 @@ func traced(publisher handler.Publisher, t Telemetry) handler.Publisher {
 	return wrapper.Publisher(publisher)
 }
 
-// addParts passes all consumers and relays to t, which may be nil.
+// addParts passes all consumers and relays to t, which may be nil. Through them, t finds the APIs.
 func (s *Service) addParts(t Telemetry) {
 	if t == nil {
 		return
 	}
 	for _, in := range s.inboxes {
+		control.Of(in).APIs = s.apis
 		t.AddConsumer(in)
 	}
 	for _, relay := range s.relays {
+		control.Of(relay).APIs = s.apis
 		t.AddRelay(relay)
 	}
 }

@@ -23,26 +23,43 @@ const (
 	rerunDelay, rerunMaxDelay = 5 * time.Millisecond, 250 * time.Millisecond
 )
 
-// answer is the way of a request. It holds no connection while it waits for the client.
-func (k *Keys) answer(w http.ResponseWriter, r *http.Request, h handlerFunc) *response {
+// serve is the way of a request. It holds no connection while it waits for the client.
+func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), k.cfg.Timeout)
 	defer cancel()
 	req := &request{original: r}
 	defer req.removeUploads()
+	outcome := &k.requests.Failed // also after a panic
+	defer func() { outcome.Add(1) }()
+
+	resp, err := k.answer(ctx, w, req, h)
+	switch {
+	case err != nil:
+		resp = k.failure(ctx, req, err)
+		if resp.status < http.StatusInternalServerError {
+			outcome = &k.requests.Refused
+		}
+	case resp.replayed:
+		outcome = &k.requests.Repeated
+	default:
+		outcome = &k.requests.Ran
+	}
+	resp.send(w)
+}
+
+// answer reads the request, and repeats its transaction while that collides with others.
+func (k *Keys) answer(ctx context.Context, w http.ResponseWriter, req *request, h handlerFunc) (*response, error) {
 	if err := k.read(ctx, w, req); err != nil {
-		return k.failure(ctx, req, err)
+		return nil, err
 	}
 	for n := 1; ; n++ {
 		resp, err := k.attempt(ctx, req, h)
-		if err == nil {
-			return resp
-		}
 		if !sqlstate.IsCollision(err) || n == maxAttempts {
-			return k.failure(ctx, req, err)
+			return resp, err
 		}
 		select {
 		case <-ctx.Done():
-			return k.failure(ctx, req, err)
+			return nil, err
 		case <-time.After(jitter.Draw(rerunDelay, rerunMaxDelay, n)):
 		}
 	}

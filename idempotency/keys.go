@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
@@ -36,6 +37,7 @@ type Keys struct {
 	barrier *durable.Barrier
 
 	warnings warnings
+	requests control.Requests
 
 	// permits has one unit for each of Config.MaxConcurrent.
 	permits *semaphore.Weighted
@@ -58,7 +60,7 @@ func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 	}
 	log := cfg.Logger.With(slog.String("api", api))
 	return &Keys{
-		api: api, cfg: cfg, log: log, warnings: warnings{log: log},
+		api: api, cfg: cfg, log: log, warnings: warnings{log: log}, requests: control.Requests{API: api},
 		pool: primary.Watch(pool), sql: sqlfiles.Load(queryFiles, cfg.Schema),
 		barrier: durable.NewBarrier(pool, endTimeout), permits: semaphore.NewWeighted(int64(cfg.MaxConcurrent)),
 	}, nil
@@ -82,7 +84,7 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // # The request
 //
 // Each run of h gets its own copy of the request. The temporary files of a form that h parses
-// are removed before the response is sent.
+// are removed when the request ends.
 //
 // Outer middleware may parse a form, as a CSRF check does. Requests are then compared by the
 // form's fields and files. Middleware that reads the body in any other way must restore it, or
@@ -120,7 +122,7 @@ func (k *Keys) Handler(h func(w http.ResponseWriter, r *http.Request, tx pgx.Tx)
 	if h == nil {
 		panic("idempotency: handler is nil")
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { k.answer(w, r, h).send(w) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { k.serve(w, r, h) })
 }
 
 // HandlerSQL is [Keys.Handler] for database/sql. tx follows the rules of package [sqltx].

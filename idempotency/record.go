@@ -56,6 +56,7 @@ func (r *record) replay(ctx context.Context, codec handler.Codec, custom string)
 		return nil, anotherRequest()
 	}
 	resp.header.Set(replayedHeader, "true")
+	resp.replayed = true
 	return resp, nil
 }
 

@@ -15,6 +15,9 @@ type response struct {
 
 	// implicit is set if the handler wrote neither a status nor a body.
 	implicit bool
+
+	// replayed is set if an earlier request has stored the response.
+	replayed bool
 }
 
 // problem returns an answer in the format of RFC 9457.

@@ -28,13 +28,15 @@ const (
 // of processes may call it.
 //
 // Pass it to the Run of a semel.Service as a task. If both have the same pool, requests then take
-// turns with the service's consumers, so that together they leave 2 connections free.
+// turns with the service's consumers, so that together they leave 2 connections free. On any pool,
+// the service's Telemetry then reports the requests.
 //
 // Before its first purge, Run checks the installation. It returns an error if the schema is
 // missing, too old or too new, or if the role lacks a privilege that requests need. It
 // also refuses tables that Citus distributes. Other errors, such as an outage, are logged and retried.
 func (k *Keys) Run(ctx context.Context) error {
 	k.shared.CompareAndSwap(nil, control.Permits(ctx, k.pool.Pool))
+	control.AddAPI(ctx, &k.requests)
 	store, checked := responses.NewStore(k.cfg.Schema), false
 	for {
 		var err error

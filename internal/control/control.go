@@ -46,6 +46,9 @@ type Inbox struct {
 	// Gates are those of the inbox's settings, for the metrics. Do not change the slice.
 	Gates []*breaker.Breaker
 
+	// APIs are those of the inbox's service, or nil. Set it before the inbox is used.
+	APIs *APIs
+
 	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
 	// tests that count statements. Call it before the inbox is used.
 	ReadPauseEvery func(time.Duration)
@@ -62,6 +65,9 @@ type Inbox struct {
 type Relay struct {
 	// EndAttempts cancels all attempts to publish, now and in the future.
 	EndAttempts func()
+
+	// APIs are those of the relay's service, or nil. Set it before the relay is used.
+	APIs *APIs
 }
 
 // Handle holds controls. A part embeds it under an unexported alias, which adds nothing to its API.

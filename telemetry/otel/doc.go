@@ -106,4 +106,5 @@
 //   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
 //   - semel.backlog.broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //   - semel.consumer.refused_webhooks{consumer,status}: Webhook requests that did not get status 200.
+//   - semel.api.requests{api,outcome}: Requests to an API with idempotency keys, by outcome.
 package otel

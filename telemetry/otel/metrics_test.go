@@ -102,6 +102,8 @@ func TestMetrics_AreDocumented(t *testing.T) {
 		return in.FlushActivity(t.Context()) == nil && b.total(t, "semel.backlog.broker_lag") == 740
 	}, deadline, tick)
 	require.Eventually(t, func() bool { return b.total(t, "semel.relay.published_events") == 1 }, deadline, tick)
+	b.startAPI(t)
+	require.Eventually(t, func() bool { return b.total(t, "semel.api.requests") == 1 }, deadline, tick)
 
 	all := b.collect(t)
 

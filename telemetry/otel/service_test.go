@@ -14,8 +14,10 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
 	semelotel "github.com/semel-go/semel/telemetry/otel"
 	"github.com/semel-go/semel/transports/memory"
@@ -82,4 +84,20 @@ func limitedBreaker(t *testing.T) *breaker.Breaker {
 		require.NoError(t, resp.Body.Close())
 	}
 	return gate
+}
+
+// startAPI runs a service in a schema of its own. Its API refuses one request.
+func (b *testBundle) startAPI(t *testing.T) {
+	t.Helper()
+	db := pgtest.New(t)
+	service, err := semel.New(db.NewPool(t, 4), semel.Config{
+		Consumers: []semel.Consumer{{Name: "orders", Handler: handler.Skip, Config: inbox.Config{Schema: db.Schema}}},
+		Telemetry: b.tel, Logger: quiet(),
+	})
+	require.NoError(t, err)
+	keys, err := idempotency.New(db.Pool, "shop", idempotency.Config{Scope: func(*http.Request) string { return "ann" }, Schema: db.Schema})
+	require.NoError(t, err)
+	start(t, func(ctx context.Context) error { return service.Run(ctx, keys.Run) })
+	h := keys.Handler(func(http.ResponseWriter, *http.Request, pgx.Tx) error { return nil })
+	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/orders", nil))
 }

@@ -59,6 +59,7 @@
 //   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
 //   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests that did not get status 200.
+//   - semel_api_requests_total{api,outcome}: Requests to an API with idempotency keys, by outcome.
 //
 // The causes of a pause are database, dependency, stalled and too_old. The causes lost_commits
 // and operator have a series only while they last. A stored message is ready, taken (by a
@@ -68,6 +69,10 @@
 // A message with the outcome stored counts again with its final outcome. The duration includes
 // quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. The engine may refund
 // failed attempts when a breaker opens. Their counter then rests until new failures make up for them.
+//
+// Requests are reported once the Run of their idempotency.Keys has started as a task of the
+// service. The outcome is ran for a commit, whatever its status, and repeated for a stored
+// response. Any other 4xx is refused. A 5xx, a panic, or work that a disconnect has ended is failed.
 //
 // # Backlogs
 //

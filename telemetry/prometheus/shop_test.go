@@ -3,6 +3,8 @@ package prometheus_test
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"testing"
 	"time"
@@ -10,8 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
@@ -37,6 +41,7 @@ func startShop(t *testing.T) *semelprom.Collector {
 	s.startBilling(t)
 	s.startShipping(t)
 	s.startRelay(t)
+	s.startAPI(t)
 	return s.collector
 }
 
@@ -133,4 +138,20 @@ func (s *shop) startRelay(t *testing.T) {
 	require.NoError(t, err)
 	s.collector.AddRelay(relay)
 	start(t, relay.Run)
+}
+
+// startAPI runs a service in a schema of its own. Its API refuses one request.
+func (s *shop) startAPI(t *testing.T) {
+	t.Helper()
+	db := pgtest.New(t)
+	service, err := semel.New(db.NewPool(t, 4), semel.Config{
+		Consumers: []semel.Consumer{{Name: "orders", Handler: handler.Skip, Config: inbox.Config{Schema: db.Schema}}},
+		Telemetry: s.collector, Logger: quiet(),
+	})
+	require.NoError(t, err)
+	keys, err := idempotency.New(db.Pool, "shop", idempotency.Config{Scope: func(*http.Request) string { return "ann" }, Schema: db.Schema})
+	require.NoError(t, err)
+	start(t, func(ctx context.Context) error { return service.Run(ctx, keys.Run) })
+	h := keys.Handler(func(http.ResponseWriter, *http.Request, pgx.Tx) error { return nil })
+	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/orders", nil))
 }

@@ -56,6 +56,8 @@ const (
 	ScheduledTimers
 
 	BreakerRateLimited
+
+	APIRequests
 )
 
 // Kind says how a value changes, and how the values of one series combine.
@@ -137,6 +139,8 @@ func Catalogue() []Definition {
 		ScheduledTimers: {"semel.timers.scheduled", Gauge, consumer, "Timers that are not due yet, up to 100,000. They are no backlog."},
 
 		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Admitted calls that met a rate limit."},
+
+		APIRequests: {"semel.api.requests", Counter, []string{"api", "outcome"}, "Requests to an API with idempotency keys, by outcome."},
 	}
 }
 

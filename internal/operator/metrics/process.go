@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Process reads the consumers, relays and breakers of this process. It does no I/O. The
+// Process reads the consumers, relays, APIs and breakers of this process. It does no I/O. The
 // zero value is ready. It is safe for concurrent use.
 type Process struct {
 	kinds, breakerNames Labels
@@ -99,6 +99,29 @@ func (p *Process) Read(s *Snapshot) {
 	for _, stats := range breakerStats(consumers, breakers, lists) {
 		p.readBreaker(s, stats)
 	}
+	for requests := range apisOf(consumers, relays) {
+		s.add(APIRequests, float64(requests.Ran.Load()), requests.API, "ran")
+		s.add(APIRequests, float64(requests.Repeated.Load()), requests.API, "repeated")
+		s.add(APIRequests, float64(requests.Refused.Load()), requests.API, "refused")
+		s.add(APIRequests, float64(requests.Failed.Load()), requests.API, "failed")
+	}
+}
+
+// apisOf returns a set, because each part of a service lists all its APIs.
+func apisOf(consumers []*inbox.Inbox, relays []*outbox.Relay) map[*control.Requests]bool {
+	apis := make(map[*control.Requests]bool)
+	add := func(list *control.APIs) {
+		for _, requests := range list.All() {
+			apis[requests] = true
+		}
+	}
+	for _, in := range consumers {
+		add(control.Of(in).APIs)
+	}
+	for _, r := range relays {
+		add(control.Of(r).APIs)
+	}
+	return apis
 }
 
 // breakerStats has each gate once. A gate may also have been added, or belong to a transport's

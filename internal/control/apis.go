@@ -1,0 +1,57 @@
+package control
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// Requests counts the requests of an API with idempotency keys, each under one outcome.
+// It is safe for concurrent use.
+type Requests struct {
+	API string
+
+	Ran, Repeated, Refused, Failed atomic.Int64
+}
+
+// APIs lists the APIs whose Run is a task of one service. The zero value is ready. It is safe
+// for concurrent use.
+//
+// A semel.Telemetry is told only of consumers and relays. So their controls point to this list,
+// which thereby also reaches released telemetry modules, and passes through a user's wrapper.
+type APIs struct {
+	// mu guards all.
+	mu  sync.Mutex
+	all []*Requests
+}
+
+// All returns the counts of each API. A nil list is empty.
+func (a *APIs) All() []*Requests {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.all)
+}
+
+type apisKey struct{}
+
+// WithAPIs passes the list of a service to its tasks.
+func WithAPIs(ctx context.Context, apis *APIs) context.Context {
+	return context.WithValue(ctx, apisKey{}, apis)
+}
+
+// AddAPI adds requests to the list that [WithAPIs] has set, if there is one. It ignores a repeat.
+func AddAPI(ctx context.Context, requests *Requests) {
+	a, ok := ctx.Value(apisKey{}).(*APIs)
+	if !ok {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !slices.Contains(a.all, requests) {
+		a.all = append(a.all, requests)
+	}
+}
