@@ -160,7 +160,7 @@ test-setup: services-up
 test-all: ## run make test-full and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
 	@SEMEL_TEST_ALL=1 $(MAKE) -k test-seeds test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium \
-		test-telemetry test-console test-migrators tidy-migrators test-install test-release \
+		test-routers test-telemetry test-console test-migrators tidy-migrators test-install test-release \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
@@ -186,6 +186,12 @@ test-peers: services-up tools ## test and lint the module of make bench-peers
 test-orm: services-up tools ## test and lint the examples for GORM, ent, bun, sqlx and sqlc
 	@$(with_services) $(call test_in,$(INTEGRATIONS)/orm)
 	@$(call check_in,$(INTEGRATIONS)/orm)
+
+# Not in make test-suites or make lint: they would download and compile Gin and Echo.
+.PHONY: test-routers
+test-routers: services-up tools ## test and lint the examples for Gin and Echo
+	@$(with_services) $(call test_in,$(INTEGRATIONS)/routers)
+	@$(call check_in,$(INTEGRATIONS)/routers)
 
 # Not in make test-suites: it would compile five broker clients and the NATS server.
 .PHONY: test-loops

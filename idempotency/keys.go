@@ -117,7 +117,8 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 //
 // h must answer through w. The writer of a framework's context would answer before the commit,
 // and a repeat would get an empty 200. If h commits without writing to w, the log warns once
-// for each route. Routes are told apart by [http.Request.Pattern].
+// for each route. Routes are told apart by [http.Request.Pattern]. The folder
+// examples/integrations/routers has adapters for Gin and Echo.
 func (k *Keys) Handler(h func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error) http.Handler {
 	if h == nil {
 		panic("idempotency: handler is nil")

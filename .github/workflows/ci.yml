@@ -31,6 +31,7 @@ jobs:
           # These targets need the internet, or do not fit into the script's time limit.
           - make test-telemetry
           - make test-orm
+          - make test-routers
           - make test-loops
           - make test-console
           - make vet-macos
