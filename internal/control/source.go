@@ -14,7 +14,7 @@ func (e *SourceDownError) Error() string { return e.Err.Error() }
 
 func (e *SourceDownError) Unwrap() error { return e.Err }
 
-// Consumer is what a source can learn from the inbox that runs it, and tell it. It travels in the
+// Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
 type Consumer interface {
 	NeedsOrder() bool

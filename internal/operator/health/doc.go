@@ -17,7 +17,7 @@
 //   - disk_full: at once, and until no write has met a full disk for 2 minutes.
 //   - stalled: at once, when the database answers but Semel's own statements keep failing.
 //   - too_old: at once, when many messages in a row are older than the retention.
-//   - unordered: at once, when a source has evidence that it does not keep the order, or when Strict has
+//   - unordered: at once, when a source has evidence that it does not keep the order. Also when Strict has
 //     processed 20 messages and none had a key. If earlier ones had keys, the rules for a routine reason of
 //     no_effect apply too. One message with a key ends it, and so does an hour without a keyless one.
 //   - no_relay: when an event has waited for 30 seconds.

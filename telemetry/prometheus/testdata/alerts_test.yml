@@ -127,10 +127,12 @@ tests:
       - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x3}
       - {series: 'semel_concerns{job="shop", kind="refused", subject="billing"}', values: _ 1 stale}
       - {series: 'semel_concerns{job="shop", kind="unwatched", subject="shipping"}', values: 1 1 stale}
+      - {series: 'semel_concerns{job="shop", kind="unordered", subject="ledger"}', values: 1 1 stale}
     promql_expr_test:
       - expr: ALERTS
         eval_time: 1m
         exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelOrderNotKept", alertstate="firing", severity="warning", job="shop", consumer="ledger"}'}
           - {value: 1, labels: 'ALERTS{alertname="SemelMessagesWithoutEffect", alertstate="firing", severity="critical", job="shop", consumer="billing", kind="refused"}'}
           - {value: 1, labels: 'ALERTS{alertname="SemelCommitsUnwatched", alertstate="firing", severity="warning", job="shop", consumer="shipping"}'}
       - expr: ALERTS
