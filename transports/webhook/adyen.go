@@ -145,7 +145,8 @@ func adyenEvents(r *Request) (events []Event) {
 // transfer, the id is type, data.id and data.sequenceNumber, which is also the version.
 // For a token, it is type and eventId. Other webhooks have no id, so it is a hash of the body.
 // The key is data.id, or else the id of the entity. That is an account holder, balance account,
-// sweep, payment instrument, card order, token, payment or merchant.
+// sweep, payment instrument, card order, token, payment, merchant, mandate, payout schedule or
+// boarded terminal. For a balance, it is the balance account and the currency, as in "BA1/EUR".
 //
 // Stable: the member data, or all of the body if the id is its hash.
 //
@@ -203,6 +204,9 @@ func adyenPlatformEvents(r *Request) []Event {
 		Type: string(body.Type), Key: data.key(string(body.Type)),
 		OccurredAt: timeOf(cmp.Or(body.Timestamp, body.CreatedAt)), Test: body.Environment == "test",
 	}
+	if e.Key == "" {
+		e.Key = adyenFamilies.key(e.Type, body.Data)
+	}
 	switch {
 	case data.ID != "" && err == nil && sequence > 0:
 		e.ID = fmt.Sprintf("%s:%s:%d", body.Type, data.ID, sequence)
@@ -215,4 +219,13 @@ func adyenPlatformEvents(r *Request) []Event {
 		e.ID = hex.EncodeToString(sum[:16])
 	}
 	return []Event{e}
+}
+
+// adyenFamilies are the webhooks whose entity only their type reveals.
+var adyenFamilies = families{
+	{"balancePlatform.mandate.", "mandate/id"},
+	{"balancePlatform.balanceAccount.balance.updated", "balanceAccountId currency"},
+	{"balancePlatform.balanceAccountPayoutSchedule.", "balanceAccountPayoutScheduleId"},
+	{"balancePlatform.balancePlatformPayoutSchedule.", "balancePlatformPayoutScheduleId"},
+	{"terminalBoarding.", "uniqueTerminalId"},
 }

@@ -33,6 +33,9 @@ var errNoField = errors.New("form must be valid and have exactly one payload fie
 // repository, or else the login of the organization. There is no version and no
 // time, so a message is never too old.
 //
+// Without either, the key names the installation, Marketplace account, sponsorship, security
+// advisory or user who revoked an authorization, as in "installation:42".
+//
 // Stable: all of the body. GitHub sends one event to several apps or hooks under one
 // id, with different bodies. The first to arrive is handled, and the others are duplicates
 // ([handler.Message.Variant]). To handle the event for each app, give each its own
@@ -106,7 +109,29 @@ func (github) read(h http.Header, body []byte) event {
 	if found.key == "" {
 		found.key = string(e.Organization.Login)
 	}
+	if found.key == "" {
+		found.key = githubEntity(found.kind, body)
+	}
 	return found
+}
+
+// githubFamilies are the events that can lack a repository and an organization.
+var githubFamilies = families{
+	{"installation", "installation/id"},
+	{"marketplace_purchase", "marketplace_purchase/account/id"},
+	{"sponsorship", "sponsorship/node_id"},
+	{"security_advisory", "security_advisory/ghsa_id"},
+	{"github_app_authorization", "sender/id"},
+}
+
+// githubEntity returns the key of such an event. It names the family, because the ids of two families can be equal.
+func githubEntity(eventType string, body []byte) string {
+	for _, f := range githubFamilies {
+		if strings.HasPrefix(eventType, f.types) {
+			return qualified(f.types+":", f.id(body))
+		}
+	}
+	return ""
 }
 
 // githubRecipient names the hook or app that a delivery is for, or returns "". The result

@@ -14,7 +14,7 @@ import (
 //
 // The message: each element of events is one, and is its payload. Id and time are id and
 // created_at. The type is resource_type and action, such as "payments.failed". The key is
-// the link to that resource. Use no version guard: each event is a change.
+// the link to that resource, which an export lacks. Use no version guard: each event is a change.
 //
 // Stable: all of the event.
 //

@@ -59,6 +59,9 @@ type PayPalConfig struct {
 // resource.id is no id of a notification: all events of one capture share it.
 // A refund has its own key, so it is not ordered with its capture.
 //
+// Without resource.id, the key is the id of the dispute, invoice, payout batch, payout item,
+// merchant or managed account. A reversed approval has the key of its order.
+//
 // Stable: all of the body.
 //
 // Each request names its certificate's URL. The preset fetches only from
@@ -163,10 +166,29 @@ func payPalEvents(r *Request) []Event {
 	if !decode(r.Body, &body) {
 		return []Event{{}}
 	}
-	return []Event{{
+	e := Event{
 		ID:         string(body.ID),
 		Type:       string(body.EventType),
 		Key:        string(body.Resource.ID),
 		OccurredAt: eventTime(string(body.CreateTime)),
-	}}
+	}
+	if e.Key == "" {
+		e.Key = payPalFamilies.key(e.Type, r.Body)
+	}
+	return []Event{e}
+}
+
+// payPalFamilies are the events without resource.id.
+var payPalFamilies = families{
+	{"CUSTOMER.DISPUTE.", "resource/dispute_id"},
+	{"RISK.DISPUTE.", "resource/dispute_id"},
+	{"INVOICING.INVOICE.", "resource/invoice/id"},
+	{"PAYMENT.PAYOUTSBATCH.", "resource/batch_header/payout_batch_id"},
+	{"PAYMENT.PAYOUTS-ITEM.", "resource/payout_item_id"},
+	{"PAYMENT.REFERENCED-PAYOUT-ITEM.", "resource/item_id"},
+	{"CHECKOUT.PAYMENT-APPROVAL.", "resource/order_id"},
+	{"MERCHANT.", "resource/merchant_id"},
+	{"CUSTOMER.MERCHANT-INTEGRATION.", "resource/merchant_id"},
+	{"CUSTOMER.MANAGED-ACCOUNT.", "resource/account_id"},
+	{"CUSTOMER.MANAGED-ACCOUNT.", "resource/payer_id"},
 }

@@ -16,6 +16,14 @@ import (
 // "one.myshopify.com/orders/42". The message keeps the header x-shopify-shop-domain.
 // X-Shopify-Event-Id is no id of a notification: several subscriptions share it, with different bodies.
 //
+// If the body has no id, the key ends with the entity's other ids, as in ".../inventory_levels/ITEM/LOCATION".
+// That holds for inventory levels, fulfillment orders, discounts, companies, listings, products of a
+// feed, payment methods, billing cycles, app charges, email consents and locales.
+// The events of a fulfillment order are changes, so use no version guard for them.
+//
+// A topic that adds a detail to an entity, such as orders/edited or returns/update, has no key.
+// With one, a version guard would skip an earlier event that holds the whole entity.
+//
 // Stable: all of the body.
 //
 // Shopify waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
@@ -49,9 +57,37 @@ func shopifyEvents(r *Request) []Event {
 		Type:       r.Header.Get("X-Shopify-Topic"),
 		OccurredAt: eventTime(r.Header.Get("X-Shopify-Triggered-At")),
 	}
-	if body.ID != "" {
-		resource, _, _ := strings.Cut(e.Type, "/")
-		e.Key = r.Header.Get("X-Shopify-Shop-Domain") + "/" + resource + "/" + string(body.ID)
+	id := string(body.ID)
+	if id == "" {
+		id = shopifyFamilies.key(e.Type, r.Body)
 	}
+	resource, _, _ := strings.Cut(e.Type, "/")
+	e.Key = qualified(r.Header.Get("X-Shopify-Shop-Domain")+"/"+resource+"/", id)
 	return []Event{e}
+}
+
+// shopifyFamilies are the topics whose body has no id.
+var shopifyFamilies = families{
+	{"app_purchases_one_time/update", "app_purchase_one_time/admin_graphql_api_id"},
+	{"app_subscriptions/update", "app_subscription/admin_graphql_api_id"},
+	{"collection_listings/", "collection_listing/collection_id"},
+	{"companies/", "admin_graphql_api_id"},
+	{"company_contact_roles/", "company_contact/admin_graphql_api_id company_location/admin_graphql_api_id company_contact_role/name"},
+	{"company_contacts/", "admin_graphql_api_id"},
+	{"company_locations/", "admin_graphql_api_id"},
+	{"customer_payment_methods/", "admin_graphql_api_id"},
+	{"customers_email_marketing_consent/", "customer_id"},
+	{"discounts/create", "admin_graphql_api_id"},
+	{"discounts/delete", "admin_graphql_api_id"},
+	{"discounts/redeemcode_", "redeem_code/id"},
+	{"discounts/update", "admin_graphql_api_id"},
+	{"fulfillment_orders/", "fulfillment_order/id"},
+	{"fulfillment_orders/", "submitted_fulfillment_order/id"},
+	{"fulfillment_orders/", "original_fulfillment_order/id"},
+	{"inventory_levels/", "inventory_item_id location_id"},
+	{"locales/", "locale"},
+	{"product_feeds/", "productFeed/id product/id"},
+	{"product_listings/", "product_listing/product_id"},
+	{"scheduled_product_listings/", "scheduled_product_listing/product_id"},
+	{"subscription_billing_cycle", "subscription_contract_id cycle_index"},
 }

@@ -36,7 +36,8 @@ const (
 // The message: the id is webhook-id, which is the same in each retry. Type,
 // time and key are the body's type, timestamp and data.id, if present, as the
 // specification recommends. The timestamp may also be a Unix time; see the
-// package documentation. There is no version.
+// package documentation. There is no version. If your sender names its entities
+// elsewhere, set [Config.Key], or its events have no order.
 //
 // Stable: all of the body.
 //

@@ -24,6 +24,10 @@ const stripeHeader = "Stripe-Signature"
 // OccurredAt is the field created. Its whole seconds cannot order events
 // reliably, so Version stays 0.
 //
+// A customer's cash balance and summary of entitlements have no id. Their key is the kind of object
+// and the customer, as in "cash_balance:cus_1". Other objects without an id have no key: an
+// upcoming invoice, a triggered alert, and the balance and the settings of your own account.
+//
 // Stable: everything but pending_webhooks, which counts the endpoints that have not
 // answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
 // each event in two shapes. The first to arrive is handled, and the copy with another
@@ -50,7 +54,8 @@ func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 
 // StripeConnect is [Stripe] for an endpoint that receives the events of connected
 // accounts. The key is the event's account, a colon, and the id of its object. An
-// event without an account has the same key as with [Stripe].
+// event without an account has the same key as with [Stripe]. The key of an account's balance,
+// balance settings or tax settings has the form "acct_1:balance:live".
 //
 // Some ids are unique only within an account: every account has the capability
 // card_payments. Under one key, a version guard would let the event of one account
@@ -137,7 +142,8 @@ func (s stripe) read(_ http.Header, body []byte) event {
 		Livemode   *bool `json:"livemode"`
 		Data       struct {
 			Object struct {
-				ID text `json:"id"`
+				ID       text `json:"id"`
+				Customer text `json:"customer"`
 			} `json:"object"`
 		} `json:"data"`
 		RelatedObject struct {
@@ -152,12 +158,34 @@ func (s stripe) read(_ http.Header, body []byte) event {
 	if found.key == "" {
 		found.key = string(e.RelatedObject.ID)
 	}
+	if found.key == "" {
+		found.key = s.singletonKey(found, string(e.Account), string(e.Data.Object.Customer))
+	}
 	if s.connect && e.Account != "" && found.key != "" {
 		found.key = string(e.Account) + ":" + found.key
 	}
 	found.keyLacksAccount = !s.connect && e.Account != ""
 	found.occurred = eventTime(string(e.Created)) // seconds, or RFC 3339 in thin events
 	return found
+}
+
+// singletonKey returns the key of an object that has no id, because its owner has only one.
+// It differs from the owner's key, or a version guard would let one supersede the other.
+func (s stripe) singletonKey(e event, account, customer string) string {
+	object := e.kind[:max(strings.LastIndexByte(e.kind, '.'), 0)]
+	switch object {
+	case "cash_balance", "entitlements.active_entitlement_summary":
+		return qualified(object+":", customer)
+	case "balance", "balance_settings", "tax.settings":
+		if !s.connect || account == "" { // the accounts of one consumer would share the key
+			return ""
+		}
+		if e.test { // a live endpoint also gets the test events of an account
+			return object + ":test"
+		}
+		return object + ":live"
+	}
+	return ""
 }
 
 func (stripe) stable(payload []byte) []byte { return withoutNumber(whole(payload), "pending_webhooks") }
