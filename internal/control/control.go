@@ -81,9 +81,18 @@ func (h Handle[T]) controls() *T { return h.held } //nolint:unused // Of calls i
 // Of returns the controls of a part.
 func Of[T Inbox | Relay](part interface{ controls() *T }) *T { return part.controls() }
 
+// inboxPart is an inbox, or a type that embeds one.
+type inboxPart interface{ controls() *Inbox }
+
+// IsInbox reports whether storer is an inbox or embeds one, which may still be nil.
+func IsInbox(storer any) bool {
+	_, ok := storer.(inboxPart)
+	return ok
+}
+
 // inboxOf returns the controls of storer if it is an inbox or embeds one, and otherwise nil.
 func inboxOf(storer any) *Inbox {
-	part, ok := storer.(interface{ controls() *Inbox })
+	part, ok := storer.(inboxPart)
 	if !ok {
 		return nil
 	}

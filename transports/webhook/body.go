@@ -13,8 +13,8 @@ import (
 func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, disposition) {
 	// Set the deadline first: net/http drains the body even of a rejected request,
 	// and would wait for a slow sender. The server clears the deadline after the
-	// last byte. Writers that do not support deadlines are tolerated.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(h.cfg.ReadTimeout))
+	// last byte.
+	h.setReadDeadline(w, r)
 	if end := h.admit(r); end != pending {
 		return nil, end
 	}
@@ -31,6 +31,19 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, disposit
 		return nil, unreadable
 	}
 	return body.Bytes(), pending
+}
+
+// setReadDeadline applies [Config.ReadTimeout]. A middleware's writer can hide the connection.
+// It then warns, unless the server has a limit of its own, or there is no server, as in a test.
+func (h *Handler) setReadDeadline(w http.ResponseWriter, r *http.Request) {
+	err := http.NewResponseController(w).SetReadDeadline(time.Now().Add(h.cfg.ReadTimeout))
+	if !errors.Is(err, http.ErrNotSupported) {
+		return
+	}
+	server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
+	if ok && server.ReadTimeout <= 0 {
+		h.warnedOfDeadline.Do(h.logReadTimeoutOff)
+	}
 }
 
 // maxPrealloc limits the memory reserved for an untrusted Content-Length.

@@ -160,6 +160,7 @@ func setup(t testing.TB, preset webhook.Preset, cfg webhook.Config) *testBundle 
 	var err error
 	b.Handler, err = webhook.NewHandler(b.store, preset, cfg)
 	require.NoError(t, err)
+	b.log.Reset() // the start warns that the store is no inbox
 	return b
 }
 

@@ -53,7 +53,7 @@ type Handler struct {
 	refused [ignored]logLimiter
 	failed  logLimiter
 
-	warnedOfAccount sync.Once
+	warnedOfAccount, warnedOfDeadline sync.Once
 }
 
 // NewHandler returns an [http.Handler] that verifies a provider's callbacks and
@@ -61,7 +61,8 @@ type Handler struct {
 // invalid settings.
 //
 // in may be nil if [Config.Accept] is set. But refused requests reach the metrics
-// and semel check only if in is an inbox, or embeds one.
+// and semel check only if in is an inbox, or embeds one. Otherwise NewHandler logs a warning.
+// So to wrap the inbox's Store, pass the inbox itself, and the wrapper as [Config.Accept].
 func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	if err := preset.check(); err != nil {
 		return nil, fmt.Errorf("create webhook handler for %s: %w", preset.named(cfg), err)
@@ -86,6 +87,9 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	}
 	if cfg.Accept == nil { // the inbox may purge before the first request arrives
 		control.AskRetention(in, preset.traits.retention)
+	}
+	if !control.IsInbox(in) {
+		h.logAlarmsOff()
 	}
 	return h, nil
 }

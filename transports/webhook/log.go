@@ -63,5 +63,14 @@ func (h *Handler) logKeyLacksAccount() {
 	h.cfg.Logger.Warn("event of a connected account has no account in its key: use webhook.StripeConnect", slog.String("endpoint", h.cfg.Endpoint))
 }
 
+func (h *Handler) logAlarmsOff() {
+	h.cfg.Logger.Warn("webhook alarms are off: pass the inbox itself to NewHandler, and a wrapper as Config.Accept", slog.String("endpoint", h.cfg.Endpoint))
+}
+
+func (h *Handler) logReadTimeoutOff() {
+	h.cfg.Logger.Warn("webhook ReadTimeout is off: give your middleware's ResponseWriter an Unwrap method, or set the server's ReadTimeout",
+		slog.String("endpoint", h.cfg.Endpoint))
+}
+
 // truncate shortens untrusted text for a log line.
 func truncate(text string) string { return text[:min(len(text), 255)] }
