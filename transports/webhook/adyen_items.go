@@ -55,7 +55,7 @@ func (n *adyenItem) id() string {
 func readAdyenItems(body []byte) (items []*adyenItem, live bool, err error) {
 	body = withoutBOM(body)
 	if !json.Valid(body) {
-		return nil, false, errMalformed
+		return nil, false, &checkError{errMalformed, "the body is not JSON"}
 	}
 	var mode string
 	var list json.RawMessage
@@ -64,11 +64,11 @@ func readAdyenItems(body []byte) (items []*adyenItem, live bool, err error) {
 	}
 	elements := json.NewDecoder(bytes.NewReader(list))
 	if open, _ := elements.Token(); open != json.Delim('[') || !elements.More() {
-		return nil, false, errUnsigned
+		return nil, false, &checkError{errUnsigned, "the body has no notificationItems: it may need AdyenPlatform"}
 	}
 	for elements.More() {
 		if len(items) == maxAdyenItems {
-			return nil, false, errTooMany
+			return nil, false, &checkError{errTooMany, "the body has too many items"}
 		}
 		var element json.RawMessage
 		if elements.Decode(&element) != nil {
@@ -110,7 +110,7 @@ func readAdyenItem(element json.RawMessage) (*adyenItem, error) {
 		return nil, err
 	}
 	if n.isAmbiguous() {
-		return nil, errMalformed
+		return nil, &checkError{errMalformed, "a signed field has a colon"}
 	}
 	return &n, nil
 }
@@ -136,7 +136,7 @@ func readMembers(object []byte, wanted ...member) error {
 	}
 	for count := 0; members.More(); count++ {
 		if count == maxAdyenMembers {
-			return errTooMany
+			return &checkError{errTooMany, "an object has too many members"}
 		}
 		token, _ := members.Token() // after an error, Decode fails too
 		name, _ := token.(string)
@@ -146,7 +146,7 @@ func readMembers(object []byte, wanted ...member) error {
 		}
 		for i := range wanted {
 			if strings.EqualFold(name, wanted[i].name) && !wanted[i].set(name, value) {
-				return errMalformed
+				return &checkError{errMalformed, "member " + wanted[i].name + " is repeated, in another case or of another kind"}
 			}
 		}
 	}

@@ -50,7 +50,7 @@ type Handler struct {
 
 	// refused limits the log of each reason for a refusal, so that a scanner's requests hide no
 	// other reason. failed limits that of storage failures.
-	refused [ignored]logLimiter
+	refused refusalLimiters
 	failed  logLimiter
 
 	warnedOfAccount, warnedOfDeadline sync.Once
@@ -101,21 +101,22 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(r.Context()), h.cfg.Timeout, errLate)
 	defer cancel()
 	body, end := h.read(w, r)
+	var signed time.Time
+	var check string
 	if end == pending {
-		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body)
+		signed, end, check = h.verify(ctx, r, body)
+	}
+	if end == pending {
+		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body, signed)
 	}
 	if end != settled { // the events of a settled request are already counted
-		h.reportRefusal(ctx, end)
+		h.reportRefusal(ctx, end, check)
 	}
 	h.answer(w, end)
 }
 
-// receive verifies a request and settles its events.
-func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte) disposition {
-	signed, end := h.verify(ctx, r, body)
-	if end != pending {
-		return end
-	}
+// receive settles the events of a verified request.
+func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, signed time.Time) (end disposition) {
 	var msgs []*handler.Message
 	dropped := control.Webhook{Reason: "the request holds no event", Routine: true}
 	for _, c := range h.callbacks(r, body) {
@@ -146,7 +147,8 @@ func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte) dis
 }
 
 // verify checks the signature and the signed time, and returns that time.
-func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (signed time.Time, end disposition) {
+// After a refusal, check names the failed check if end does not say enough.
+func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (signed time.Time, end disposition, check string) {
 	var err error
 	switch {
 	case h.hooks.verify == nil:
@@ -158,13 +160,16 @@ func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (sig
 	}
 	switch {
 	case handler.IsUnavailable(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, errLate):
-		return signed, h.notStored(ctx, "", "", fmt.Errorf("verify request: %w", err))
+		end = h.notStored(ctx, "", "", fmt.Errorf("verify request: %w", err))
 	case err != nil:
 		end = refusal(err)
+		if cause, ok := errors.AsType[*checkError](err); ok {
+			check = cause.check
+		}
 	case h.cfg.Tolerance > 0:
 		end = h.checkAge(signed)
 	}
-	return signed, end
+	return signed, end, check
 }
 
 func (h *Handler) checkAge(signed time.Time) disposition {

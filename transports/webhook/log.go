@@ -37,11 +37,40 @@ func (m *logLimiter) allow(now time.Time) (suppressed int, ok bool) {
 	return suppressed, true
 }
 
-func (h *Handler) logRefused(ctx context.Context, end disposition) {
-	if suppressed, ok := h.refused[end].allow(time.Now()); ok {
-		h.cfg.Logger.WarnContext(ctx, "webhook refused", slog.String("endpoint", h.cfg.Endpoint),
-			slog.String("reason", answers[end].text), slog.Int("more_since_last", suppressed))
+// refusalLimiters has a limiter for each reason and failed check. The zero value works.
+type refusalLimiters struct {
+	// mu guards byCause.
+	mu      sync.Mutex
+	byCause map[refusalCause]*logLimiter
+}
+
+type refusalCause struct {
+	end   disposition
+	check string
+}
+
+func (l *refusalLimiters) of(cause refusalCause) *logLimiter {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byCause == nil {
+		l.byCause = map[refusalCause]*logLimiter{}
 	}
+	if l.byCause[cause] == nil {
+		l.byCause[cause] = &logLimiter{}
+	}
+	return l.byCause[cause]
+}
+
+func (h *Handler) logRefused(ctx context.Context, end disposition, check string) {
+	suppressed, ok := h.refused.of(refusalCause{end, check}).allow(time.Now())
+	if !ok {
+		return
+	}
+	attrs := []slog.Attr{slog.String("endpoint", h.cfg.Endpoint), slog.String("reason", answers[end].text)}
+	if check != "" {
+		attrs = append(attrs, slog.String("check", check))
+	}
+	h.cfg.Logger.LogAttrs(ctx, slog.LevelWarn, "webhook refused", append(attrs, slog.Int("more_since_last", suppressed))...)
 }
 
 func (h *Handler) logNotStored(ctx context.Context, id, kind string, err error) {

@@ -78,8 +78,8 @@ type PayPalConfig struct {
 // preset asks for a retention of 92 days. Its time limit for an answer is unknown.
 //
 // A URL that is not PayPal's, or a certificate that fails a check, gets status 401 "certificate is
-// not trusted". The preset keeps up to 8 certificates. [PayPalConfig.Sandbox] adds the hosts
-// api.sandbox.paypal.com and api-m.sandbox.paypal.com.
+// not trusted", and the log names the check. The preset keeps up to 8 certificates.
+// [PayPalConfig.Sandbox] adds the hosts api.sandbox.paypal.com and api-m.sandbox.paypal.com.
 //
 // Open point: the hosts and the certificates' names come from third parties. A request with another
 // host or name gets status 401.
@@ -112,7 +112,12 @@ func (s *payPal) verify(ctx context.Context, r *Request) (time.Time, error) {
 	}
 	id, sent, signature, url, algorithm := lines[0], lines[1], Base64.bytes(lines[2]), lines[3], lines[4]
 	signed, err := time.Parse(time.RFC3339, sent)
-	if err != nil || len(signature) == 0 || algorithm != sha256WithRSA {
+	switch {
+	case err != nil:
+		return time.Time{}, &checkError{errMalformed, payPalTime + " is not in RFC 3339"}
+	case algorithm != sha256WithRSA:
+		return time.Time{}, &checkError{errMalformed, payPalAlgorithm + " is not " + sha256WithRSA}
+	case len(signature) == 0:
 		return time.Time{}, errMalformed
 	}
 	checksum := crc32.ChecksumIEEE(r.Body)

@@ -90,9 +90,11 @@ func newCertificates(cfg PayPalConfig) *certificates {
 // verify returns nil if signedBy accepts the key of a trusted certificate. If it accepts
 // none and url is new, verify fetches url and tries again.
 func (c *certificates) verify(ctx context.Context, url string, signedBy func(*rsa.PublicKey) bool) error {
-	allowed := liveURL.MatchString(url) || c.sandbox && sandboxURL.MatchString(url)
-	if !allowed {
-		return errUntrusted
+	switch isSandbox := sandboxURL.MatchString(url); {
+	case isSandbox && !c.sandbox:
+		return &checkError{errUntrusted, "its URL is the sandbox's, and PayPalConfig.Sandbox is not set"}
+	case !isSandbox && !liveURL.MatchString(url):
+		return &checkError{errUntrusted, "its URL is not PayPal's"}
 	}
 	keys, known := c.keys(url)
 	if slices.ContainsFunc(keys, signedBy) {
@@ -192,22 +194,35 @@ func (c *certificates) get(ctx context.Context, url string) (trustedCertificate,
 	if err != nil {
 		return trustedCertificate{}, handler.Unavailable(fmt.Errorf("fetch PayPal's certificate: %w", err))
 	}
-	leaf := chain[0]
-	name := leaf.Subject.CommonName
-	named := name == liveName || c.sandbox && name == sandboxName
-	public, isRSA := leaf.PublicKey.(*rsa.PublicKey)
-	if !named || !isRSA {
-		return trustedCertificate{}, errUntrusted
+	public, isRSA := chain[0].PublicKey.(*rsa.PublicKey)
+	if !isRSA {
+		return trustedCertificate{}, &checkError{errUntrusted, "its key is not RSA"}
 	}
-	if now := time.Now(); now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return trustedCertificate{}, errUntrusted
+	if check := c.failedCheck(chain, verifiedHost); check != "" {
+		return trustedCertificate{}, &checkError{errUntrusted, check}
 	}
-	// PayPal's file may lack the issuer, so by default its host is proof enough (ADR 24).
-	needsChain := c.roots != nil || !verifiedHost
-	if needsChain && !c.leadsToRoot(chain) {
-		return trustedCertificate{}, errUntrusted
+	return trustedCertificate{url: url, key: public, expires: chain[0].NotAfter}, nil
+}
+
+// failedCheck says why the first certificate is not trusted, or returns "". PayPal's file may
+// lack the issuer, so by default a verified host replaces the chain (ADR 24).
+func (c *certificates) failedCheck(chain []*x509.Certificate, verifiedHost bool) string {
+	leaf, now := chain[0], time.Now()
+	switch name := leaf.Subject.CommonName; {
+	case name == sandboxName && !c.sandbox:
+		return "its common name is the sandbox's, and PayPalConfig.Sandbox is not set"
+	case name != sandboxName && name != liveName:
+		return "its common name is not PayPal's"
+	case now.Before(leaf.NotBefore):
+		return "it is not valid yet"
+	case now.After(leaf.NotAfter):
+		return "it has expired"
+	case c.roots != nil && !c.leadsToRoot(chain):
+		return "no chain leads to PayPalConfig.Roots"
+	case c.roots == nil && !verifiedHost && !c.leadsToRoot(chain):
+		return "PayPalConfig.Client has not verified PayPal's host, and no chain leads to the system's roots"
 	}
-	return trustedCertificate{url: url, key: public, expires: leaf.NotAfter}, nil
+	return ""
 }
 
 // leadsToRoot reports whether the first certificate leads to a root, directly or through the others.

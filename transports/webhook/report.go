@@ -15,10 +15,10 @@ func (h *Handler) report(ctx context.Context, w control.Webhook) {
 }
 
 // reportRefusal counts, logs and reports a request that does not get status 200.
-func (h *Handler) reportRefusal(ctx context.Context, end disposition) {
+func (h *Handler) reportRefusal(ctx context.Context, end disposition, check string) {
 	h.counts[end].Add(1)
 	if end != failed && end != late { // notStored has logged these with their errors
-		h.logRefused(ctx, end)
+		h.logRefused(ctx, end, check)
 	}
 	a := answers[end]
 	isLikeScanner := end == wrongMethod || end == wrongType || end == unsigned

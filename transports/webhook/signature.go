@@ -32,17 +32,29 @@ var (
 	errTooMany   = errors.New("body has too many parts")
 )
 
+// checkError adds the failed check to an error of verify. Only the log shows it, not the response.
+// The check must hold no part of the request: that is untrusted, and each text has its own log limiter.
+type checkError struct {
+	kind  error
+	check string
+}
+
+func (e *checkError) Error() string { return e.kind.Error() + ": " + e.check }
+func (e *checkError) Unwrap() error { return e.kind }
+
+var errNoUnixTime = &checkError{errMalformed, "the signed time is no Unix time in the expected unit"}
+
 // oneLine returns the value of a header that must occur exactly once. With two
 // values, another component could use the one that was not verified.
 func oneLine(h http.Header, name string) (string, error) {
 	lines := h[name] // name must be canonical
 	switch {
 	case len(lines) > 1:
-		return "", errRepeated
+		return "", &checkError{errRepeated, name + " is repeated"}
 	case len(lines) == 0 || lines[0] == "":
-		return "", errUnsigned
+		return "", &checkError{errUnsigned, name + " is missing"}
 	case len(lines[0]) > maxHeaderBytes:
-		return "", errMalformed
+		return "", &checkError{errMalformed, name + " is too long"}
 	}
 	return lines[0], nil
 }
@@ -135,16 +147,16 @@ func unix(text string, unit time.Duration) (time.Time, error) {
 		digits = 13
 	}
 	if text == "" || len(text) > digits || text[0] == '0' {
-		return time.Time{}, errMalformed
+		return time.Time{}, errNoUnixTime
 	}
 	for i := range len(text) {
 		if text[i] < '0' || text[i] > '9' {
-			return time.Time{}, errMalformed
+			return time.Time{}, errNoUnixTime
 		}
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return time.Time{}, errMalformed
+		return time.Time{}, errNoUnixTime
 	}
 	if unit == time.Millisecond {
 		return time.UnixMilli(n), nil
