@@ -2,11 +2,13 @@ package handler
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -67,7 +69,40 @@ func whereJSONFails(err error, skipped int64) string {
 		kind, _, _ := strings.Cut(mistyped.Value, " ") // drop the value from "number 12.50"
 		return fmt.Sprintf("a JSON %s where %s has type %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
 	default:
+		return expectedForm(err)
+	}
+}
+
+// expectedForm describes the error of a type that decodes itself. Such an error has no position.
+// Some errors of the standard library have no type either, so their text selects the description.
+func expectedForm(err error) string {
+	var badTime *time.ParseError
+	var badBytes base64.CorruptInputError
+	switch text := fmt.Sprint(err); { // Sprint survives an Error method that panics
+	case errors.As(err, &badTime):
+		return expectedTime(badTime.Layout)
+	case strings.HasPrefix(text, "Time.UnmarshalJSON:"):
+		return expectedTime(time.RFC3339)
+	case errors.As(err, &badBytes):
+		return "bytes must be a string in standard base64, with padding"
+	case strings.HasPrefix(text, "json: invalid use of ,string"):
+		return "a field with the option string must hold a value of its type in quotes"
+	case strings.HasPrefix(text, "json: invalid number literal"):
+		return "a json.Number must be a number, with or without quotes"
+	default:
 		return fmt.Sprintf("refused by %T", err) // a custom unmarshaler's error may quote the payload
+	}
+}
+
+// expectedTime shows only well-known layouts, because a custom unmarshaler may take its layout from the payload.
+func expectedTime(layout string) string {
+	switch layout {
+	case time.RFC3339, time.RFC3339Nano:
+		return "a time must be a string in RFC 3339, such as 2006-01-02T15:04:05Z"
+	case time.DateOnly, time.TimeOnly, time.DateTime, time.RFC1123, time.RFC1123Z, "2006-01-02T15:04:05":
+		return "a time must have the form " + layout
+	default:
+		return "a time does not have the form that its type requires"
 	}
 }
 

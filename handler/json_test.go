@@ -96,9 +96,6 @@ func TestJSON_Undecodable(t *testing.T) {
 		{name: "Nested", payload: `{"customer":{"age":4242}}`, want: "decode 25 bytes " + into + "a JSON number where field customer.age has type uint8, at byte 23"},
 		{name: "WholeValue", payload: `["secret"]`, want: "decode 10 bytes " + into + "a JSON array where the value has type handler_test.order, at byte 1"},
 		{name: "OwnDecoder", payload: `{"card":"4242"}`, want: "decode 15 bytes " + into + "refused by *errors.errorString"},
-		{name: "Time", payload: `{"paid_at":"secret"}`, want: "decode 20 bytes " + into + "refused by *time.ParseError"},
-		{name: "Base64", payload: `{"blob":"?secret"}`, want: "decode 18 bytes " + into + "refused by base64.CorruptInputError"},
-		{name: "Quoted", payload: `{"quoted":"secret"}`, want: "decode 19 bytes " + into + "refused by *errors.errorString"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -113,6 +110,56 @@ func TestJSON_Undecodable(t *testing.T) {
 			require.EqualError(t, err, tt.want)
 			require.ErrorIs(t, err, handler.ErrUndecodable)
 			require.True(t, handler.IsPermanent(err))
+		})
+	}
+}
+
+// day is a time with a layout of its own.
+type day struct{}
+
+func (*day) UnmarshalText(text []byte) error {
+	_, err := time.Parse(time.DateOnly, string(text))
+	return err
+}
+
+// swappedDay passes its input as the layout, which is a common mistake.
+type swappedDay struct{}
+
+func (*swappedDay) UnmarshalText(text []byte) error {
+	_, err := time.Parse(string(text), time.DateOnly)
+	return err
+}
+
+// A time in the wrong form was "refused by *time.ParseError", which told the producer nothing.
+// The error names the expected form, and never the value.
+func TestJSON_NamesTheExpectedForm(t *testing.T) {
+	t.Parallel()
+
+	type forms struct {
+		order
+		Day     day
+		Swapped swappedDay
+		Amount  json.Number
+	}
+	h := handler.JSON(func(context.Context, pgx.Tx, forms, *handler.Message) error { return nil })
+	const rfc3339 = "a time must be a string in RFC 3339, such as 2006-01-02T15:04:05Z"
+	tests := []struct{ name, payload, want string }{
+		{"TimeWithoutZone", `{"paid_at":"2031-03-04 05:06:07"}`, rfc3339},
+		{"UnixTime", `{"paid_at":1700000000}`, rfc3339},
+		{"OwnLayout", `{"day":"secret"}`, "a time must have the form 2006-01-02"},
+		{"ValueAsLayout", `{"swapped":"secret"}`, "a time does not have the form that its type requires"},
+		{"Base64", `{"blob":"?secret"}`, "bytes must be a string in standard base64, with padding"},
+		{"Quoted", `{"quoted":"secret"}`, "a field with the option string must hold a value of its type in quotes"},
+		{"Unquoted", `{"quoted":42}`, "a field with the option string must hold a value of its type in quotes"},
+		{"Number", `{"amount":"secret"}`, "a json.Number must be a number, with or without quotes"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			err := h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)})
+
+			require.EqualError(t, err, fmt.Sprintf("decode %d bytes of JSON into handler_test.forms: payload cannot be decoded: %s", len(tt.payload), tt.want))
 		})
 	}
 }
