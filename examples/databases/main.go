@@ -113,7 +113,7 @@ func startDatabase(ctx context.Context, out io.Writer) (pool *pgxpool.Pool, stop
 
 // sendWebhooks serves one endpoint for both databases, and posts to it.
 func sendWebhooks(ctx context.Context, inboxes router) error {
-	hook, err := webhook.NewHandler(inboxes, webhook.StandardWebhooks(secret), webhook.Config{})
+	hook, err := webhook.NewHandler(inboxes[0], webhook.StandardWebhooks(secret), webhook.Config{Accept: inboxes.Store})
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func deposit(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 // router holds service.Inbox("balances") of each database. They own equal ranges, in order.
 type router []*inbox.Inbox
 
-// Store makes the router a webhook.Storer.
+// Store is the Accept of a webhook handler.
 func (r router) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	return r[bucketOf(msg)*len(r)/64].Store(ctx, msg)
 }
