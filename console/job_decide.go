@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // maxRate bounds the replays a second that a form may ask for.
@@ -92,20 +93,22 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	}
 	state := jobState{job, r.clock}
 	canContinue := job.State == repair.Stopped || state.Orphaned()
-	if r.value("seen") != state.Version() || !canContinue {
+	err = actions.ErrUnchanged
+	if r.value("seen") == state.Version() && canContinue {
+		err = h.actions.ResumeJob(ctx, h.pool, &job, r.Access.Name)
+	}
+	switch {
+	case errors.Is(err, actions.ErrUnchanged):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: your page was out of date", Next: link("job", "id", job.ID),
 			Text: "The job was continued or stopped after your page was sent.",
 		}
-	}
-	_, err = h.repair.Resume(ctx, h.pool, job.ID, r.Access.Name)
-	if errors.Is(err, repair.ErrStarted) {
+	case errors.Is(err, repair.ErrStarted):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: another job was faster", Next: link("cause", "id", job.Filter.Group),
 			Text: "A newer job works on the same messages.",
 		}
-	}
-	if err != nil && !errors.Is(err, repair.ErrState) {
+	case err != nil:
 		return err
 	}
 	return h.drive(r, job.ID)

@@ -96,15 +96,15 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	return h.changeLetter(ctx, r, l, func() error { return decide(ctx, h.pool, l.ID, r.Access.Name) })
+	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return decide(ctx, db, l.ID, r.Access.Name) })
 }
 
 // changeLetter runs change if the letter is still as the operator saw it.
-func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func() error) error {
+func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inbox.DB) error) error {
 	page := link("message", "letter", l.ID)
 	err := inbox.ErrNoDeadLetter
 	if r.value("seen") == versionOf(l) {
-		err = change()
+		err = change(h.actions.AsSeen(h.pool, l))
 	}
 	switch {
 	case errors.Is(err, inbox.ErrNoDeadLetter):

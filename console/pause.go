@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
@@ -79,11 +80,16 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if v.State.Paused() && r.value("seen") != v.Version() {
-		return pausedMeanwhile(r, v.State)
+	var seen time.Time // stays zero if the page's pause has ended, and then matches no pause
+	if r.value("seen") == v.Version() {
+		seen = v.State.Since
 	}
-	if _, _, err := h.pauses.Resume(ctx, h.pool, v.State.Consumer, r.Access.Name); err != nil {
+	state, err := h.pauses.ResumeSeen(ctx, h.pool, v.State.Consumer, r.Access.Name, seen)
+	switch {
+	case err != nil:
 		return err
+	case state.Paused():
+		return pausedMeanwhile(r, state)
 	}
 	return r.done(link("pause", "consumer", v.State.Consumer))
 }

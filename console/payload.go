@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 )
 
@@ -189,7 +190,7 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 		v.Draft, v.Mistake = draft, mistake
 		return r.render(http.StatusBadRequest, "payload", v)
 	}
-	return h.changeLetter(ctx, r, l, func() error { return h.repair.Edit(ctx, h.pool, l.ID, []byte(draft), r.Access.Name) })
+	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
 }
 
 // checkDraft returns the reason why draft cannot replace the payload, or "".

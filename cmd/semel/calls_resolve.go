@@ -120,7 +120,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	}
 	p.print = func() error { return printCalls(c.stdout, records) }
 	p.apply = func(id string) error {
-		call, err := actions.NewStore(c.schema).ResolveCall(ctx, conn, byID[id].Ref, r, nil)
+		call, err := actions.NewStore(c.schema).ResolveCall(ctx, conn, byID[id].Ref, r, &actions.Seen{Attempts: int64(byID[id].Attempts)})
 		if err == nil {
 			resolved = append(resolved, call)
 		}
@@ -135,6 +135,9 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			return "", err
 		}
 		p.why[id] = whyNotResolved(now)
+		if now.Attempts != byID[id].Attempts && !isKnown(now) {
+			p.why[id] = "it was sent again meanwhile: look it up at the provider again"
+		}
 		if confirmed.asJSON && now.UnderWay {
 			return now.State.String() + ", under way", nil // fixed value: scripts may compare it
 		}

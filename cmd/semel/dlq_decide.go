@@ -54,20 +54,20 @@ func dlqReplay(c *invocation) runFunc {
 
 func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reopen bool) error {
 	store := inbox.NewStore(c.schema)
-	again := func(conn *pgx.Conn, l *dlq.Letter) error {
-		replaying, err := store.IsReplaying(ctx, conn, l)
+	again := func(db inbox.DB, l *dlq.Letter) error {
+		replaying, err := store.IsReplaying(ctx, db, l)
 		if err != nil {
 			return err
 		}
 		if replaying {
 			return fmt.Errorf("%w: a replay is in progress", inbox.ErrNoDeadLetter)
 		}
-		return store.Replay(ctx, conn, l.ID, r.By)
+		return store.Replay(ctx, db, l.ID, r.By)
 	}
 	p := proposal[int64]{will: "replay", did: "queued for replay"}
 	if reopen {
 		p.will, p.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
-		again = func(conn *pgx.Conn, l *dlq.Letter) error { return store.Reopen(ctx, conn, l.ID, r.By) }
+		again = func(db inbox.DB, l *dlq.Letter) error { return store.Reopen(ctx, db, l.ID, r.By) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 		switch {
@@ -80,8 +80,8 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		return isUndecided(l) && !replaying, err
 	}
 	begun := 0
-	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
-		err := again(conn, l)
+	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
+		err := again(db, l)
 		if err == nil {
 			begun++
 		}
@@ -117,8 +117,8 @@ func dlqDiscard(c *invocation) runFunc {
 		}
 		store := inbox.NewStore(c.schema)
 		p := proposal[int64]{will: "discard without handling", did: "discarded"}
-		return decideLetters(ctx, c, ids, r.confirmation, p, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
-			return store.Discard(ctx, conn, l.ID, r.By)
+		return decideLetters(ctx, c, ids, r.confirmation, p, ifUndecided, func(db inbox.DB, l *dlq.Letter) error {
+			return store.Discard(ctx, db, l.ID, r.By)
 		})
 	}
 }
@@ -148,8 +148,8 @@ func dlqAssign(c *invocation) runFunc {
 		if *owner == "" {
 			p.will, p.did = "remove the owner of", "unassigned"
 		}
-		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(conn *pgx.Conn, l *dlq.Letter) error {
-			return actions.NewStore(c.schema).Assign(ctx, conn, l.ID, *owner, name)
+		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(db inbox.DB, l *dlq.Letter) error {
+			return actions.NewStore(c.schema).Assign(ctx, db, l.ID, *owner, name)
 		})
 	}
 }
@@ -190,7 +190,7 @@ func isUndecided(l *dlq.Letter) bool { return l.State == dlq.Open || l.State == 
 func isOpenWithPayload(l *dlq.Letter) bool { return l.State == dlq.Open && l.RedactedAt.IsZero() }
 
 // letterAction calls the function of an action for one dead letter.
-type letterAction func(conn *pgx.Conn, l *dlq.Letter) error
+type letterAction func(db inbox.DB, l *dlq.Letter) error
 
 // decideLetters previews an action on dead letters and, with -yes, applies it.
 // An unknown id fails before any change.
@@ -220,8 +220,9 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 		}
 		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
 		p.print = func() error { return printLetters(c.stdout, letters) }
+		asSeen := func(db inbox.DB, l *dlq.Letter) error { return action(actions.NewStore(c.schema).AsSeen(db, l), l) }
 		p.apply = func(id int64) (err error) {
-			p.why[id], err = applyToLetter(ctx, conn, store, id, action)
+			p.why[id], err = applyToLetter(ctx, conn, store, id, asSeen)
 			return err
 		}
 		p.state = func(id int64) (string, error) {
@@ -252,8 +253,11 @@ func applyToLetter(ctx context.Context, conn *pgx.Conn, store dlq.Store, id int6
 	if !errors.Is(err, inbox.ErrNoDeadLetter) && !errors.Is(err, inbox.ErrRedacted) {
 		return "", err
 	}
-	if l, err := store.Load(ctx, conn, id); err == nil {
-		why = whyNot(l)
+	if now, err := store.Load(ctx, conn, id); err == nil {
+		why = whyNot(now)
+		if now.State == dlq.Open && now.Attempts != l.Attempts {
+			why = "a replay has failed meanwhile"
+		}
 	}
 	return why, actions.ErrUnchanged
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 )
@@ -57,8 +58,8 @@ func dlqEdit(c *invocation) runFunc {
 			warnOfPayload(c.stderr, l.Message, payload)
 			return true, warnOfDoneCalls(ctx, c, conn, l)
 		}
-		err = decideLetters(ctx, c, ids, confirmed, p, applies, func(conn *pgx.Conn, l *dlq.Letter) error {
-			return repair.NewStore(c.schema).Edit(ctx, conn, l.ID, payload, name)
+		err = decideLetters(ctx, c, ids, confirmed, p, applies, func(db inbox.DB, l *dlq.Letter) error {
+			return repair.NewStore(c.schema).Edit(ctx, db, l.ID, payload, name)
 		})
 		if err == nil && !confirmed.asJSON {
 			printWaiting(c.stdout, "")

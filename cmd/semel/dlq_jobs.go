@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
@@ -90,9 +91,11 @@ func dlqResume(c *invocation) runFunc {
 			if !confirmed.yes {
 				return errNotConfirmed
 			}
-			// ErrState is no failure here: a running job needs only a driver.
-			_, err = jobs.Resume(ctx, conn, id, by)
-			if err != nil && !errors.Is(err, repair.ErrState) {
+			err = actions.NewStore(c.schema).ResumeJob(ctx, conn, &job, by)
+			if errors.Is(err, actions.ErrUnchanged) {
+				return fmt.Errorf("job %d was stopped meanwhile, and stays stopped: see \"semel dlq jobs\"", id)
+			}
+			if err != nil {
 				return err
 			}
 			return driveJob(ctx, c, conn, job, by, confirmed.asJSON)

@@ -50,17 +50,24 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 			return err
 		}
 		f.State = outbox.StateQuarantined
+		if *quarantined {
+			p.unchanged = "it was changed concurrently"
+		}
 		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
 			records, err := chosenEvents(ctx, conn, store, ids, *f)
 			if err != nil {
 				return err
 			}
+			seen := make(map[string]*actions.Seen) // an event that is named by its id may have any state
 			for i := range records {
 				p.chosen = append(p.chosen, records[i].ID)
+				if *quarantined {
+					seen[records[i].ID] = &actions.Seen{Attempts: int64(records[i].Attempts)}
+				}
 			}
 			p.objects = eventObjects(records)
 			p.print = func() error { return printEvents(c.stdout, records) }
-			p.apply = func(id string) error { return action(actions.NewStore(c.schema), ctx, conn, id, name, nil) }
+			p.apply = func(id string) error { return action(actions.NewStore(c.schema), ctx, conn, id, name, seen[id]) }
 			p.state = func(id string) (string, error) {
 				r, err := store.Load(ctx, conn, id)
 				if errors.Is(err, outbox.ErrNotFound) {

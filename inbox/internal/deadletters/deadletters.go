@@ -32,6 +32,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
@@ -142,6 +143,7 @@ func (s Store) Replay(ctx context.Context, tx pgx.Tx, letters []Letter, r Replay
 		b = &pgx.Batch{}
 	}
 	s.queueForgetCrashes(b, letters)
+	queueGuard(b, tx, letters)
 	s.rows.QueueDecision(b, IDs(letters), dlq.Replaying, r.By, r.From...).Exec(ChangesAll(letters))
 	return tx.SendBatch(ctx, b).Close()
 }
@@ -186,6 +188,7 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 		}
 	}
 	s.queueForgetCrashes(b, letters)
+	queueGuard(b, tx, letters)
 	s.rows.QueueDecision(b, IDs(letters), dlq.Discarded, d.By, d.From...).Exec(ChangesAll(letters))
 	return letters, tx.SendBatch(ctx, b).Close()
 }
@@ -280,6 +283,13 @@ func (s Store) queueKeyLocks(b *pgx.Batch, letters []Letter) {
 			keys[i] = stored.KeyHash(l.Key)
 		}
 		s.rowsOf(group[0]).QueueLockAll(b, keys)
+	}
+}
+
+// queueGuard makes the batch fail with [ErrChanged] if tx asks for another version of the letter.
+func queueGuard(b *pgx.Batch, tx pgx.Tx, letters []Letter) {
+	if guard, ok := tx.(control.LetterGuard); ok {
+		guard.QueueGuard(b).Exec(ChangesAll(letters))
 	}
 }
 

@@ -40,13 +40,23 @@ func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) err
 }
 
 // DecideLoss answers lost commits with [lostcommits.GoBack] or [lostcommits.Accept]. It returns
-// [ErrUnchanged] if the answer does not apply: see [lostcommits.Store.Decide].
+// [ErrUnchanged] if another decision came after l was read, or if the answer does not apply:
+// see [lostcommits.Store.Decide].
 func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, answer lostcommits.Decision, by string) error {
 	d := audit.Decision{Action: audit.GoBack, By: by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}
 	if answer == lostcommits.Accept {
 		d.Action = audit.AcceptLoss
 	}
-	return s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) { return s.losses.Decide(ctx, tx, l.ID, answer, by) })
+	return s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
+		locked, err := tx.Exec(ctx, s.sql("lock_loss"), l.ID, string(l.Decision))
+		if err != nil {
+			return false, fmt.Errorf("lock a loss of consumer %.64q: %w", l.Consumer, err)
+		}
+		if locked.RowsAffected() == 0 {
+			return false, nil
+		}
+		return s.losses.Decide(ctx, tx, l.ID, answer, by)
+	})
 }
 
 // lossDetail names the times of a loss, or the offsets that are not read again yet.

@@ -8,11 +8,12 @@
 // # Dead letters
 //
 //   - Replay, discard or reopen one: [inbox.Store.Replay], [inbox.Store.Discard] and
-//     [inbox.Store.Reopen]. A trigger of the table records them.
+//     [inbox.Store.Reopen]. A trigger of the table records them. Views call them on [Store.AsSeen].
 //   - Edit one: [github.com/semel-go/semel/inbox/repair.Store.Edit].
 //   - Assign one: [Store.Assign].
-//   - Replay, discard or assign many, as a job: Start, Drive, Stop and Resume of
+//   - Replay, discard or assign many, as a job: Start, Drive and Stop of
 //     [github.com/semel-go/semel/inbox/repair.Store]. The audit gets a row for each letter.
+//   - Continue a job: [Store.ResumeJob].
 //
 // # Stored messages
 //

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
@@ -31,6 +32,7 @@ type Store struct {
 	sql       sqlfiles.Set
 	letters   dlq.Store
 	inbox     inbox.Store
+	jobs      repair.Store
 	calls     calls.Store
 	outbox    outbox.Store
 	losses    lostcommits.Store
@@ -44,6 +46,7 @@ func NewStore(schemaName string) Store {
 		sql:       sqlfiles.Load(queries, schemaName),
 		letters:   dlq.NewStore(schemaName),
 		inbox:     inbox.NewStore(schemaName),
+		jobs:      repair.NewStore(schemaName),
 		calls:     calls.NewStore(schemaName),
 		outbox:    outbox.NewStore(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
@@ -57,10 +60,6 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 	s.calls = s.calls.WithCodec(codec)
 	return s
 }
-
-// Seen is the version of a call or an event that a page showed to the operator. An action with
-// a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
-type Seen struct{ Attempts int64 }
 
 // decide commits a change together with the decision d. The change may add to d what it learns
 // under its locks. If it reports that it does not apply, decide rolls back and returns [ErrUnchanged].

@@ -111,7 +111,15 @@ func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (_
 // Resume ends the pause of a consumer, if it has one, and returns its state.
 func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (_ State, changed bool, err error) {
 	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
-	return s.decide(ctx, db, &d, s.sql("resume"), consumer)
+	return s.decide(ctx, db, &d, s.sql("resume"), consumer, nil)
+}
+
+// ResumeSeen is [Store.Resume] for the pause that began at since. Any other pause stays, and the
+// returned state has it.
+func (s Store) ResumeSeen(ctx context.Context, db DB, consumer, by string, since time.Time) (State, error) {
+	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
+	state, _, err := s.decide(ctx, db, &d, s.sql("resume"), consumer, since)
+	return state, err
 }
 
 // WriteBack stores a lost pause again, unless an operator has decided since. It records no decision.

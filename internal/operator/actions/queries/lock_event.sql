@@ -1,5 +1,4 @@
--- Locks event $1 if it is still in quarantine after $2 attempts, as the
--- operator's page showed it.
+-- Locks event $1 if it is still in quarantine after $2 attempts, as the operator saw it.
 -- Locks: the event. Index: outbox_pkey.
 SELECT
 FROM semel.outbox AS o

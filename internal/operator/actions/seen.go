@@ -1,0 +1,78 @@
+package actions
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/control"
+)
+
+// An operator decides on the state that a view has shown. Another decision can commit between
+// the view's read and the action's lock, so only a comparison under that lock is reliable.
+// The actions on letters and jobs are public, and take no version. Their transaction carries it.
+
+// Seen is the version of a call or an event that a view showed to the operator. An action with
+// a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
+type Seen struct{ Attempts int64 }
+
+// AsSeen returns the database for a replay, discard, reopening or edit of this letter. That action
+// fails with [inbox.ErrNoDeadLetter] if the letter's state or attempts have changed.
+func (s Store) AsSeen(db inbox.DB, letter *dlq.Letter) inbox.DB {
+	return letterDB{DB: db, lock: s.sql("lock_letter"), seen: letter}
+}
+
+type letterDB struct {
+	inbox.DB
+	lock string
+	seen *dlq.Letter
+}
+
+func (db letterDB) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	tx, err := db.DB.BeginTx(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	return letterTx{Tx: tx, lock: db.lock, seen: db.seen}, nil
+}
+
+type letterTx struct {
+	pgx.Tx
+	lock string
+	seen *dlq.Letter
+}
+
+var _ control.LetterGuard = letterTx{}
+
+func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
+	return b.Queue(tx.lock, tx.seen.ID, string(tx.seen.State), tx.seen.Attempts)
+}
+
+// ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged]
+// if the job was stopped since. A running job is no error, because it needs only a driver.
+func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by string) error {
+	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, s.sql("lock_job"), seen.ID)
+		if err != nil {
+			return fmt.Errorf("lock job %d: %w", seen.ID, err)
+		}
+		job, err := s.jobs.Job(ctx, nested{tx}, seen.ID)
+		switch {
+		case err != nil || job.State != repair.Stopped:
+			return err
+		case !job.EndedAt.Equal(seen.EndedAt):
+			return ErrUnchanged
+		}
+		_, err = s.jobs.Resume(ctx, nested{tx}, seen.ID, by)
+		return err
+	})
+}
+
+// nested is a database whose transactions are savepoints of an open one.
+type nested struct{ pgx.Tx }
+
+func (n nested) BeginTx(ctx context.Context, _ pgx.TxOptions) (pgx.Tx, error) { return n.Begin(ctx) }
