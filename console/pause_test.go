@@ -22,7 +22,7 @@ func TestPause(t *testing.T) {
 	firstPause := ann.get("").follow("Pause shipping").press("Pause", "why", reason).says(http.StatusOK, "shipping is paused", "ann", reason)
 	bensForm.press("Pause", "why", "me too").says(http.StatusConflict, "ann decided first")
 	ben.get("").says(http.StatusOK, "ann paused it at", reason).
-		follow("Resume shipping").press("Resume").says(http.StatusOK, "shipping is not paused", "Its last pause ended").
+		follow("Resume shipping").press("Resume").says(http.StatusOK, "shipping is not paused", "It was last resumed at").
 		press("Pause", "why", "still bad")
 
 	firstPause.press("Resume").says(http.StatusConflict, "ben decided first")
@@ -49,4 +49,16 @@ func TestPause_Refused(t *testing.T) {
 	form.press("Pause")
 	viewer.get("").follow("Show the pause").press("Resume").says(http.StatusForbidden, "You may not do this")
 	require.EqualValues(t, 1, b.Count(t, pausedConsumers))
+}
+
+// A second resume delayed the purge without a word, and the page gave its time as the end of the pause.
+func TestPause_ResumedTwice(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	require.NoError(t, b.Inbox.Ready(t.Context()))
+	paused := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause")
+	paused.press("Resume")
+
+	paused.press("Resume").says(http.StatusOK, "It was last resumed at", "That resume delays the purge of its records until")
 }

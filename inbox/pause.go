@@ -32,9 +32,6 @@ const (
 	// readPauseTimeout is short, because callers wait for the read.
 	readPauseTimeout = 2 * time.Second
 
-	// catchUpFor is the time after a resume in which messages of the pause may still wait.
-	catchUpFor = 6 * time.Hour
-
 	// tolerableMisses reads in a row may fail without a warning, because the pool may be busy.
 	tolerableMisses = 5
 )
@@ -56,7 +53,7 @@ type operatorPause struct {
 	// inForce is set after the monitor has begun to hold the messages.
 	inForce atomic.Bool
 
-	// hasBacklog is set during a pause, and for catchUpFor after it.
+	// hasBacklog is set during a pause, and for [consumerpause.CatchUpFor] after it.
 	hasBacklog atomic.Bool
 
 	// readAt is the end of the last read, even of a failed one. The start checks make the first.
@@ -209,7 +206,7 @@ func (in *Inbox) readPause(ctx context.Context, db dedup.DB) error {
 
 // leavesBacklog reports whether messages of a pause may still wait.
 func leavesBacklog(state consumerpause.State) bool {
-	return state.Paused() || time.Since(state.ResumedAt) < catchUpFor
+	return state.Paused() || time.Since(state.ResumedAt) < consumerpause.CatchUpFor
 }
 
 // writePauseBack stores the known pause again after a restore or a failover has removed it.

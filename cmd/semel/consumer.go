@@ -27,7 +27,7 @@ func consumerCommands() []command {
 			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,
 		},
 		{
-			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: asApplication,
+			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: resumeNote,
 			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, declare: consumerResume,
 		},
 		{
@@ -128,6 +128,9 @@ func consumerObject(s consumerpause.State) output.Object {
 const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempt is spent, " +
 	"and webhooks are still stored. Processes of an older release ignore the pause.\n\n" + asApplication
 
+const resumeNote = "Each resume delays the purge of the consumer's records for 6 hours, even if it was not paused. " +
+	"So do not resume on a schedule.\n\n" + asApplication
+
 // pauseChange is one call of "semel consumer pause" or "semel consumer resume".
 type pauseChange struct {
 	*invocation
@@ -205,6 +208,9 @@ func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
 		if p.confirmed.asJSON {
 			o := consumerObject(state)
 			o["changed"] = changed
+			if !p.wantPaused {
+				o.PutTime("no_purge_until", state.CaughtUpAt())
+			}
 			return output.JSON(p.stdout, o)
 		}
 		fmt.Fprintln(p.stdout, p.result(state, changed))
@@ -222,8 +228,11 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 		if err := output.JSON(p.stdout, consumerObject(state)); err != nil {
 			return err
 		}
-	case state.Paused() == p.wantPaused:
+	case state.Paused() && p.wantPaused:
 		fmt.Fprintln(p.stdout, p.result(state, false))
+	case !state.Paused() && !p.wantPaused:
+		fmt.Fprintf(p.stdout, "%s is %s: -yes would only end a pause that a restore has removed, and delay its purge for %.0f hours\n",
+			display.Escape(p.consumer), pauseText(state), consumerpause.CatchUpFor.Hours())
 	default:
 		fmt.Fprintf(p.stdout, "would %s %s, which is %s\n", p.verb, display.Escape(p.consumer), pauseText(state))
 	}
@@ -236,12 +245,16 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 func (p *pauseChange) result(state consumerpause.State, changed bool) string {
 	name := display.Escape(p.consumer)
 	switch {
-	case !changed:
+	case p.wantPaused && !changed:
 		return fmt.Sprintf("nothing to do: %s is %s", name, pauseText(state))
 	case p.wantPaused:
 		return fmt.Sprintf("paused %s: its processes stop within a few seconds, and running handlers finish", name)
 	}
-	return fmt.Sprintf("resumed %s: its processes continue within a few seconds", name)
+	did := fmt.Sprintf("resumed %s: its processes continue within a few seconds", name)
+	if !changed {
+		did = name + " is not paused by an operator: if a restore has removed a pause, its processes now continue"
+	}
+	return did + "\nafter this resume, it purges no records until " + output.Time(state.CaughtUpAt())
 }
 
 // pauseText completes the sentence "The consumer is ...".

@@ -70,3 +70,22 @@ func TestConsumer_ReplayOfAGroupNamesOnlyItsPause(t *testing.T) {
 	require.Contains(t, got, "replays for shipping wait")
 	require.NotContains(t, got, "billing")
 }
+
+// The resume of a consumer without a pause said "nothing to do", but it delayed the purge for 6 hours.
+func TestConsumer_ResumeWithoutAPause(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	valueOf(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('shipping'), 'shipping')`)
+	const purgeAt = `SELECT to_char(resumed_at AT TIME ZONE 'UTC' + interval '6 hours', 'HH24:MI:SS') FROM consumers`
+
+	preview := mustRun(t, db, "consumer", "resume", "shipping")
+	require.Empty(t, valueOf(t, db, purgeAt))
+	report := mustRun(t, db, "consumer", "resume", "shipping", "-yes")
+
+	require.NotContains(t, preview+report, "nothing to do")
+	require.Contains(t, preview, "delay its purge for 6 hours")
+	require.Regexp(t, `(?s)is not paused.*purges no records until \S+ `+valueOf(t, db, purgeAt), report)
+	object := mustRun(t, db, "consumer", "resume", "shipping", "-yes", "-json")
+	require.Regexp(t, `"no_purge_until": "\S+T`+valueOf(t, db, purgeAt), object)
+}

@@ -24,6 +24,10 @@ import (
 // MaxReason is the length of the longest reason, in characters. The audit keeps no more.
 const MaxReason = 1000
 
+// CatchUpFor is the time after a resume in which messages of the pause may still wait.
+// The consumer purges no records meanwhile.
+const CatchUpFor = 6 * time.Hour
+
 // ErrNoConsumer is returned for a name that no process has registered.
 var ErrNoConsumer = errors.New("no such consumer")
 
@@ -44,6 +48,9 @@ type State struct {
 
 // Paused reports whether the consumer is paused.
 func (s State) Paused() bool { return !s.Since.IsZero() }
+
+// CaughtUpAt returns the end of [CatchUpFor] after the last resume.
+func (s State) CaughtUpAt() time.Time { return s.ResumedAt.Add(CatchUpFor) }
 
 // HasLost reports whether s lacks the pause of an earlier state, although no resume has followed.
 // It compares the two resumes, because the clock of a new server may be behind the pause's start.
@@ -108,7 +115,8 @@ func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (_
 	return s.decide(ctx, db, &d, s.sql("pause"), consumer, by, reason)
 }
 
-// Resume ends the pause of a consumer, if it has one, and returns its state.
+// Resume ends the pause of a consumer, if it has one, and returns its state. It advances
+// [State.ResumedAt] even if changed is false.
 func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (_ State, changed bool, err error) {
 	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
 	return s.decide(ctx, db, &d, s.sql("resume"), consumer, nil)
