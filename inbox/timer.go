@@ -43,7 +43,8 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 // A message with the id of a timer counts as its duplicate, or as a mismatch.
 type Timer struct {
 	// ID is required, and is the id of the message, such as "expire:" plus an order's id.
-	// No other message of the consumer may have it.
+	// No other message of the consumer may have it. If the timer leads to a call, that includes other
+	// databases and tenants, because the idempotency key follows from it. Their sequences give equal numbers.
 	// It stays in use until the timer is cancelled, or for [Config.Retention] after it was handled.
 	ID string
 

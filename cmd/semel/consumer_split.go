@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,6 +26,10 @@ const splitNote = "Stop all consumers of the database, and run this without -clo
 	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the Kafka group. " +
 	"If the command fails, repeat it before you start a consumer.\n\n" +
 	"Even without -yes, the role needs the application privileges in both databases (\"semel migrate grants\")."
+
+const equalIDsWarning = "both databases continue your sequences at the same number. " +
+	"The id of a timer or message that leads to a call must be unique across databases and tenants, or two calls get one idempotency key. " +
+	"Put the account into such ids, or restart the clone's sequences: see docs/guides/databases.md#unique-ids"
 
 // splitCommand is semel consumer split with its command line.
 type splitCommand struct {
@@ -112,7 +117,10 @@ func (s *splitCommand) withClone(ctx context.Context, do func(inbox.DB) error) e
 
 func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed bool) error {
 	if s.confirmed.asJSON {
-		return output.JSON(s.stdout, output.Object{"consumer": req.Consumer, "changed": changed, "buckets": req.Keep.String(), "clone_buckets": plan.Rest.String()})
+		return output.JSON(s.stdout, output.Object{
+			"consumer": req.Consumer, "changed": changed, "buckets": req.Keep.String(), "clone_buckets": plan.Rest.String(),
+			"unsplit_consumers": plan.Unsplit, "notes": []string{equalIDsWarning},
+		})
 	}
 	verb := "would split"
 	switch {
@@ -126,9 +134,13 @@ func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed 
 		group = display.Escape(group)
 		fmt.Fprintf(s.stdout, "the groups %s and %s continue where %s has stopped\n", req.Keep.Group(group), plan.Rest.Group(group), plan.Whole.Group(group))
 	}
+	if len(plan.Unsplit) > 0 {
+		fmt.Fprintln(s.stdout, "also split these Kafka consumers before you start any process:", display.Escape(strings.Join(plan.Unsplit, ", ")))
+	}
 	if changed {
 		fmt.Fprintln(s.stdout, "before you start the consumers: divide the timers and your own rows, and back up both databases")
 	}
+	fmt.Fprintln(s.stdout, "warning:", equalIDsWarning)
 	return nil
 }
 

@@ -356,3 +356,44 @@ func TestConsumerSplit_CommandLine(t *testing.T) {
 		require.Contains(t, r.stderr, want)
 	}
 }
+
+// A database had a second Kafka consumer, which neither the split nor the doctor mentioned.
+// Both halves would have shared its group, and each would have got messages of the other's accounts.
+func TestConsumerSplit_NamesTheOtherConsumers(t *testing.T) {
+	t.Parallel()
+
+	s := newSplitting(t)
+	valueOf(t, s.db, `
+		SET search_path = semel;
+		INSERT INTO consumers (id, name) SELECT consumer_id(name), name FROM unnest('{billing,former,webhooks}'::text[]) AS name;
+		INSERT INTO partition_offsets (consumer_id, source, topic, topic_id, partition, first_offset, next_offset)
+		SELECT consumer_id(name), name, topic, topic_id, 0, 0, 1 FROM partition_offsets, unnest('{billing,former}'::text[]) AS name WHERE partition = 0`)
+	s.commit("billing", 1)
+	mustRun(t, s.db, "consumer", "retire", "former", "-yes")
+	const reminder = "also split these Kafka consumers before you start any process: billing\n"
+
+	require.Contains(t, s.split("0-3/8").stdout, reminder)
+	clone := cloneOf(t, s.db)
+	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stdout, reminder)
+	require.Regexp(t, `"unsplit_consumers": \[\s*"billing"\s*\]`, s.split("0-3/8", "-clone", clone.URL, "-yes", "-json").stdout)
+	require.Contains(t, bucketFindings(t, s.db), "buckets, consumer billing: it reads Kafka without buckets")
+	require.Contains(t, bucketFindings(t, s.db, clone), "warning buckets, consumer billing: it reads Kafka without buckets")
+
+	last := mustRun(t, s.db, "consumer", "split", "billing", "-kafka", s.Brokers[0], "-keep", "0-3/8", "-clone", clone.URL, "-yes")
+
+	require.NotContains(t, last, "also split")
+	require.NotContains(t, bucketFindings(t, s.db, clone), "without buckets")
+}
+
+// After a split, both databases drew invoice number 1. Two customers' charges got one idempotency
+// key, and the command had not warned of it.
+func TestConsumerSplit_WarnsOfEqualIDs(t *testing.T) {
+	t.Parallel()
+
+	s := newSplitting(t)
+	const warning = "must be unique across databases"
+
+	require.Contains(t, s.split("0-3/8").stdout, warning)
+	require.Contains(t, s.split("0-3/8", "-json").stdout, warning)
+	require.Contains(t, s.split("0-3/8", "-clone", cloneOf(t, s.db).URL, "-yes").stdout, warning)
+}

@@ -67,7 +67,8 @@ type Options struct {
 	// Key derives the idempotency key from the other fields of the call. It must
 	// be deterministic and return 1 to 255 printable ASCII characters. Defaults to
 	// a hash of consumer, message id, step and generation, formatted as a UUID.
-	// The hash reveals nothing about the message.
+	// The hash reveals nothing about the message. It includes neither database nor schema, so
+	// message ids must be unique across all databases and tenants that share a provider's account.
 	//
 	// Providers store refusals too, so a call needs a new key after a refusal. For a provider with
 	// idempotency keys, the result must therefore include [Call.Generation].

@@ -32,7 +32,7 @@ func CreateOrder(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 		return err // nothing is kept, so the client may correct its request
 	}
 	var id string
-	err := tx.QueryRow(r.Context(), `INSERT INTO orders (item) VALUES ($1) RETURNING id::text`, input.Item).Scan(&id)
+	err := tx.QueryRow(r.Context(), `INSERT INTO orders (id, item) VALUES (gen_random_uuid(), $1) RETURNING id::text`, input.Item).Scan(&id)
 	if err != nil {
 		return err
 	}

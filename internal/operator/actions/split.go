@@ -47,6 +47,9 @@ type SplitPlan struct {
 
 	// Groups holds the values of SourceConfig.Group that the consumer has used with Whole.
 	Groups []string
+
+	// Unsplit names the other Kafka consumers whose messages both halves would take, in order.
+	Unsplit []string
 }
 
 // Offset is a consumer's row in partition_offsets.
@@ -78,6 +81,9 @@ type half struct {
 	tx      pgx.Tx
 	owned   buckets.Range
 	offsets []Offset
+
+	// others holds the ranges of its other Kafka consumers.
+	others map[string]buckets.Range
 
 	// lastSeen is the latest sign of life of any consumer.
 	lastSeen time.Time
@@ -112,6 +118,7 @@ func (s Store) Split(ctx context.Context, db, clone inbox.DB, kafka Groups, req 
 
 func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Split) (SplitPlan, error) {
 	plan, err := planSplit(own, clone, req.Keep)
+	plan.Unsplit = unsplit(own, clone)
 	if err != nil {
 		return plan, err
 	}
@@ -187,6 +194,19 @@ func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error)
 		return plan, errors.New("the database has no Kafka offsets of the consumer: let it read Kafka with this release first")
 	}
 	return plan, nil
+}
+
+// unsplit returns the other consumers whose ranges in the two halves overlap.
+func unsplit(own, clone *half) []string {
+	names := []string{}
+	for name, a := range own.others {
+		b, isInBoth := clone.others[name]
+		if isInBoth && a.Overlaps(b) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // offsetsOf returns the rows of the groups that have read a range. A consumer without buckets
@@ -277,6 +297,11 @@ func (s Store) readHalf(ctx context.Context, h *half, consumer string) (err erro
 	if err != nil {
 		return err
 	}
+	h.others, err = s.ranges.List(ctx, h.tx)
+	if err != nil {
+		return err
+	}
+	delete(h.others, consumer)
 	var o Offset
 	targets := []any{&o.Group, &o.Topic, &o.TopicID, &o.Number, &o.Next, pgscan.FiniteTime(&o.writtenAt)}
 	err = pgscan.Each(ctx, h.tx, targets, func() {

@@ -22,21 +22,50 @@ type Owner struct {
 }
 
 // Buckets reports the buckets that have no owner, or several. It examines the named consumer,
-// or all if the name is empty. A consumer without buckets in any database has no finding.
+// or all if the name is empty. If no consumer has buckets, there is no finding.
 func Buckets(owners []Owner, consumer string) []Finding {
-	counts := make(map[string]int)
+	counts, hasBuckets := make(map[string]int), false
 	for _, o := range owners {
 		for name, r := range o.Ranges {
-			if !r.IsZero() && (consumer == "" || consumer == name) {
+			hasBuckets = hasBuckets || !r.IsZero()
+			if consumer == "" || consumer == name {
 				counts[name] = max(counts[name], r.Count)
 			}
 		}
 	}
 	var findings []Finding
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		findings = append(findings, coverage(owners, name, counts[name])...)
+		switch {
+		case counts[name] > 0:
+			findings = append(findings, coverage(owners, name, counts[name])...)
+		case hasBuckets:
+			findings = append(findings, unsplit(owners, name))
+		}
 	}
 	return findings
+}
+
+// unsplit examines a consumer without buckets, which a split may have left out. It only warns,
+// because each database may need all messages, such as those of a price list.
+func unsplit(owners []Owner, consumer string) Finding {
+	var names []string
+	for _, o := range owners {
+		if _, reads := o.Ranges[consumer]; reads {
+			names = append(names, o.Name)
+		}
+	}
+	f := Finding{Check: BucketCheck, Consumer: consumer, Level: OK, Found: "it reads Kafka without buckets, in " + strings.Join(names, " and ")}
+	switch {
+	case len(names) > 1:
+		f.Level = Warning
+		f.Why = "with one Kafka group, each database misses some of its messages; with two, they take effect twice"
+		f.Do = "unless each database needs all its messages, stop it and run semel consumer split for it, or retire it in all databases but one"
+	case len(owners) == 1:
+		f.Level = NotChecked
+		f.Why = "other consumers have buckets, so a split may have left this one in two databases"
+		f.Do = "name each of the other databases with -other-database"
+	}
+	return f
 }
 
 // coverage examines one consumer. A database in which it reads Kafka without buckets owns them all.

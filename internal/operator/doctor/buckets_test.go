@@ -46,3 +46,16 @@ func TestBuckets(t *testing.T) {
 		})
 	}
 }
+
+// A split left out the second Kafka consumer of a database, and the doctor did not mention it.
+func TestBuckets_ConsumerWithoutBuckets(t *testing.T) {
+	t.Parallel()
+
+	both := doctor.Owner{Ranges: map[string]buckets.Range{"shipping": {Last: 3, Count: 8}, "billing": {}}}
+	for want, owners := range map[doctor.Level][]doctor.Owner{doctor.NotChecked: {both}, doctor.Warning: {both, both}, doctor.OK: {both, {}}} {
+		findings := doctor.Buckets(owners, "billing")
+
+		require.Len(t, findings, 1)
+		require.Equal(t, want, findings[0].Level)
+	}
+}

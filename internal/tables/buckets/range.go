@@ -75,3 +75,8 @@ func (r Range) Group(configured string) string {
 func (r Range) Configured(group string) (configured string, ok bool) {
 	return strings.CutSuffix(group, r.Group(""))
 }
+
+// Overlaps reports whether a message may belong to both ranges. The zero range has all messages.
+func (r Range) Overlaps(other Range) bool {
+	return r.Count != other.Count || r.First <= other.Last && other.First <= r.Last
+}

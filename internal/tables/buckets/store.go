@@ -46,6 +46,7 @@ func (s Store) Load(ctx context.Context, db dedup.DB, consumer string) (r Range,
 }
 
 // List returns the ranges of the consumers that have buckets or have read Kafka, by their names.
+// It omits a retired consumer without buckets.
 func (s Store) List(ctx context.Context, q pgscan.Querier) (map[string]Range, error) {
 	var name string
 	var r Range
