@@ -23,7 +23,7 @@
 //   - no_relay: when an event has waited for 30 seconds.
 //   - stopped: 2 minutes after the last sign of Run or Work.
 //   - unwatched: when the detection of lost commits has not run for 2 minutes.
-//   - failing, no_effect and refused: after 3 minutes, as the next sections describe.
+//   - failing, no_effect and refused: after 3 minutes, as the next sections describe. Panics count at once.
 //   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
 //   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
 //   - no_broker: after 5 minutes, or when an event is that old.
@@ -58,6 +58,8 @@
 //     message. At least 10 attempts have failed, in 3 different minutes.
 //   - No process knows a message's type. It was stored 3 minutes ago, and is still postponed
 //     although there is no outage.
+//   - The handler has panicked on 3 stored messages, and none has succeeded since. This case waits only
+//     for the next report of each process, which comes every 10 seconds. It needs the activity.
 //
 // A message that has failed once and waits is not failing. Nor does a first attempt count that
 // returns handler.RetryAfter. So with one quick attempt and a long Retry.Delay, the first two

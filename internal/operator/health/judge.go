@@ -15,6 +15,9 @@ const (
 	// failingAfter is how long messages or events may fail. It leaves an alert 2 of its 5 minutes.
 	failingAfter = 3 * time.Minute
 
+	// A panic is a bug, which no wait mends. So panicsAtLeast messages without a success need a person at once.
+	panicsAtLeast = 3
+
 	// A failure has repeated after so many attempts, or so long after the first one. The
 	// default quick attempts reach neither, because one short fault can fail them all.
 	repeatedAttempts = 4
@@ -264,6 +267,8 @@ func (j *judge) failures(c *Consumer) {
 		failed*failingShare >= failed+c.handledSince(f.Since)
 	streak := j.failingStreak(c)
 	switch {
+	case f.Panics >= panicsAtLeast:
+		j.add(NeedsPerson, panicking(c))
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
 		j.add(NeedsPerson, failing(c, streak))
 	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():

@@ -158,5 +158,8 @@ func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, min(r.limit, maxLooked), repeatedAttempts, repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
 	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
-	return err
+	if err != nil || f.Messages.N < panicsAtLeast || r.state.CountErr(PartActivity) != nil {
+		return err
+	}
+	return pgscan.Into(ctx, r.db, []any{&f.Panics, &f.PanicError}, r.sql("panics"), c.Stored.ConsumerID, c.Name, min(r.limit, maxLooked))
 }

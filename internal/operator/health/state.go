@@ -194,6 +194,11 @@ type Failures struct {
 
 	// Message is the id of the one that has failed longest, and Error its last error.
 	Message, Error string
+
+	// Panics counts up to 100 of them whose handler has panicked, with no success since their first
+	// failure. PanicError is the error of one.
+	Panics     int64
+	PanicError string
 }
 
 // Outbox is the state of the unpublished events and their relays.

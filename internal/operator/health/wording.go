@@ -157,6 +157,12 @@ func failing(c *Consumer, since time.Time) Concern {
 	return found
 }
 
+func panicking(c *Consumer) Concern {
+	found := failing(c, c.Failures.Since)
+	found.Summary, found.Error = "the handler of "+c.Name+" panics, and no message succeeds", c.Failures.PanicError
+	return found
+}
+
 func retrying(c *Consumer) Concern {
 	return Concern{
 		Kind: Failing, Consumer: c.Name, Since: c.Failures.Since, Count: c.Failures.Messages, Unit: "waiting", Error: c.Failures.Error,
