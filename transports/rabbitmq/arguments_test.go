@@ -99,7 +99,7 @@ type sentDeclares struct {
 }
 
 func (s *sentDeclares) Write(b []byte) (int, error) {
-	if len(b) > 11 && b[0] == 1 && bytes.Equal(b[7:11], []byte{0, 50, 0, 10}) {
+	if len(b) > 11 && b[0] == 1 && bytes.Equal(b[7:11], []byte{0, 50, 0, 10}) && !isPassive(b) {
 		s.frames = append(s.frames, strings.Map(func(r rune) rune { // mask length bytes, which may be newlines
 			if r < ' ' {
 				return '.'
@@ -113,6 +113,12 @@ func (s *sentDeclares) Write(b []byte) (int, error) {
 		}
 	}
 	return s.Conn.Write(b)
+}
+
+// isPassive reports whether a queue.declare frame only asks, and so cannot create a queue.
+func isPassive(frame []byte) bool {
+	const nameLength = 13 // the flags follow the name
+	return frame[nameLength+1+int(frame[nameLength])]&1 == 1
 }
 
 // Other brokers are not inspected, because they might create the queue.

@@ -13,7 +13,7 @@ import (
 
 var errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
 
-// counter asks for the length of the queue on one connection.
+// counter asks for the numbers of messages and consumers of a queue, on one connection.
 type counter struct {
 	conn *connection
 
@@ -30,42 +30,45 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if stats := s.status.snapshot(); stats.State == Connecting && stats.LastError != nil {
 		return nil, &control.SourceDownError{Err: fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError)}
 	}
-	type answer struct {
-		ready int
-		err   error
+	q, err := s.counter.Load().count(ctx, s.config.Queue)
+	if err != nil {
+		return nil, fmt.Errorf("count the messages of queue %q: %w", s.config.Queue, err)
 	}
-	answered := make(chan answer, 1) // the request may outlast ctx
-	c := s.counter.Load()
-	acquired := c != nil && !c.busy.Swap(true)
-	if !acquired {
-		answered <- answer{err: errNoCount}
-	} else {
-		go func() {
-			ready, err := c.count(s.config.Queue)
-			c.busy.Store(hasCode(err, amqp.AccessRefused))
-			answered <- answer{ready, err}
-		}()
-	}
-	var a answer
-	select {
-	case a = <-answered:
-	case <-ctx.Done():
-		a.err = ctx.Err()
-	}
-	if a.err != nil {
-		return nil, fmt.Errorf("count the messages of queue %q: %w", s.config.Queue, a.err)
-	}
-	return map[string]int64{s.config.Queue: int64(a.ready)}, nil
+	return map[string]int64{s.config.Queue: int64(q.Messages)}, nil
 }
 
 // count avoids [connection.do], because a slow answer must not close the consumer's
-// connection. It returns at the latest when the connection ends.
-func (c *counter) count(queue string) (int, error) {
-	ch, err := c.conn.amqp.Channel()
+// connection. A nil counter returns errNoCount.
+func (c *counter) count(ctx context.Context, queue string) (amqp.Queue, error) {
+	acquired := c != nil && !c.busy.Swap(true)
+	if !acquired {
+		return amqp.Queue{}, errNoCount
+	}
+	type answer struct {
+		queue amqp.Queue
+		err   error
+	}
+	answered := make(chan answer, 1) // the request may outlast ctx
+	go func() {
+		q, err := countQueue(c.conn, queue)
+		c.busy.Store(hasCode(err, amqp.AccessRefused))
+		answered <- answer{q, err}
+	}()
+	select {
+	case a := <-answered:
+		return a.queue, a.err
+	case <-ctx.Done():
+		return amqp.Queue{}, ctx.Err()
+	}
+}
+
+// countQueue uses a channel of its own, because a refusal closes it. It returns at the
+// latest when the connection ends.
+func countQueue(conn *connection, queue string) (amqp.Queue, error) {
+	ch, err := conn.amqp.Channel()
 	if err != nil {
-		return 0, err
+		return amqp.Queue{}, err
 	}
 	defer func() { _ = ch.Close() }()
-	q, err := ch.QueueDeclarePassive(queue, false, false, false, false, nil)
-	return q.Messages, err
+	return ch.QueueDeclarePassive(queue, false, false, false, false, nil)
 }

@@ -21,6 +21,9 @@ const (
 	maxPrefetch    = 65_535
 )
 
+// orderedHoldTime is the default of [SourceConfig.HoldTime] for a source that keeps order.
+const orderedHoldTime = time.Minute
+
 // DialFunc opens the network connection below an AMQP connection, as
 // [net.Dialer.DialContext] does. Its context ends with the connect timeout.
 type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -73,6 +76,10 @@ type SourceConfig struct {
 	// delivery limit. If negative, every pause returns them immediately. Defaults
 	// to 5 minutes, and to 1 minute for a source that keeps order, because its
 	// standby gets no messages meanwhile.
+	//
+	// On any type of queue, HoldTime also limits how long a paused source that keeps
+	// order waits for its started messages. Its standby then takes over. If HoldTime
+	// is negative, that limit is 1 minute.
 	HoldTime time.Duration
 
 	// HoldAge ends a hold when the oldest unacknowledged delivery, started or not,
@@ -112,7 +119,7 @@ type SourceConfig struct {
 func (c SourceConfig) withDefaults() (SourceConfig, error) {
 	c.Prefetch = cmp.Or(c.Prefetch, 200)
 	if c.inOrder() {
-		c.HoldTime = cmp.Or(c.HoldTime, time.Minute)
+		c.HoldTime = cmp.Or(c.HoldTime, orderedHoldTime)
 	}
 	c.HoldTime = cmp.Or(c.HoldTime, 5*time.Minute)
 	c.HoldAge = cmp.Or(c.HoldAge, 15*time.Minute)

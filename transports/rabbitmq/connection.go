@@ -158,6 +158,14 @@ func (c *connection) do(op string, request func() error) error {
 	}
 }
 
+// isAtLeast reports whether the broker is RabbitMQ of the given version or a later one.
+func (c *connection) isAtLeast(major, minor int) bool {
+	var hasMajor, hasMinor int
+	version, _ := c.amqp.Properties["version"].(string)
+	_, _ = fmt.Sscanf(version, "%d.%d", &hasMajor, &hasMinor)
+	return c.amqp.Properties["product"] == "RabbitMQ" && (hasMajor > major || hasMajor == major && hasMinor >= minor)
+}
+
 // alive reports whether the connection is open.
 func (c *connection) alive() bool {
 	select {

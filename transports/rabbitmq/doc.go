@@ -147,7 +147,7 @@
 // and requeues its messages in one step. Cancelling the consumer first would
 // let a standby overtake those messages, and a quorum queue keeps requeued
 // messages in requeue order. One returned message therefore delays all others
-// until the deliveries in flight have ended.
+// until the deliveries in flight have ended, at most for [SourceConfig.HoldTime].
 //
 // When it starts consuming, the source verifies its configuration with the
 // inspection described in the next section. If the inspection fails, it logs
@@ -165,6 +165,18 @@
 //     Those messages are redelivered in their original order.
 //   - The standby of a single active consumer looks like an idle consumer: both
 //     report Consuming. The standby of an exclusive consumer reports Waiting.
+//
+// # The only reader of an ordinary queue
+//
+// A source that is the only reader of its queue keeps the order through pauses and graceful
+// restarts, although KeepsOrder returns an error. A second reader ends that, also during a rolling
+// deploy, and so can a lost connection. On a quorum queue the delivery limit comes first, so the
+// order can also change in these cases:
+//
+//   - The broker is RabbitMQ 4.3 or later. It counts a closed channel against the limit, so the
+//     source returns its messages with nacks.
+//   - HoldTime is negative.
+//   - A message arrives in an empty queue just as a pause begins.
 //
 // # Queues that drop messages
 //
@@ -216,5 +228,6 @@
 // messages, and waits for deliveries in flight. It then closes the channel and
 // the connection, which flushes the acknowledgements, and returns nil. An
 // ordered source waits first. Closing its channel then cancels the consumer and
-// requeues the messages.
+// requeues the messages. Before RabbitMQ 4.3, a quorum queue also gets its
+// messages back only when the channel closes.
 package rabbitmq

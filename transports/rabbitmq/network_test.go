@@ -20,6 +20,9 @@ var errNetworkDown = errors.New("network is down")
 type testNetwork struct {
 	silent bool // connections are black holes from the beginning
 
+	// onFrame, if set, may overwrite the payload of each frame from the broker.
+	onFrame func(payload []byte)
+
 	mu    sync.Mutex // guards the fields below
 	down  bool
 	dials int
@@ -44,7 +47,7 @@ func (l *testNetwork) dial(ctx context.Context, network, addr string) (net.Conn,
 	if err != nil {
 		return nil, err
 	}
-	w := newTestConn(conn)
+	w := newTestConn(conn, l.onFrame)
 	w.onWrite = l.recordAcks
 	if l.silent {
 		w.blackHole()
@@ -128,16 +131,16 @@ type testConn struct {
 	deadline     time.Time // of writes
 }
 
-func newTestConn(conn net.Conn) *testConn {
+func newTestConn(conn net.Conn, onFrame func([]byte)) *testConn {
 	r, w := io.Pipe()
 	c := &testConn{Conn: conn, arrivals: r, incoming: w, closed: make(chan struct{})}
 	c.unblocked.L = &c.mu
-	go func() { w.CloseWithError(c.forward(w)) }()
+	go func() { w.CloseWithError(c.forward(w, onFrame)) }()
 	return c
 }
 
 // forward copies the broker's frames.
-func (w *testConn) forward(to io.Writer) error {
+func (w *testConn) forward(to io.Writer, onFrame func([]byte)) error {
 	for {
 		head := make([]byte, 7) // type, channel, size
 		if _, err := io.ReadFull(w.Conn, head); err != nil {
@@ -146,6 +149,9 @@ func (w *testConn) forward(to io.Writer) error {
 		rest := make([]byte, binary.BigEndian.Uint32(head[3:])+1)
 		if _, err := io.ReadFull(w.Conn, rest); err != nil {
 			return err
+		}
+		if onFrame != nil {
+			onFrame(rest)
 		}
 		w.mu.Lock()
 		for w.readsBlocked {

@@ -2,24 +2,27 @@ package rabbitmq
 
 import (
 	"testing"
+	"testing/synctest"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 )
 
-// A pause may end before the session notices it. If the pause withheld a
-// message, the session must end, or later messages would overtake it.
-func TestConsumer_WithheldMessageEndsSession(t *testing.T) {
+// A pause may end before the subscription notices it. A message that arrived in between
+// was requeued, and later messages overtook it. It now waits for the end of the pause.
+func TestConsumer_MessageWaitsOutShortPause(t *testing.T) {
 	t.Parallel()
 
-	c := &consumer{Source: NewSource(SourceConfig{})}
-	c.Pause()
-	resp := newResponder(&channel{}, 1)
-	var left []bool
-	resp.onRequeue = func(returned bool) { left = append(left, returned) }
+	synctest.Test(t, func(t *testing.T) {
+		c := &consumer{Source: NewSource(SourceConfig{}), queue: queueInfo{kind: typeClassic}}
+		c.Pause()
+		delivers := make(chan bool, 1)
+		go func() { delivers <- c.mayDeliver(t.Context(), &amqp.Delivery{Redelivered: true}) }()
+		synctest.Wait()
+		require.Empty(t, delivers)
 
-	c.deliver(t.Context(), &amqp.Delivery{DeliveryTag: 1}, resp, nil)
+		c.Resume()
 
-	require.Equal(t, []bool{false}, left)
-	require.Zero(t, c.Stats().InFlight)
+		require.True(t, <-delivers)
+	})
 }

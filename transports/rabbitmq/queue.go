@@ -2,7 +2,6 @@ package rabbitmq
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -28,6 +27,9 @@ type queueInfo struct {
 
 	// deliveryLimit is the declared limit, or 0 if it is unknown.
 	deliveryLimit int64
+
+	// unlimited is set if neither the declaration nor the broker's default sets a delivery limit.
+	unlimited bool
 }
 
 // mayCount reports whether the queue may count redeliveries.
@@ -64,11 +66,7 @@ func (i *inspection) kind() string {
 // needs only the read permission. It requests a consumer that every type
 // refuses: a stream needs a prefetch, and the others accept no offset.
 func detectType(conn *connection, queue string) string {
-	var major, minor int
-	version, _ := conn.amqp.Properties["version"].(string)
-	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor)
-	tooOld := major < 3 || major == 3 && minor < 10
-	if conn.amqp.Properties["product"] != "RabbitMQ" || tooOld {
+	if !conn.isAtLeast(3, 10) {
 		return "" // another broker might accept the consumer
 	}
 	ch, err := conn.channel()

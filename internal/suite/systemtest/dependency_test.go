@@ -139,9 +139,9 @@ func TestOutage_DependencyUnavailable(t *testing.T) {
 		require.Less(t, requests, int64(workers+5)+5*int64(time.Since(began)/time.Second), "only calls in progress at the outage, and trials")
 
 		d.down.Store(false)
-		for settled < n { // wait for progress, since a busy machine is slow
-			testkit.Await(t, "more to be settled", func() bool { return r.passed().settled > settled })
-			settled = r.passed().settled
+		// Count effects, not deliveries: RabbitMQ delivers the kept messages again.
+		for done := settled; done < n; done = b.count(t) { // wait for progress, since a busy machine is slow
+			testkit.Await(t, "more effects", func() bool { return b.count(t) > done })
 		}
 		r.finish(t)
 		b.requireOneEffectEach(t, ids(sent))
