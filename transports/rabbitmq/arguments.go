@@ -20,6 +20,7 @@ const (
 	argExpires            = "x-expires"
 	argMaxLength          = "x-max-length"
 	argMaxLengthBytes     = "x-max-length-bytes"
+	argMaxPriority        = "x-max-priority"
 	argMessageTTL         = "x-message-ttl"
 	argOverflow           = "x-overflow"
 	argQueueType          = "x-queue-type"

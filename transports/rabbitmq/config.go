@@ -59,7 +59,7 @@ type SourceConfig struct {
 	// SingleActiveConsumer states that the queue was declared with
 	// x-single-active-consumer, which keeps the messages in order; see the
 	// package comment. If its permissions allow, the source verifies this, and
-	// Run refuses a queue without the argument.
+	// Run refuses a queue without the argument. Otherwise the source logs a warning.
 	SingleActiveConsumer bool
 
 	// ConsumerTag names the consumer in the broker's management UI, in at most

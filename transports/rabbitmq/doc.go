@@ -150,9 +150,16 @@
 // until the deliveries in flight have ended, at most for [SourceConfig.HoldTime].
 //
 // When it starts consuming, the source verifies its configuration with the
-// inspection described in the next section. If the inspection fails, it logs
-// this at Info and trusts the configuration. Ordering has these limits:
+// inspection described below. If the inspection fails, it logs a warning and
+// trusts the configuration. It then counts the active consumers of a quorum queue
+// every 10 s, and semel check reports more than one. The count of a classic queue
+// includes the standbys, so only semel doctor can check that queue.
 //
+// Ordering has these limits:
+//
+//   - Messages of a higher priority overtake others on a classic queue with
+//     x-max-priority, and on each quorum queue from RabbitMQ 4.0. The source warns
+//     once if priorities differ.
 //   - A quorum queue keeps returned messages in a separate list and appends
 //     each new return. To keep the order, all consumers must have the same
 //     Prefetch. No other client may fetch messages, including "Get messages" in

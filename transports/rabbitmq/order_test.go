@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -290,4 +292,56 @@ func TestSource_LogsLostOrder(t *testing.T) {
 	require.NotEmpty(t, lines)
 	require.Contains(t, lines[0], "level=ERROR")
 	require.Contains(t, lines[0], b.queue)
+}
+
+// Some messages of an ordered queue had a higher priority, and overtook the others without a word.
+// The source warns once, but not where the broker keeps the order.
+func TestSource_WarnsOfPriorities(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name       string
+		arguments  amqp.Table
+		priorities []uint8
+		reorders   bool
+	}{
+		{name: "Quorum", arguments: amqp.Table{"x-queue-type": "quorum"}, priorities: []uint8{0, 0, 9, 9}, reorders: true},
+		{name: "ClassicWithPriorities", arguments: amqp.Table{"x-max-priority": 9}, priorities: []uint8{0, 0, 9, 9}, reorders: true},
+		{name: "Classic", arguments: amqp.Table{}, priorities: []uint8{0, 0, 9, 9}},
+		{name: "OnePriority", arguments: amqp.Table{"x-queue-type": "quorum"}, priorities: []uint8{9, 9, 9, 9}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, log := setup(t), &logBuffer{}
+			if tt.arguments["x-queue-type"] == "quorum" && brokertest.RabbitMQMajor(t, b.url) < 4 {
+				tt.reorders = false
+			}
+			tt.arguments["x-single-active-consumer"] = true
+			b.redeclare(t, false, false, tt.arguments)
+			for i, priority := range tt.priorities {
+				b.publish(t, amqp.Publishing{MessageId: strconv.Itoa(i), Priority: priority})
+			}
+			b.awaitReady(t, len(tt.priorities))
+			config := b.sourceConfig()
+			config.SingleActiveConsumer, config.Logger = true, log.logger()
+
+			r := run(t, config, transporttest.SinkConfig{})
+			var arrived []string
+			for range tt.priorities {
+				arrived = append(arrived, r.sink.Next(t).Message.ID)
+			}
+
+			require.Equal(t, tt.reorders, !slices.IsSorted(arrived))
+			require.Empty(t, log.Lines("order is unverified"))
+			lines := log.Lines("messages differ in priority")
+			if !tt.reorders {
+				require.Empty(t, lines)
+				return
+			}
+			require.Len(t, lines, 1)
+			require.Contains(t, lines[0], "level=WARN")
+		})
+	}
 }

@@ -30,10 +30,22 @@ type queueInfo struct {
 
 	// unlimited is set if neither the declaration nor the broker's default sets a delivery limit.
 	unlimited bool
+
+	// lacksMaxPriority is set if the queue is known to be declared without x-max-priority.
+	lacksMaxPriority bool
 }
 
 // mayCount reports whether the queue may count redeliveries.
 func (q queueInfo) mayCount() bool { return q.kind != typeClassic }
+
+// mayPrioritise reports whether the queue may deliver by priority. From RabbitMQ 4.0, a
+// quorum queue always does.
+func (q queueInfo) mayPrioritise(conn *connection) bool {
+	if q.kind == typeQuorum {
+		return conn.isAtLeast(4, 0)
+	}
+	return !q.lacksMaxPriority
+}
 
 // examine reads the type and the limits of the queue, and refuses a stream.
 func (c *consumer) examine(ctx context.Context, conn *connection) error {

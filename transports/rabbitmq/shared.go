@@ -5,7 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/internal/control"
 )
+
+// competitionInterval is the time between two counts of an unverified queue's consumers.
+const competitionInterval = 10 * time.Second
+
+// errCompeting is the cause in the alarm of [consumer.watchCompetition].
+var errCompeting = errors.New("the queue has several active consumers: recreate it with " + argSingleActive +
+	", and set SourceConfig.SingleActiveConsumer in all processes")
 
 // sharedCheck is the state of refuseShared within one Run.
 type sharedCheck struct {
@@ -13,8 +24,8 @@ type sharedCheck struct {
 	// it.
 	whileWaiting bool
 
-	// trusted is set once a failed inspection was logged.
-	trusted bool
+	// unverified is set if the last inspection has failed, and warned once that was logged.
+	unverified, warned bool
 }
 
 // refuseShared returns an error if the queue allows competing consumers.
@@ -38,11 +49,11 @@ func (c *consumer) refuseShared(ctx context.Context, conn *connection, registere
 		return fmt.Errorf("check that the queue has a single consumer: %v", err) //nolint:errorlint // must not be classified as a refusal
 	case errors.Is(err, errNoQueue):
 		return registered
-	case err != nil && !c.shared.trusted:
-		c.shared.trusted = true
-		c.config.Logger.LogAttrs(ctx, slog.LevelInfo, "cannot verify that the queue has a single consumer: trusting the configuration",
-			slog.String("queue", c.config.Queue), slog.String("broker", conn.node.name), slog.Any("error", err))
-	case err == nil:
+	case err != nil:
+		c.trustConfig(ctx, conn, err)
+	default:
+		c.shared.unverified = false
+		c.queue.lacksMaxPriority = !q.has(argMaxPriority)
 		if err := q.checkConsumerMode(c.config); err != nil {
 			return err
 		}
@@ -50,8 +61,62 @@ func (c *consumer) refuseShared(ctx context.Context, conn *connection, registere
 	return registered
 }
 
-// inspectConsumerMode reads the arguments for checkConsumerMode.
-func (i *inspection) inspectConsumerMode() error { return i.discover(argSingleActive, argQueueType) }
+// trustConfig records that the queue could not be inspected, and warns once. It does not
+// refuse the queue, because the read permission has always been enough to consume.
+func (c *consumer) trustConfig(ctx context.Context, conn *connection, cause error) {
+	brokerEnforces := c.config.Exclusive && c.queue.kind == typeClassic
+	c.shared.unverified = !brokerEnforces
+	if c.shared.unverified && !c.shared.warned {
+		c.shared.warned = true
+		c.config.Logger.LogAttrs(ctx, slog.LevelWarn, "order is unverified: check the queue with `semel doctor -queues`",
+			slog.String("queue", c.config.Queue), slog.String("broker", conn.node.name), slog.Any("error", cause))
+	}
+}
+
+// watchCompetition keeps an alarm raised while an unverified queue has several active consumers,
+// until the caller calls stop. Only a quorum queue gives that evidence: its count leaves
+// out the standbys, and that of a classic queue includes them.
+func (c *consumer) watchCompetition(ctx context.Context, conn *connection) (stop func()) {
+	if !c.shared.unverified || c.queue.kind != typeQuorum {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		counts := &counter{conn: conn}
+		for c.awaitConsumers(ctx, counts, func(n int) bool { return n > 1 }) {
+			c.config.Logger.LogAttrs(ctx, slog.LevelError, "competing consumers break the order",
+				slog.String("queue", c.config.Queue), slog.Any("error", errCompeting))
+			end := control.AlarmUnordered(ctx, "queue "+c.config.Queue, errCompeting)
+			c.awaitConsumers(ctx, counts, func(n int) bool { return n <= 1 })
+			end()
+		}
+	})
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+// awaitConsumers waits until the number of consumers matches. It returns false if ctx ends first.
+func (c *consumer) awaitConsumers(ctx context.Context, counts *counter, matches func(int) bool) bool {
+	for ctx.Err() == nil {
+		q, err := counts.count(ctx, c.config.Queue)
+		if err == nil && matches(q.Consumers) {
+			return true
+		}
+		select {
+		case <-time.After(competitionInterval):
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// inspectConsumerMode reads the arguments that decide the order of deliveries.
+func (i *inspection) inspectConsumerMode() error {
+	return i.discover(argSingleActive, argQueueType, argMaxPriority)
+}
 
 // checkConsumerMode returns an error if the queue does not match config.
 func (i *inspection) checkConsumerMode(config SourceConfig) error {

@@ -1,12 +1,19 @@
 package rabbitmq_test
 
 import (
+	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -94,12 +101,12 @@ func TestSource_RefusesRecreatedSharedQueue(t *testing.T) {
 	r.stop(t)
 }
 
-// A read-only user cannot inspect the queue, so the source trusts its
-// configuration.
+// A read-only user cannot inspect the queue, so the source trusts its configuration and
+// warns once. A classic queue enforces an exclusive consumer itself.
 func TestSource_TrustsOrderConfig(t *testing.T) {
 	t.Parallel()
 
-	const secret, trustsConfig = "s3cret", "trusting the configuration"
+	const secret, trustsConfig = "s3cret", "order is unverified"
 	url := brokertest.RabbitMQUser(t, secret, "^$", "^$", "^semel-test-")
 	for _, tt := range orders() {
 		t.Run(tt.name, func(t *testing.T) {
@@ -124,11 +131,82 @@ func TestSource_TrustsOrderConfig(t *testing.T) {
 			r.stop(t)
 
 			lines := log.Lines(trustsConfig)
+			if config.Exclusive {
+				require.Empty(t, lines)
+				return
+			}
 			require.Len(t, lines, 1)
-			for _, part := range []string{"level=INFO", "ACCESS_REFUSED", b.queue} {
+			for _, part := range []string{"level=WARN", "semel doctor", "ACCESS_REFUSED", b.queue} {
 				require.Contains(t, lines[0], part)
 			}
 			require.NotContains(t, lines[0], secret)
+		})
+	}
+}
+
+// alarms is a [control.Consumer] that counts its alarms.
+type alarms struct{ raised, standing atomic.Int64 }
+
+func (*alarms) NeedsOrder() bool { return true }
+
+func (*alarms) WarnIfHidden(context.Context, handler.Source) {}
+
+func (a *alarms) AlarmUnordered(string, error) func() {
+	a.raised.Add(1)
+	a.standing.Add(1)
+	return func() { a.standing.Add(-1) }
+}
+
+// Three replicas that may only read trusted a queue without a single active consumer, and half
+// of the messages ran out of order in silence. They now raise an alarm, but never for standbys.
+func TestSource_AlarmsOfCompetingConsumers(t *testing.T) {
+	t.Parallel()
+
+	url := brokertest.RabbitMQUser(t, "s3cret", "^$", "^$", "^semel-test-")
+	tests := []struct {
+		name, kind              string
+		singleActive, exclusive bool
+	}{
+		{name: "Quorum", kind: "quorum"},
+		{name: "ExclusiveOnQuorum", kind: "quorum", exclusive: true},
+		{name: "QuorumWithStandbys", kind: "quorum", singleActive: true},
+		{name: "ClassicWithStandbys", kind: "classic", singleActive: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, log, seen := setup(t), &logBuffer{}, &alarms{}
+			b.redeclare(t, false, false, amqp.Table{"x-queue-type": tt.kind, "x-single-active-consumer": tt.singleActive})
+			config := b.sourceConfig()
+			config.URL, config.Logger = url, log.logger()
+			config.SingleActiveConsumer, config.Exclusive = !tt.exclusive, tt.exclusive
+			start := func() (stop func()) {
+				ctx, cancel := context.WithCancel(control.WithConsumer(t.Context(), seen))
+				source := rabbitmq.NewSource(config)
+				var run sync.WaitGroup
+				run.Go(func() { _ = source.Run(ctx, transporttest.NewSink(transporttest.SinkConfig{})) })
+				t.Cleanup(run.Wait)
+				testkit.Await(t, "a consumer", func() bool { return source.Stats().State == rabbitmq.Consuming })
+				return func() { cancel(); run.Wait() }
+			}
+			replicas := []func(){start(), start(), start()}
+
+			if tt.singleActive {
+				for _, stop := range replicas { // a rolling deploy
+					stop()
+					start()
+				}
+				require.Zero(t, seen.raised.Load())
+				require.Empty(t, log.Lines("level=ERROR"))
+				return
+			}
+			testkit.Await(t, "an alarm in the later replicas", func() bool { return seen.standing.Load() >= 2 })
+			require.NotEmpty(t, log.Lines("competing consumers break the order"))
+			for _, stop := range replicas[:services.Size(3, 2)] { // a remaining replica needs its next count
+				stop()
+			}
+			testkit.Await(t, "the end of the alarms", func() bool { return seen.standing.Load() == 0 })
 		})
 	}
 }
