@@ -190,9 +190,13 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 			add(doctor.Settings(consumers)...)
 		}
 		needsGroups := d.cluster != nil && d.topics == "" && d.group == ""
-		if needsGroups && len(recorded) > 0 {
+		if (needsGroups || d.queues != "") && len(recorded) > 0 {
 			if err := doctor.ReadSources(ctx, conn, d.schema, consumers); err != nil {
-				add(doctor.QueryFailed("group", "", err))
+				check := "queue"
+				if needsGroups {
+					check = "group"
+				}
+				add(doctor.QueryFailed(check, "", err))
 			}
 		}
 		add(doctor.Retries(consumers)...)

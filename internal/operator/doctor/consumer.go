@@ -32,6 +32,10 @@ type Consumer struct {
 	// is set if a webhook preset has stored its retention, which not all presets do. Only [ReadSources] sets them.
 	Groups      []string
 	HasWebhooks bool
+
+	// Reads holds the queues and partitions that its processes have reported. It is empty if
+	// they are unknown. Only [ReadSources] sets it.
+	Reads []string
 }
 
 // Consumers returns all registered consumers, or the one named by only, which
@@ -70,17 +74,18 @@ func samePool(recorded []dedup.ConsumerSettings, as dedup.ConsumerSettings) (oth
 	return others
 }
 
-// ReadSources fills in the Kafka groups and the webhooks that the consumers have recorded.
+// ReadSources fills in the Kafka groups, queues and webhooks that the consumers have recorded.
 func ReadSources(ctx context.Context, db DB, schemaName string, consumers []Consumer) error {
 	var row Consumer
 	sql := sqlfiles.Load(queryFiles, schemaName)
-	err := pgscan.Each(ctx, db, []any{&row.Name, &row.Groups, &row.HasWebhooks}, func() {
+	err := pgscan.Each(ctx, db, []any{&row.Name, &row.Groups, &row.HasWebhooks, &row.Reads}, func() {
 		if i := slices.IndexFunc(consumers, func(c Consumer) bool { return c.Name == row.Name }); i >= 0 {
 			consumers[i].Groups, consumers[i].HasWebhooks = slices.Clone(row.Groups), row.HasWebhooks
+			consumers[i].Reads = slices.Clone(row.Reads)
 		}
 	}, sql("sources"))
 	if err != nil {
-		return fmt.Errorf("read the Kafka groups of consumers: %w", err)
+		return fmt.Errorf("read the sources of consumers: %w", err)
 	}
 	return nil
 }

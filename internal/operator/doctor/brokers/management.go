@@ -72,6 +72,10 @@ type queueResponse struct {
 	Policy    *table `json:"effective_policy_definition"`
 	Ready     int64  `json:"messages_ready"`
 	Consumers int64  `json:"consumers"`
+
+	Subscriptions []struct {
+		Exclusive bool `json:"exclusive"`
+	} `json:"consumer_details"`
 }
 
 // table holds values by name. The API sometimes encodes an empty table as [].
@@ -134,10 +138,14 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 	if found {
 		q.TTL = ofMilliseconds(ttl)
 	}
+	q.SingleActiveConsumer = string(a.Arguments["x-single-active-consumer"]) == "true"
 	if q.Type != "quorum" {
+		_, q.HasPriorities = a.Arguments["x-max-priority"]
+		for _, s := range a.Subscriptions {
+			q.Exclusive, q.Shared = q.Exclusive || s.Exclusive, q.Shared || !s.Exclusive
+		}
 		return q, nil // only quorum queues have a delivery limit or delayed retries
 	}
-	q.SingleActiveConsumer = string(a.Arguments["x-single-active-consumer"]) == "true"
 	q.DelaysRetries = a.Arguments.enables("x-delayed-retry-type") || policy.enables("delayed-retry-type")
 	limit, found, err := lower(a.Arguments, policy, "delivery-limit")
 	switch {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
@@ -69,6 +70,10 @@ func TestManagement(t *testing.T) {
 		{name: "ruled-classic", arguments: arguments{"x-message-ttl": 1000}, want: brokers.Queue{Type: "classic", TTL: time.Second, DeliveryLimit: -1}},
 		{name: "ruled-and-capped", arguments: arguments{"x-queue-type": "quorum"}, want: brokers.Queue{Type: "quorum", TTL: 5 * time.Second, DeliveryLimit: 7, DeadLetters: true}},
 		{name: "capped", arguments: arguments{"x-message-ttl": 1000}, want: brokers.Queue{Type: "classic", TTL: time.Second, DeliveryLimit: -1}},
+		{
+			name: "ordered", arguments: arguments{"x-single-active-consumer": true, "x-max-priority": 5},
+			want: brokers.Queue{Type: "classic", TTL: -1, DeliveryLimit: -1, SingleActiveConsumer: true, HasPriorities: true},
+		},
 		{name: "stream", arguments: arguments{"x-queue-type": "stream"}, want: brokers.Queue{Type: "stream", TTL: -1, DeliveryLimit: -1}},
 	}
 	management, err := brokers.NewManagement(base + "/")
@@ -90,6 +95,20 @@ func TestManagement(t *testing.T) {
 		}, deadline, tick, tt.name)
 		require.NoError(t, err)
 		require.Equal(t, tt.want, got)
+	}
+
+	conn, err := amqp.Dial(node.URL + "shop%2Feu")
+	require.NoError(t, err)
+	defer func() { _ = conn.Close() }()
+	ch, err := conn.Channel()
+	require.NoError(t, err)
+	for name, exclusive := range map[string]bool{"plain": true, "capped": false} {
+		_, err := ch.Consume(name, "", false, exclusive, false, false, nil)
+		require.NoError(t, err)
+		require.Eventually(t, func() bool {
+			q, err := management.Queue(t.Context(), "shop/eu", name)
+			return err == nil && q.Exclusive == exclusive && q.Shared != exclusive
+		}, deadline, tick, name)
 	}
 
 	_, err = management.Queue(t.Context(), "shop/eu", "missing")

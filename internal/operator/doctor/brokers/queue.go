@@ -36,9 +36,18 @@ type Queue struct {
 	// DeadLetters is set if the queue has a dead letter exchange.
 	DeadLetters bool
 
-	// SingleActiveConsumer and DelaysRetries are read only for a quorum queue. A source
-	// needs the first to keep its order. The second makes returned messages wait.
-	SingleActiveConsumer, DelaysRetries bool
+	// SingleActiveConsumer is set if the queue delivers to one consumer at a time.
+	SingleActiveConsumer bool
+
+	// Exclusive is set if a classic queue has an exclusive consumer, and Shared if it has
+	// an ordinary one. Neither is set while the API lists no consumer.
+	Exclusive, Shared bool
+
+	// HasPriorities is set if a classic queue was declared with x-max-priority.
+	HasPriorities bool
+
+	// DelaysRetries is set if a quorum queue makes returned messages wait.
+	DelaysRetries bool
 
 	// Ready counts the undelivered messages, and Consumers the subscriptions.
 	Ready, Consumers int64
@@ -89,6 +98,7 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 		}
 		for _, c := range consumers {
 			findings = append(findings, q.compare(c))
+			findings = append(findings, q.order(c)...)
 			if q.Consumers > 0 {
 				findings = append(findings, c.AdviseOnBacklog(q.Ready, "queue "+name)...)
 			}

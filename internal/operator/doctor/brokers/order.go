@@ -1,0 +1,69 @@
+package brokers
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/doctor"
+)
+
+// order compares the queue with the ordering of a consumer that may read it. It reports a
+// problem only if the consumer is known to read the queue.
+func (q Queue) order(c doctor.Consumer) []doctor.Finding {
+	reads := slices.Contains(c.Reads, q.Name)
+	hasOtherSource := len(c.Reads) > 0 || len(c.Groups) > 0 || c.HasWebhooks
+	if !reads && hasOtherSource {
+		return nil
+	}
+	var f doctor.Finding
+	switch ordering := c.Settings.Ordering; {
+	case ordering == inbox.Strict.String():
+		f = q.strictOrder()
+	case ordering == inbox.ViaInbox.String() && !q.SingleActiveConsumer && q.Consumers > 1:
+		f = doctor.Finding{
+			Level: doctor.Warning,
+			Found: fmt.Sprintf("the ordering is ViaInbox, but %d consumers compete for the queue", q.Consumers),
+			Why:   "they store the messages of a key in any order, and ViaInbox cannot restore the original one",
+			Do:    "if the order matters, " + makeSingleActive,
+		}
+	default:
+		return nil
+	}
+	f.Check, f.Object, f.Consumer = queueCheck, q.Name, c.Name
+	if !reads && f.Level == doctor.Problem {
+		f.Level, f.Do = doctor.Warning, "if the consumer reads this queue, "+f.Do
+	}
+	return []doctor.Finding{f}
+}
+
+const makeSingleActive = "recreate the queue with x-single-active-consumer, and set SourceConfig.SingleActiveConsumer"
+
+func (q Queue) strictOrder() doctor.Finding {
+	oneAtATime := q.SingleActiveConsumer || q.Exclusive
+	switch {
+	case oneAtATime && q.HasPriorities:
+		return doctor.Finding{
+			Level: doctor.Warning,
+			Found: "the ordering is Strict, but the queue has x-max-priority",
+			Why:   "a message of a higher priority overtakes earlier ones of its key",
+			Do:    "give all messages of a key one priority",
+		}
+	case oneAtATime:
+		return doctor.Finding{Level: doctor.OK, Found: "the queue has one active consumer at a time, as Strict needs"}
+	case q.Type == "classic" && !q.Shared && q.Consumers <= 1:
+		return doctor.Finding{
+			Level: doctor.NotChecked,
+			Found: "the ordering is Strict, and the queue has no x-single-active-consumer",
+			Why:   "it keeps the order only with SourceConfig.Exclusive, which shows only while the consumer runs",
+			Do:    "repeat this check while the consumer runs",
+		}
+	default:
+		return doctor.Finding{
+			Level: doctor.Problem,
+			Found: "the ordering is Strict, but the queue allows competing consumers",
+			Why:   "with a second process, also during a deploy, the messages of a key take effect out of order",
+			Do:    makeSingleActive,
+		}
+	}
+}
