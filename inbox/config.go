@@ -319,7 +319,8 @@ const (
 	Strict
 
 	// ViaInbox stores all messages first and handles them in the order stored, as with
-	// Strict. Use it for sources that need an immediate answer.
+	// Strict. Use it for sources that need an immediate answer. It cannot restore an order that
+	// is lost earlier, as when several processes compete for one queue.
 	ViaInbox
 )
 

@@ -189,7 +189,7 @@ func (r *run) answer(t *task, err error) {
 //   - After lost commits, move the offsets back. Semel only reports the span of time; see
 //     docs/operating/failover.md.
 //   - If several processes can get messages of one key at the same time, use [ViaInbox] instead of
-//     [Strict].
+//     [Strict]. They then run in the order stored, which may differ from the order sent.
 //   - Answer a readiness probe with [Inbox.Ready].
 func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "handle", msg); err != nil {

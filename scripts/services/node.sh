@@ -9,7 +9,7 @@
 # DIR/rabbitmq/url holds the node's address. DIR/rabbitmq/management holds the
 # address of the management API, if enabled. Both stay the same across restarts.
 # The node is killed when the process OWNER exits. With .services as DIR, ctl
-# works on the shared node.
+# works on the shared node. In place of management, run takes the name of any plugin.
 set -euo pipefail
 
 command=$1 state=$2
@@ -37,6 +37,7 @@ run() {
 		rabbitmq_config "$dir" $((port + 9))
 	else
 		rabbitmq_config "$dir"
+		echo "[${2:-}]." >"$dir/enabled_plugins"
 	fi
 	rabbitmq_env "$port"
 	watch "$1" $$ >/dev/null 2>&1 </dev/null &

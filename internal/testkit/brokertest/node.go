@@ -22,6 +22,7 @@ type RabbitMQNode struct {
 	Management string // URL of the management API, if enabled
 
 	managed bool
+	plugin  string
 	dir     string
 	server  *server
 }
@@ -38,6 +39,12 @@ func NewRabbitMQNode(tb testing.TB) *RabbitMQNode {
 func NewManagedRabbitMQNode(tb testing.TB) *RabbitMQNode {
 	tb.Helper()
 	return newRabbitMQNode(tb, &RabbitMQNode{managed: true})
+}
+
+// NewRabbitMQNodeWith starts a node with one of the plugins that come with RabbitMQ.
+func NewRabbitMQNodeWith(tb testing.TB, plugin string) *RabbitMQNode {
+	tb.Helper()
+	return newRabbitMQNode(tb, &RabbitMQNode{plugin: plugin})
 }
 
 func newRabbitMQNode(tb testing.TB, n *RabbitMQNode) *RabbitMQNode {
@@ -60,6 +67,8 @@ func (n *RabbitMQNode) Start(tb testing.TB) {
 	args := []string{"run", n.dir, strconv.Itoa(os.Getpid())}
 	if n.managed {
 		args = append(args, "management")
+	} else if n.plugin != "" {
+		args = append(args, n.plugin)
 	}
 	n.server = startServer(tb, exec.Command(nodeScriptPath(tb), args...), filepath.Join(n.dir, "out"))
 	n.server.await(tb, n.isReady)
@@ -172,7 +181,7 @@ func nodeScriptPath(tb testing.TB) string {
 	return filepath.Join(root(tb), "scripts", "services", "node.sh")
 }
 
-// root is the folder of the module. Tests run in their package's folder.
+// root is the folder of the main module. Tests run in their package's folder, also in other modules.
 func root(tb testing.TB) string {
 	tb.Helper()
 	dir, err := os.Getwd()
@@ -180,11 +189,11 @@ func root(tb testing.TB) string {
 		tb.Fatalf("find the module: %v", err)
 	}
 	for ; ; dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "scripts", "services")); err == nil {
 			return dir
 		}
 		if dir == filepath.Dir(dir) {
-			tb.Fatalf("find the module: no go.mod above the test's folder")
+			tb.Fatalf("find the module: no scripts/services above the test's folder")
 		}
 	}
 }
