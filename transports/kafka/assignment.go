@@ -168,6 +168,7 @@ func (a *assignment) startAt(committed int64, ownerState string) (suspected bool
 		return false
 	}
 	a.tracker.next, a.proof.offset, a.ownerState = committed, committed, ownerState
+	a.proof.resumes = ownerState == ownerRunning || ownerState == ownerDrained
 	if ownerState != ownerRunning {
 		return false
 	}
@@ -208,6 +209,9 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (exp
 	}
 	if a.tracker.taken.records == 0 { // committing the start needs no proof
 		a.proof.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
+		if expected != unknown && expected < first { // the next owner must see the same gap, until the database knows it
+			a.proof.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected}
+		}
 	}
 	if expected == unknown {
 		a.proof.offset = first

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,6 +39,9 @@ type checkpoints struct {
 
 	// identity is that of the database at the last load.
 	identity string
+
+	// cluster is the id of the Kafka cluster at the last load.
+	cluster string
 
 	// hasLoaded is set once the brokers have answered a load. After that a refusal makes new
 	// partitions wait, because it may hide checkpoints.
@@ -111,18 +113,17 @@ func (cs *checkpoints) topicIDs(ctx context.Context, topics []string) (map[strin
 	if err != nil {
 		return nil, fmt.Errorf("fetch topic metadata: %w", err)
 	}
-	var cluster string
 	if metadata.ClusterID != nil {
-		cluster = *metadata.ClusterID
+		cs.cluster = *metadata.ClusterID
 	}
 	ids := make(map[string]string, len(topics))
 	for i := range metadata.Topics {
 		switch topic := &metadata.Topics[i]; {
 		case topic.ErrorCode != 0 || topic.Topic == nil: // watch reports it
 		case topic.TopicID == topicID{}:
-			ids[*topic.Topic] = fmt.Sprintf("cluster-%x", cluster)
+			ids[*topic.Topic] = fmt.Sprintf("%s%x", lostcommits.NoTopicID, cs.cluster)
 		default:
-			ids[*topic.Topic] = base64.RawURLEncoding.EncodeToString(topic.TopicID[:])
+			ids[*topic.Topic] = topicID(topic.TopicID).String()
 		}
 	}
 	return ids, nil

@@ -37,9 +37,22 @@
 // (SourceStats.Rewinds). With kgo.ConsumeResetOffset(kgo.NoResetOffset()), Run
 // returns an error instead.
 //
+// # Recreated topics
+//
 // If a topic is deleted and recreated during Run, Run returns an error, because
 // the offsets refer to different records. A deletion alone usually ends Run too.
 // If the group rebalances first, Run instead waits for the missing topic.
+//
+// Older brokers, such as Kafka 3.9, take commits by the topic's name. So the last commit of that Run
+// can land on the new topic. The next source finds in the inbox's database that this offset belongs
+// to the deleted topic, and reads the new one from its start. It keeps a commit without a source's
+// metadata, such as an operator's, and one that was mirrored from another cluster.
+//
+// That check needs topic ids and the table partition_offsets, but not the group of marks. Without
+// them, as in shadow mode or without an inbox, the source skips the new records before that
+// offset. To prevent this, stop the group before you delete its topic.
+//
+// The source does not report the unread records of a deleted topic.
 //
 // # After a crash
 //

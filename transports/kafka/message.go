@@ -14,6 +14,14 @@ import (
 // topicID distinguishes a topic from a later one with the same name.
 type topicID [16]byte
 
+// String formats the id as Kafka's tools do. It returns "" for the zero id.
+func (id topicID) String() string {
+	if id == (topicID{}) {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
 // message converts any record to a message, including tombstones, records
 // without a key and headers without a value.
 func message(r *kgo.Record, id topicID, redelivered bool) *handler.Message {

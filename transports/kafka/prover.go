@@ -1,8 +1,10 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/semel-go/semel/handler"
@@ -45,6 +47,12 @@ type prover struct {
 type proof struct {
 	// topicID is empty until the partition's checkpoint is loaded.
 	topicID string
+
+	// inheritedID is the topicID of the interrupted assignment whose offset this one has taken over.
+	inheritedID string
+
+	// resumes is set if the assignment has started at the commit of a source.
+	resumes bool
 
 	// known is the latest content of the partition's row.
 	known lostcommits.Checkpoint
@@ -209,6 +217,7 @@ func (p *prover) sync(ctx context.Context) error {
 	isDue := time.Since(p.syncedAt) >= idleProofInterval
 	for _, a := range p.member.all() {
 		if progress, position, ok := a.progress(); ok && progress.TopicID != "" {
+			progress.Cluster = p.checkpoints.cluster
 			assignments, partitions, positions = append(assignments, a), append(partitions, progress), append(positions, position)
 			isDue = isDue || progress.IsNew()
 		}
@@ -230,6 +239,11 @@ func (p *prover) sync(ctx context.Context) error {
 	}
 	p.checkpoints.save(ctx, written)
 	for i, a := range assignments {
+		if verdicts[i].Recreated {
+			p.member.source.health.rewound()
+			p.member.report.partition(a.partition, "the committed offset belongs to a deleted topic; reading the new topic from its start",
+				slog.Int64("committed_offset", partitions[i].Offset))
+		}
 		a.follow(verdicts[i], positions[i])
 	}
 	p.member.commits.commitSoon()
@@ -243,12 +257,15 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 	defer a.mu.Unlock()
 	p = lostcommits.Progress{
 		Partition: lostcommits.Partition{Topic: a.partition.topic, TopicID: a.proof.topicID, Number: a.partition.id},
+		Resumes:   a.proof.resumes && !a.proof.admits(),
 		Known:     a.proof.known,
 		Foreign:   a.proof.foreign,
 		Server:    a.proof.server,
 		Offset:    a.proof.offset,
 	}
-	if settled, moved := a.tracker.position(); moved && a.proof.admits() {
+	// Skipped records must not advance the row before a commit has replaced a misplaced one.
+	hasBegun := a.proof.admits() && a.ownerState != ""
+	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled
 	}
 	return p, position, a.proof.offset != unknown && !a.proof.interrupted && !a.proof.rewound
@@ -259,7 +276,14 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 func (a *assignment) loaded(topicID string, found mark) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.proof.topicID = topicID
+	if topicID == "" {
+		return
+	}
+	// The topic may have been recreated since the assignment got its offsets.
+	a.proof.topicID = cmp.Or(a.topicID.String(), a.proof.inheritedID, topicID)
+	if a.proof.topicID != topicID {
+		found = mark{}
+	}
 	a.proof.foreign = min(found.foreign, a.proof.offset)
 	if found.own.Offset > a.proof.known.Offset {
 		a.proof.known = found.own

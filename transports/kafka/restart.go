@@ -52,13 +52,14 @@ func (m *member) restartInterrupted(ctx context.Context) {
 // succeed starts a new assignment where the interrupted one has left off.
 func (a *assignment) succeed(old *assignment) {
 	old.mu.Lock()
-	offset, known := old.proof.offset, old.proof.known
+	offset, known, topicID := old.proof.offset, old.proof.known, old.proof.topicID
 	hasSuspects := !old.suspects.over(offset)
 	old.mu.Unlock()
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tracker.next, a.proof.offset, a.proof.known = offset, offset, known
+	a.proof.inheritedID = topicID
 	if hasSuspects {
 		a.suspects = suspect(a.member.maxSuspects())
 	} else {

@@ -15,7 +15,7 @@ type SourceStats struct {
 	Uncommitted int  // settled records that are ready to commit
 
 	RecordsLost    int64 // deleted by the topic's retention before they were fetched
-	Rewinds        int64 // times a log ended before the consumed or committed offset
+	Rewinds        int64 // times a log ended before the expected offset, or that offset was of a deleted topic
 	CommitFailures int64 // refused or unanswered commits; all were retried
 
 	LastError   error // most recent error, even if resolved

@@ -53,12 +53,7 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 			b.DB = setupDatabase(t).DB
 		}},
 		{name: "RecreatedTopic", long: true, happens: func(t *testing.T, b *lossBundle) {
-			_, err := b.topic.Admin.DeleteTopic(t.Context(), b.topic.Name)
-			require.NoError(t, err)
-			testkit.Await(t, "the new topic", func() bool {
-				return brokertest.CreateTopic(t.Context(), b.topic.Admin, b.topic.Name, lossPartitions, nil) == nil
-			})
-			b.topic.Client.PurgeTopicsFromClient(b.topic.Name)
+			b.recreate(t)
 			b.sendRound(t)
 			b.moveOffsets(t, b.topic.Group, lossRound)
 		}},

@@ -6,6 +6,7 @@
 package lostcommits
 
 import (
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -43,6 +44,11 @@ type Partition struct {
 
 	Number int32
 }
+
+// NoTopicID begins the TopicID on brokers that have no topic ids. The cluster's id follows it.
+const NoTopicID = "cluster-"
+
+func (p Partition) hasTopicID() bool { return !strings.HasPrefix(p.TopicID, NoTopicID) }
 
 // Gap holds the offsets of a partition that must be read again.
 type Gap struct {

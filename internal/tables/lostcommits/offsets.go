@@ -129,7 +129,7 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	for i, p := range partitions {
 		verdicts[i] = s.judge(p)
 		if verdicts[i].Step == Continue && p.IsNew() {
-			writes.add(p.Partition, verdicts[i].Checkpoint)
+			writes.add(p, verdicts[i].Checkpoint)
 		}
 	}
 	if err := o.write(ctx, conn, writes, s.now); err != nil {
@@ -161,7 +161,7 @@ func (o *Offsets) readRows(ctx context.Context, db DB, s *state) error {
 	var p Partition
 	var r row
 	s.rows = make(map[Partition]row)
-	targets := []any{&p.Topic, &p.TopicID, &p.Number, &r.First, &r.Offset, pgscan.FiniteTime(&r.writtenAt)}
+	targets := []any{&p.Topic, &p.TopicID, &p.Number, &r.First, &r.Offset, pgscan.FiniteTime(&r.writtenAt), &r.cluster}
 	return pgscan.Each(ctx, db, targets, func() { s.rows[p] = r }, o.Store.sql("offsets"), dedup.ConsumerID(o.Consumer), o.Group.Name)
 }
 
@@ -179,7 +179,7 @@ func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []
 		}
 		// A missing row must come back, because the next owner may not know where it began.
 		var restored rowColumns
-		restored.add(p.Partition, r.Checkpoint)
+		restored.add(p, r.Checkpoint)
 		if err := o.write(ctx, db, restored, r.writtenAt); err != nil {
 			return err
 		}
@@ -206,19 +206,21 @@ func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
 // rowColumns holds rows as the arrays that one statement writes.
 type rowColumns struct {
 	topics, topicIDs []string
+	clusters         []string
 	numbers          []int32
 	firsts, offsets  []int64
 }
 
-func (c *rowColumns) add(p Partition, at Checkpoint) {
+func (c *rowColumns) add(p Progress, at Checkpoint) {
 	c.topics, c.topicIDs, c.numbers = append(c.topics, p.Topic), append(c.topicIDs, p.TopicID), append(c.numbers, p.Number)
 	c.firsts, c.offsets = append(c.firsts, at.First), append(c.offsets, at.Offset)
+	c.clusters = append(c.clusters, p.Cluster)
 }
 
 func (o *Offsets) write(ctx context.Context, db DB, c rowColumns, at time.Time) error {
 	if len(c.topics) == 0 {
 		return nil
 	}
-	_, err := db.Exec(ctx, o.Store.sql("advance"), dedup.ConsumerID(o.Consumer), o.Group.Name, at, c.topics, c.topicIDs, c.numbers, c.firsts, c.offsets)
+	_, err := db.Exec(ctx, o.Store.sql("advance"), dedup.ConsumerID(o.Consumer), o.Group.Name, at, c.topics, c.topicIDs, c.numbers, c.firsts, c.offsets, c.clusters)
 	return err
 }

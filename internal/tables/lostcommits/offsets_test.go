@@ -210,3 +210,47 @@ func TestOffsets_NameIsLostToo(t *testing.T) {
 
 	require.Equal(t, "billing", o.open[0].Consumer)
 }
+
+// A late commit has landed on a recreated topic, and its next owner skipped the records before it.
+// Each case is a commit of offset 32 on the topic "new", in the cluster "here".
+func TestOffsets_RecreatedTopic(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name string
+
+		// rows has the topic id, the cluster, the first and the next offset, and the age in days.
+		rows string
+
+		byOperator, wantRestart bool
+	}{
+		{name: "Recreated", rows: `('old', 'here', 0, 40, 1)`, wantRestart: true},
+		{name: "RowOfAnOlderRelease", rows: `('old', NULL, 0, 32, 1)`, wantRestart: true},
+		{name: "CrashBeforeTheFirstCommit", rows: `('old', 'here', 0, 32, 1), ('new', 'here', 0, 0, 0)`, wantRestart: true},
+		{name: "SetByAnOperator", rows: `('old', 'here', 0, 32, 1)`, byOperator: true},
+		{name: "NewTopicIsInUse", rows: `('old', 'here', 0, 32, 1), ('new', NULL, 0, 5, 0)`},
+		{name: "BeyondTheFormerRow", rows: `('old', 'here', 0, 31, 1)`},
+		{name: "BeforeTheFormerRow", rows: `('old', 'here', 33, 40, 1)`},
+		{name: "Mirror", rows: `('older', NULL, 0, 40, 2), ('old', 'there', 0, 32, 1)`},
+		{name: "BrokersGotTopicIDs", rows: `('cluster-68657265', 'here', 0, 32, 1)`},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			_, err := db.Pool.Exec(t.Context(), `
+				INSERT INTO partition_offsets (consumer_id, source, topic, partition, topic_id, cluster_id, first_offset, next_offset, written_at)
+				SELECT consumer_id('billing'), 'group', 'orders', 0, id, cluster, first, next, now() - age * interval '1 day'
+				FROM (VALUES `+tt.rows+`) AS v (id, cluster, first, next, age)`)
+			require.NoError(t, err)
+			o := newOwner(newOffsets(db.Pool, db.Schema), 0)
+			o.TopicID, o.Cluster, o.Resumes = "new", "here", !tt.byOperator
+
+			step := o.sync(t, 32)
+
+			require.Equal(t, tt.wantRestart, step == lostcommits.Restart)
+			require.Equal(t, tt.wantRestart, o.Offset == 0)
+		})
+	}
+}

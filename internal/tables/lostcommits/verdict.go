@@ -19,6 +19,13 @@ type Checkpoint struct {
 type Progress struct {
 	Partition
 
+	// Cluster is the id of the topic's Kafka cluster.
+	Cluster string
+
+	// Resumes is set while Offset is the unchecked commit of an earlier source. It is not set for
+	// the commit of an operator or another client.
+	Resumes bool
+
 	// Known is the latest checkpoint of the row. Its offset is at most Offset.
 	Known Checkpoint
 
@@ -67,6 +74,9 @@ type Verdict struct {
 	// Unproven is set with [Continue] if there was no row to compare with [Progress.Foreign].
 	// The database may be new on purpose, so that is no proof of a loss.
 	Unproven bool
+
+	// Recreated is set with [Restart] if the owner's offset belongs to a deleted topic of the same name.
+	Recreated bool
 }
 
 // state is a group's part of the database, as one transaction has read it.
@@ -88,6 +98,9 @@ type state struct {
 type row struct {
 	Checkpoint
 	writtenAt time.Time
+
+	// cluster is empty if only an older release has written the row.
+	cluster string
 }
 
 // inherit lets each foreign checkpoint count for the row of its partition, if there is one.
@@ -112,8 +125,39 @@ func (s *state) judge(p Progress) Verdict {
 		return Verdict{Step: Wait}
 	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
 		return Verdict{Step: Restart, Checkpoint: r.Checkpoint}
+	case s.resumesDeletedTopic(p):
+		return Verdict{Step: Restart, Checkpoint: s.rows[p.Partition].Checkpoint, Recreated: true} // offset 0 without a row
 	}
 	return Verdict{Step: Continue, Checkpoint: Checkpoint{First: r.First, Offset: p.Offset}, Server: s.server, Unproven: p.Foreign > p.Known.Offset}
+}
+
+// resumesDeletedTopic reports whether p starts at a commit that was meant for an earlier topic of
+// its name. Older brokers take commits by name, so a late one can land on a recreated topic.
+//
+// A source writes each offset to its topic's row before it commits it. So a commit is misplaced
+// if only the former topic's row covers it. A mirror in another cluster looks the same, but its
+// commits are valid: reading it again would repeat the records whose position is their id.
+func (s *state) resumesDeletedTopic(p Progress) bool {
+	own := s.rows[p.Partition]
+	hasAdvanced := own.Offset > own.First
+	if !p.Resumes || hasAdvanced || p.Offset <= own.Offset {
+		return false
+	}
+	former, ok := s.formerRow(p.Partition)
+	inThisCluster := former.cluster == p.Cluster || former.cluster == ""
+	return ok && inThisCluster && former.First <= p.Offset && p.Offset <= former.Offset
+}
+
+// formerRow returns the latest row of p under another topic id. It returns false if there is none,
+// or if the brokers have only begun or ceased to send topic ids.
+func (s *state) formerRow(p Partition) (latest row, ok bool) {
+	for other, r := range s.rows {
+		isNamesake := other != p && other.Topic == p.Topic && other.Number == p.Number
+		if isNamesake && r.writtenAt.After(latest.writtenAt) {
+			latest, ok = r, other.hasTopicID() && p.hasTopicID()
+		}
+	}
+	return latest, ok
 }
 
 // rowOf returns the row of p. It replaces a missing row with the one that was written first.
