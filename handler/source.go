@@ -32,6 +32,9 @@ type Source interface {
 // error (ctx ended, or the engine is draining), neither is called. The source
 // must then offer the message again later or let the broker redeliver it.
 // Deliver is safe for concurrent use.
+//
+// A wrapper of a source or a sink must pass on the contexts of Run and Deliver,
+// or ones derived from them. They carry the inbox's safety checks.
 type Sink interface {
 	Deliver(ctx context.Context, d *Delivery) error
 }

@@ -42,13 +42,8 @@ func attemptAtOnce() policy.Action { return policy.Action{Kind: policy.Write} }
 
 // Deliver implements [handler.Sink].
 func (r *run) Deliver(ctx context.Context, d *handler.Delivery) error {
-	return r.deliver(ctx, d, durable.Server{})
-}
-
-// deliver takes a message that may take effect only on the given server, unless that is zero.
-func (r *run) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
 	t := r.in.newTask(d.Message, policy.Source)
-	t.OnlyOn = server
+	t.OnlyOn = r.checkedServer(ctx, d.Message)
 	if r.in.cfg.Tracer != nil {
 		t.span.group = control.Group(ctx)
 	}

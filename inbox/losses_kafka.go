@@ -72,9 +72,25 @@ func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error 
 	return unlessEnded(ctx, err)
 }
 
-// Deliver implements [lostcommits.Tracker].
-func (k *tracker) Deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
-	return k.run.deliver(ctx, d, server)
+// serverKey names its run, because a wrapper may also pass a delivery to the inbox of another database.
+type serverKey struct{ run *run }
+
+// Bind implements [lostcommits.Tracker].
+func (k *tracker) Bind(ctx context.Context, server durable.Server) context.Context {
+	return context.WithValue(ctx, serverKey{k.run}, server)
+}
+
+// checkedServer returns the only server on which a delivery may take effect, or zero for any.
+// It warns at the first Kafka record that [tracker.Bind] has not seen.
+func (r *run) checkedServer(ctx context.Context, msg *handler.Message) durable.Server {
+	server, isBound := ctx.Value(serverKey{r}).(durable.Server)
+	if !isBound && msg.Origin.Transport == "kafka" && !r.in.cfg.Shadow {
+		r.warnedOfUntracked.Do(func() {
+			r.in.log().WarnContext(ctx, "Kafka records arrive without the checks of their offsets and buckets",
+				slog.String("todo", "use kafka.Source, and let its wrappers pass on the contexts of Run and Deliver"))
+		})
+	}
+	return server
 }
 
 // Sync implements [lostcommits.Tracker].

@@ -36,7 +36,7 @@ func (s checkedElsewhere) Run(ctx context.Context, sink handler.Sink) error {
 			Settled:  func() { s.results <- errors.New("settled") },
 			Returned: func(err error) { s.results <- err },
 		}
-		if err := tracker.Deliver(ctx, d, durable.Server{Started: time.Unix(1e9, 0)}); err != nil {
+		if err := sink.Deliver(tracker.Bind(ctx, durable.Server{Started: time.Unix(1e9, 0)}), d); err != nil {
 			return err
 		}
 	}

@@ -30,6 +30,9 @@ type run struct {
 	// storedKeys is the set of lane keys for which storeNearLimit has stored a message.
 	storedKeys sync.Map
 
+	// warnedOfUntracked limits the warning of checkedServer.
+	warnedOfUntracked sync.Once
+
 	// unanswered counts the deliveries that are neither settled nor returned.
 	unanswered sync.WaitGroup
 
@@ -85,7 +88,8 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	helpers.Go(func() { beside(consuming) })
 	pauser, _ := src.(handler.Pauser)
 	var err error
-	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, in.linkTo(src)), r) })
+	linked := control.WithConsumer(ctx, in.linkTo(src))
+	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithSink(linked, r), r) })
 	if err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}

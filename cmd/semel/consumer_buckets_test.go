@@ -221,8 +221,8 @@ func TestBuckets_RefusesAStart(t *testing.T) {
 	}
 }
 
-// A sink that wraps the inbox's own hides the database, so the range could not be checked.
-func TestBuckets_RefusesAWrappedSink(t *testing.T) {
+// A sink without an inbox has no database, so the range cannot be checked.
+func TestBuckets_RefusesASinkWithoutAnInbox(t *testing.T) {
 	t.Parallel()
 
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)

@@ -51,3 +51,20 @@ func WarnIfHidden(ctx context.Context, src handler.Source) {
 		c.WarnIfHidden(ctx, src)
 	}
 }
+
+type sinkKey struct{}
+
+// WithSink adds the inbox's own sink to the context of a source's Run, for [SinkAs].
+func WithSink(ctx context.Context, sink handler.Sink) context.Context {
+	return context.WithValue(ctx, sinkKey{}, sink)
+}
+
+// SinkAs returns sink as the optional interface T. If a user's wrapper hides T, it returns the
+// sink of [WithSink]. A source must not deliver to the result, which would bypass that wrapper.
+func SinkAs[T any](ctx context.Context, sink handler.Sink) (T, bool) {
+	if own, ok := sink.(T); ok {
+		return own, true
+	}
+	wrapped, ok := ctx.Value(sinkKey{}).(T)
+	return wrapped, ok
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
@@ -54,11 +55,11 @@ func (b *Buckets) owned() buckets.Range {
 
 // admit asks the sink whether its database owns the range of b.
 func (b *Buckets) admit(ctx context.Context, sink handler.Sink) error {
-	if sink, ok := sink.(buckets.Sink); ok {
+	if sink, ok := control.SinkAs[buckets.Sink](ctx, sink); ok {
 		return sink.AdmitBuckets(ctx, b.owned())
 	}
 	if b != nil {
-		return errors.New("SourceConfig.Buckets is set, but the sink cannot check the range: pass the source itself to the inbox")
+		return errors.New("SourceConfig.Buckets is set, but the sink cannot check the range: let an inbox run the source, and pass on the context of Run")
 	}
 	return nil
 }

@@ -84,8 +84,9 @@
 // one. After each failover, restart or VACUUM FULL, the source reads the records
 // from that offset again. Those that have survived are duplicates.
 //
-// A sink that wraps the inbox's own turns all this off, and so does shadow mode.
-// With such a sink, the inbox only reports a span of time. The detection has these limits:
+// A wrapper of the source or its sink must pass on the contexts of Run and Deliver, which carry these
+// checks. Otherwise the inbox warns at the first record, and may report a loss only as a span of
+// time. Shadow mode turns the checks off. The detection has these limits:
 //
 //   - If a source stops while Kafka refuses the second commit, the next source notices only a
 //     loss that begins before the last such commit.

@@ -30,7 +30,7 @@ type member struct {
 	// fail ends the Run with an error.
 	fail context.CancelCauseFunc
 
-	// consumer is empty unless the sink is a [handler.NamedSink].
+	// consumer is empty unless the sink is or wraps a [handler.NamedSink].
 	consumer string
 
 	startRule startRule
@@ -90,7 +90,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 		firstCounts:     map[string]int{},
 		otherConsumers:  map[string]bool{},
 	}
-	if named, ok := sink.(handler.NamedSink); ok {
+	if named, ok := control.SinkAs[handler.NamedSink](ctx, sink); ok {
 		m.consumer = named.Consumer()
 	}
 	m.fail = func(err error) {
@@ -118,7 +118,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m.drain = config.DrainTimeout
 	m.revokeCommit = (rebalanceTimeout - m.drain) / 2
 	m.commits = newCommitter(m)
-	m.proofs = newProver(m)
+	m.proofs = newProver(ctx, m)
 	return m, nil
 }
 

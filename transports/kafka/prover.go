@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
@@ -84,7 +85,7 @@ type proof struct {
 // admits reports whether a verdict has allowed the assignment to deliver.
 func (p *proof) admits() bool { return !p.server.Started.IsZero() || p.unwatched }
 
-func newProver(m *member) *prover {
+func newProver(ctx context.Context, m *member) *prover {
 	p := &prover{
 		member:      m,
 		checkpoints: checkpoints{client: m.client, report: m.report, group: m.source.config.Group + lostcommits.CheckpointSuffix},
@@ -92,7 +93,7 @@ func newProver(m *member) *prover {
 		flushes:     make(chan chan struct{}),
 		done:        make(chan struct{}),
 	}
-	if sink, ok := m.sink.(lostcommits.Sink); ok {
+	if sink, ok := control.SinkAs[lostcommits.Sink](ctx, m.sink); ok {
 		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
 	}
 	return p
@@ -103,10 +104,10 @@ func (p *prover) isOff() bool { return p.tracker == nil }
 
 // deliver passes a delivery to the sink, for the server that its assignment has checked.
 func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
-	if p.isOff() {
-		return p.member.sink.Deliver(ctx, d)
+	if !p.isOff() {
+		ctx = p.tracker.Bind(ctx, server)
 	}
-	return p.tracker.Deliver(ctx, d, server)
+	return p.member.sink.Deliver(ctx, d)
 }
 
 // run proves until ctx ends. It starts assignments only while consuming lasts.

@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -67,25 +65,16 @@ func (c *consumer) kafkaClient() kafkaSource {
 }
 
 func (s kafkaSource) Run(ctx context.Context, sink handler.Sink) error {
-	return s.Source.Run(ctx, trackedSink{Sink: sink, c: s.c})
+	return s.Source.Run(ctx, kafkaSink{Sink: sink, c: s.c})
 }
 
-type trackedSink struct {
+type kafkaSink struct {
 	handler.Sink
 	c *consumer
 }
 
-func (s trackedSink) Track(group lostcommits.Group) lostcommits.Tracker {
-	return resolvingTracker{Tracker: s.Sink.(lostcommits.Sink).Track(group), c: s.c}
-}
-
-type resolvingTracker struct {
-	lostcommits.Tracker
-	c *consumer
-}
-
-func (k resolvingTracker) Deliver(ctx context.Context, reference *handler.Delivery, server durable.Server) error {
-	d := k.c.delivery(reference)
-	k.c.w.seen.handOver(d, k.c.life, "")
-	return k.Tracker.Deliver(ctx, d, server)
+func (s kafkaSink) Deliver(ctx context.Context, reference *handler.Delivery) error {
+	d := s.c.delivery(reference)
+	s.c.w.seen.handOver(d, s.c.life, "")
+	return s.Sink.Deliver(ctx, d)
 }

@@ -38,6 +38,7 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 			older := b.run(t, b.newInbox(t), untracked{kafka.NewSource(b.source, b.opts...)})
 			b.handleRound(t)
 			older.finish(t)
+			require.Len(t, b.log.Lines("arrive without the checks"), 1, "a wrapper has dropped the context")
 		}},
 		{name: "OffsetsMovedBack", long: true, happens: func(t *testing.T, b *lossBundle) {
 			b.moveOffsets(t, b.topic.Group, 1)
@@ -95,7 +96,10 @@ type untracked struct{ *kafka.Source }
 
 // Run implements [handler.Source].
 func (s untracked) Run(ctx context.Context, sink handler.Sink) error {
-	return s.Source.Run(ctx, struct{ handler.Sink }{sink})
+	bare, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	context.AfterFunc(ctx, cancel)
+	return s.Source.Run(bare, struct{ handler.Sink }{sink})
 }
 
 func TestLoss_NoAlarmAfterASafeFailover(t *testing.T) {

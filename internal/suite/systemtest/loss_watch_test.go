@@ -245,3 +245,26 @@ func (b *lossBundle) isUnwatched(t *testing.T, r *running, reason string) bool {
 	concerns := health.Judge(health.NewStore(b.Schema).Read(t.Context(), b.Pool))
 	return slices.ContainsFunc(concerns, func(c health.Concern) bool { return c.Kind == "unwatched" && strings.Contains(c.Error, reason) })
 }
+
+// A user wrapped the sink to add a log line, as the tap does. That silently turned off the
+// checkpoints, the consumer's name in the commits, and the check of its buckets.
+func TestLoss_WrappedSink(t *testing.T) {
+	t.Parallel()
+
+	b := setupLoss(t)
+	r := b.consume(t)
+	b.handleRound(t)
+
+	require.Equal(t, len(b.sent), r.passed().settled, "the deliveries pass the wrapper")
+	marks, err := b.topic.Admin.FetchOffsets(t.Context(), b.topic.Group+lostcommits.CheckpointSuffix)
+	require.NoError(t, err)
+	require.EqualValues(t, lossRound, marks[b.topic.Name][0].At)
+	commits, err := b.topic.Admin.FetchOffsets(t.Context(), b.topic.Group)
+	require.NoError(t, err)
+	require.Equal(t, "semel running consumer="+consumer, commits[b.topic.Name][0].Metadata)
+	require.False(t, b.log.Has("arrive without the checks"))
+	r.finish(t)
+
+	b.exec(t, `UPDATE consumers SET bucket_first = 0, bucket_last = 3, bucket_count = 8`)
+	require.ErrorContains(t, b.consume(t).ended(t), "but this database owns")
+}

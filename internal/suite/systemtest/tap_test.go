@@ -5,8 +5,6 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // rowHeader names a test message whose id is unusable.
@@ -100,32 +98,9 @@ type tappedSink struct {
 	tap  *tap
 }
 
-// Deliver implements [handler.Sink].
+// Deliver implements [handler.Sink]. It counts a delivery and its result.
 func (s tappedSink) Deliver(ctx context.Context, d *handler.Delivery) error {
-	return s.tap.pass(d, func(tapped *handler.Delivery) error { return s.sink.Deliver(ctx, tapped) })
-}
-
-// Track implements [lostcommits.Sink].
-func (s tappedSink) Track(group lostcommits.Group) lostcommits.Tracker {
-	tracker := s.sink.(lostcommits.Sink).Track(group)
-	if tracker == nil {
-		return nil
-	}
-	return tappedTracker{tracker, s.tap}
-}
-
-type tappedTracker struct {
-	lostcommits.Tracker
-	tap *tap
-}
-
-// Deliver implements [lostcommits.Tracker].
-func (k tappedTracker) Deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
-	return k.tap.pass(d, func(tapped *handler.Delivery) error { return k.Tracker.Deliver(ctx, tapped, server) })
-}
-
-// pass counts a delivery and its result.
-func (tp *tap) pass(d *handler.Delivery, deliver func(*handler.Delivery) error) error {
+	tp := s.tap
 	name := nameOf(d.Message)
 	tapped := *d
 	tapped.Settled = func() {
@@ -137,7 +112,7 @@ func (tp *tap) pass(d *handler.Delivery, deliver func(*handler.Delivery) error) 
 		d.Returned(err)
 	}
 	tp.count(tp.delivered, &tp.sums.delivered, name, 1) // count first: the message can be settled before Deliver returns
-	err := deliver(&tapped)
+	err := s.sink.Deliver(ctx, &tapped)
 	if err != nil {
 		tp.count(tp.delivered, &tp.sums.delivered, name, -1)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
@@ -12,13 +11,13 @@ import (
 // read for. That server may lack the commits of earlier messages.
 var ErrUnchecked = errors.New("the database server has changed, and is not checked for lost commits yet")
 
-// Sink is a [handler.Sink] whose database keeps the offsets of a Kafka source.
+// Sink is a sink whose database keeps the offsets of a Kafka source.
 type Sink interface {
 	// Track returns nil if the sink keeps no offsets.
 	Track(group Group) Tracker
 }
 
-// Tracker serves one run of a source. Deliver is safe for concurrent use. The other methods
+// Tracker serves one run of a source. Bind is safe for concurrent use. The other methods
 // must be called one at a time.
 type Tracker interface {
 	// Identity is [Offsets.Identity].
@@ -31,9 +30,9 @@ type Tracker interface {
 	// ReportCheckpoints tells operators why Kafka keeps no checkpoints. Nil ends that report.
 	ReportCheckpoints(failure error)
 
-	// Deliver is [handler.Sink.Deliver] for a message that may take effect only on server.
-	// On any other it is returned with [ErrUnchecked]. The zero server allows all.
-	Deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error
+	// Bind returns the context for the delivery of a message that may take effect only on server.
+	// On any other, the sink returns it with [ErrUnchecked]. The zero server allows all.
+	Bind(ctx context.Context, server durable.Server) context.Context
 
 	// Close ends the reports. It may be repeated.
 	Close()
