@@ -90,7 +90,7 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 		r.Chart = &r.State.BacklogChart
 	case health.Duplicates:
 		r.Chart = &r.State.DuplicatesChart
-	case health.LostCommits, health.Resend, health.GoingBack, health.Untyped, health.NoEffect, health.Refused, health.Unwatched, health.Unordered:
+	case health.LostCommits, health.Resend, health.GoingBack, health.Deleted, health.Untyped, health.NoEffect, health.Refused, health.Unwatched, health.Unordered:
 	default:
 		r.Chart = &r.State.BacklogChart
 	}

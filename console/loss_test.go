@@ -31,6 +31,10 @@ func TestOverview_Losses(t *testing.T) {
 			want: []string{"The recovery of mail waits until an operator resumes it"}, unwanted: "Recovers without you",
 		},
 		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "mailhas lost commits"}},
+		{
+			name: "DeletedRecords", sql: gap + `UPDATE losses SET from_offset = 140, deleted = 15`,
+			want: []string{"Kafka has deleted up to 15 records before mail read them", "topic orders, partition 0, offsets 125-139"}, unwanted: alarm,
+		},
 		{name: "Accepted", sql: span + `UPDATE losses SET decision = 'accept'`, want: []string{calm}},
 	}
 	for _, tt := range tests {

@@ -17,6 +17,7 @@ import (
 )
 
 const recoverNote = `Consumers notice a loss when they run on the new or restored database. Start them first.
+The command also lists the records that Kafka has deleted unread. Only -accept closes their loss.
 Without -yes or -accept, the command only shows the losses.
 With them, the database role needs the application privileges ("semel migrate grants").`
 
@@ -58,7 +59,7 @@ func recoverLosses(c *invocation) runFunc {
 }
 
 func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
-	open, err := lostcommits.NewStore(r.schema).List(ctx, conn, lostcommits.Filter{Consumer: r.consumer})
+	open, err := lostcommits.NewStore(r.schema).List(ctx, conn, lostcommits.Filter{Consumer: r.consumer, Deleted: true})
 	if err != nil {
 		return err
 	}
@@ -95,14 +96,14 @@ func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
 	case !r.accept:
 		return nil
 	}
-	// An operator who closes the span of resent webhooks must not skip a gap by accident.
-	undecided := inState(open, lostcommits.Paused, lostcommits.Resend)
+	// An operator who closes the loss of resent messages must not skip a gap by accident.
+	undecided := inState(open, lostcommits.Paused, lostcommits.Resend, lostcommits.Deleted)
 	if len(undecided) == 0 && r.consumer != "" {
 		return open
 	}
-	spans := inState(open, lostcommits.Resend)
+	resent := inState(open, lostcommits.Resend, lostcommits.Deleted)
 	return slices.DeleteFunc(undecided, func(l lostcommits.Loss) bool {
-		return l.State() == lostcommits.Paused && slices.ContainsFunc(spans, func(span lostcommits.Loss) bool { return span.Consumer == l.Consumer })
+		return l.State() == lostcommits.Paused && slices.ContainsFunc(resent, func(other lostcommits.Loss) bool { return other.Consumer == l.Consumer })
 	})
 }
 
@@ -123,7 +124,7 @@ func (r *recoverCommand) explainUnchanged(open []lostcommits.Loss) error {
 	switch {
 	case len(inState(open, lostcommits.Paused)) > 0:
 		return errors.New("nothing was done: add -yes to go back, or -accept to continue without the lost messages")
-	case len(inState(open, lostcommits.Resend)) > 0:
+	case len(inState(open, lostcommits.Resend, lostcommits.Deleted)) > 0:
 		return errors.New("nothing was done: these sources cannot go back; use -accept when their messages have been sent again")
 	case r.accept && len(open) > 0:
 		return errors.New("nothing was done: the consumers already go back; to close a loss that cannot be read to its end, name its consumer with -consumer")
@@ -159,14 +160,21 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 		fmt.Fprint(r.stdout, noLossText, unnoticedText)
 		return nil
 	}
-	fmt.Fprintf(r.stdout, "the database has lost commits since %s\n", output.Time(earliestLoss(open).Since))
+	commits := inState(open, lostcommits.Paused, lostcommits.GoingBack, lostcommits.Resend)
+	if len(commits) > 0 {
+		fmt.Fprintf(r.stdout, "the database has lost commits since %s\n", output.Time(earliestLoss(commits).Since))
+	}
+	if len(commits) < len(open) {
+		fmt.Fprintln(r.stdout, "Kafka has deleted records before they were read")
+	}
 	left := r.stillOpen(open, decided)
 	err := errors.Join(
 		r.printGaps("paused until you decide; -yes reads these records again:", inState(left, lostcommits.Paused)),
 		r.printGaps("going back to read these records again:", inState(left, lostcommits.GoingBack)),
 		r.printSpans(inState(left, lostcommits.Resend)),
+		r.printGaps("deleted by Kafka; have these records sent again:", inState(left, lostcommits.Deleted)),
 	)
-	if !r.accept {
+	if !r.accept && len(commits) > 0 {
 		fmt.Fprint(r.stdout, unnoticedText, repeatWarning)
 	}
 	r.printNext(open, decided)
@@ -240,6 +248,8 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 			fmt.Fprintf(r.stdout, "%s goes back, reads %s again and continues in order\n", name, records)
 		case s.State == lostcommits.Resend:
 			fmt.Fprintf(r.stdout, "%s: the loss from %s to %s is closed\n", name, output.Time(s.Since), output.Time(s.Until))
+		case s.State == lostcommits.Deleted:
+			fmt.Fprintf(r.stdout, "%s: the loss of up to %s that Kafka has deleted is closed\n", name, records)
 		case s.State == lostcommits.GoingBack:
 			fmt.Fprintf(r.stdout, "%s: the gap is closed with %s left. A consumer that has already gone back keeps reading; otherwise their effects stay lost\n", name, records)
 		default:

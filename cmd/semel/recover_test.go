@@ -172,3 +172,25 @@ func TestRecover_NamesTheOperatorsPause(t *testing.T) {
 	mustRun(t, db, "consumer", "resume", "shipping", "-yes")
 	require.NotContains(t, unwrapped(transcript(t, db, "recover", "status")), waits)
 }
+
+// Kafka had deleted unread records, and semel check said that nothing needs a person.
+// Accepting that loss must not skip a gap that can still be read, even if both end at one offset.
+func TestRecover_DeletedRecords(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		DELETE FROM losses WHERE topic IS DISTINCT FROM 'orders';
+		INSERT INTO losses (consumer_id, source, lost_since, lost_until, topic, topic_id, partition, from_offset, to_offset, deleted)
+		SELECT consumer_id(name), source, lost_since, lost_until, topic, topic_id, partition, to_offset, to_offset, 15
+		FROM losses, unnest('{shipping,mail}'::text[]) AS name`)
+	require.NoError(t, err)
+	const report = "Kafka has deleted up to 15 records before mail read them: topic orders, partition 0, offsets 125-139"
+	require.Contains(t, unwrapped(transcript(t, db, "check")), report)
+	require.Contains(t, unwrapped(transcript(t, db, "doctor")), report)
+
+	requireGolden(t, "recover_deleted.txt", transcript(t, db, "recover -consumer mail -yes", "recover -accept -by ann"))
+
+	require.NotContains(t, transcript(t, db, "check"), "deleted")
+	require.Regexp(t, `ann +accept_loss .* mail .*deleted by Kafka`, transcript(t, db, "audit list"))
+}

@@ -102,6 +102,7 @@
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.
 //   - semel.backlog.unknown_calls{consumer}: Calls with an unknown outcome.
 //   - semel.backlog.losses{consumer}: Losses of commits that wait for a decision.
+//   - semel.backlog.deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
 //   - semel.concerns{kind,subject}: 1 while this concern needs a person.
 //   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
 //   - semel.backlog.broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.

@@ -26,6 +26,14 @@ groups:
           action: >-
             Run "semel recover". It shows the lost messages, and how to get them back.
 
+      - alert: SemelRecordsDeleted
+        expr: max by (job, consumer, topic) (semel_backlog_deleted_records) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Kafka has deleted up to {{ $value }} records of {{ $labels.topic }} before {{ $labels.consumer }} read them.
+          action: >-
+            Run "semel recover". It lists their offsets. Have them sent again, and then accept the loss.
+
       - alert: SemelConsumerStopped
         expr: max by (job, consumer) (job:semel_concerns:held{kind="stopped"})
         labels: {severity: critical}
@@ -191,7 +199,7 @@ groups:
         expr: |
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
-            kind!~"dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
+            kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
             kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound"
           })
         for: 1m

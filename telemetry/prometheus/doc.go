@@ -55,6 +55,7 @@
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
 //   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
 //   - semel_backlog_losses{consumer}: Losses of commits that wait for a decision.
+//   - semel_backlog_deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
 //   - semel_concerns{kind,subject}: 1 while this concern needs a person.
 //   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
 //   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.

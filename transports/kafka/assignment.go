@@ -207,6 +207,7 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (exp
 	if expected != unknown && expected < f.LogStartOffset {
 		lost = min(first, f.LogStartOffset) - expected
 	}
+	a.logStartsAt(min(first, f.LogStartOffset))
 	if a.tracker.taken.records == 0 { // committing the start needs no proof
 		a.proof.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
 		if expected != unknown && expected < first { // the next owner must see the same gap, until the database knows it

@@ -29,7 +29,11 @@
 //
 // If the topic's retention deletes records before they are fetched, they are
 // lost. The source continues at the oldest remaining record, logs an error, and
-// counts the loss (SourceStats.RecordsLost).
+// counts the loss (SourceStats.RecordsLost). If the inbox keeps its offsets, as
+// described under Lost commits, semel check also reports their place until an
+// operator runs semel recover -accept. The count is an upper bound, because an
+// offset may hold no message, or one of another database. Records that the group
+// skips by a move or by its start position are not reported.
 //
 // After an unclean leader election or in a recreated topic, the log may end
 // before the committed offset. To skip nothing, the source then reads the

@@ -61,6 +61,8 @@ type proof struct {
 	// foreign is [lostcommits.Progress.Foreign].
 	foreign int64
 
+	deleted deletions
+
 	// unwatched is set if the assignment delivers without a check; see [lostcommits.Unwatched].
 	unwatched bool
 
@@ -245,7 +247,7 @@ func (p *prover) sync(ctx context.Context) error {
 			p.member.report.partition(a.partition, "the committed offset belongs to a deleted topic; reading the new topic from its start",
 				slog.Int64("committed_offset", partitions[i].Offset))
 		}
-		a.follow(verdicts[i], positions[i])
+		a.follow(verdicts[i], positions[i], partitions[i].Deleted)
 	}
 	p.member.commits.commitSoon()
 	return nil
@@ -269,6 +271,7 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled
 	}
+	p.Deleted = a.proof.deleted.reached(p.Offset)
 	return p, position, a.proof.offset != unknown && !a.proof.interrupted && !a.proof.rewound
 }
 
@@ -293,17 +296,19 @@ func (a *assignment) loaded(topicID string, found mark) {
 	a.proof.known.First = min(a.proof.known.First, a.proof.offset)
 }
 
-// follow applies a verdict. Position is the one that [assignment.progress] returned.
-func (a *assignment) follow(v lostcommits.Verdict, position commitPoint) {
+// follow applies a verdict. Position and deleted are those that [assignment.progress] returned.
+func (a *assignment) follow(v lostcommits.Verdict, position commitPoint, deleted []lostcommits.Range) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch v.Step {
 	case lostcommits.Unwatched:
 		a.proof.unwatched = true
+		a.proof.deleted.remove(deleted)
 		a.advance(v.Offset, position)
 		return
 	case lostcommits.Continue:
 		a.proof.known, a.proof.server = v.Checkpoint, v.Server
+		a.proof.deleted.remove(deleted)
 		a.advance(v.Offset, position)
 	case lostcommits.Restart:
 		a.proof.offset, a.proof.rewound = v.Offset, true

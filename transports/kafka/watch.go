@@ -49,6 +49,7 @@ func (m *member) watch(ctx context.Context) {
 		}
 		if healthy {
 			m.checkGroup(ctx)
+			m.checkLogStarts(ctx)
 			timer.Reset(m.source.watchEvery)
 		} else {
 			timer.Reset(watchRetryInterval)

@@ -62,7 +62,11 @@ func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, 
 // lossDetail names the times of a loss, or the offsets that are not read again yet.
 func lossDetail(l lostcommits.Loss) string {
 	if g := l.Gap; g != nil {
-		return fmt.Sprintf("group %s, topic %s, partition %d, offsets %d-%d", l.Source, g.Topic, g.Number, g.To-g.Left(), g.To-1)
+		place := fmt.Sprintf("group %s, topic %s, partition %d, offsets %d-%d", l.Source, g.Topic, g.Number, g.To-g.Left(), g.To-1)
+		if l.Deleted {
+			return "deleted by Kafka: " + place
+		}
+		return place
 	}
 	const layout = "2006-01-02 15:04:05Z"
 	return l.Since.UTC().Format(layout) + " to " + l.Until.UTC().Format(layout)

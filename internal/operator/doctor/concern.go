@@ -16,7 +16,7 @@ func Concerns(concerns []health.Concern, consumer string) []Finding {
 	for i := range concerns {
 		c := &concerns[i]
 		isOthers := consumer != "" && c.Consumer != "" && c.Consumer != consumer
-		if !isOthers && c.Loss == nil {
+		if !isOthers && (c.Loss == nil || c.Kind == health.Deleted) {
 			findings = append(findings, concernFinding(c))
 		}
 	}

@@ -17,6 +17,7 @@ const (
 	LostCommits  Kind = "lost_commits"  // it has paused after a loss, and waits for a decision
 	Resend       Kind = "resend"        // it has lost messages that their source must send again
 	GoingBack    Kind = "going_back"    // it reads lost records again
+	Deleted      Kind = "deleted"       // Kafka has deleted records before it read them
 	BlockedKeys  Kind = "blocked_keys"  // later messages wait behind a failing or parked one
 	DeadLetters  Kind = "dead_letters"  // it has open dead letters
 	UnknownCalls Kind = "unknown_calls" // it has calls with an unknown outcome
@@ -53,7 +54,7 @@ const (
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{
-		LostCommits, Resend, GoingBack, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
+		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
 		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered,
 	}
@@ -102,7 +103,7 @@ type Concern struct {
 	// Growing is set if the concern gets worse with time.
 	Growing bool
 
-	// Loss is set for the kinds of lost commits, if the losses could be read.
+	// Loss is set for the kinds of lost commits and for [Deleted], if the losses could be read.
 	Loss *lostcommits.Summary
 
 	// Unread is set for the kind [Unreadable].

@@ -11,7 +11,7 @@
 //
 // # When a concern needs a person
 //
-//   - lost_commits, resend, dead_letters, unknown_calls and quarantine: at once.
+//   - lost_commits, resend, deleted, dead_letters, unknown_calls and quarantine: at once.
 //   - untyped: at once, when a Mux skips a message because it has no type.
 //   - rejected: at once, when another service refuses the credentials.
 //   - disk_full: at once, and until no write has met a full disk for 2 minutes.

@@ -145,6 +145,9 @@ func (j *judge) losses(c *Consumer) {
 	for i, l := range c.Losses {
 		j.add(personIf(l.State != lostcommits.GoingBack), lost(c, &c.Losses[i]))
 	}
+	if c.Deleted.Left > 0 {
+		j.add(NeedsPerson, lost(c, &c.Deleted))
+	}
 	// The outage shows a loss also to a role that may not read the losses.
 	if p := c.Outage(); p != nil && p.Cause == activity.LostCommits && len(c.Losses) == 0 {
 		j.add(NeedsPerson, j.stoppedByLoss(c, p))

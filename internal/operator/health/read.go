@@ -179,17 +179,21 @@ func (r *reading) readConsumers(ctx context.Context) error {
 }
 
 func (r *reading) readLosses(ctx context.Context) error {
-	open, err := r.losses.List(ctx, r.db, lostcommits.Filter{})
+	open, err := r.losses.List(ctx, r.db, lostcommits.Filter{Deleted: true})
 	if err != nil {
 		return err
 	}
 	for _, l := range open {
-		if l.Decision == lostcommits.Undecided {
+		if l.Decision == lostcommits.Undecided && !l.Deleted {
 			r.consumer(l.Consumer).UndecidedLosses++
 		}
 	}
 	for _, summary := range lostcommits.Summarize(open) {
 		c := r.consumer(summary.Consumer)
+		if summary.State == lostcommits.Deleted {
+			c.Deleted = summary
+			continue
+		}
 		c.Losses = append(c.Losses, summary)
 	}
 	return nil

@@ -150,6 +150,9 @@ type Consumer struct {
 	// Losses sums up the open losses of commits. UndecidedLosses counts those that wait for a decision.
 	Losses          []lostcommits.Summary
 	UndecidedLosses int64
+
+	// Deleted sums up the records that Kafka has deleted unread, until an operator accepts their loss.
+	Deleted lostcommits.Summary
 }
 
 // IsRetired reports whether an operator has retired the consumer, and it has not run since.

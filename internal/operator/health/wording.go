@@ -29,6 +29,10 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 			found.Summary = fmt.Sprintf("%s waits for the end of an operator's pause, and then reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
 			found.Action = resumeAction
 		}
+	case lostcommits.Deleted:
+		found.Kind, found.Unit = Deleted, "lost at most"
+		found.Summary = fmt.Sprintf("Kafka has deleted up to %s before %s read them: %s", display.Count(l.Left, "record"), c.Name, l.Place())
+		found.Action = "have the records that semel recover lists sent again, then run it with -accept and this -consumer"
 	case lostcommits.Resend:
 		found.Kind, found.Count, found.Unit = Resend, Count{N: 1}, "span to resend"
 		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.Name, utc(l.Since), utc(l.Until))

@@ -256,3 +256,17 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 		}
 	}
 }
+
+// Deleted records have an alert of their own. They must not fire that of lost commits.
+func TestBacklog_DeletedRecords(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	exec(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail')`)
+	exec(t, db, `INSERT INTO losses (consumer_id, source, lost_since, lost_until, topic, topic_id, partition, from_offset, to_offset, deleted)
+		SELECT consumer_id('mail'), 'shop', now(), now(), 'orders', 'a', i, 20, 20, 5 FROM generate_series(0, 2) AS i`)
+
+	got := readBacklog(t.Context(), newBacklog(t, db))
+
+	require.Subset(t, got, map[string]float64{"backlog.deleted_records mail orders": 15, "concerns deleted mail": 1, "backlog.losses mail": 0})
+}

@@ -58,6 +58,8 @@ const (
 	BreakerRateLimited
 
 	APIRequests
+
+	DeletedRecords
 )
 
 // Kind says how a value changes, and how the values of one series combine.
@@ -129,6 +131,7 @@ func Catalogue() []Definition {
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},
 		UnknownCalls:     {"semel.backlog.unknown_calls", Gauge, consumer, "Calls with an unknown outcome."},
 		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of commits that wait for a decision."},
+		DeletedRecords:   {"semel.backlog.deleted_records", Gauge, []string{"consumer", "topic"}, "Offsets that Kafka has deleted unread, until an operator accepts their loss."},
 
 		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this concern needs a person."},
 		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer runs, 0 if all have stopped."},

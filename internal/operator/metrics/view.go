@@ -70,6 +70,9 @@ func (v view) addLetters() {
 func (v view) addLosses() {
 	for _, c := range v.state.Consumers {
 		v.add(Losses, float64(c.UndecidedLosses), v.consumers.Of(c.Name))
+		for _, gap := range c.Deleted.Gaps {
+			v.add(DeletedRecords, float64(gap.Left()), v.consumers.Of(c.Name), gap.Topic)
+		}
 	}
 }
 

@@ -84,14 +84,18 @@ func TestAlerts_EachKindFiresOne(t *testing.T) {
 		if slices.Contains(others, kind) {
 			operator = "="
 		}
+		var count string
+		if kind == health.Deleted { // its alert names the number of records
+			count = `, {series: 'semel_backlog_deleted_records{job="shop", consumer="shipping", topic="orders"}', values: 15x2}`
+		}
 		cases += fmt.Sprintf(`
   - name: %[1]s
     interval: 1m
-    input_series: [{series: 'semel_concerns{job="shop", kind="%[1]s", subject="shipping"}', values: 1x2}]
+    input_series: [{series: 'semel_concerns{job="shop", kind="%[1]s", subject="shipping"}', values: 1x2}%[3]s]
     promql_expr_test:
       - {eval_time: 1m, expr: 'count(ALERTS{job="shop"})', exp_samples: [{value: 1}]}
       - {eval_time: 1m, expr: 'count(ALERTS{job="shop", alertstate="firing", alertname%[2]s"SemelOtherConcern"})', exp_samples: [{value: 1}]}
-`, kind, operator)
+`, kind, operator, count)
 	}
 
 	out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", write(t, "cases.yml", cases)).CombinedOutput()

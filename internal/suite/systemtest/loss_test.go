@@ -230,6 +230,7 @@ func TestLoss_PartlyDeleted(t *testing.T) {
 	b.sent = append(b.sent[:round], b.sent[round+lossPartitions*deleted:]...)
 	b.requireRecovered(t, r)
 	require.EqualValues(t, lossPartitions*deleted, r.Source.(*kafka.Source).Stats().RecordsLost)
+	require.Len(t, b.losses(t, lostcommits.Filter{Deleted: true}), lossPartitions)
 }
 
 // A second source of the inbox is not paused by a loss that is not its own.

@@ -3,6 +3,8 @@
 // A consumer notes a [Loss], an operator decides on it, and the consumers of a Kafka
 // group follow that decision. They learn of it only through the table, so it also holds
 // for a process that starts later.
+//
+// The same table reports the records that Kafka has deleted before a consumer read them.
 package lostcommits
 
 import (
@@ -22,6 +24,10 @@ type Loss struct {
 
 	// Gap is nil if the source cannot go back.
 	Gap *Gap
+
+	// Deleted is set if no commit is lost, but Kafka has deleted the gap unread. Such a loss
+	// pauses nothing, and can only be accepted. Since and Until are the time of its discovery.
+	Deleted bool
 
 	// The lost commits were made after Since and before Until. Both are bounds, so the
 	// span may also hold commits that have survived.
@@ -78,11 +84,11 @@ const (
 
 // IsOpen reports whether l waits for a decision, or for the consumers to read its gap again.
 func (l Loss) IsOpen() bool {
-	if l.Gap == nil {
+	if l.Gap == nil || l.Deleted {
 		return l.Decision == Undecided
 	}
 	return l.Gap.Reached < l.Gap.To
 }
 
 // Pauses reports whether l keeps the consumers of its Kafka group paused.
-func (l Loss) Pauses() bool { return l.Gap != nil && l.IsOpen() && l.Decision == Undecided }
+func (l Loss) Pauses() bool { return l.IsOpen() && l.State() == Paused }

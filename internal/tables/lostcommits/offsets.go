@@ -128,9 +128,14 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	var writes rowColumns
 	for i, p := range partitions {
 		verdicts[i] = s.judge(p)
-		if verdicts[i].Step == Continue && p.IsNew() {
-			writes.add(p, verdicts[i].Checkpoint)
+		if verdicts[i].Step != Continue || !p.IsNew() {
+			continue
 		}
+		passed, err := o.noteDeleted(ctx, conn, &s, p)
+		if err != nil {
+			return nil, nil, err
+		}
+		writes.add(p, Checkpoint{First: verdicts[i].First, Offset: max(verdicts[i].Offset, passed)})
 	}
 	if err := o.write(ctx, conn, writes, s.now); err != nil {
 		return nil, nil, err
@@ -189,6 +194,23 @@ func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []
 		return nil
 	}
 	return o.readLosses(ctx, db, s)
+}
+
+// noteDeleted records the deleted offsets that p's row has not passed. The earlier ones are handled
+// or reported already. The caller must raise the row to passed, so that no offset is reported twice.
+func (o *Offsets) noteDeleted(ctx context.Context, db DB, s *state, p Progress) (passed int64, err error) {
+	for _, deleted := range p.Deleted {
+		gap := &Gap{Partition: p.Partition, From: max(deleted.From, s.rowOf(p).Offset, passed), To: deleted.To}
+		if gap.From >= gap.To {
+			continue
+		}
+		err := o.Store.Note(ctx, db, Loss{Consumer: o.Consumer, Source: o.Group.Name, Gap: gap, Deleted: true, Since: s.now, Until: s.now})
+		if err != nil {
+			return 0, err
+		}
+		passed = gap.To
+	}
+	return passed, nil
 }
 
 func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {

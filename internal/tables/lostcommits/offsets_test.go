@@ -254,3 +254,32 @@ func TestOffsets_RecreatedTopic(t *testing.T) {
 		})
 	}
 }
+
+// Owners that follow each other find the same deleted offsets. Each is reported once, and a handled one never.
+func TestOffsets_DeletedRecords(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	offsets := newOffsets(db.Pool, db.Schema)
+	offsets.Group.AutoRecover = true
+	newOwner(offsets, 0).sync(t, 10)
+
+	for _, logStart := range []int64{8, 25, 25, 30} {
+		o := newOwner(offsets, 5)
+		o.Deleted = []lostcommits.Range{{From: 5, To: logStart}}
+		require.Equal(t, lostcommits.Continue, o.sync(t, 5))
+		require.Empty(t, o.open)
+	}
+
+	open, err := offsets.Store.List(t.Context(), db.Pool, lostcommits.Filter{Deleted: true})
+	require.NoError(t, err)
+	summary := lostcommits.Summarize(open)[0]
+	require.EqualValues(t, 20, summary.Left)
+	require.Equal(t, "topic orders, partition 0, offsets 10-24 (the first of 2 gaps)", summary.Place())
+	applied, err := offsets.Store.Decide(t.Context(), db.Pool, open[0].ID, lostcommits.GoBack, "ann")
+	require.NoError(t, err)
+	require.False(t, applied)
+	var gaps int
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM losses WHERE from_offset < to_offset`).Scan(&gaps))
+	require.Zero(t, gaps, "older releases pause for a gap")
+}

@@ -38,7 +38,7 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName), ranges: buckets.NewStore(schemaName)}
 }
 
-// Note records the Consumer, Source, Gap, Since and Until of l. It may be repeated if l
+// Note records the Consumer, Source, Gap, Deleted, Since and Until of l. It may be repeated if l
 // has an ID or a gap. The database draws a missing ID.
 //
 // It also registers the consumer, because a restore may have removed its name.
@@ -50,8 +50,12 @@ func (s Store) Note(ctx context.Context, db DB, l Loss) error {
 	if l.Gap != nil {
 		gap = gapColumns{&l.Gap.Topic, &l.Gap.TopicID, &l.Gap.Number, &l.Gap.From, &l.Gap.To}
 	}
+	var deleted int64
+	if l.Deleted { // the stored gap is empty, so that older releases do not pause for it
+		gap.from, deleted = gap.to, l.Gap.To-l.Gap.From
+	}
 	_, err := db.Exec(ctx, s.sql("note"), l.ID, dedup.ConsumerID(l.Consumer), l.Source, l.Since, l.Until,
-		gap.topic, gap.topicID, gap.number, gap.from, gap.to)
+		gap.topic, gap.topicID, gap.number, gap.from, gap.to, deleted)
 	if err != nil {
 		return fmt.Errorf("note lost commits: %w", err)
 	}
@@ -71,12 +75,15 @@ type Filter struct {
 
 	// Closed adds the losses that are no longer open.
 	Closed bool
+
+	// Deleted adds the records that Kafka has deleted unread.
+	Deleted bool
 }
 
 // List returns losses in the order in which they were noticed.
 func (s Store) List(ctx context.Context, db DB, f Filter) ([]Loss, error) {
 	consumer := pgtype.Int4{Int32: dedup.ConsumerID(f.Consumer), Valid: f.Consumer != ""}
-	losses, err := pgscan.All(ctx, db, scanLoss, s.sql("list"), consumer, f.Closed)
+	losses, err := pgscan.All(ctx, db, scanLoss, s.sql("list"), consumer, f.Closed, f.Deleted)
 	if err != nil {
 		return nil, fmt.Errorf("list lost commits: %w", err)
 	}
@@ -86,13 +93,16 @@ func (s Store) List(ctx context.Context, db DB, f Filter) ([]Loss, error) {
 func scanLoss(row pgx.CollectableRow) (Loss, error) {
 	var l Loss
 	var gap gapColumns
-	var reached int64
+	var reached, deleted int64
 	var decidedAt pgtype.Timestamptz
-	err := row.Scan(&l.ID, &l.Consumer, &l.Source, &gap.topic, &gap.topicID, &gap.number, &gap.from, &gap.to, &reached,
+	err := row.Scan(&l.ID, &l.Consumer, &l.Source, &gap.topic, &gap.topicID, &gap.number, &gap.from, &gap.to, &reached, &deleted,
 		pgscan.FiniteTime(&l.Since), pgscan.FiniteTime(&l.Until), pgscan.FiniteTime(&l.NoticedAt),
 		&l.Decision, &l.DecidedBy, pgscan.Time(&decidedAt))
 	if err == nil && gap.topic != nil {
 		l.Gap = &Gap{Partition: Partition{*gap.topic, *gap.topicID, *gap.number}, From: *gap.from, To: *gap.to, Reached: reached}
+		if deleted > 0 {
+			l.Deleted, l.Gap.From, l.Gap.Reached = true, l.Gap.To-deleted, l.Gap.To-deleted
+		}
 	}
 	l.DecidedAt = decidedAt.Time
 	return l, err

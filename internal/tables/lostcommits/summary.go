@@ -1,6 +1,7 @@
 package lostcommits
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -18,11 +19,16 @@ const (
 
 	// Resend is the loss of a source that cannot go back. Its consumer continues.
 	Resend State = "resend"
+
+	// Deleted is a gap that Kafka has deleted unread. Its consumer continues.
+	Deleted State = "deleted"
 )
 
 // State returns the state of an open loss.
 func (l Loss) State() State {
 	switch {
+	case l.Deleted:
+		return Deleted
 	case l.Gap == nil:
 		return Resend
 	case l.Decision == Undecided:
@@ -46,6 +52,9 @@ type Summary struct {
 
 	// Left is the sum of [Gap.Left].
 	Left int64
+
+	// Gaps holds the gap of each loss that has one.
+	Gaps []Gap
 }
 
 // Summarize joins open losses, in the order of their first appearance.
@@ -62,6 +71,16 @@ func Summarize(losses []Loss) []Summary {
 	return all
 }
 
+// Place names the first gap and counts the others. The summary must have a gap.
+func (s *Summary) Place() string {
+	g := s.Gaps[0]
+	place := fmt.Sprintf("topic %s, partition %d, offsets %d-%d", g.Topic, g.Number, g.From, g.To-1)
+	if len(s.Gaps) > 1 {
+		place += fmt.Sprintf(" (the first of %d gaps)", len(s.Gaps))
+	}
+	return place
+}
+
 func (s *Summary) add(l Loss) {
 	if l.Since.Before(s.Since) {
 		s.Since = l.Since
@@ -71,5 +90,6 @@ func (s *Summary) add(l Loss) {
 	}
 	if l.Gap != nil {
 		s.Left += l.Gap.Left()
+		s.Gaps = append(s.Gaps, *l.Gap)
 	}
 }

@@ -39,12 +39,21 @@ type Progress struct {
 
 	// Offset is the first unsettled offset.
 	Offset int64
+
+	// Deleted holds the offsets that Kafka has deleted unread, in order. No range begins after
+	// Offset. The verdict [Continue] means that they are recorded.
+	Deleted []Range
 }
+
+// Range holds the offsets from From up to, but without, To.
+type Range struct{ From, To int64 }
 
 func (p Progress) isChecked() bool { return !p.Server.Started.IsZero() }
 
 // IsNew reports whether p has an offset that its row may lack.
-func (p Progress) IsNew() bool { return !p.isChecked() || p.Offset > p.Known.Offset }
+func (p Progress) IsNew() bool {
+	return !p.isChecked() || p.Offset > p.Known.Offset || len(p.Deleted) > 0
+}
 
 // Step is the next action of a partition's owner.
 type Step int8

@@ -1,0 +1,101 @@
+package systemtest_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// Retention deleted records that a stopped consumer had not read. Only a log line and a counter
+// showed that, and semel check said that nothing needs a person.
+func TestDeleted_WhileStopped(t *testing.T) {
+	t.Parallel()
+
+	b := setupDeleted(t, 15)
+
+	b.consume(t)
+	b.awaitEnd(t)
+
+	b.requireDeleted(t, 15)
+}
+
+// The group's commits had expired too, so only the database knew where the consumer had stopped.
+func TestDeleted_WithTheCommits(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setupDeleted(t, 15)
+	_, err := b.topic.Admin.DeleteGroup(t.Context(), b.topic.Group)
+	require.NoError(t, err)
+
+	b.consume(t)
+	b.awaitEnd(t)
+
+	b.requireDeleted(t, 15)
+}
+
+// No record was left, so no fetch revealed the gap. The next record must not report it again.
+func TestDeleted_WholePartition(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setupDeleted(t, 2*lossRound)
+
+	b.consume(t)
+	b.await(t, `EXISTS (SELECT FROM losses)`)
+	b.handleRound(t)
+
+	b.requireDeleted(t, 2*lossRound)
+}
+
+// A process of fa78e7c0 reads the same table of losses. It must neither pause for the report nor close it.
+func TestFa78e7c0_DeletedRecords(t *testing.T) {
+	t.Parallel()
+
+	old, b := buildFa78e7c0(t), setupDeleted(t, 15)
+	r := b.consume(t)
+	b.awaitEnd(t)
+	r.finish(t)
+
+	release, _ := b.startOld(t, old)
+	release()
+	b.handleRound(t)
+
+	b.requireDeleted(t, 15)
+}
+
+// setupDeleted stops a consumer after the first of three rounds, and deletes n unread records of partition 0.
+func setupDeleted(t *testing.T, n int64) *lossBundle {
+	t.Helper()
+	b := setupLoss(t)
+	r := b.consume(t)
+	b.handleRound(t)
+	r.finish(t)
+	b.sendRound(t)
+	b.sendRound(t)
+	oldest := kadm.Offsets{}
+	oldest.AddOffset(b.topic.Name, 0, lossRound+n, -1)
+	oldest.AddOffset(b.topic.Name, 1, lossRound, -1) // these were handled
+	_, err := b.topic.Admin.DeleteRecords(t.Context(), oldest)
+	require.NoError(t, err)
+	return b
+}
+
+// requireDeleted requires the report of n deleted records, and the effects of all others.
+func (b *lossBundle) requireDeleted(t *testing.T, n int) {
+	t.Helper()
+	require.Equal(t, len(b.sent)-n, b.count(t))
+	var reports []string
+	for _, c := range health.Judge(health.NewStore(b.Schema).Read(t.Context(), b.Pool)) {
+		if c.Severity == health.NeedsPerson {
+			reports = append(reports, c.Summary)
+		}
+	}
+	want := fmt.Sprintf("Kafka has deleted up to %d records before %s read them: topic %s, partition 0, offsets %d-%d", n, consumer, b.topic.Name, lossRound, lossRound+n-1)
+	require.Equal(t, []string{want}, reports)
+}

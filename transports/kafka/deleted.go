@@ -1,0 +1,67 @@
+package kafka
+
+import (
+	"context"
+	"slices"
+
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// This file finds the records that Kafka has deleted before they were fetched. The prover reports
+// them in the transaction that moves the partition's row past them, and so before their commit.
+
+// deletions holds the deleted offsets of a partition that are not reported yet, in order.
+type deletions []lostcommits.Range
+
+// add appends a range, or extends the last one if both begin at the same offset.
+func (d *deletions) add(from, to int64) {
+	if last := len(*d) - 1; last >= 0 && (*d)[last].From == from {
+		(*d)[last].To = to
+		return
+	}
+	*d = append(*d, lostcommits.Range{From: from, To: to})
+}
+
+// reached returns a copy of the ranges that follow no unsettled record. Offset is the first unsettled one.
+func (d *deletions) reached(offset int64) []lostcommits.Range {
+	return slices.DeleteFunc(slices.Clone(*d), func(r lostcommits.Range) bool { return r.From > offset })
+}
+
+// remove forgets the ranges that have not grown since they were reported.
+func (d *deletions) remove(reported []lostcommits.Range) {
+	*d = slices.DeleteFunc(*d, func(r lostcommits.Range) bool { return slices.Contains(reported, r) })
+}
+
+// logStartsAt notes the offsets before start that the assignment has not fetched. Without a commit
+// these are all of them: the commit may have expired, and the database knows which were handled.
+// The caller holds mu.
+func (a *assignment) logStartsAt(start int64) {
+	from := max(a.tracker.next, 0)
+	if from < start && !a.member.proofs.isOff() {
+		a.proof.deleted.add(from, start)
+	}
+}
+
+// checkLogStarts finds the deletions that no fetch reveals, because the source is paused or no
+// record is left.
+func (m *member) checkLogStarts(ctx context.Context) {
+	assignments := slices.DeleteFunc(m.all(), func(a *assignment) bool { return !a.hasPosition() })
+	if len(assignments) == 0 || m.proofs.isOff() {
+		return
+	}
+	partitions := make([]partition, len(assignments))
+	for i, a := range assignments {
+		partitions[i] = a.partition
+	}
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
+	defer cancel()
+	starts, err := listOffsets(ctx, m.client, partitions, logStart)
+	if err != nil {
+		return // the next check or fetch finds the same deletions
+	}
+	for _, a := range assignments {
+		a.mu.Lock()
+		a.logStartsAt(starts[a.partition])
+		a.mu.Unlock()
+	}
+}
