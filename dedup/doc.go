@@ -3,6 +3,7 @@
 //
 //	tx, err := pool.Begin(ctx)
 //	...
+//	defer tx.Rollback(ctx)
 //	claimed, err := dedup.Claim(ctx, tx, "shipping", id)
 //	if err != nil {
 //		return err
@@ -11,6 +12,9 @@
 //		// the effect, through tx
 //	}
 //	return tx.Commit(ctx) // also after a duplicate: it waits for a synchronous standby
+//
+// Acknowledge the message after that commit. In an outage, hold the message, wait and
+// repeat the transaction: a broker may drop a message that returns to it too often.
 //
 // # Why it works
 //

@@ -28,7 +28,7 @@ func ExampleClaim() {
 			return err
 		})
 		if err != nil {
-			log.Fatal(err) // not handled: the message must be redelivered
+			log.Fatal(err) // in an outage, a consumer holds the message, waits and repeats it
 		}
 		fmt.Println("order 42 is", exampledb.Status(pool, 42))
 		if _, err := pool.Exec(ctx, `UPDATE orders SET status = 'SHIPPED' WHERE id = $1`, order); err != nil {

@@ -33,7 +33,7 @@ func ExampleClaimSQL() {
 			log.Fatal(err)
 		}
 		if err := book(ctx, tx, "evt_1", 42); err != nil {
-			log.Fatal(err) // roll back, so that a redelivery can claim the message
+			log.Fatal(err) // in an outage, a consumer rolls back, waits and repeats the message
 		}
 		if err := tx.Commit(); err != nil { // also after a duplicate
 			log.Fatal(err)

@@ -42,8 +42,8 @@ type Result struct {
 // and share transactions as [Config.MaxBatch] allows. It is safe for concurrent use.
 //
 // It always returns a result for each message, and the first of their errors. With a nil
-// error the caller may acknowledge all messages. Otherwise each message with an error
-// must be delivered again. No message overtakes an unsettled one of its key: it gets
+// error the caller may acknowledge all messages. Otherwise it must wait, and repeat each
+// message with an error. No message overtakes an unsettled one of its key: it gets
 // [ErrNotStarted]. Once the database is found unavailable, the messages that still wait get
 // [ErrOutage] without an attempt.
 func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]Result, error) {

@@ -137,7 +137,7 @@ func (r *run) answer(t *task, err error) {
 // Superseded, Skipped, Duplicate, Mismatch, Dead or Stored. A stored message is handled
 // later by [Inbox.Work] or [Inbox.Run], in any process.
 //
-// After an error the message must be delivered again. The causes are the end of ctx, a
+// After an error the caller must repeat the message. The causes are the end of ctx, a
 // failed start check, [ErrOutage], [DependencyError], [ErrFull] and [ErrTooOld].
 //
 // After [Store.Pause] the error wraps ErrOutage, but the message of a webhook handler is stored.
@@ -163,10 +163,15 @@ func (r *run) answer(t *task, err error) {
 //
 //   - After [ErrOutage] or [ErrFull], wait and repeat the message.
 //   - After [ErrNotStarted], repeat the earlier message and this one, in their order.
-//   - After [ErrTooOld], stop until an operator has corrected the offsets.
-//   - After the error of a start check, such as a missing migration, stop or repeat until that is
+//   - After [ErrTooOld], take no later message until an operator has corrected the offsets. Do not
+//     exit, because each new process writes further dead letters.
+//   - After the error of a start check, such as a missing migration, wait and repeat until that is
 //     mended.
 //   - After the error of ctx, stop.
+//
+// Hold the message while you wait, as the example does. A broker may drop a message that returns
+// to it: RabbitMQ's quorum queues do after 20 returns. An HTTP handler answers 503 instead.
+// docs/guides/adopting.md has the brokers' time limits for a held message.
 //
 // # Differences from Run
 //

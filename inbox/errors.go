@@ -80,8 +80,8 @@ func (e *PanicError) Unwrap() error {
 }
 
 // DependencyError is returned by [Inbox.Process] and [Inbox.Replay] while a dependency
-// is unavailable. It wraps [ErrOutage]: no attempt is spent, and the message must be
-// delivered again.
+// is unavailable. It wraps [ErrOutage]: no attempt is spent, and the caller must wait and
+// repeat the message.
 type DependencyError struct {
 	Name string // of its breaker
 	Err  error

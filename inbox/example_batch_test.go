@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -11,6 +12,23 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/exampledb"
 )
+
+// settlePoll holds the messages through an outage or a pause, and fails only when ctx ends.
+// It never returns a message, because a broker may drop one that returns too often.
+func settlePoll(ctx context.Context, in *inbox.Inbox, poll []*handler.Message) ([]inbox.Result, error) {
+	for {
+		results, err := in.ProcessBatch(ctx, poll) // in a repeat, the settled messages are duplicates
+		if err == nil {
+			return results, nil
+		}
+		log.Print(err)
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
 
 // ProcessBatch handles one poll of your own consumer. With [handler.Batch], one statement
 // writes the effects of all new messages.
@@ -40,12 +58,11 @@ func ExampleInbox_ProcessBatch() {
 		{ID: "evt_2", Key: []byte("bob"), Payload: []byte("/docs")},
 		{ID: "evt_1", Key: []byte("ann"), Payload: []byte("/pricing")},
 	}
-	results, _ := in.ProcessBatch(ctx, poll) // each result has its own error
+	results, err := settlePoll(ctx, in, poll)
+	if err != nil {
+		return // a shutdown: close your client, and the broker takes the messages back
+	}
 	for i, r := range results {
-		if r.Err != nil {
-			fmt.Println("nack", poll[i].ID, r.Err)
-			continue
-		}
 		fmt.Println("ack", poll[i].ID, r.Outcome)
 	}
 	// Output:

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,10 +17,26 @@ import (
 type arrival struct {
 	ID, Type string
 	Body     []byte
+	Ack      func()
 }
 
-func (a arrival) Ack()  { fmt.Println("ack", a.ID) }
-func (a arrival) Nack() { fmt.Println("nack", a.ID) }
+// settleArrival holds a message through an outage or a pause, and fails only when ctx ends.
+// It never returns the message, because a broker may drop one that returns too often.
+func settleArrival(ctx context.Context, in *inbox.Inbox, a arrival) error {
+	for {
+		_, err := in.Process(ctx, &handler.Message{ID: a.ID, Type: a.Type, Payload: a.Body})
+		if err == nil {
+			a.Ack() // its outcome is committed
+			return nil
+		}
+		log.Print(err)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
 
 // Process works in your own consumer loop, without Semel's transports.
 func ExampleInbox_Process() {
@@ -35,17 +51,11 @@ func ExampleInbox_Process() {
 		log.Fatal(err)
 	}
 
-	arrivals := slices.Values([]arrival{
-		{ID: "evt_1", Type: "order.paid", Body: []byte("order 42")},
-		{ID: "evt_1", Type: "order.paid", Body: []byte("order 42")},
-	})
-	for a := range arrivals {
-		_, err := in.Process(ctx, &handler.Message{ID: a.ID, Type: a.Type, Payload: a.Body})
-		if err != nil {
-			a.Nack() // not settled: request a redelivery
-			continue
+	a := arrival{ID: "evt_1", Type: "order.paid", Body: []byte("order 42"), Ack: func() { fmt.Println("ack evt_1") }}
+	for range 2 { // delivered twice
+		if err := settleArrival(ctx, in, a); err != nil {
+			return // a shutdown: close your client, and the broker takes the message back
 		}
-		a.Ack() // settled: its outcome is committed
 	}
 	// Output:
 	// ship order 42

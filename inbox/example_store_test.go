@@ -32,7 +32,7 @@ func ExampleInbox_Store() {
 	for range 2 { // delivered twice
 		outcome, err := in.Store(ctx, msg)
 		if err != nil {
-			log.Fatal(err) // the provider must send it again
+			log.Fatal(err) // a server answers 503, so that the provider sends it again
 		}
 		fmt.Println(outcome)
 	}

@@ -23,8 +23,8 @@ const maxKeyLocks = 500
 // process. It waits for no other message and no worker. It is safe for concurrent use.
 //
 // With a nil error the caller may acknowledge the message. The outcome is Stored,
-// Duplicate, Mismatch or Dead. After an error the message must be delivered again. The
-// causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
+// Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
+// The causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
 func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
@@ -68,7 +68,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 // all messages with [Config.Shadow], and for the messages of a transaction that
 // failed.
 //
-// After an error all must be delivered again. Those already stored are then duplicates.
+// After an error, wait and repeat all. Those already stored are then duplicates.
 func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msgs...); err != nil {
 		return nil, err
