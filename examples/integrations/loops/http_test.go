@@ -37,7 +37,14 @@ func TestHTTP(t *testing.T) {
 	s.failing.Store("")
 	require.Eventually(t, func() bool { return post("b", `{"id": "b"}`) == http.StatusOK }, deadline, tick)
 
-	s.requireRows(`SELECT order_id FROM shipments`, "a", "b")
-	s.requireRows(`SELECT aggregateid FROM outbox`, "a", "b")
+	s.downtime.Each(s.in.Load(), func(cause string, end func()) {
+		body := `{"id": "` + cause + `"}`
+		require.Equal(t, http.StatusServiceUnavailable, post(cause, body))
+		end()
+		require.Eventually(t, func() bool { return post(cause, body) == http.StatusOK }, deadline, tick)
+	})
+
+	s.requireRows(`SELECT order_id FROM shipments`, "a", "b", "pause", "outage")
+	s.requireRows(`SELECT aggregateid FROM outbox`, "a", "b", "pause", "outage")
 	s.requireRows(`SELECT message FROM dead`, "bad")
 }

@@ -3,7 +3,6 @@ package loops_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -17,6 +16,19 @@ import (
 func TestJetStream(t *testing.T) {
 	t.Parallel()
 
+	for name, config := range map[string]jetstream.ConsumerConfig{
+		"Defaults": {Durable: "shipping"},
+		"Ordered":  {Durable: "shipping", MaxAckPending: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			runJetStream(t, config)
+		})
+	}
+}
+
+func runJetStream(t *testing.T, config jetstream.ConsumerConfig) {
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, JetStream: true, StoreDir: t.TempDir()})
 	require.NoError(t, err)
 	srv.Start()
@@ -29,10 +41,11 @@ func TestJetStream(t *testing.T) {
 	require.NoError(t, err)
 	stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders"})
 	require.NoError(t, err)
-	consumer, err := stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "shipping", MaxAckPending: 1, AckWait: 10 * time.Second})
+	consumer, err := stream.CreateConsumer(t.Context(), config)
 	require.NoError(t, err)
 
 	runScenario(t, broker{
+		unordered: config.MaxAckPending != 1,
 		publish: func(id, payload string) {
 			header := jetstream.MsgIDHeader
 			if id == "a" { // the server would drop the copies

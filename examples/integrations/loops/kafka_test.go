@@ -6,11 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/IBM/sarama"
-	wmkafka "github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
-	"github.com/ThreeDotsLabs/watermill/message"
 	ckafka "github.com/confluentinc/confluent-kafka-go/v2/kafka"
 	"github.com/segmentio/kafka-go"
 	"github.com/stretchr/testify/require"
@@ -21,7 +18,6 @@ import (
 	"github.com/semel-go/semel/examples/integrations/loops/franz"
 	"github.com/semel-go/semel/examples/integrations/loops/kafkago"
 	saramaloop "github.com/semel-go/semel/examples/integrations/loops/sarama"
-	"github.com/semel-go/semel/examples/integrations/loops/watermill"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -80,7 +76,7 @@ func TestKafkaGo(t *testing.T) {
 
 	b, addresses, name := newTopic(t, handler.HeaderID)
 	runScenario(t, b, func(ctx context.Context, s *service) error {
-		reader := kafka.NewReader(kafka.ReaderConfig{Brokers: addresses, GroupID: name, Topic: name, MaxWait: time.Second})
+		reader := kafka.NewReader(kafka.ReaderConfig{Brokers: addresses, GroupID: name, Topic: name})
 		return errors.Join(kafkago.Consume(ctx, reader, s.open(s.ship)), reader.Close())
 	})
 }
@@ -109,7 +105,7 @@ func TestConfluent(t *testing.T) {
 	runScenario(t, b, func(ctx context.Context, s *service) error {
 		c, err := ckafka.NewConsumer(&ckafka.ConfigMap{
 			"bootstrap.servers": strings.Join(addresses, ","), "group.id": name,
-			"enable.auto.offset.store": false, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100,
+			"enable.auto.offset.store": false, "auto.offset.reset": "earliest",
 		})
 		if err != nil {
 			return err
@@ -119,36 +115,4 @@ func TestConfluent(t *testing.T) {
 		}
 		return errors.Join(err, c.Close())
 	})
-}
-
-func TestWatermill(t *testing.T) {
-	t.Parallel()
-
-	b, addresses, name := newTopic(t, wmkafka.UUIDHeaderKey)
-	runScenario(t, b, func(ctx context.Context, s *service) error {
-		subscriber, err := wmkafka.NewSubscriber(wmkafka.SubscriberConfig{
-			Brokers: addresses, ConsumerGroup: name, OverwriteSaramaConfig: saramaConfig(),
-			Unmarshaler: wmkafka.DefaultMarshaler{}, NackResendSleep: time.Second,
-		}, nil)
-		if err != nil {
-			return err
-		}
-		router := message.NewDefaultRouter(nil)
-		router.AddConsumerHandler("shipping", name, subscriber, func(m *message.Message) error {
-			return s.ship(m.Context(), watermill.Tx(m), &handler.Message{ID: m.UUID, Payload: m.Payload})
-		}).AddMiddleware(watermill.Middleware(s.open))
-		return errors.Join(router.Run(ctx), subscriber.Close())
-	})
-}
-
-func TestWatermill_ReturnedMessagesAreRefused(t *testing.T) {
-	t.Parallel()
-
-	s := newService(t)
-
-	produced, err := watermill.Middleware(s.open)(message.PassthroughHandler)(message.NewMessage("a", nil))
-
-	require.NoError(t, err)
-	require.Empty(t, produced)
-	s.requireRows("SELECT reason FROM dead", "permanent")
 }

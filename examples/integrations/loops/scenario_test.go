@@ -3,6 +3,7 @@ package loops_test
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/semel-go/semel/examples/integrations/loops"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
 )
@@ -24,12 +26,17 @@ const deadline, tick = time.Minute, 50 * time.Millisecond
 type broker struct {
 	publish        func(id, payload string)
 	unacknowledged func() int
+
+	// unordered is set if later messages overtake an unsettled one.
+	unordered bool
 }
 
 // service is the user's side of a loop.
 type service struct {
 	t        *testing.T
 	db       *pgtest.DB
+	downtime *inboxkit.Downtime
+	in       atomic.Pointer[inbox.Inbox] // the last one that was opened
 	carrier  *breaker.Breaker
 	failing  atomic.Value // the id for which the carrier is unavailable
 	failures atomic.Int32
@@ -40,12 +47,14 @@ func newService(t *testing.T) *service {
 	s := &service{t: t, db: pgtest.New(t), carrier: breaker.New("carrier", breaker.Config{Failures: 1, OpenFor: 200 * time.Millisecond, OpenMax: 200 * time.Millisecond})}
 	_, err := s.db.Pool.Exec(t.Context(), `CREATE TABLE shipments (order_id text NOT NULL)`)
 	require.NoError(t, err)
+	s.downtime = inboxkit.NewDowntime(t, s.db.Pool, s.db.Schema)
 	return s
 }
 
 func (s *service) open(h handler.Func) *inbox.Inbox {
-	in, err := inbox.New(s.db.Pool, "shipping", h, inbox.Config{Schema: s.db.Schema})
+	in, err := inbox.New(s.downtime.Pool, "shipping", h, inbox.Config{Schema: s.db.Schema})
 	require.NoError(s.t, err)
+	s.in.Store(in)
 	return in
 }
 
@@ -87,13 +96,20 @@ func runScenario(t *testing.T, b broker, loop func(context.Context, *service) er
 		return func() { cancel(); wg.Wait() }
 	}
 	publish := func(id string) { b.publish(id, `{"id": "`+id+`"}`) }
+	requireUnacknowledged := func(failure string) {
+		if b.unordered {
+			require.Positive(t, b.unacknowledged(), failure)
+		} else {
+			require.Equal(t, 2, b.unacknowledged(), failure)
+		}
+	}
 	leaveUnsettled := func(id, next string) {
 		s.failing.Store(id)
 		s.failures.Store(0)
 		publish(id)
 		publish(next)
 		require.Eventually(t, func() bool { return s.failures.Load() >= 2 || b.unacknowledged() == 0 }, deadline, tick)
-		require.Equal(t, 2, b.unacknowledged(), "an unsettled message was acknowledged")
+		requireUnacknowledged("an unsettled message was acknowledged")
 	}
 	requireShipped := func(orders ...string) {
 		require.Eventually(t, func() bool { return b.unacknowledged() == 0 }, deadline, tick)
@@ -118,8 +134,22 @@ func runScenario(t *testing.T, b broker, loop func(context.Context, *service) er
 	// It also comes again after a restart.
 	leaveUnsettled("d", "e")
 	stop()
-	require.Equal(t, 2, b.unacknowledged(), "the shutdown acknowledged an unsettled message")
+	requireUnacknowledged("the shutdown acknowledged an unsettled message")
 	s.failing.Store("")
 	start()
-	requireShipped("a", "b", "c", "d", "e")
+	shipped := []string{"a", "b", "c", "d", "e"}
+	requireShipped(shipped...)
+
+	// The messages of an operator's pause, and of a database outage, are handled afterwards.
+	s.downtime.Each(s.in.Load(), func(cause string, end func()) {
+		const backlog = 20
+		for n := range backlog {
+			id := cause + strconv.Itoa(n)
+			publish(id)
+			shipped = append(shipped, id)
+		}
+		inboxkit.Throughout(func() { require.Equal(t, backlog, b.unacknowledged(), "acknowledged in the %s", cause) })
+		end()
+		requireShipped(shipped...)
+	})
 }

@@ -4,6 +4,8 @@ package watermill
 import (
 	"context"
 	"errors"
+	"log"
+	"time"
 
 	"github.com/ThreeDotsLabs/watermill/message"
 	"github.com/jackc/pgx/v5"
@@ -13,8 +15,10 @@ import (
 )
 
 // Middleware deduplicates by UUID. Add it to one handler, not to the router. When the
-// handler starts, open must create its inbox and start Inbox.Work. Remove InstantAck and
-// PoisonQueue: both acknowledge unsettled messages. The handler must not call Ack or Nack.
+// handler starts, open must create its inbox, wait for Inbox.Ready, and start Inbox.Work.
+//
+// Remove InstantAck and PoisonQueue, which acknowledge unsettled messages, and Timeout, which returns them.
+// The handler must not call Ack or Nack. On RabbitMQ, the subscriber needs [Marshaler].
 func Middleware(open func(handler.Func) *inbox.Inbox) message.HandlerMiddleware {
 	return func(next message.HandlerFunc) message.HandlerFunc {
 		in := open(adapt(next))
@@ -23,8 +27,23 @@ func Middleware(open func(handler.Func) *inbox.Inbox) message.HandlerMiddleware 
 			for name, value := range m.Metadata {
 				msg.Headers = append(msg.Headers, handler.Header{Name: name, Value: []byte(value)})
 			}
-			_, err := in.Process(m.Context(), msg)
-			return nil, err // the router calls Ack for nil, and otherwise Nack
+			return nil, settle(m.Context(), in, msg) // the router calls Ack for nil, and otherwise Nack
+		}
+	}
+}
+
+// settle retries in place until ctx ends, because a broker may drop a message that returns too often.
+func settle(ctx context.Context, in *inbox.Inbox, msg *handler.Message) error {
+	for {
+		_, err := in.Process(ctx, msg)
+		if err == nil {
+			return nil
+		}
+		log.Print(err)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Second):
 		}
 	}
 }
