@@ -5,11 +5,13 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
@@ -36,7 +39,8 @@ var tables string
 func TestCheckout(t *testing.T) {
 	t.Parallel()
 
-	shop := startShop(t)
+	shop := newShop(t)
+	shop.start(t)
 	require.Equal(t, http.StatusUnauthorized, shop.post(t, "wrong-token", "key-1", "good").Code)
 	require.Equal(t, http.StatusBadRequest, shop.post(t, testToken, "key-1", "").Code)
 
@@ -67,19 +71,52 @@ func TestCheckout(t *testing.T) {
 	require.Zero(t, deadLetters)
 }
 
-// testShop is the running service, with a database, a Kafka and a provider of its own.
+// While both consumers are paused, the shop takes orders and webhooks. In a database outage it
+// answers 503. Afterwards, each order is charged once.
+func TestCheckout_Downtime(t *testing.T) {
+	t.Parallel()
+
+	shop := newShop(t)
+	resumeCharges, resumePayments := shop.pause(t, "charges"), shop.pause(t, "payments")
+	shop.start(t)
+	first := shop.order(t, "key-1", "good")
+	shop.awaitEvents(t, first, "order.placed")
+
+	shop.unreachable.Store(true)
+	shop.pool.Reset()
+	require.Equal(t, http.StatusServiceUnavailable, shop.post(t, testToken, "key-2", "good").Code)
+	require.Equal(t, http.StatusServiceUnavailable, shop.postWebhook(t, "evt_1", first))
+	shop.unreachable.Store(false)
+	require.Eventually(t, func() bool { return shop.post(t, testToken, "key-2", "good").Code == http.StatusCreated }, time.Minute, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return shop.postWebhook(t, "evt_1", first) == http.StatusOK }, time.Minute, 20*time.Millisecond)
+	require.Empty(t, shop.provider.charges())
+
+	resumeCharges()
+	shop.awaitCharge(t, first)
+	second := shop.order(t, "key-2", "good")
+	shop.awaitCharge(t, second)
+	resumePayments()
+	shop.awaitEvents(t, first, "order.placed", "order.paid")
+	require.Equal(t, map[string]int{first: 1, second: 1}, shop.provider.charges())
+}
+
+// testShop is the service, with a database, a Kafka and a provider of its own.
 type testShop struct {
 	pool     *pgxpool.Pool
+	brokers  []string
 	mux      *http.ServeMux
 	provider *fakeProvider
 	stop     func()
+
+	// unreachable makes the new connections of pool fail.
+	unreachable atomic.Bool
 
 	reader *kgo.Client
 	seen   map[string]bool     // seen has the ids of the events that reader has returned.
 	events map[string][]string // events has the types of these events, by order.
 }
 
-func startShop(t *testing.T) *testShop {
+func newShop(t *testing.T) *testShop {
 	t.Helper()
 	db := inboxtest.DatabaseOn(t, embedded.URL(t), tables)
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "order"))
@@ -89,9 +126,36 @@ func startShop(t *testing.T) *testShop {
 	require.NoError(t, err)
 	t.Cleanup(reader.Close)
 	s := &testShop{
-		pool: db.Pool, mux: http.NewServeMux(), provider: &fakeProvider{orders: map[string]string{}},
+		brokers: cluster.ListenAddrs(), mux: http.NewServeMux(), provider: &fakeProvider{orders: map[string]string{}},
 		reader: reader, seen: map[string]bool{}, events: map[string][]string{},
 	}
+	config := db.Pool.Config()
+	config.ConnConfig.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if s.unreachable.Load() {
+			return nil, net.ErrClosed
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	s.pool, err = pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(s.pool.Close)
+	return s
+}
+
+// pause pauses a consumer before its first start.
+func (s *testShop) pause(t *testing.T, consumer string) (resume func()) {
+	t.Helper()
+	require.NoError(t, dedup.Register(t.Context(), s.pool, consumer))
+	_, err := inbox.NewStore("").Pause(t.Context(), s.pool, consumer, "ann", "maintenance")
+	require.NoError(t, err)
+	return func() {
+		_, err := inbox.NewStore("").Resume(t.Context(), s.pool, consumer, "ann")
+		require.NoError(t, err)
+	}
+}
+
+func (s *testShop) start(t *testing.T) {
+	t.Helper()
 	server := httptest.NewServer(s.provider)
 	t.Cleanup(server.Close)
 
@@ -100,7 +164,7 @@ func startShop(t *testing.T) *testShop {
 	running.Go(func() {
 		err := serve(ctx, s.pool, s.mux, settings{
 			listen: "127.0.0.1:0", apiToken: testToken, webhookSecret: testSecret,
-			providerURL: server.URL, providerKey: "test", brokers: cluster.ListenAddrs(),
+			providerURL: server.URL, providerKey: "test", brokers: s.brokers,
 		})
 		if err != nil {
 			t.Error(err)
@@ -114,7 +178,6 @@ func startShop(t *testing.T) *testShop {
 	require.Eventually(t, func() bool {
 		return s.do(httptest.NewRequest(http.MethodGet, "/readyz", nil)).Code == http.StatusOK
 	}, time.Minute, 20*time.Millisecond, "the service is not ready")
-	return s
 }
 
 func (s *testShop) do(req *http.Request) *httptest.ResponseRecorder {
@@ -142,12 +205,17 @@ func (s *testShop) order(t *testing.T, key, card string) string {
 // webhook reports a payment, as the provider does.
 func (s *testShop) webhook(t *testing.T, id, orderID string) {
 	t.Helper()
+	require.Equal(t, http.StatusOK, s.postWebhook(t, id, orderID))
+}
+
+func (s *testShop) postWebhook(t *testing.T, id, orderID string) (status int) {
+	t.Helper()
 	body := strings.NewReader(fmt.Sprintf(`{"type": "charge.succeeded", "data": {"order": %q}}`, orderID))
 	req := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/webhooks", body)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Webhook-Id", id)
 	require.NoError(t, webhook.StandardWebhooks(testSecret).Sign(req, time.Now()))
-	require.Equal(t, http.StatusOK, s.do(req).Code)
+	return s.do(req).Code
 }
 
 // expire makes the timers of these orders due now.

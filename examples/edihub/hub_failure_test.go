@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -96,4 +97,19 @@ func TestHub_JournalFails(t *testing.T) {
 	require.NoError(t, <-worked)
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM interchanges`))
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM semel.outbox`))
+}
+
+// In a pause and in a database outage, the partner gets no MDN. Its resend succeeds afterwards.
+func TestHub_Downtime(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+
+	b.downtime.Each(b.hub.inbox, func(cause string, end func()) {
+		post := func() int { return b.post(request(invoic, "Message-ID", "<"+cause+"@widget.example>")).Code }
+		require.Equal(t, http.StatusServiceUnavailable, post(), cause)
+		end()
+		testkit.Await(t, "an accepted resend", func() bool { return post() == http.StatusOK })
+	})
+
+	require.Equal(t, 2, b.Number(t, `SELECT count(*) FROM interchanges`))
 }

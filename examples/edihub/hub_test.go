@@ -18,15 +18,17 @@ import (
 	"github.com/semel-go/semel/examples/internal/programtest"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
 )
 
 // testBundle is a hub in a new schema, with one partner.
 type testBundle struct {
 	programtest.Schema
-	hub    *hub
-	claims string // folder
-	store  *brokenStore
+	hub      *hub
+	claims   string // folder
+	store    *brokenStore
+	downtime *inboxkit.Downtime
 }
 
 func setup(t *testing.T) *testBundle {
@@ -34,13 +36,14 @@ func setup(t *testing.T) *testBundle {
 	b := &testBundle{Schema: program.Schema(t, tablesSQL), claims: t.TempDir()}
 	b.store = &brokenStore{ArchiveStore: outbox.DirectoryArchive(b.claims)}
 	b.Exec(t, `INSERT INTO partners (as2_name) VALUES ($1)`, widget)
+	b.downtime = inboxkit.NewDowntime(t, b.Pool, b.Name)
 	b.hub = &hub{
-		pool: b.Pool, claims: claims{store: b.store, base: fileURL(b.claims)}, logger: slog.New(slog.DiscardHandler),
+		pool: b.downtime.Pool, claims: claims{store: b.store, base: fileURL(b.claims)}, logger: slog.New(slog.DiscardHandler),
 		responder: as2.Responder{ReportingUA: "test", Domain: "test.example"},
 	}
 	j := journal{events: outbox.NewWriter(b.Name), responder: b.hub.responder}
 	var err error
-	b.hub.inbox, err = inbox.New(b.Pool, edihub, handler.JSON(j.accept), inbox.Config{
+	b.hub.inbox, err = inbox.New(b.hub.pool, edihub, handler.JSON(j.accept), inbox.Config{
 		Schema: b.Name, QuickDelay: time.Millisecond, Retry: inbox.Retry{Delay: time.Millisecond, MaxDelay: 10 * time.Millisecond},
 		Logger: b.hub.logger,
 	})

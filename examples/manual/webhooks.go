@@ -19,13 +19,13 @@ func invoicePaid(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	return err
 }
 
-// Receive serves the endpoint, and handles the stored webhooks, until ctx ends.
-func Receive(ctx context.Context, pool *pgxpool.Pool, secret string) error {
+// Receive listens on addr, such as ":8080", and handles the stored webhooks until ctx ends.
+func Receive(ctx context.Context, pool *pgxpool.Pool, addr, secret string) error {
 	routes := handler.Mux(map[string]handler.Func{"invoice.paid": invoicePaid}, handler.Skip)
 	mux := http.NewServeMux()
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{{Name: "billing", Handler: routes}},
-		Servers:   []*http.Server{{Addr: ":8080", Handler: mux, ReadHeaderTimeout: 5 * time.Second}},
+		Servers:   []*http.Server{{Addr: addr, Handler: mux, ReadHeaderTimeout: 5 * time.Second}},
 	})
 	if err != nil {
 		return err

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // postApproval sends an approval request and returns the status.
@@ -62,4 +64,21 @@ func TestEndpoint(t *testing.T) {
 			require.Equal(t, tt.events, b.woken, "relays are woken after a commit, and only then")
 		})
 	}
+}
+
+// In a database outage the endpoint answered 500, with the driver's error. It asks for a repeat instead.
+func TestEndpoint_Outage(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := submit(t.Context(), b.Pool, 1)
+	require.NoError(t, err)
+	downtime := inboxkit.NewDowntime(t, b.Pool, b.Name)
+	b.pool = downtime.Pool
+
+	end := downtime.Outage()
+	require.Equal(t, http.StatusServiceUnavailable, postApproval(t, b, "mer_00001", `"1"`))
+	end()
+
+	require.Equal(t, http.StatusCreated, postApproval(t, b, "mer_00001", `"1"`))
+	require.Equal(t, 1, b.Number(t, countEvents))
 }

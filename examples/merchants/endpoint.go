@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -35,8 +36,10 @@ func newEndpoint(a approvals) http.Handler {
 			http.Error(w, err.Error(), http.StatusPreconditionFailed)
 		case errors.Is(err, errAccountTaken):
 			http.Error(w, err.Error(), http.StatusConflict)
-		default:
-			http.Error(w, err.Error(), http.StatusInternalServerError)
+		default: // such as an outage; a repeat is safe, even if the approval has committed
+			slog.WarnContext(r.Context(), "approval failed", slog.Any("error", err))
+			w.Header().Set("Retry-After", "1")
+			http.Error(w, "try again", http.StatusServiceUnavailable)
 		}
 	})
 	return mux

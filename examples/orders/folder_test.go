@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // sink records deliveries, or rejects them if refuse is set.
@@ -115,6 +119,30 @@ func TestFolder_RedeliversAfterCrash(t *testing.T) {
 	require.Equal(t, []any{"1.edi", true}, []any{d.Message.Source, d.Message.Origin.Redelivered})
 	d.Settled()
 	stop()
+}
+
+// In a pause and in a database outage, a file stays in its folder. It is handled afterwards.
+func TestFolder_Downtime(t *testing.T) {
+	t.Parallel()
+	path, db, logger := newPath(t), program.Schema(t, tablesSQL), slog.New(slog.DiscardHandler)
+	downtime := inboxkit.NewDowntime(t, db.Pool, db.Name)
+	byName := func(msg *handler.Message) (string, error) { return msg.Source, nil }
+	in, err := inbox.New(downtime.Pool, intakeName, handler.Skip, inbox.Config{Schema: db.Name, ID: byName, Logger: logger})
+	require.NoError(t, err)
+	ended := make(chan error, 1)
+	go func() { ended <- in.Run(t.Context(), newFolder(path, logger)) }()
+	t.Cleanup(func() { require.NoError(t, <-ended) })
+
+	downtime.Each(in, func(cause string, end func()) {
+		isDone := func() bool { return slices.Contains(contents(t, path, doneFolder), cause) }
+		require.NoError(t, put(path, cause+".edi", []byte(cause)))
+		inboxkit.Throughout(func() { require.False(t, isDone(), cause) })
+		end()
+		testkit.Await(t, "an acknowledged file", isDone)
+	})
+
+	require.Equal(t, 2, db.Number(t, `SELECT count(*) FROM semel.processed_messages`))
+	require.Zero(t, db.Number(t, `SELECT count(*) FROM semel.dead_letters`))
 }
 
 // contents returns the contents of the files in a folder.
