@@ -2,6 +2,7 @@ package manual_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -19,13 +20,17 @@ import (
 func TestEventID_SurvivesLostCommits(t *testing.T) {
 	t.Parallel()
 
+	var mu sync.Mutex // the handlers of one poll run concurrently
+
 	b, written := inboxkit.Setup(t), map[string]bool{}
 	writer := outbox.NewWriter(b.Schema)
 	announce := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 		var events []outbox.Event
 		for _, name := range []string{"Reserved", "Paid"} {
 			id := manual.EventID(ctx, name)
+			mu.Lock()
 			written[id] = true
+			mu.Unlock()
 			events = append(events, outbox.Event{ID: id, AggregateType: "order", AggregateID: "7", Type: name})
 		}
 		return writer.Write(ctx, tx, events...)
