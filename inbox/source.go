@@ -75,8 +75,6 @@ func (in *Inbox) linkTo(src handler.Source) *sourceLink {
 	return &sourceLink{given: src, ordering: in.cfg.Ordering, activity: in.activity, log: in.log()}
 }
 
-func (l *sourceLink) NeedsOrder() bool { return l.ordering == Strict }
-
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
 	if l.ordering == PerKey {
 		return func() {}

@@ -17,7 +17,6 @@ func (e *SourceDownError) Unwrap() error { return e.Err }
 // Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
 type Consumer interface {
-	NeedsOrder() bool
 	AlarmUnordered(subject string, cause error) (end func())
 	WarnIfHidden(ctx context.Context, src handler.Source)
 }
@@ -27,12 +26,6 @@ type consumerKey struct{}
 // WithConsumer returns the context for the Run of a source that delivers to c.
 func WithConsumer(ctx context.Context, c Consumer) context.Context {
 	return context.WithValue(ctx, consumerKey{}, c)
-}
-
-// NeedsOrder reports whether the source's consumer has the ordering Strict.
-func NeedsOrder(ctx context.Context) bool {
-	c, ok := ctx.Value(consumerKey{}).(Consumer)
-	return ok && c.NeedsOrder()
 }
 
 // AlarmUnordered tells operators that a source does not keep the order that its settings promise,

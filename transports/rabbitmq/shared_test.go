@@ -147,8 +147,6 @@ func TestSource_TrustsOrderConfig(t *testing.T) {
 // alarms is a [control.Consumer] that counts its alarms.
 type alarms struct{ raised, standing atomic.Int64 }
 
-func (*alarms) NeedsOrder() bool { return true }
-
 func (*alarms) WarnIfHidden(context.Context, handler.Source) {}
 
 func (a *alarms) AlarmUnordered(string, error) func() {
