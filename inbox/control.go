@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/control"
 )
 
@@ -52,7 +53,7 @@ func (in *Inbox) flush(ctx context.Context) error {
 		if err == nil && !pending || in.pause.inForce.Load() {
 			return nil
 		}
-		if !sleep(flushPoll, ctx.Done()) {
+		if !pace.Sleep(flushPoll, ctx.Done()) {
 			return fmt.Errorf("handle the stored messages of consumer %q: %w", in.consumer, cmp.Or(err, context.Cause(ctx)))
 		}
 	}

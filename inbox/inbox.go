@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/inbox/internal/schedule"
@@ -72,7 +73,7 @@ type Inbox struct {
 	// tooOld counts the expired messages that Process has met in a row. A run has its own count.
 	tooOld atomic.Int64
 
-	fullDiskLog throttle
+	fullDiskLog pace.Throttle
 
 	// pauseCauses counts the causes that keep intake paused, so that only the last one logs a resume.
 	// A cause is counted before its first log line, and until just before its last.

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/witness"
@@ -42,7 +43,7 @@ var errRecord = errors.New("record a span")
 type lossWatch struct {
 	in        *Inbox
 	witnesses *witness.Book
-	logged    throttle
+	logged    pace.Throttle
 
 	// againAt is when a message must look again, because a span is open or the last look has
 	// failed. Otherwise it is nil. A process without Run or Work has no other clock.
@@ -97,7 +98,7 @@ func (w *lossWatch) run(ctx context.Context, drained <-chan struct{}) {
 	w.looking <- struct{}{}
 	w.blind.clear() // an alarm of an earlier run has ended with it
 	<-w.looking
-	for sleep(lookEvery, ctx.Done()) {
+	for pace.Sleep(lookEvery, ctx.Done()) {
 		w.warn(ctx, w.look(ctx))
 	}
 	<-drained
@@ -168,7 +169,7 @@ func (w *lossWatch) conclude(ctx context.Context, err error) {
 func (w *lossWatch) warn(ctx context.Context, err error) {
 	switch {
 	case err == nil || ctx.Err() != nil:
-	case w.in.monitor.DatabaseIsDown() || !w.logged.due(): // an outage has its own log line
+	case w.in.monitor.DatabaseIsDown() || !w.logged.Due(): // an outage has its own log line
 	case errors.Is(err, errRecord):
 		w.in.log().WarnContext(ctx, "lost commits are not recorded: retrying", slog.Any("error", err))
 	default:

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/durable"
@@ -30,7 +31,7 @@ type interruptions struct {
 
 	// byStall reports that the source is paused for a common fault, or was a moment ago.
 	byStall  atomic.Bool
-	stallLog throttle
+	stallLog pace.Throttle
 }
 
 // probe decides whether the database is available.
@@ -177,7 +178,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		ended := in.reportInterruption(ctx, cause, nil)
 		resume := in.monitor.Interrupt(&r.source)
 		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
-			if !sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
+			if !pace.Sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
 				break
 			}
 		}
@@ -185,7 +186,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		endRecord()
 		ended(!isClosed(r.drain.ended))
 		resume()
-		sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
+		pace.Sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
 		r.interruptions.byStall.Store(false)
 	})
 }

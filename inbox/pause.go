@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
@@ -65,7 +66,7 @@ type operatorPause struct {
 	known   consumerpause.State
 	lift    func()
 	misses  int
-	logged  throttle
+	logged  pace.Throttle
 }
 
 func (p *operatorPause) readEvery(d time.Duration) { p.watchEvery, p.trustFor = d, d }
@@ -106,7 +107,7 @@ func (in *Inbox) followsBacklog(ctx context.Context, t *task) bool {
 // watchPause follows the pause until the run drains.
 func (r *run) watchPause(ctx context.Context) {
 	every := r.in.pause.watchEvery
-	for sleep(every, r.drain.begun) {
+	for pace.Sleep(every, r.drain.begun) {
 		r.in.refreshPause(ctx, every, readPauseTimeout)
 	}
 	r.in.leavePause(context.WithoutCancel(ctx))
@@ -146,7 +147,7 @@ func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration
 	}
 	p.readAt.Store(new(time.Now()))
 	p.misses++
-	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.due() { // an outage has its own log line
+	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.Due() { // an outage has its own log line
 		in.log().WarnContext(ctx, "operator's pause not read: the last known state stays",
 			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.explainPooler(err)))
 	}
@@ -220,7 +221,7 @@ func (in *Inbox) writePauseBack(ctx context.Context, db dedup.DB) {
 	switch {
 	case written:
 		in.log().WarnContext(ctx, "operator's pause lost by the database: written back", slog.String("by", p.known.By), slog.Time("since", p.known.Since))
-	case err != nil && !errors.Is(err, context.Canceled) && p.logged.due():
+	case err != nil && !errors.Is(err, context.Canceled) && p.logged.Due():
 		in.log().ErrorContext(ctx, "operator's pause lost by the database: only this process stays paused", slog.Any("error", in.explainPooler(err)))
 	}
 }

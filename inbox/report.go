@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -56,10 +55,10 @@ func (t *task) reportStall(ctx context.Context, res result.Result, a policy.Acti
 	switch {
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):
 		t.in.activity.Note(ctx, activity.Condition{Kind: activity.DiskFull, Reason: "a disk is full"}, res.Err)
-		if t.in.fullDiskLog.due() {
+		if t.in.fullDiskLog.Due() {
 			t.log().ErrorContext(ctx, "a disk of the database is full: retrying", slog.Any("error", res.Err))
 		}
-	case t.run != nil && !handler.IsInFlight(res.Err) && t.run.interruptions.stallLog.due():
+	case t.run != nil && !handler.IsInFlight(res.Err) && t.run.interruptions.stallLog.Due():
 		t.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
 	}
 }
@@ -159,14 +158,6 @@ func (t *task) log() *slog.Logger {
 }
 
 func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("consumer", in.consumer)) }
-
-// throttle lets a log line through once in 10 seconds.
-type throttle struct{ last atomic.Int64 }
-
-func (th *throttle) due() bool {
-	last, now := th.last.Load(), time.Now().UnixNano()
-	return now-last > int64(10*time.Second) && th.last.CompareAndSwap(last, now)
-}
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.
 // It first checks for lost commits, whose proof ends with the process; see [Stats.Losses].

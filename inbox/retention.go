@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -75,7 +76,7 @@ func (in *Inbox) warnOfSettings(ctx context.Context, err error) {
 
 // catchUpSettings repeats a failed write of the settings until ctx ends. Otherwise it does no I/O.
 func (in *Inbox) catchUpSettings(ctx context.Context) {
-	for sleep(in.cfg.StatementTimeout, ctx.Done()) {
+	for pace.Sleep(in.cfg.StatementTimeout, ctx.Done()) {
 		_ = in.noteSettingsUnless(ctx, in.retention.noted.Load) // the first failure was logged
 	}
 }

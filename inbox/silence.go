@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
@@ -15,7 +16,7 @@ import (
 // silence is the state for reporting the messages that lack a key or an effect, and cause no
 // dead letter. One such message is normal. If all are so, an operator must learn of it.
 type silence struct {
-	untypedLog throttle
+	untypedLog pace.Throttle
 	keys       firstKeys
 
 	// mu guards the fields below.
@@ -48,7 +49,7 @@ func (t *task) noteSilence(ctx context.Context, outcome handler.Outcome) {
 		return
 	}
 	t.in.activity.Note(ctx, c, nil)
-	if c.Kind == activity.Untyped && t.in.silence.untypedLog.due() {
+	if c.Kind == activity.Untyped && t.in.silence.untypedLog.Due() {
 		t.log().ErrorContext(ctx, "message has no type: skipped")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -51,7 +52,7 @@ func (in *Inbox) admitBuckets(ctx context.Context, configured buckets.Range) err
 // other buckets. It reports false when ctx ends. A refused source ends it, with the same error.
 func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 	for n := 1; in.checkBuckets(ctx, src) != nil; n++ {
-		if !sleep(jitter.Draw(in.cfg.QuickDelay, in.cfg.OutageMaxDelay, n), ctx.Done()) {
+		if !pace.Sleep(jitter.Draw(in.cfg.QuickDelay, in.cfg.OutageMaxDelay, n), ctx.Done()) {
 			return false
 		}
 	}

@@ -97,16 +97,6 @@ func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-c
 	}
 }
 
-// sleep waits for d. It returns false if done is closed first.
-func sleep(d time.Duration, done <-chan struct{}) bool {
-	select {
-	case <-done:
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 func isClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/jitter"
@@ -64,7 +65,7 @@ type worker struct {
 	changed chan struct{}
 
 	paused atomic.Bool
-	logged throttle
+	logged pace.Throttle
 
 	// nextTimers is the earliest time at which a poll looks at the timers. Only the polls use it.
 	nextTimers time.Time
@@ -211,7 +212,7 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 }
 
 func (w *worker) warnOfPoll(ctx context.Context, err error) {
-	if ctx.Err() == nil && w.logged.due() {
+	if ctx.Err() == nil && w.logged.Due() {
 		w.in.log().WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
 	}
 }
@@ -265,7 +266,7 @@ func (w *worker) hold(taken []*stored.Row) []*stored.Row {
 func (w *worker) deliver(ctx context.Context, r *run, row *stored.Row, letter *dlq.Letter) bool {
 	msg, letter, err := w.in.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {
-		if w.logged.due() {
+		if w.logged.Due() {
 			w.in.log().WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
 		}
 		w.in.putOffUnreadable(ctx, row, err)
@@ -316,7 +317,7 @@ func (w *worker) count() int {
 }
 
 func (w *worker) renewAll(ctx context.Context) {
-	for sleep(w.in.cfg.Lease/3, ctx.Done()) {
+	for pace.Sleep(w.in.cfg.Lease/3, ctx.Done()) {
 		w.mu.Lock()
 		ids := slices.Collect(maps.Keys(w.held))
 		w.mu.Unlock()
@@ -335,7 +336,7 @@ func (w *worker) releaseReturned(ctx context.Context) {
 		return
 	}
 	if err := w.in.rows.Release(ctx, w.in.watched, w.owner, ids...); err != nil {
-		if ctx.Err() != nil || w.logged.due() {
+		if ctx.Err() != nil || w.logged.Due() {
 			w.in.warnOfLease(context.WithoutCancel(ctx), err)
 		}
 		return

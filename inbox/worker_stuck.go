@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
@@ -30,7 +31,7 @@ type stuckRows struct {
 	in                    *Inbox
 	search                stored.Search
 	nextSearch, nextSweep time.Time
-	logged                throttle
+	logged                pace.Throttle
 }
 
 // resume sweeps and takes a step of the search, each if it is due. It reports whether
@@ -56,7 +57,7 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 		s.nextSearch = time.Now().Add(delay)
 		return false
 	}
-	if s.logged.due() {
+	if s.logged.Due() {
 		in.log().WarnContext(ctx, "readied messages whose predecessor is gone", slog.Int64("messages", n))
 	}
 	return true
@@ -86,7 +87,7 @@ func (in *Inbox) checkDates(ctx context.Context) {
 			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
 			signal(in.rowReady)
 		}
-		if !sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
+		if !pace.Sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
 			return
 		}
 	}
