@@ -297,7 +297,7 @@ func (t *task) takeUp(ctx context.Context) result.Result {
 func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 	t.endFirstPass(res.Err)
 	res = t.in.runner.Confirm(ctx, &t.Job, res)
-	res.Err = t.in.explainPooler(res.Err)
+	res.Err = t.in.startup.Explain(res.Err)
 	s := t.situation(res)
 	for {
 		action, next := policy.Decide(t.history, res, s, &t.in.policy)

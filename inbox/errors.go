@@ -6,6 +6,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 )
 
@@ -62,6 +63,26 @@ var (
 	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements is above
 	// 0, which is the default since 1.24.
 	ErrPooler = pooler.ErrLoses
+)
+
+var (
+	// ErrSynchronousCommit is returned at start when synchronous_commit is off. A server
+	// crash could then lose acknowledged messages.
+	ErrSynchronousCommit = startup.ErrSynchronousCommit
+
+	// ErrEncoding is returned at start when the database is not UTF8.
+	ErrEncoding = startup.ErrEncoding
+
+	// ErrReadOnlyDatabase is returned at start when the database takes no writes.
+	ErrReadOnlyDatabase = startup.ErrReadOnlyDatabase
+
+	// ErrIsolation is returned at start when [Strict] or [ViaInbox] is set and transactions
+	// are not READ COMMITTED.
+	ErrIsolation = startup.ErrIsolation
+
+	// ErrUnordered is returned by [Inbox.Run] when ordering [Strict] is asked for and
+	// the source does not keep the order of a key.
+	ErrUnordered = errors.New("source does not keep the order of a key")
 )
 
 // PanicError is the error of an attempt whose handler panicked.

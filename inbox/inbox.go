@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/primary"
@@ -48,7 +49,7 @@ type Inbox struct {
 	store    Store
 	activity *activity.Recorder
 
-	startup   startup
+	startup   *startup.Checks
 	counters  counters
 	silence   silence
 	blocked   blockedKeys
@@ -140,7 +141,6 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		policy:   cfg.forPolicy(defaultAttempts),
 		journal:  journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
-		startup:  startup{running: make(chan struct{}, 1), outside: outsideOf(pool)},
 		shortcut: shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
 		crew:     newCrew(nil),
 		working:  make(chan struct{}, 1),
@@ -154,6 +154,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	in.activity = in.newRecorder()
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
+	in.startup = in.newStartup()
 	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
 	in.runner.SetBatchLockTimeout(in.batchSize.LockTimeout())
 	in.monitor = availability.New(availability.Config{
@@ -181,7 +182,7 @@ func (in *Inbox) accept(ctx context.Context, operation string, msgs ...*handler.
 		return fmt.Errorf("%s message for consumer %q: message is nil", operation, in.consumer)
 	}
 	in.retention.ask(control.Retention(ctx))
-	if err := in.start(ctx); err != nil {
+	if err := in.startup.Pass(ctx); err != nil {
 		return err
 	}
 	return in.storeAskedRetention(ctx)

@@ -96,7 +96,7 @@ func (r *run) checkedServer(ctx context.Context, msg *handler.Message) durable.S
 // Sync implements [lostcommits.Tracker].
 func (k *tracker) Sync(ctx context.Context, partitions []lostcommits.Progress) ([]lostcommits.Verdict, error) {
 	verdicts, open, err := k.Offsets.Sync(ctx, partitions)
-	err = k.run.in.explainPooler(err)
+	err = k.run.in.startup.Explain(err)
 	k.unsynced.set(k.run.in, "Kafka group "+k.Group.Name, err)
 	if errors.Is(err, lostcommits.ErrNoPrivilege) && !k.hasWatched {
 		return k.passUnwatched(ctx, partitions, err), nil

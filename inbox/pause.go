@@ -149,7 +149,7 @@ func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration
 	p.misses++
 	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.Due() { // an outage has its own log line
 		in.log().WarnContext(ctx, "operator's pause not read: the last known state stays",
-			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.explainPooler(err)))
+			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.startup.Explain(err)))
 	}
 	return false
 }
@@ -222,7 +222,7 @@ func (in *Inbox) writePauseBack(ctx context.Context, db dedup.DB) {
 	case written:
 		in.log().WarnContext(ctx, "operator's pause lost by the database: written back", slog.String("by", p.known.By), slog.Time("since", p.known.Since))
 	case err != nil && !errors.Is(err, context.Canceled) && p.logged.Due():
-		in.log().ErrorContext(ctx, "operator's pause lost by the database: only this process stays paused", slog.Any("error", in.explainPooler(err)))
+		in.log().ErrorContext(ctx, "operator's pause lost by the database: only this process stays paused", slog.Any("error", in.startup.Explain(err)))
 	}
 }
 

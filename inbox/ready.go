@@ -19,7 +19,7 @@ const readyProbeEvery = 10 * time.Second
 // outage, it also commits a probe. So it may take that long to notice a database that
 // refuses only writes, as with a full disk.
 func (in *Inbox) Ready(ctx context.Context) error {
-	if err := in.start(ctx); err != nil {
+	if err := in.startup.Pass(ctx); err != nil {
 		return err
 	}
 	if err := in.checkWritable(ctx); err != nil {

@@ -33,7 +33,7 @@ import (
 // errors of [Inbox.Process] can occur too; a worker then continues a replay that has
 // begun.
 func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcome, error) {
-	if err := in.start(ctx); err != nil {
+	if err := in.startup.Pass(ctx); err != nil {
 		return 0, err
 	}
 	t, err := in.beginReplay(ctx, deadLetterID)

@@ -8,9 +8,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
@@ -165,7 +162,7 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 // Run and Work do all this when they return. A program without them calls it before it exits.
 // After an error the activity stays buffered. It is safe for concurrent use.
 func (in *Inbox) FlushActivity(ctx context.Context) error {
-	if !in.startup.passed.Load() && !in.activity.HasAlarms() { // a refused webhook runs no start checks
+	if !in.startup.Passed() && !in.activity.HasAlarms() { // a refused webhook runs no start checks
 		return nil
 	}
 	in.leavePause(ctx)
@@ -174,20 +171,6 @@ func (in *Inbox) FlushActivity(ctx context.Context) error {
 		return fmt.Errorf("consumer %q: %w", in.consumer, err)
 	}
 	return nil
-}
-
-func (in *Inbox) newRecorder() *activity.Recorder {
-	return activity.New(activity.Config{
-		Pool:         in.pool,
-		Schema:       in.cfg.Schema,
-		Consumer:     pgtype.Int4{Int32: dedup.ConsumerID(in.consumer), Valid: true},
-		ConsumerName: in.consumer,
-		Off:          in.cfg.Activity == ActivityOff,
-		Outcomes:     in.cfg.Activity == ActivityAll,
-		Retention:    in.cfg.ActivityRetention,
-		Logger:       in.log(),
-		Unavailable:  in.probeFailed.Load,
-	})
 }
 
 func (t *task) subject() activity.Subject {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -57,9 +58,9 @@ func (in *Inbox) storeAskedRetention(ctx context.Context) error {
 	if in.retention.isStored() {
 		return nil
 	}
-	err := in.noteSettingsUnless(ctx, in.retention.isStored)
+	err := in.startup.Repeat(ctx, in.retention.isStored, in.noteSettings)
 	if err != nil && !in.retention.isStored() {
-		return fmt.Errorf("extend the retention of consumer %q: %w", in.consumer, markOutage(ctx, in.explainPooler(err)))
+		return fmt.Errorf("extend the retention of consumer %q: %w", in.consumer, startup.MarkOutage(ctx, in.startup.Explain(err)))
 	}
 	in.warnOfSettings(ctx, err)
 	return nil
@@ -70,41 +71,20 @@ func (in *Inbox) storeAskedRetention(ctx context.Context) error {
 // [Inbox.storeAskedRetention] still stores the providers' time before any message of theirs.
 func (in *Inbox) warnOfSettings(ctx context.Context, err error) {
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		in.log().WarnContext(ctx, "settings not recorded", slog.Any("error", in.explainPooler(err)))
+		in.log().WarnContext(ctx, "settings not recorded", slog.Any("error", in.startup.Explain(err)))
 	}
 }
 
 // catchUpSettings repeats a failed write of the settings until ctx ends. Otherwise it does no I/O.
 func (in *Inbox) catchUpSettings(ctx context.Context) {
 	for pace.Sleep(in.cfg.StatementTimeout, ctx.Done()) {
-		_ = in.noteSettingsUnless(ctx, in.retention.noted.Load) // the first failure was logged
+		_ = in.startup.Repeat(ctx, in.retention.noted.Load, in.noteSettings) // the first failure was logged
 	}
-}
-
-// noteSettingsUnless lets one caller write, unless done reports true. Concurrent callers wait for it.
-func (in *Inbox) noteSettingsUnless(ctx context.Context, done func() bool) error {
-	select {
-	case in.startup.running <- struct{}{}:
-		defer func() { <-in.startup.running }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	if done() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
-	defer cancel()
-	conn, release, err := in.connectForChecks(ctx)
-	if err != nil {
-		return fmt.Errorf("%w: connect: %w", ErrOutage, err)
-	}
-	defer release()
-	return in.noteSettings(ctx, conn)
 }
 
 // noteSettings stores the providers' time, and records the settings with the retention that
 // results. It repeats if another process has raised that time meanwhile, or the doctor would
-// see an outdated retention. The caller holds [startup.running].
+// see an outdated retention. It runs only as a step of the start.
 func (in *Inbox) noteSettings(ctx context.Context, db dedup.DB) error {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()

@@ -75,7 +75,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	if src == nil {
 		return fmt.Errorf("run consumer %q: source is nil", in.consumer)
 	}
-	if err := in.start(ctx); err != nil {
+	if err := in.startup.Pass(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	if err := in.checkOrder(src); err != nil {
@@ -102,7 +102,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 //
 // [Inbox.Run] does this too. Work is for processes without a source.
 func (in *Inbox) Work(ctx context.Context) error {
-	if err := in.start(ctx); err != nil {
+	if err := in.startup.Pass(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	in.work(ctx, in.observe)

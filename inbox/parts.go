@@ -1,0 +1,63 @@
+package inbox
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/startup"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// This file builds the parts of an inbox. Each owns its state, and knows only what it gets here.
+
+func (in *Inbox) newStartup() *startup.Checks {
+	cfg := startup.Config{
+		Pool:      in.pool,
+		Schema:    in.cfg.Schema,
+		Consumer:  in.consumer,
+		Rows:      in.rows,
+		Route:     in.cfg.forRoute(),
+		Codec:     in.cfg.Codec,
+		Shadow:    in.cfg.Shadow,
+		Logger:    in.log(),
+		Timeout:   in.cfg.StatementTimeout,
+		TxOptions: in.cfg.TxOptions,
+		Join:      in.join,
+	}
+	if in.cfg.Ordering != PerKey {
+		cfg.Ordering = in.cfg.Ordering.String()
+	}
+	return startup.New(cfg)
+}
+
+// join registers the consumer in a database that has passed the checks, and lets the parts read their state.
+func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
+	if err := in.runner.ReadSettings(ctx, conn); err != nil {
+		return err
+	}
+	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
+		return in.startup.Explain(err)
+	}
+	if err := in.readPause(ctx, conn); err != nil {
+		return in.startup.Explain(err)
+	}
+	in.warnOfSettings(ctx, in.noteSettings(ctx, conn)) // last, because a timeout closes the connection
+	return nil
+}
+
+func (in *Inbox) newRecorder() *activity.Recorder {
+	return activity.New(activity.Config{
+		Pool:         in.pool,
+		Schema:       in.cfg.Schema,
+		Consumer:     pgtype.Int4{Int32: dedup.ConsumerID(in.consumer), Valid: true},
+		ConsumerName: in.consumer,
+		Off:          in.cfg.Activity == ActivityOff,
+		Outcomes:     in.cfg.Activity == ActivityAll,
+		Retention:    in.cfg.ActivityRetention,
+		Logger:       in.log(),
+		Unavailable:  in.probeFailed.Load,
+	})
+}
