@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -43,6 +42,7 @@ type Inbox struct {
 	schedule *schedule.Schedule
 	runner   *attempt.Runner
 	policy   policy.Config
+	database *availability.Database
 	monitor  *availability.Monitor
 	rows     *stored.Table
 	journal  *journal.Journal
@@ -79,15 +79,6 @@ type Inbox struct {
 	// pauseCauses counts the causes that keep intake paused, so that only the last one logs a resume.
 	// A cause is counted before its first log line, and until just before its last.
 	pauseCauses atomic.Int64
-
-	// probeFailed reports that the last probe found the database unavailable.
-	probeFailed atomic.Bool
-
-	// outage holds the error of the last probe that ran to its end, or nil if it succeeded.
-	outage atomic.Pointer[error]
-
-	// probedForReady is the time of the last probe of Ready. It is nil after a failure.
-	probedForReady atomic.Pointer[time.Time]
 
 	// calls holds idle values of *call for reuse.
 	calls sync.Pool
@@ -151,16 +142,17 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.retention.isDefault = defaultRetention
 	in.lossWatch = newLossWatch(in)
-	in.activity = in.newRecorder()
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.startup = in.newStartup()
 	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
 	in.runner.SetBatchLockTimeout(in.batchSize.LockTimeout())
+	in.database = &availability.Database{Pool: in.watched, Timeout: cfg.StatementTimeout, Commit: in.runner.Probe, Reached: in.journal.CatchUp}
+	in.activity = in.newRecorder()
 	in.monitor = availability.New(availability.Config{
 		Schedule: in.schedule,
 		Gates:    cfg.Gates,
-		Probe:    in.probe,
+		Probe:    in.database.Check,
 		Report:   in.reportOutage,
 		Delay:    cfg.QuickDelay,
 		MaxDelay: cfg.OutageMaxDelay,

@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -34,32 +32,10 @@ type interruptions struct {
 	stallLog pace.Throttle
 }
 
-// probe decides whether the database is available.
-func (in *Inbox) probe(ctx context.Context) error {
-	_, err := in.probeServer(ctx)
-	return err
-}
-
-// probeServer is probe, and also returns the server that has answered.
-func (in *Inbox) probeServer(ctx context.Context) (durable.Server, error) {
-	server, err := in.runner.Probe(ctx)
-	in.probeFailed.Store(err != nil)
-	if err == nil {
-		in.outage.Store(nil)
-		in.journal.CatchUp(ctx)
-		return server, nil
-	}
-	err = fmt.Errorf("probe the database: %w", err)
-	if ctx.Err() == nil {
-		in.outage.Store(&err)
-	}
-	return server, err
-}
-
 // noticeOutage begins an outage if a probe fails. An idle consumer has no message that would do so.
 func (in *Inbox) noticeOutage(ctx context.Context) {
 	probed := time.Now()
-	if err := in.probe(ctx); err != nil && ctx.Err() == nil {
+	if err := in.database.Check(ctx); err != nil && ctx.Err() == nil {
 		in.monitor.Unavailable(err, probed)
 	}
 }
@@ -68,7 +44,7 @@ func (in *Inbox) noticeOutage(ctx context.Context) {
 // Otherwise the waiting messages would run into the same timeouts, one after another.
 // A new call always tries, because without a source nothing else detects the recovery.
 func (t *task) outageMeanwhile() error {
-	outage := t.in.outage.Load()
+	outage := t.in.database.Outage()
 	if t.caller == policy.Source || outage == nil || outage == t.earlierOutage {
 		return nil
 	}

@@ -58,6 +58,6 @@ func (in *Inbox) newRecorder() *activity.Recorder {
 		Outcomes:     in.cfg.Activity == ActivityAll,
 		Retention:    in.cfg.ActivityRetention,
 		Logger:       in.log(),
-		Unavailable:  in.probeFailed.Load,
+		Unavailable:  in.database.ProbeFailed,
 	})
 }

@@ -147,7 +147,7 @@ func (in *Inbox) refreshPause(ctx context.Context, maxAge, timeout time.Duration
 	}
 	p.readAt.Store(new(time.Now()))
 	p.misses++
-	if p.misses > tolerableMisses && in.outage.Load() == nil && p.logged.Due() { // an outage has its own log line
+	if p.misses > tolerableMisses && in.database.Outage() == nil && p.logged.Due() { // an outage has its own log line
 		in.log().WarnContext(ctx, "operator's pause not read: the last known state stays",
 			slog.Bool("paused", p.inForce.Load()), slog.Any("error", in.startup.Explain(err)))
 	}

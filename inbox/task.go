@@ -63,7 +63,7 @@ type task struct {
 	// place is set if a shared read may find the message's record. See shortcut.go.
 	place readPlace
 
-	// earlierOutage is the value of Inbox.outage when the task was made.
+	// earlierOutage is the result of [availability.Database.Outage] when the task was made.
 	earlierOutage *error
 }
 
@@ -89,7 +89,7 @@ type span struct {
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 	msg = in.cfg.formOf(msg)
-	t := &task{in: in, caller: caller, earlierOutage: in.outage.Load()}
+	t := &task{in: in, caller: caller, earlierOutage: in.database.Outage()}
 	t.Job = attempt.Job{
 		Message:   withUsableID(msg),
 		Ordered:   in.cfg.Ordering != PerKey && len(msg.Key) > 0,

@@ -61,7 +61,7 @@ func (t *task) probe(ctx context.Context) (server durable.Server, failure, cause
 			}
 		})
 	}
-	server, failure = t.in.probeServer(ctx)
+	server, failure = t.in.database.Probe(ctx)
 	if failure != nil {
 		cause = context.Cause(ctx)
 	}
