@@ -32,7 +32,7 @@ func (in *Inbox) newHandle() controlled {
 		NoteWebhook:     in.noteWebhook,
 		RefusedWebhooks: in.silence.refusedWebhooks,
 		Gates:           in.cfg.Gates,
-		ReadPauseEvery:  in.pause.readEvery,
+		ReadPauseEvery:  in.pause.ReadEvery,
 
 		ExpectDuplicates: in.shortcut.turnOn,
 		Shortcuts:        in.shortcut.taken.Load,
@@ -50,7 +50,7 @@ func (in *Inbox) flush(ctx context.Context) error {
 	began := time.Now()
 	for {
 		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)
-		if err == nil && !pending || in.pause.inForce.Load() {
+		if err == nil && !pending || in.pause.InForce() {
 			return nil
 		}
 		if !pace.Sleep(flushPoll, ctx.Done()) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/schedule"
@@ -196,11 +197,11 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 		return 0, err
 	}
 	t := in.newTask(msg, policy.Process)
-	if control.IsWebhook(ctx) && in.followsBacklog(ctx, t) {
+	if control.IsWebhook(ctx) && t.followsBacklog(ctx) {
 		return in.Store(ctx, msg)
 	}
 	outcome, err := in.process(ctx, t)
-	if errors.Is(err, errPaused) && control.IsWebhook(ctx) { // a provider gives up if it is refused for long
+	if errors.Is(err, pause.ErrPaused) && control.IsWebhook(ctx) { // a provider gives up if it is refused for long
 		return in.Store(ctx, msg)
 	}
 	return outcome, in.wrap("handle", msg, err)
@@ -209,7 +210,7 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 // process queues and settles a message for a caller. The caller acknowledges it. Only a
 // message that may join a batch leaves the caller's goroutine.
 func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
-	if err := cmp.Or(in.checkPause(ctx), in.checkGates()); err != nil {
+	if err := cmp.Or(in.pause.Check(ctx), in.checkGates()); err != nil {
 		return 0, err
 	}
 	if t.entry.Shares {
@@ -221,7 +222,7 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 	defer in.schedule.Leave(&t.entry, nil)
 	var err error
 	if hasSlot {
-		err = in.checkPause(ctx) // a pause that began meanwhile has not seen this slot in use
+		err = in.pause.Check(ctx) // a pause that began meanwhile has not seen this slot in use
 	} else {
 		err = t.await(ctx, nil, nil, nil)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
 	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/inbox/internal/schedule"
@@ -57,7 +58,7 @@ type Inbox struct {
 	lossWatch *lossWatch
 	retention retention
 	purges    purgeloop.Rhythm
-	pause     operatorPause
+	pause     *pause.Watcher
 
 	// handling and storing let one copy of a message run at a time. Store has its own
 	// locks, so that it waits for no handler.
@@ -137,7 +138,6 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		working:  make(chan struct{}, 1),
 		rowReady: make(chan struct{}, 1),
 		purges:   purgeloop.Usual(),
-		pause:    operatorPause{watchEvery: watchPauseEvery, trustFor: trustPauseFor, reading: make(chan struct{}, 1)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.retention.isDefault = defaultRetention
@@ -160,6 +160,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 
 		ReportPause: in.reportPause,
 	})
+	in.pause = in.newPause()
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()
 	return in, nil

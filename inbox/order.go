@@ -61,3 +61,20 @@ func (k *firstKeys) provesKeyless(hasKey bool) bool {
 	}
 	return !k.found.Load() && k.keyless.Add(1) == activity.ManyKeyless
 }
+
+// followsBacklog reports whether a webhook could overtake one that a pause has stored.
+// Only PerKey needs this: the other orderings check with every claim.
+func (t *task) followsBacklog(ctx context.Context) bool {
+	in := t.in
+	if t.Ordered || len(t.Message.Key) == 0 {
+		return false
+	}
+	in.pause.Refresh(ctx)
+	if !in.pause.HasBacklog() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	waits, err := in.rows.HasKey(ctx, in.watched, t.Message.Key)
+	return waits || err != nil
+}

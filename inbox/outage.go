@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -56,7 +57,7 @@ func (t *task) mayStart(ctx context.Context) error {
 	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
 		return err
 	}
-	return t.in.checkPause(ctx)
+	return t.in.pause.Check(ctx)
 }
 
 // checkGates returns an error while a gate must not be tried. After that a caller may
@@ -115,6 +116,26 @@ func (in *Inbox) reportOutage(ctx context.Context, o availability.Outage) func(r
 		}
 		endRecord()
 		resumed(recovered)
+	}
+}
+
+// reportPause is [availability.Config.ReportPause].
+func (in *Inbox) reportPause(ctx context.Context) func(lifted bool) {
+	endRecord := in.activity.Pause(activity.Operator, "", pause.ErrPaused)
+	ended := in.reportInterruption(ctx, pause.ErrPaused, nil)
+	return func(lifted bool) {
+		endRecord()
+		ended(lifted)
+	}
+}
+
+// holdForOperator is [pause.Config.Hold].
+func (in *Inbox) holdForOperator() (lift func() (staysPaused bool)) {
+	release := in.monitor.Pause()
+	in.beginPauseCause()
+	return func() bool {
+		release()
+		return in.endPauseCause()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
@@ -41,7 +42,7 @@ func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.startup.Explain(err)
 	}
-	if err := in.readPause(ctx, conn); err != nil {
+	if err := in.pause.Read(ctx, conn); err != nil {
 		return in.startup.Explain(err)
 	}
 	in.warnOfSettings(ctx, in.noteSettings(ctx, conn)) // last, because a timeout closes the connection
@@ -59,5 +60,19 @@ func (in *Inbox) newRecorder() *activity.Recorder {
 		Retention:    in.cfg.ActivityRetention,
 		Logger:       in.log(),
 		Unavailable:  in.database.ProbeFailed,
+	})
+}
+
+func (in *Inbox) newPause() *pause.Watcher {
+	return pause.New(pause.Config{
+		Pool:      in.watched,
+		Database:  in.database,
+		Pauses:    in.store.t.pauses,
+		Consumers: in.store.t.claims,
+		Consumer:  in.consumer,
+		Logger:    in.log(),
+		Timeout:   in.cfg.StatementTimeout,
+		Explain:   in.startup.Explain,
+		Hold:      in.holdForOperator,
 	})
 }

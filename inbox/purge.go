@@ -64,7 +64,7 @@ func (in *Inbox) purgeOnce(ctx context.Context, progress func(int64, float64)) (
 
 // purgeRecords deletes expired records, the calls of messages that have no record, and old crash marks.
 func (in *Inbox) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
-	if in.pause.hasBacklog.Load() { // the messages that wait in the broker would become too old
+	if in.pause.HasBacklog() { // the messages that wait in the broker would become too old
 		return 0, nil
 	}
 	if waits, err := in.hasOpenGap(ctx); waits || err != nil {
@@ -134,9 +134,9 @@ func (in *Inbox) takePurgeRequests(ctx context.Context) (map[string]time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	for _, pause := range pauses {
-		if leavesBacklog(pause) {
-			delete(ages, pause.Consumer)
+	for _, state := range pauses {
+		if state.LeavesBacklog() {
+			delete(ages, state.Consumer)
 		}
 	}
 	losses, err := lostcommits.NewStore(in.cfg.Schema).List(ctx, in.pool, lostcommits.Filter{})

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
@@ -48,7 +49,7 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	if err != nil {
 		in.release(ctx, t.Row.Owner, t.Row.ID)
 	}
-	if errors.Is(err, errPaused) {
+	if errors.Is(err, pause.ErrPaused) {
 		return handler.Stored, nil
 	}
 	return outcome, in.wrap("handle", t.Message, err)

@@ -165,7 +165,7 @@ func (in *Inbox) FlushActivity(ctx context.Context) error {
 	if !in.startup.Passed() && !in.activity.HasAlarms() { // a refused webhook runs no start checks
 		return nil
 	}
-	in.leavePause(ctx)
+	in.pause.Leave(ctx)
 	in.lossWatch.lastLook(ctx)
 	if err := in.activity.Flush(ctx); err != nil {
 		return fmt.Errorf("consumer %q: %w", in.consumer, err)

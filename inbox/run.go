@@ -151,10 +151,10 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	}
 	r.crew = newCrew(r.drain.ended)
 	r.source = availability.Source{Pauser: pauser, Blocked: r.giveUp}
-	in.refreshPause(ctx, 0, in.cfg.StatementTimeout) // the start checks may have passed long ago
+	in.pause.ReadNow(ctx) // the start checks may have passed long ago
 	in.monitor.Add(ctx, &r.source)
 	defer in.monitor.Remove(&r.source)
-	r.helpers.Go(func() { r.watchPause(ctx) })
+	r.helpers.Go(func() { in.pause.Run(ctx, r.drain.begun) })
 	r.helpers.Go(func() {
 		select {
 		case <-ctx.Done():

@@ -83,7 +83,7 @@ func (in *Inbox) Stats() Stats {
 		}
 	}
 	blockedKeys, blocked := in.blocked.snapshot()
-	pausedBy, byOperator := in.activity.PausedBy(), in.pause.isShown()
+	pausedBy, byOperator := in.activity.PausedBy(), in.pause.IsShown()
 	if byOperator { // the recorder knows this pause only in a process with a run
 		pausedBy = append(pausedBy, activity.Operator)
 		slices.Sort(pausedBy)

@@ -52,6 +52,9 @@ func (s State) Paused() bool { return !s.Since.IsZero() }
 // CaughtUpAt returns the end of [CatchUpFor] after the last resume.
 func (s State) CaughtUpAt() time.Time { return s.ResumedAt.Add(CatchUpFor) }
 
+// LeavesBacklog reports whether messages of a pause may still wait.
+func (s State) LeavesBacklog() bool { return s.Paused() || time.Since(s.ResumedAt) < CatchUpFor }
+
 // HasLost reports whether s lacks the pause of an earlier state, although no resume has followed.
 // It compares the two resumes, because the clock of a new server may be behind the pause's start.
 func (s State) HasLost(earlier State) bool {
