@@ -408,3 +408,6 @@ const (
 	// ActivityOff records nothing.
 	ActivityOff
 )
+
+// KeepForever is the [Config.Retention] of a consumer that purges nothing.
+const KeepForever time.Duration = -1

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/control"
@@ -22,13 +20,13 @@ type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
-		SharePermits: in.sharePermits,
+		SharePermits: in.runner.SharePermits,
 		CheckSource:  in.checkSource,
 		Consume:      in.consumeOnly,
 		Flush:        in.flush,
 		EndDrain:     sync.OnceFunc(func() { close(in.drainEnded) }),
 
-		AskRetention:    in.retention.ask,
+		AskRetention:    in.retention.Ask,
 		NoteWebhook:     in.noteWebhook,
 		RefusedWebhooks: in.silence.refusedWebhooks,
 		Gates:           in.cfg.Gates,
@@ -57,9 +55,4 @@ func (in *Inbox) flush(ctx context.Context) error {
 			return fmt.Errorf("handle the stored messages of consumer %q: %w", in.consumer, cmp.Or(err, context.Cause(ctx)))
 		}
 	}
-}
-
-func (in *Inbox) sharePermits(permits *semaphore.Weighted) {
-	in.sharesPermits = true
-	in.runner.SharePermits(permits)
 }

@@ -13,7 +13,7 @@ func ConfigOf(in *Inbox) Config { return in.cfg }
 // PurgeEvery sets how often an inbox purges, and how often it checks whether a
 // purge is due.
 func PurgeEvery(in *Inbox, every, look time.Duration) {
-	in.purges = purgeloop.Rhythm{Every: every, Look: look}
+	in.retention.Rhythm = purgeloop.Rhythm{Every: every, Look: look}
 }
 
 // ReadPauseEvery sets how long runs and callers rely on a read of the operator's pause.
@@ -33,12 +33,12 @@ func BatchSize(in *Inbox) int {
 func TrustReadFor(in *Inbox, age time.Duration) { in.shortcut.trustFor = age }
 
 // Purges runs only the purge loop.
-func Purges(ctx context.Context, in *Inbox) { in.purge(ctx) }
+func Purges(ctx context.Context, in *Inbox) { in.retention.Purge(ctx) }
 
 // StallAge overrides the two minutes for which a message may stall.
 func StallAge(in *Inbox, age time.Duration) { in.policy.StallAge = age }
 
 // PurgeOnce runs one purge, whether it is due or not.
 func PurgeOnce(ctx context.Context, in *Inbox) (int64, error) {
-	return in.purgeOnce(ctx, func(int64, float64) {})
+	return in.retention.PurgeOnce(ctx, func(int64, float64) {})
 }

@@ -19,13 +19,13 @@ import (
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/inbox/internal/schedule"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/primary"
-	"github.com/semel-go/semel/internal/postgres/purgeloop"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -56,8 +56,7 @@ type Inbox struct {
 	blocked   blockedKeys
 	losses    knownLosses
 	lossWatch *lossWatch
-	retention retention
-	purges    purgeloop.Rhythm
+	retention *retention.Keeper
 	pause     *pause.Watcher
 
 	// handling and storing let one copy of a message run at a time. Store has its own
@@ -86,10 +85,6 @@ type Inbox struct {
 
 	// crew runs the goroutines of tasks that belong to no run.
 	crew *crew
-
-	// sharesPermits is set before the first use, if a semel.Service limits the handlers of its
-	// consumers together.
-	sharesPermits bool
 
 	warnedOfMissingID sync.Once
 
@@ -137,10 +132,8 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		crew:     newCrew(nil),
 		working:  make(chan struct{}, 1),
 		rowReady: make(chan struct{}, 1),
-		purges:   purgeloop.Usual(),
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
-	in.retention.isDefault = defaultRetention
 	in.lossWatch = newLossWatch(in)
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
@@ -161,6 +154,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		ReportPause: in.reportPause,
 	})
 	in.pause = in.newPause()
+	in.retention = in.newRetention(defaultRetention)
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()
 	return in, nil
@@ -174,11 +168,11 @@ func (in *Inbox) accept(ctx context.Context, operation string, msgs ...*handler.
 	if slices.Contains(msgs, nil) {
 		return fmt.Errorf("%s message for consumer %q: message is nil", operation, in.consumer)
 	}
-	in.retention.ask(control.Retention(ctx))
+	in.retention.Ask(control.Retention(ctx))
 	if err := in.startup.Pass(ctx); err != nil {
 		return err
 	}
-	return in.storeAskedRetention(ctx)
+	return in.retention.StoreAsked(ctx)
 }
 
 // wrap names the operation and the message in err, unless it is nil.

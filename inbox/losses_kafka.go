@@ -11,7 +11,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
@@ -205,14 +204,4 @@ func (k *tracker) resume(recovered bool) {
 		k.endInterruption(recovered)
 		k.endInterruption = nil
 	}
-}
-
-// hasOpenGap reports whether a Kafka source of the consumer may still go back. A purge must
-// wait for it, because the messages of the gap would otherwise become too old.
-func (in *Inbox) hasOpenGap(ctx context.Context) (bool, error) {
-	open, err := lostcommits.NewStore(in.cfg.Schema).List(ctx, in.pool, lostcommits.Filter{Consumer: in.consumer})
-	if sqlstate.Is(err, sqlstate.Forbidden) {
-		return false, nil
-	}
-	return slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.Gap != nil }), err
 }

@@ -2,12 +2,17 @@ package inbox
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
 
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/pause"
+	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
@@ -45,7 +50,7 @@ func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := in.pause.Read(ctx, conn); err != nil {
 		return in.startup.Explain(err)
 	}
-	in.warnOfSettings(ctx, in.noteSettings(ctx, conn)) // last, because a timeout closes the connection
+	in.retention.Record(ctx, conn) // last, because a timeout closes the connection
 	return nil
 }
 
@@ -75,4 +80,39 @@ func (in *Inbox) newPause() *pause.Watcher {
 		Explain:   in.startup.Explain,
 		Hold:      in.holdForOperator,
 	})
+}
+
+func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
+	return retention.New(retention.Config{
+		Pool:     in.pool,
+		Schema:   in.cfg.Schema,
+		Consumer: in.consumer,
+		Records:  in.store.t.claims,
+		Letters:  in.store.t.letters,
+		Pauses:   in.store.t.pauses,
+		Journal:  in.journal,
+		Startup:  in.startup,
+		Logger:   in.log(),
+
+		Retention:             in.cfg.Retention,
+		IsDefault:             isDefault,
+		DeadLetterRetention:   in.cfg.DeadLetterRetention,
+		DeadLetterRedactAfter: in.cfg.DeadLetterRedactAfter,
+		DecisionRetention:     in.cfg.DecisionRetention,
+		StatementTimeout:      in.cfg.StatementTimeout,
+
+		Settings:   in.settings,
+		HasBacklog: in.pause.HasBacklog,
+	})
+}
+
+// settings returns the settings that the doctor reads. The pool's address identifies it within this process.
+func (in *Inbox) settings() dedup.Settings {
+	settings := in.cfg.settings(in.pool.Config().MaxConns)
+	if !in.runner.SharesPermits() {
+		host, _ := os.Hostname() // without it, the process id and the address still differ almost always
+		sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %p", host, os.Getpid(), in.pool))
+		settings.PoolID = hex.EncodeToString(sum[:8])
+	}
+	return settings
 }

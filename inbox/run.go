@@ -128,9 +128,9 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	}
 	w := newWorker(in)
 	in.serve(ctx, w, draining, func(r *run) {
-		r.helpers.Go(func() { in.purge(ctx) })
+		r.helpers.Go(func() { in.retention.Purge(ctx) })
 		r.helpers.Go(func() { in.checkDates(ctx) })
-		r.helpers.Go(func() { in.catchUpSettings(ctx) })
+		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.lossWatch.run(ctx, r.drain.ended) })
 		w.run(ctx, r)
 	})

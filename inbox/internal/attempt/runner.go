@@ -125,6 +125,9 @@ func New(cfg Config, rows *stored.Table) *Runner {
 // several consumers would deadlock if together they held the whole pool.
 func (r *Runner) SharePermits(permits *semaphore.Weighted) { r.permits = permits }
 
+// SharesPermits reports whether [Runner.SharePermits] was called.
+func (r *Runner) SharesPermits() bool { return r.permits != nil }
+
 // Job is one message in an attempt. The runner changes no exported field.
 type Job struct {
 	Identity

@@ -1,8 +1,9 @@
-package inbox
+package retention
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -16,38 +17,35 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// KeepForever is the [Config.Retention] of a consumer that purges nothing.
-const KeepForever time.Duration = -1
-
-// purge periodically deletes expired records, closed dead letters and decisions until ctx ends.
+// Purge periodically deletes expired records, closed dead letters and decisions until ctx ends.
 // One process of the consumer does so at a time, on one connection.
-func (in *Inbox) purge(ctx context.Context) {
-	if !in.cfg.purgesRecords() && !in.cfg.purgesLetters() && !in.cfg.purgesDecisions() {
+func (k *Keeper) Purge(ctx context.Context) {
+	if !k.cfg.purgesRecords() && !k.cfg.purgesLetters() && !k.cfg.purgesDecisions() {
 		return
 	}
 	purgeloop.Loop{
-		Rhythm: in.purges,
+		Rhythm: k.Rhythm,
 		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {
-			return in.store.t.claims.TakePurgeTurn(ctx, in.pool, in.consumer, every)
+			return k.cfg.Records.TakePurgeTurn(ctx, k.cfg.Pool, k.cfg.Consumer, every)
 		},
-		Purge:  in.purgeOnce,
-		Logger: in.log(),
+		Purge:  k.PurgeOnce,
+		Logger: k.cfg.Logger,
 	}.Run(ctx)
 }
 
-// purgeOnce returns the number of rows that it has changed, even with an error.
-func (in *Inbox) purgeOnce(ctx context.Context, progress func(int64, float64)) (purged int64, err error) {
-	if in.cfg.purgesRecords() {
-		purged, err = in.purgeRecords(ctx, progress)
+// PurgeOnce returns the number of rows that it has changed, even with an error.
+func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (purged int64, err error) {
+	if k.cfg.purgesRecords() {
+		purged, err = k.purgeRecords(ctx, progress)
 		if err != nil {
 			return purged, err
 		}
 	}
-	if in.cfg.purgesLetters() {
-		letters, err := in.store.t.letters.Purge(ctx, in.pool, dlq.PurgeConfig{
-			Consumer:    in.consumer,
-			MaxAge:      in.cfg.DeadLetterRetention,
-			RedactAfter: in.cfg.DeadLetterRedactAfter,
+	if k.cfg.purgesLetters() {
+		letters, err := k.cfg.Letters.Purge(ctx, k.cfg.Pool, dlq.PurgeConfig{
+			Consumer:    k.cfg.Consumer,
+			MaxAge:      k.cfg.DeadLetterRetention,
+			RedactAfter: k.cfg.DeadLetterRedactAfter,
 			Progress:    progress,
 		})
 		purged += letters.Deleted + letters.Redacted
@@ -55,34 +53,44 @@ func (in *Inbox) purgeOnce(ctx context.Context, progress func(int64, float64)) (
 			return purged, err
 		}
 	}
-	if in.cfg.purgesDecisions() {
-		decisions, err := audit.NewStore(in.cfg.Schema).Purge(ctx, in.pool, in.cfg.DecisionRetention)
+	if k.cfg.purgesDecisions() {
+		decisions, err := audit.NewStore(k.cfg.Schema).Purge(ctx, k.cfg.Pool, k.cfg.DecisionRetention)
 		return purged + decisions, err
 	}
 	return purged, nil
 }
 
 // purgeRecords deletes expired records, the calls of messages that have no record, and old crash marks.
-func (in *Inbox) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
-	if in.pause.HasBacklog() { // the messages that wait in the broker would become too old
+func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
+	if k.cfg.HasBacklog() { // the messages that wait in the broker would become too old
 		return 0, nil
 	}
-	if waits, err := in.hasOpenGap(ctx); waits || err != nil {
+	if waits, err := k.hasOpenGap(ctx); waits || err != nil {
 		return 0, err
 	}
-	retention, err := in.agreeOnRetention(ctx, in.pool, in.retention.asked())
+	retention, err := k.agreeOnRetention(ctx, k.cfg.Pool, k.asked())
 	if err != nil {
 		return 0, err
 	}
 	var purged int64
-	requested, err := in.requestPurge(ctx, retention)
+	requested, err := k.requestPurge(ctx, retention)
 	if err == nil && !requested {
-		purged, err = in.scanRecords(ctx, retention, progress)
+		purged, err = k.scanRecords(ctx, retention, progress)
 	}
 	if err != nil {
 		return purged, err
 	}
-	return purged, in.journal.Purge(ctx, retention)
+	return purged, k.cfg.Journal.Purge(ctx, retention)
+}
+
+// hasOpenGap reports whether a Kafka source of the consumer may still go back. A purge must
+// wait for it, because the messages of the gap would otherwise become too old.
+func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
+	open, err := lostcommits.NewStore(k.cfg.Schema).List(ctx, k.cfg.Pool, lostcommits.Filter{Consumer: k.cfg.Consumer})
+	if sqlstate.Is(err, sqlstate.Forbidden) {
+		return false, nil
+	}
+	return slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.Gap != nil }), err
 }
 
 // requestPurge leaves the consumer's records to the next scan of any consumer, because each
@@ -91,8 +99,8 @@ func (in *Inbox) purgeRecords(ctx context.Context, progress func(int64, float64)
 //
 // The request holds the cutoff of this moment. So a scan deletes only records that this process
 // would have deleted. The recorded settings would not be safe: any process that starts overwrites them.
-func (in *Inbox) requestPurge(ctx context.Context, retention time.Duration) (requested bool, err error) {
-	tag, err := in.pool.Exec(ctx, in.store.t.sql("request_purge"), dedup.ConsumerID(in.consumer), retention, in.purges.Every)
+func (k *Keeper) requestPurge(ctx context.Context, retention time.Duration) (requested bool, err error) {
+	tag, err := k.cfg.Pool.Exec(ctx, k.sql("request_purge"), dedup.ConsumerID(k.cfg.Consumer), retention, k.Rhythm.Every)
 	if err != nil && !purgesAlone(err) {
 		return false, fmt.Errorf("request a purge: %w", err)
 	}
@@ -100,37 +108,37 @@ func (in *Inbox) requestPurge(ctx context.Context, retention time.Duration) (req
 }
 
 // scanRecords purges the records and calls of this consumer, and of all that have requested it.
-func (in *Inbox) scanRecords(ctx context.Context, retention time.Duration, progress func(int64, float64)) (int64, error) {
-	others, err := in.takePurgeRequests(ctx)
+func (k *Keeper) scanRecords(ctx context.Context, retention time.Duration, progress func(int64, float64)) (int64, error) {
+	others, err := k.takePurgeRequests(ctx)
 	if err != nil && !purgesAlone(err) {
 		return 0, fmt.Errorf("take the requests to purge: %w", err)
 	}
-	claims, cfg := in.store.t.claims, dedup.PurgeConfig{Consumer: in.consumer, Others: others, Progress: progress}
-	records, err := claims.Purge(ctx, in.pool, retention, cfg)
+	claims, cfg := k.cfg.Records, dedup.PurgeConfig{Consumer: k.cfg.Consumer, Others: others, Progress: progress}
+	records, err := claims.Purge(ctx, k.cfg.Pool, retention, cfg)
 	if err != nil {
 		return records, err
 	}
-	calls, err := claims.PurgeCalls(ctx, in.pool, retention, cfg)
+	calls, err := claims.PurgeCalls(ctx, k.cfg.Pool, retention, cfg)
 	return records + calls, err
 }
 
 // takePurgeRequests returns the present age of the cutoff that each other consumer has requested.
 // It drops the request of a consumer that has since been paused, or has lost commits.
 // After a raise of the retention, it leaves the request to that consumer.
-func (in *Inbox) takePurgeRequests(ctx context.Context) (map[string]time.Duration, error) {
+func (k *Keeper) takePurgeRequests(ctx context.Context) (map[string]time.Duration, error) {
 	ages := make(map[string]time.Duration)
 	var name string
 	var cutoff, now pgtype.Timestamptz
-	err := pgscan.Each(ctx, in.pool, []any{&name, pgscan.Time(&cutoff), pgscan.Time(&now)}, func() {
+	err := pgscan.Each(ctx, k.cfg.Pool, []any{&name, pgscan.Time(&cutoff), pgscan.Time(&now)}, func() {
 		age := now.Time.Sub(cutoff.Time)
-		if name != in.consumer && age >= dedup.MinRetention { // a younger one comes from another server's clock
+		if name != k.cfg.Consumer && age >= dedup.MinRetention { // a younger one comes from another server's clock
 			ages[name] = age
 		}
-	}, in.store.t.sql("take_purge_requests"), dedup.ConsumerID(in.consumer))
+	}, k.sql("take_purge_requests"), dedup.ConsumerID(k.cfg.Consumer))
 	if err != nil || len(ages) == 0 {
 		return nil, err
 	}
-	pauses, err := in.store.t.pauses.List(ctx, in.pool)
+	pauses, err := k.cfg.Pauses.List(ctx, k.cfg.Pool)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +147,7 @@ func (in *Inbox) takePurgeRequests(ctx context.Context) (map[string]time.Duratio
 			delete(ages, state.Consumer)
 		}
 	}
-	losses, err := lostcommits.NewStore(in.cfg.Schema).List(ctx, in.pool, lostcommits.Filter{})
+	losses, err := lostcommits.NewStore(k.cfg.Schema).List(ctx, k.cfg.Pool, lostcommits.Filter{})
 	if err != nil {
 		return nil, err
 	}

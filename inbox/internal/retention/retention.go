@@ -1,0 +1,207 @@
+// Package retention decides how long a consumer keeps its records, and purges the expired ones.
+//
+// A webhook provider may send copies for longer than the default retention. The database holds
+// that time too, because the process that purges may have no webhook handler.
+package retention
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox/internal/journal"
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/startup"
+	"github.com/semel-go/semel/internal/postgres/purgeloop"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+)
+
+const (
+	// maxProviderRetention is the bound of the column consumers.provider_retention.
+	maxProviderRetention = 100 * 360 * 24 * time.Hour
+
+	// maxRaiseTries limits the retries after conflicts with other writers of the consumer's row.
+	maxRaiseTries = 20
+)
+
+//go:embed queries
+var queries embed.FS
+
+// Config configures a [Keeper]. The durations are those of inbox.Config, with their defaults.
+type Config struct {
+	Pool             *pgxpool.Pool
+	Schema, Consumer string
+	Records          dedup.Store
+	Letters          dlq.Store
+	Pauses           consumerpause.Store
+	Journal          *journal.Journal
+	Startup          *startup.Checks
+	Logger           *slog.Logger
+
+	// IsDefault reports that the user has not set Retention. Only then does a provider extend it.
+	Retention time.Duration
+	IsDefault bool
+
+	DeadLetterRetention   time.Duration
+	DeadLetterRedactAfter time.Duration
+	DecisionRetention     time.Duration
+	StatementTimeout      time.Duration
+
+	// Settings returns the consumer's settings for the doctor. They are recorded with the retention.
+	Settings func() dedup.Settings
+
+	// HasBacklog reports whether messages of an operator's pause may still wait.
+	HasBacklog func() bool
+}
+
+// Keeper holds the retention of one consumer, and purges by it. It is safe for concurrent use.
+type Keeper struct {
+	// Rhythm is that of the purge. A test may change it before the first use.
+	Rhythm purgeloop.Rhythm
+
+	cfg Config
+	sql sqlfiles.Set
+
+	// longest is the longest time that a webhook handler of this process has asked for.
+	longest atomic.Int64
+
+	// stored is the value of longest that needs no further write.
+	stored atomic.Int64
+
+	// noted reports that the recorded settings have the current retention.
+	noted atomic.Bool
+
+	warnedOfShort, warnedOfGrant sync.Once
+}
+
+// New returns a keeper. It does no I/O.
+func New(cfg Config) *Keeper {
+	return &Keeper{Rhythm: purgeloop.Usual(), cfg: cfg, sql: sqlfiles.Load(queries, cfg.Schema)}
+}
+
+// Ask raises the time that this process needs.
+func (k *Keeper) Ask(d time.Duration) {
+	d = min(d, maxProviderRetention)
+	for known := k.asked(); known < d; known = k.asked() {
+		k.longest.CompareAndSwap(int64(known), int64(d))
+	}
+}
+
+func (k *Keeper) asked() time.Duration { return time.Duration(k.longest.Load()) }
+
+func (k *Keeper) isStored() bool { return k.stored.Load() >= k.longest.Load() }
+
+// Record is the step of the start that stores the retention and the settings. It only logs a failure.
+func (k *Keeper) Record(ctx context.Context, db dedup.DB) {
+	k.warnOfSettings(ctx, k.noteSettings(ctx, db))
+}
+
+// StoreAsked stores a time that the start has not stored. Otherwise it does no I/O.
+func (k *Keeper) StoreAsked(ctx context.Context) error {
+	if k.isStored() {
+		return nil
+	}
+	err := k.cfg.Startup.Repeat(ctx, k.isStored, k.noteSettings)
+	if err != nil && !k.isStored() {
+		return fmt.Errorf("extend the retention of consumer %q: %w", k.cfg.Consumer, startup.MarkOutage(ctx, k.cfg.Startup.Explain(err)))
+	}
+	k.warnOfSettings(ctx, err)
+	return nil
+}
+
+// warnOfSettings logs an error of [Keeper.noteSettings] that must not stop the consumer.
+// An operator's pause locks the consumer's row for as long as its COMMIT waits for a standby.
+// [Keeper.StoreAsked] still stores the providers' time before any message of theirs.
+func (k *Keeper) warnOfSettings(ctx context.Context, err error) {
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		k.cfg.Logger.WarnContext(ctx, "settings not recorded", slog.Any("error", k.cfg.Startup.Explain(err)))
+	}
+}
+
+// CatchUp repeats a failed write of the settings until ctx ends. Otherwise it does no I/O.
+func (k *Keeper) CatchUp(ctx context.Context) {
+	for pace.Sleep(k.cfg.StatementTimeout, ctx.Done()) {
+		_ = k.cfg.Startup.Repeat(ctx, k.noted.Load, k.noteSettings) // the first failure was logged
+	}
+}
+
+// noteSettings stores the providers' time, and records the settings with the retention that
+// results. It repeats if another process has raised that time meanwhile, or the doctor would
+// see an outdated retention. It runs only as a step of the start.
+func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
+	ctx, cancel := context.WithTimeout(ctx, k.cfg.StatementTimeout)
+	defer cancel()
+	k.noted.Store(false)
+	asked, settings := k.asked(), k.cfg.Settings()
+	var noted time.Duration
+	for {
+		current, err := k.agreeOnRetention(ctx, db, asked)
+		if err != nil {
+			return err
+		}
+		k.stored.Store(int64(asked))
+		if current == noted {
+			k.noted.Store(true)
+			return nil
+		}
+		settings.Retention, noted = current, current
+		if err := k.cfg.Records.NoteSettings(ctx, db, k.cfg.Consumer, settings); err != nil {
+			return err
+		}
+	}
+}
+
+// agreeOnRetention raises the stored time of the providers to asked, and returns the
+// retention by which this process purges.
+func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.Duration) (time.Duration, error) {
+	var microseconds int64
+	if err := db.QueryRow(ctx, k.sql("provider_retention"), dedup.ConsumerID(k.cfg.Consumer)).Scan(&microseconds); err != nil {
+		return 0, fmt.Errorf("read the retention of webhook providers: %w", err)
+	}
+	needed := time.Duration(microseconds) * time.Microsecond
+	if needed < asked {
+		if err := k.raiseProviderRetention(ctx, db, asked); err != nil {
+			return 0, fmt.Errorf("store the retention of webhook providers: %w", err)
+		}
+		needed = asked
+	}
+	if k.cfg.IsDefault {
+		return max(k.cfg.Retention, needed), nil
+	}
+	if k.cfg.purgesRecords() && k.cfg.Retention < needed {
+		k.warnedOfShort.Do(func() {
+			k.cfg.Logger.WarnContext(ctx, "retention is shorter than a webhook provider needs: a late copy runs again",
+				slog.Duration("retention", k.cfg.Retention), slog.Duration("needed", needed))
+		})
+	}
+	return k.cfg.Retention, nil
+}
+
+// raiseProviderRetention only warns if the role lacks the privilege, which older releases did not need.
+func (k *Keeper) raiseProviderRetention(ctx context.Context, db dedup.DB, asked time.Duration) (err error) {
+	for range maxRaiseTries {
+		_, err = db.Exec(ctx, k.sql("raise_provider_retention"), dedup.ConsumerID(k.cfg.Consumer), asked)
+		if !sqlstate.Is(err, sqlstate.Serialization) {
+			break
+		}
+	}
+	if !sqlstate.Is(err, sqlstate.Forbidden) {
+		return err
+	}
+	k.warnedOfGrant.Do(func() {
+		k.cfg.Logger.WarnContext(ctx, "retention of a webhook provider not stored: apply the output of `semel migrate grants`",
+			slog.Duration("needed", asked), slog.Any("error", err))
+	})
+	return nil
+}
