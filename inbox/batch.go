@@ -50,7 +50,7 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	results := make([]Result, len(msgs))
 	err := in.accept(ctx, "handle", msgs...)
 	if err == nil {
-		err = cmp.Or(in.pause.Check(ctx), in.checkGates())
+		err = in.intake.admit(ctx)
 	}
 	rest, restErr := results, err
 	for chunk := range slices.Chunk(msgs, in.cfg.MaxInFlight) { // the chunks bound the number of goroutines

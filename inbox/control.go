@@ -30,7 +30,7 @@ func (in *Inbox) newHandle() controlled {
 		NoteWebhook:     in.noteWebhook,
 		RefusedWebhooks: in.silence.refusedWebhooks,
 		Gates:           in.cfg.Gates,
-		ReadPauseEvery:  in.pause.ReadEvery,
+		ReadPauseEvery:  in.intake.pause.ReadEvery,
 
 		ExpectDuplicates: in.shortcut.turnOn,
 		Shortcuts:        in.shortcut.taken.Load,
@@ -48,7 +48,7 @@ func (in *Inbox) flush(ctx context.Context) error {
 	began := time.Now()
 	for {
 		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)
-		if err == nil && !pending || in.pause.InForce() {
+		if err == nil && !pending || in.intake.pause.InForce() {
 			return nil
 		}
 		if !pace.Sleep(flushPoll, ctx.Done()) {

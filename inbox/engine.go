@@ -1,7 +1,6 @@
 package inbox
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -210,7 +209,7 @@ func (in *Inbox) Process(ctx context.Context, msg *handler.Message) (handler.Out
 // process queues and settles a message for a caller. The caller acknowledges it. Only a
 // message that may join a batch leaves the caller's goroutine.
 func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) {
-	if err := cmp.Or(in.pause.Check(ctx), in.checkGates()); err != nil {
+	if err := in.intake.admit(ctx); err != nil {
 		return 0, err
 	}
 	if t.entry.Shares {
@@ -222,7 +221,7 @@ func (in *Inbox) process(ctx context.Context, t *task) (handler.Outcome, error) 
 	defer in.schedule.Leave(&t.entry, nil)
 	var err error
 	if hasSlot {
-		err = in.pause.Check(ctx) // a pause that began meanwhile has not seen this slot in use
+		err = in.intake.pause.Check(ctx) // a pause that began meanwhile has not seen this slot in use
 	} else {
 		err = t.await(ctx, nil, nil, nil)
 	}

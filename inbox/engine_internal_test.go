@@ -62,9 +62,9 @@ func TestStalledSet(t *testing.T) {
 
 // AllocsPerRun does not work in a parallel test.
 func TestCheckGates_AllocatesNothing(t *testing.T) {
-	in := &Inbox{cfg: Config{Gates: []*breaker.Breaker{breaker.New("invoices", breaker.Config{})}}}
+	i := &intake{gates: []*breaker.Breaker{breaker.New("invoices", breaker.Config{})}}
 	var err error
-	require.Zero(t, testing.AllocsPerRun(1000, func() { err = in.checkGates() }))
+	require.Zero(t, testing.AllocsPerRun(1000, func() { err = i.checkGates() }))
 	require.NoError(t, err)
 }
 

@@ -17,7 +17,7 @@ func PurgeEvery(in *Inbox, every, look time.Duration) {
 }
 
 // ReadPauseEvery sets how long runs and callers rely on a read of the operator's pause.
-func ReadPauseEvery(in *Inbox, every time.Duration) { in.pause.ReadEvery(every) }
+func ReadPauseEvery(in *Inbox, every time.Duration) { in.intake.pause.ReadEvery(every) }
 
 // BatchTime sets how long a batch may take until its COMMIT.
 func BatchTime(in *Inbox, limit time.Duration) { in.runner.BatchTime = limit }

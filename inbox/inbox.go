@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -17,7 +16,6 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
 	"github.com/semel-go/semel/inbox/internal/pace"
-	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/route"
@@ -43,8 +41,6 @@ type Inbox struct {
 	schedule *schedule.Schedule
 	runner   *attempt.Runner
 	policy   policy.Config
-	database *availability.Database
-	monitor  *availability.Monitor
 	rows     *stored.Table
 	journal  *journal.Journal
 	store    Store
@@ -57,7 +53,7 @@ type Inbox struct {
 	losses    knownLosses
 	lossWatch *lossWatch
 	retention *retention.Keeper
-	pause     *pause.Watcher
+	intake    *intake
 
 	// handling and storing let one copy of a message run at a time. Store has its own
 	// locks, so that it waits for no handler.
@@ -68,17 +64,9 @@ type Inbox struct {
 
 	shortcut  shortcut
 	histories histories
-	stalled   stalledSet
 	batchSize batchSize
 
-	// tooOld counts the expired messages that Process has met in a row. A run has its own count.
-	tooOld atomic.Int64
-
 	fullDiskLog pace.Throttle
-
-	// pauseCauses counts the causes that keep intake paused, so that only the last one logs a resume.
-	// A cause is counted before its first log line, and until just before its last.
-	pauseCauses atomic.Int64
 
 	// calls holds idle values of *call for reuse.
 	calls sync.Pool
@@ -140,20 +128,9 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	in.startup = in.newStartup()
 	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
 	in.runner.SetBatchLockTimeout(in.batchSize.LockTimeout())
-	in.database = &availability.Database{Pool: in.watched, Timeout: cfg.StatementTimeout, Commit: in.runner.Probe, Reached: in.journal.CatchUp}
-	in.activity = in.newRecorder()
-	in.monitor = availability.New(availability.Config{
-		Schedule: in.schedule,
-		Gates:    cfg.Gates,
-		Probe:    in.database.Check,
-		Report:   in.reportOutage,
-		Delay:    cfg.QuickDelay,
-		MaxDelay: cfg.OutageMaxDelay,
-		Patience: cfg.QuickMaxDelay,
-
-		ReportPause: in.reportPause,
-	})
-	in.pause = in.newPause()
+	database := &availability.Database{Pool: in.watched, Timeout: cfg.StatementTimeout, Commit: in.runner.Probe, Reached: in.journal.CatchUp}
+	in.activity = in.newRecorder(database)
+	in.intake = in.newIntake(database)
 	in.retention = in.newRetention(defaultRetention)
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()

@@ -36,7 +36,7 @@ type blindSpot struct{ endAlarm func() }
 
 // set raises the alarm, or ends it if cause is nil. An outage of the database has its own report.
 func (b *blindSpot) set(in *Inbox, subject string, cause error) {
-	if cause == nil || in.monitor.DatabaseIsDown() {
+	if cause == nil || in.intake.monitor.DatabaseIsDown() {
 		b.clear()
 		return
 	}

@@ -3,15 +3,12 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
@@ -20,9 +17,6 @@ var (
 	_ lostcommits.Sink = (*run)(nil)
 	_ buckets.Sink     = (*run)(nil)
 )
-
-// errLostCommits is the cause of the interruption that waits for a decision on a loss.
-var errLostCommits = errors.New("the database has lost commits")
 
 // errUnproven is the cause of the alarm for a checkpoint without a row.
 var errUnproven = errors.New("its marks are of another database, and partition_offsets was not copied: " +
@@ -175,25 +169,9 @@ func (k *tracker) logOf(l lostcommits.Loss) *slog.Logger {
 
 // reportInterruption begins or ends the interruption, to match the open losses.
 func (k *tracker) reportInterruption(ctx context.Context) {
-	in, group := k.run.in, slog.String("group", k.Group.Name)
 	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
 	case i >= 0 && k.endInterruption == nil:
-		in.beginPauseCause()
-		in.log().ErrorContext(ctx, "lost commits: intake paused; run semel recover", group)
-		cause := fmt.Errorf("%w since %s", errLostCommits, k.open[i].Since.UTC().Format(time.RFC3339))
-		endRecord := in.activity.Pause(activity.LostCommits, "", cause)
-		ended := in.reportInterruption(context.WithoutCancel(ctx), cause, nil)
-		k.endInterruption = func(recovered bool) {
-			switch staysPaused := in.endPauseCause(); {
-			case !recovered:
-			case staysPaused:
-				in.log().InfoContext(ctx, "lost commits are decided: intake stays paused for another reason", group)
-			default:
-				in.log().InfoContext(ctx, "lost commits are decided: intake resumed", group)
-			}
-			endRecord()
-			ended(recovered)
-		}
+		k.endInterruption = k.run.in.intake.reportLoss(ctx, k.Group.Name, k.open[i].Since)
 	case i < 0 && k.endInterruption != nil:
 		k.resume(true)
 	}

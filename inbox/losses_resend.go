@@ -169,7 +169,7 @@ func (w *lossWatch) conclude(ctx context.Context, err error) {
 func (w *lossWatch) warn(ctx context.Context, err error) {
 	switch {
 	case err == nil || ctx.Err() != nil:
-	case w.in.monitor.DatabaseIsDown() || !w.logged.Due(): // an outage has its own log line
+	case w.in.intake.monitor.DatabaseIsDown() || !w.logged.Due(): // an outage has its own log line
 	case errors.Is(err, errRecord):
 		w.in.log().WarnContext(ctx, "lost commits are not recorded: retrying", slog.Any("error", err))
 	default:

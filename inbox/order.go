@@ -69,8 +69,8 @@ func (t *task) followsBacklog(ctx context.Context) bool {
 	if t.Ordered || len(t.Message.Key) == 0 {
 		return false
 	}
-	in.pause.Refresh(ctx)
-	if !in.pause.HasBacklog() {
+	in.intake.pause.Refresh(ctx)
+	if !in.intake.pause.HasBacklog() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)

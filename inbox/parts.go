@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/startup"
@@ -47,14 +48,14 @@ func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.startup.Explain(err)
 	}
-	if err := in.pause.Read(ctx, conn); err != nil {
+	if err := in.intake.pause.Read(ctx, conn); err != nil {
 		return in.startup.Explain(err)
 	}
 	in.retention.Record(ctx, conn) // last, because a timeout closes the connection
 	return nil
 }
 
-func (in *Inbox) newRecorder() *activity.Recorder {
+func (in *Inbox) newRecorder(database *availability.Database) *activity.Recorder {
 	return activity.New(activity.Config{
 		Pool:         in.pool,
 		Schema:       in.cfg.Schema,
@@ -64,22 +65,34 @@ func (in *Inbox) newRecorder() *activity.Recorder {
 		Outcomes:     in.cfg.Activity == ActivityAll,
 		Retention:    in.cfg.ActivityRetention,
 		Logger:       in.log(),
-		Unavailable:  in.database.ProbeFailed,
+		Unavailable:  database.ProbeFailed,
 	})
 }
 
-func (in *Inbox) newPause() *pause.Watcher {
-	return pause.New(pause.Config{
+func (in *Inbox) newIntake(database *availability.Database) *intake {
+	i := &intake{database: database, gates: in.cfg.Gates, activity: in.activity, log: in.log(), observe: in.observe}
+	i.monitor = availability.New(availability.Config{
+		Schedule:    in.schedule,
+		Gates:       in.cfg.Gates,
+		Probe:       database.Check,
+		Report:      i.reportOutage,
+		ReportPause: i.reportPause,
+		Delay:       in.cfg.QuickDelay,
+		MaxDelay:    in.cfg.OutageMaxDelay,
+		Patience:    in.cfg.QuickMaxDelay,
+	})
+	i.pause = pause.New(pause.Config{
 		Pool:      in.watched,
-		Database:  in.database,
+		Database:  database,
 		Pauses:    in.store.t.pauses,
 		Consumers: in.store.t.claims,
 		Consumer:  in.consumer,
 		Logger:    in.log(),
 		Timeout:   in.cfg.StatementTimeout,
 		Explain:   in.startup.Explain,
-		Hold:      in.holdForOperator,
+		Hold:      i.holdForOperator,
 	})
+	return i
 }
 
 func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
@@ -102,7 +115,7 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 		StatementTimeout:      in.cfg.StatementTimeout,
 
 		Settings:   in.settings,
-		HasBacklog: in.pause.HasBacklog,
+		HasBacklog: in.intake.pause.HasBacklog,
 	})
 }
 

@@ -18,7 +18,7 @@ func (in *Inbox) Ready(ctx context.Context) error {
 	if err := in.startup.Pass(ctx); err != nil {
 		return err
 	}
-	if err := in.database.CheckWritable(ctx); err != nil {
+	if err := in.intake.database.CheckWritable(ctx); err != nil {
 		return fmt.Errorf("check consumer %q: %w: %w", in.consumer, ErrOutage, err)
 	}
 	return nil

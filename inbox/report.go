@@ -11,7 +11,6 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
-	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -30,7 +29,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 	}
 	if a.Stalled && t.caller != policy.Store {
 		// In shadow mode each delivery of a copy has a new ID, but the same lockedID.
-		in.stalled.count(in.counters.handled(), cmp.Or(t.lockedID, t.ID, surrogateID(t.Message)))
+		in.intake.stalled.count(in.counters.handled(), cmp.Or(t.lockedID, t.ID, surrogateID(t.Message)))
 	}
 	if a.Stalled {
 		t.reportStall(ctx, res, a)
@@ -165,7 +164,7 @@ func (in *Inbox) FlushActivity(ctx context.Context) error {
 	if !in.startup.Passed() && !in.activity.HasAlarms() { // a refused webhook runs no start checks
 		return nil
 	}
-	in.pause.Leave(ctx)
+	in.intake.pause.Leave(ctx)
 	in.lossWatch.lastLook(ctx)
 	if err := in.activity.Flush(ctx); err != nil {
 		return fmt.Errorf("consumer %q: %w", in.consumer, err)
@@ -198,14 +197,4 @@ func (t *task) recordAction(ctx context.Context, a policy.Action) {
 	if a.Letter != nil {
 		t.in.activity.Died(ctx, t.subject(), t.Plan.Err, t.Replay != nil)
 	}
-}
-
-func (in *Inbox) recordOutage(o availability.Outage) (end func()) {
-	switch {
-	case o.Breaker == nil:
-		return in.activity.Pause(activity.Database, "", o.Err)
-	case o.AffectsAll:
-		return in.activity.Pause(activity.Gate, o.Breaker.Name(), o.Breaker.Cause())
-	}
-	return in.activity.Pause(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause())
 }

@@ -151,10 +151,10 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	}
 	r.crew = newCrew(r.drain.ended)
 	r.source = availability.Source{Pauser: pauser, Blocked: r.giveUp}
-	in.pause.ReadNow(ctx) // the start checks may have passed long ago
-	in.monitor.Add(ctx, &r.source)
-	defer in.monitor.Remove(&r.source)
-	r.helpers.Go(func() { in.pause.Run(ctx, r.drain.begun) })
+	in.intake.pause.ReadNow(ctx) // the start checks may have passed long ago
+	in.intake.monitor.Add(ctx, &r.source)
+	defer in.intake.monitor.Remove(&r.source)
+	r.helpers.Go(func() { in.intake.pause.Run(ctx, r.drain.begun) })
 	r.helpers.Go(func() {
 		select {
 		case <-ctx.Done():
@@ -193,7 +193,7 @@ func (r *run) beginDrain(ctx context.Context, draining ObserverFunc) {
 	}
 	draining(context.WithoutCancel(ctx), Event{Kind: Draining})
 	r.giveBack(r.in.schedule.Freeze(r.intake), ErrDraining)
-	if r.in.monitor.Blocked() {
+	if r.in.intake.monitor.Blocked() {
 		r.giveUp()
 	}
 }

@@ -1,12 +1,9 @@
 package inbox
 
 import (
-	"slices"
 	"sync/atomic"
 
-	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // Stats holds the counts since [New], and the current activity.
@@ -56,7 +53,6 @@ type counters struct {
 	outcomes         [handler.Mismatch + 1]atomic.Int64
 	failedAttempts   atomic.Int64
 	reruns           atomic.Int64
-	outages          atomic.Int64
 	tooOld           atomic.Int64
 	batches          atomic.Int64
 	batched          atomic.Int64
@@ -64,7 +60,6 @@ type counters struct {
 	shadowDuplicates atomic.Int64
 	shadowRejected   atomic.Int64
 	stuck            atomic.Int64
-	paused           atomic.Int64 // paused counts the interruptions in progress.
 }
 
 // handled is the number of committed handler transactions.
@@ -76,18 +71,8 @@ func (c *counters) handled() int64 {
 func (in *Inbox) Stats() Stats {
 	c := &in.counters
 	running, waiting := in.schedule.Counts()
-	var unavailable []string
-	for _, gate := range in.cfg.Gates {
-		if gate.State() != breaker.Closed {
-			unavailable = append(unavailable, gate.Name())
-		}
-	}
 	blockedKeys, blocked := in.blocked.snapshot()
-	pausedBy, byOperator := in.activity.PausedBy(), in.pause.IsShown()
-	if byOperator { // the recorder knows this pause only in a process with a run
-		pausedBy = append(pausedBy, activity.Operator)
-		slices.Sort(pausedBy)
-	}
+	paused, pausedBy := in.intake.paused()
 	return Stats{
 		Processed:        c.outcomes[handler.Processed].Load(),
 		Superseded:       c.outcomes[handler.Superseded].Load(),
@@ -98,7 +83,7 @@ func (in *Inbox) Stats() Stats {
 		Stored:           c.outcomes[handler.Stored].Load(),
 		FailedAttempts:   c.failedAttempts.Load(),
 		Reruns:           c.reruns.Load(),
-		Outages:          c.outages.Load(),
+		Outages:          in.intake.outages.Load(),
 		TooOld:           c.tooOld.Load(),
 		Batches:          c.batches.Load(),
 		Batched:          c.batched.Load(),
@@ -108,10 +93,10 @@ func (in *Inbox) Stats() Stats {
 		Running:          running,
 		Waiting:          waiting,
 		Stuck:            int(c.stuck.Load()),
-		Paused:           c.paused.Load() > 0 || byOperator,
+		Paused:           paused,
 		PausedBy:         pausedBy,
 		Losses:           in.losses.snapshot(),
-		GatesClosed:      unavailable,
+		GatesClosed:      in.intake.closedGates(),
 		Blocked:          blocked,
 		BlockedKeys:      blockedKeys,
 	}

@@ -89,7 +89,7 @@ type span struct {
 
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 	msg = in.cfg.formOf(msg)
-	t := &task{in: in, caller: caller, earlierOutage: in.database.Outage()}
+	t := &task{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
 	t.Job = attempt.Job{
 		Message:   withUsableID(msg),
 		Ordered:   in.cfg.Ordering != PerKey && len(msg.Key) > 0,
@@ -195,7 +195,7 @@ func (t *task) situation(res result.Result) policy.Situation {
 		return s
 	}
 	s.Handled = t.in.counters.handled()
-	s.StalledInARow = t.in.stalled.count(s.Handled)
+	s.StalledInARow = t.in.intake.stalled.count(s.Handled)
 	for _, call := range t.history.FailedCalls {
 		addBreaker(&s, call.Breaker)
 	}
@@ -221,7 +221,7 @@ func (t *task) tooOld() *atomic.Int64 {
 	if t.run != nil {
 		return &t.run.interruptions.tooOld
 	}
-	return &t.in.tooOld
+	return &t.in.intake.tooOld
 }
 
 // refundInRow writes refunded attempts to the message's row.

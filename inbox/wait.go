@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
@@ -32,7 +33,7 @@ func (t *task) yield(ctx context.Context, d time.Duration) error {
 
 // waitOut waits for the database or a dependency.
 func (t *task) waitOut(ctx context.Context, action policy.Action) error {
-	t.in.monitor.WaitFor(&t.entry, action.Breaker, action.Err, action.Probed)
+	t.in.intake.monitor.WaitFor(&t.entry, action.Breaker, action.Err, action.Probed)
 	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
 		return t.await(ctx, nil, nil, t.run.drain.begun)
 	}
@@ -61,7 +62,7 @@ func (t *task) probe(ctx context.Context) (server durable.Server, failure, cause
 			}
 		})
 	}
-	server, failure = t.in.database.Probe(ctx)
+	server, failure = t.in.intake.database.Probe(ctx)
 	if failure != nil {
 		cause = context.Cause(ctx)
 	}
@@ -112,4 +113,23 @@ func signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// outageMeanwhile returns [ErrOutage] if a probe has failed while the task's caller waited.
+// Otherwise the waiting messages would run into the same timeouts, one after another.
+// A new call always tries, because without a source nothing else detects the recovery.
+func (t *task) outageMeanwhile() error {
+	outage := t.in.intake.database.Outage()
+	if t.caller == policy.Source || outage == nil || outage == t.earlierOutage {
+		return nil
+	}
+	return result.Outage(*outage, nil)
+}
+
+// mayStart returns an error if a task that has got its slot must go back to its caller.
+func (t *task) mayStart(ctx context.Context) error {
+	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
+		return err
+	}
+	return t.in.intake.pause.Check(ctx)
 }

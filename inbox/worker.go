@@ -166,7 +166,7 @@ func (w *worker) isStillIdle(ctx context.Context) bool {
 	}
 	idle, err := w.in.rows.IsIdle(ctx, w.in.watched, pollAtRest)
 	if errors.Is(err, primary.ErrSilent) {
-		w.in.noticeOutage(ctx)
+		w.in.intake.noticeOutage(ctx)
 	}
 	return idle
 }
@@ -188,7 +188,7 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		w.warnOfPoll(ctx, err)
 	}
 	if errors.Is(err, primary.ErrSilent) {
-		in.noticeOutage(ctx)
+		in.intake.noticeOutage(ctx)
 	}
 	if len(rows) < n {
 		next = min(max(due, lockedDelay), pollAtRest)

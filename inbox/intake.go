@@ -1,0 +1,221 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/pause"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// errLostCommits is the cause of the interruption that waits for a decision on a loss.
+var errLostCommits = errors.New("the database has lost commits")
+
+// intake answers whether the consumer may take messages, and if not, why. It is safe for
+// concurrent use. An interruption is a time in which intake is paused, for one of these causes:
+//
+//	cause         stops        begins in               ends with
+//	database      all sources  reportOutage            a successful probe
+//	gate          all sources  reportOutage            its breaker's closing
+//	operator      all sources  holdForOperator         a resume
+//	lost commits  one group    reportLoss              semel recover
+//	stalled       one source   run.interruptForStalls  a handled message, or some time
+//	too old       one source   run.halt                a restart
+//
+// The monitor pauses sources. It cannot pause a caller of Process, which asks [intake.admit].
+// [Paused] and [Stats] report each interruption alike.
+type intake struct {
+	database *availability.Database
+	monitor  *availability.Monitor
+	pause    *pause.Watcher
+	gates    []*breaker.Breaker
+
+	activity *activity.Recorder
+	log      *slog.Logger
+	observe  ObserverFunc
+
+	// stalled holds the messages that fail although the database is available.
+	stalled stalledSet
+
+	// tooOld counts the expired messages that Process has met in a row. A run has its own count.
+	tooOld atomic.Int64
+
+	// causes counts the causes that keep intake paused, so that only the last one logs a resume.
+	// A cause is counted before its first log line, and until just before its last.
+	causes atomic.Int64
+
+	// interruptions counts those in progress, and outages is [Stats.Outages].
+	interruptions, outages atomic.Int64
+}
+
+// admit returns the reason why a caller must start no handler now, or nil. An outage of the database
+// is none, because without a source only a new call detects the recovery.
+func (i *intake) admit(ctx context.Context) error { return cmp.Or(i.pause.Check(ctx), i.checkGates()) }
+
+// paused returns [Stats.Paused] and [Stats.PausedBy].
+func (i *intake) paused() (paused bool, causes []string) {
+	causes, byOperator := i.activity.PausedBy(), i.pause.IsShown()
+	if byOperator { // the recorder knows this pause only in a process with a run
+		causes = append(causes, activity.Operator)
+		slices.Sort(causes)
+	}
+	return i.interruptions.Load() > 0 || byOperator, causes
+}
+
+// closedGates returns [Stats.GatesClosed].
+func (i *intake) closedGates() (names []string) {
+	for _, gate := range i.gates {
+		if gate.State() != breaker.Closed {
+			names = append(names, gate.Name())
+		}
+	}
+	return names
+}
+
+// checkGates returns an error while a gate must not be tried. After that a caller may
+// pass, because a process without a source has no other message to try it with.
+func (i *intake) checkGates() error {
+	for _, gate := range i.gates {
+		if gate.State() != breaker.Closed && gate.RetryIn() > 0 {
+			return gateError(gate)
+		}
+	}
+	return nil
+}
+
+func gateError(gate *breaker.Breaker) error {
+	return withDependency(gate, &breaker.OpenError{Breaker: gate, RetryIn: gate.RetryIn()})
+}
+
+// noticeOutage begins an outage if a probe fails. An idle consumer has no message that would do so.
+func (i *intake) noticeOutage(ctx context.Context) {
+	probed := time.Now()
+	if err := i.database.Check(ctx); err != nil && ctx.Err() == nil {
+		i.monitor.Unavailable(err, probed)
+	}
+}
+
+// reportOutage is [availability.Config.Report].
+func (i *intake) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
+	log, began := i.log, time.Now()
+	endRecord := i.recordOutage(o)
+	resumed := func(bool) {}
+	if o.Breaker != nil {
+		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
+	}
+	if o.AffectsAll {
+		i.beginCause()
+	}
+	switch {
+	case o.Breaker == nil:
+		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
+		resumed = i.reportInterruption(ctx, o.Err, nil)
+	case o.AffectsAll:
+		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
+		resumed = i.reportInterruption(ctx, o.Err, o.Err)
+	default:
+		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
+	}
+	return func(recovered bool) {
+		staysPaused := false
+		if o.AffectsAll {
+			staysPaused = i.endCause()
+		}
+		switch after := slog.Duration("after", time.Since(began)); {
+		case !recovered:
+		case staysPaused && o.Breaker == nil:
+			log.InfoContext(ctx, "database recovered: intake stays paused for another reason", after)
+		case staysPaused:
+			log.InfoContext(ctx, "dependency recovered: intake stays paused for another reason", after)
+		case o.Breaker == nil:
+			log.InfoContext(ctx, "database recovered: intake resumed", after)
+		case o.AffectsAll:
+			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
+		default:
+			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
+		}
+		endRecord()
+		resumed(recovered)
+	}
+}
+
+func (i *intake) recordOutage(o availability.Outage) (end func()) {
+	switch {
+	case o.Breaker == nil:
+		return i.activity.Pause(activity.Database, "", o.Err)
+	case o.AffectsAll:
+		return i.activity.Pause(activity.Gate, o.Breaker.Name(), o.Breaker.Cause())
+	}
+	return i.activity.Pause(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause())
+}
+
+// reportPause is [availability.Config.ReportPause].
+func (i *intake) reportPause(ctx context.Context) func(lifted bool) {
+	endRecord := i.activity.Pause(activity.Operator, "", pause.ErrPaused)
+	ended := i.reportInterruption(ctx, pause.ErrPaused, nil)
+	return func(lifted bool) {
+		endRecord()
+		ended(lifted)
+	}
+}
+
+// holdForOperator is [pause.Config.Hold].
+func (i *intake) holdForOperator() (lift func() (staysPaused bool)) {
+	release := i.monitor.Pause()
+	i.beginCause()
+	return func() bool {
+		release()
+		return i.endCause()
+	}
+}
+
+// reportLoss reports that the Kafka source of a group has stopped itself, and waits for a decision on lost commits.
+func (i *intake) reportLoss(ctx context.Context, group string, since time.Time) (end func(decided bool)) {
+	log := i.log.With(slog.String("group", group))
+	i.beginCause()
+	log.ErrorContext(ctx, "lost commits: intake paused; run semel recover")
+	cause := fmt.Errorf("%w since %s", errLostCommits, since.UTC().Format(time.RFC3339))
+	endRecord := i.activity.Pause(activity.LostCommits, "", cause)
+	ended := i.reportInterruption(context.WithoutCancel(ctx), cause, nil)
+	return func(decided bool) {
+		switch staysPaused := i.endCause(); {
+		case !decided:
+		case staysPaused:
+			log.InfoContext(ctx, "lost commits are decided: intake stays paused for another reason")
+		default:
+			log.InfoContext(ctx, "lost commits are decided: intake resumed")
+		}
+		endRecord()
+		ended(decided)
+	}
+}
+
+func (i *intake) beginCause() { i.causes.Add(1) }
+
+// endCause reports whether another cause still pauses a source of the consumer.
+func (i *intake) endCause() (staysPaused bool) { return i.causes.Add(-1) > 0 }
+
+// reportInterruption counts an interruption and tells the observer. Dependency is the
+// Err of its Resumed event.
+func (i *intake) reportInterruption(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
+	began := time.Now()
+	if !errors.Is(cause, ErrTooOld) {
+		i.outages.Add(1)
+	}
+	i.interruptions.Add(1)
+	i.observe(ctx, Event{Kind: Paused, Err: cause})
+	return func(recovered bool) {
+		i.interruptions.Add(-1)
+		if recovered {
+			i.observe(ctx, Event{Kind: Resumed, Err: dependency, Took: time.Since(began)})
+		}
+	}
+}

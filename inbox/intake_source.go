@@ -1,0 +1,81 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// interruptions is the state of the interruptions that concern one source only.
+type interruptions struct {
+	// tooOld counts the expired messages that the source has delivered in a row.
+	tooOld atomic.Int64
+
+	// halted reports that too many of them have paused the source until the run ends.
+	halted atomic.Bool
+
+	// byStall reports that the source is paused for a common fault, or was a moment ago.
+	byStall  atomic.Bool
+	stallLog pace.Throttle
+}
+
+// interruptForStalls pauses the source until a message is handled, at most for
+// [policy.MinStallAge]. The messages in this process keep trying.
+func (r *run) interruptForStalls(ctx context.Context, cause error) {
+	if r.interruptions.byStall.Swap(true) {
+		return
+	}
+	in, began, handled := r.in, time.Now(), r.in.counters.handled()
+	in.intake.beginCause()
+	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+	r.helpers.Go(func() {
+		endRecord := in.activity.Pause(activity.Stalled, "", cause)
+		ended := in.intake.reportInterruption(ctx, cause, nil)
+		resume := in.intake.monitor.Interrupt(&r.source)
+		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
+			if !pace.Sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
+				break
+			}
+		}
+		in.intake.endCause()
+		endRecord()
+		ended(!isClosed(r.drain.ended))
+		resume()
+		pace.Sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
+		r.interruptions.byStall.Store(false)
+	})
+}
+
+// halt pauses the source until the run ends.
+func (r *run) halt(ctx context.Context, cause error) {
+	in := r.in
+	in.schedule.Halt(r.intake)
+	if r.interruptions.halted.Swap(true) {
+		return
+	}
+	in.intake.beginCause()
+	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
+		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+	r.helpers.Go(func() {
+		defer in.intake.endCause()
+		defer in.activity.Pause(activity.TooOld, "", cause)()
+		defer in.intake.reportInterruption(ctx, cause, nil)(false)
+		defer in.intake.monitor.Interrupt(&r.source)()
+		<-r.drain.begun
+		r.giveUp()
+		<-r.drain.ended
+	})
+}
+
+// keepsRevoked reports whether a started message stays although its paused source has recalled it.
+// A gate needs such a message for its trial.
+func (r *run) keepsRevoked() bool {
+	p, ok := r.source.Pauser.(handler.RecallingPauser)
+	return ok && p.PauseRecalls() && r.in.intake.monitor.InterruptedByGate()
+}
