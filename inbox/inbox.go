@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
+	"github.com/semel-go/semel/inbox/internal/losses"
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/retention"
@@ -50,8 +51,7 @@ type Inbox struct {
 	counters  counters
 	silence   silence
 	blocked   blockedKeys
-	losses    knownLosses
-	lossWatch *lossWatch
+	losses    *losses.Watch
 	retention *retention.Keeper
 	intake    *intake
 
@@ -122,7 +122,6 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		rowReady: make(chan struct{}, 1),
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
-	in.lossWatch = newLossWatch(in)
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.startup = in.newStartup()
@@ -131,6 +130,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	database := &availability.Database{Pool: in.watched, Timeout: cfg.StatementTimeout, Commit: in.runner.Probe, Reached: in.journal.CatchUp}
 	in.activity = in.newRecorder(database)
 	in.intake = in.newIntake(database)
+	in.losses = in.newLosses()
 	in.retention = in.newRetention(defaultRetention)
 	in.drainEnded = make(chan struct{})
 	in.controlled = in.newHandle()

@@ -2,11 +2,20 @@ package inbox
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/losses"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -30,71 +39,103 @@ type Loss struct {
 	Since, Until time.Time
 }
 
-// blindSpot shows operators one reason why lost commits would go unnoticed. The zero value
-// shows none. It is not safe for concurrent use.
-type blindSpot struct{ endAlarm func() }
-
-// set raises the alarm, or ends it if cause is nil. An outage of the database has its own report.
-func (b *blindSpot) set(in *Inbox, subject string, cause error) {
-	if cause == nil || in.intake.monitor.DatabaseIsDown() {
-		b.clear()
-		return
-	}
-	b.raise(in, subject, cause)
-}
-
-func (b *blindSpot) raise(in *Inbox, subject string, cause error) {
-	if b.endAlarm == nil {
-		b.endAlarm = in.activity.Alarm(activity.Unwatched, subject, cause)
-	}
-}
-
-func (b *blindSpot) clear() {
-	if b.endAlarm != nil {
-		b.endAlarm()
-		b.endAlarm = nil
-	}
-}
-
-// knownLosses holds the open losses for [Stats], by the part of the process that watches them.
-// It is safe for concurrent use.
-type knownLosses struct {
-	mu sync.Mutex // guards byTracker
-
-	// byTracker has the key nil for the losses of sources that cannot go back.
-	byTracker map[*tracker][]lostcommits.Loss
-}
-
-// set replaces the losses of one tracker.
-func (k *knownLosses) set(of *tracker, losses []lostcommits.Loss) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(losses) == 0 {
-		delete(k.byTracker, of)
-		return
-	}
-	if k.byTracker == nil {
-		k.byTracker = make(map[*tracker][]lostcommits.Loss)
-	}
-	k.byTracker[of] = losses
-}
-
-// snapshot returns each loss once, the earliest first. Two sources may share a group.
-func (k *knownLosses) snapshot() []Loss {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+// publicLosses returns each loss once, the earliest first. Two sources may share a group.
+func publicLosses(open []lostcommits.Loss) []Loss {
 	var all []Loss
-	for _, losses := range k.byTracker {
-		for _, l := range losses {
-			public := Loss{Source: l.Source, Since: l.Since, Until: l.Until}
-			if g := l.Gap; g != nil {
-				public.Topic, public.Partition, public.FromOffset, public.ToOffset = g.Topic, g.Number, g.From, g.To
-			}
-			all = append(all, public)
+	for _, l := range open {
+		public := Loss{Source: l.Source, Since: l.Since, Until: l.Until}
+		if g := l.Gap; g != nil {
+			public.Topic, public.Partition, public.FromOffset, public.ToOffset = g.Topic, g.Number, g.From, g.To
 		}
+		all = append(all, public)
 	}
 	slices.SortFunc(all, func(a, b Loss) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return slices.Compact(all)
+}
+
+// watchForLosses follows each action of the policy. It runs before the acknowledgement, so a new server
+// is searched with its first message.
+func (t *task) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
+	// The caller of StoreTx may still roll back, and may hold the whole pool.
+	if a.Kind != policy.Acknowledge || t.CallersTx != nil {
+		return
+	}
+	if res.Kind == result.Committed { // after a commit in doubt, the record may be another copy's
+		t.witness(a.Outcome, t.span.began, res.Server)
+	}
+	t.in.losses.Meet(ctx, res.Server)
+}
+
+// witness remembers an acknowledged message, if its record can reveal a loss.
+// Its transaction began after began, and server has answered it.
+func (t *task) witness(outcome handler.Outcome, began time.Time, server durable.Server) {
+	// After a loss, a Kafka source reads its messages again, and a row is back in the inbox.
+	comesAgain := t.Row != nil || !t.OnlyOn.Started.IsZero()
+
+	// The record of a duplicate or a mismatch may be old enough for the next purge.
+	// StoreAll gives a mismatch the outcome 0.
+	hasNewRecord := outcome != 0 && outcome != handler.Duplicate && outcome != handler.Mismatch
+	if comesAgain || !hasNewRecord {
+		return
+	}
+	sent := began
+	for _, at := range [...]time.Time{t.Message.OccurredAt, t.Message.Origin.Time} {
+		if producers.PlausibleTime(at) && at.Before(sent) {
+			sent = at
+		}
+	}
+	t.in.losses.Witness(witness.Witness{ID: t.ID, Server: server, Began: began, Sent: sent})
+}
+
+var (
+	_ lostcommits.Sink = (*run)(nil)
+	_ buckets.Sink     = (*run)(nil)
+)
+
+// Track implements [lostcommits.Sink]. Shadow mode keeps no offsets, because it would run every
+// message that is read again.
+func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
+	if r.in.cfg.Shadow {
+		return nil
+	}
+	return boundTracker{r.in.losses.Track(group), r}
+}
+
+// AdmitBuckets implements [buckets.Sink]. An outage does not keep the source from starting,
+// because [losses.Tracker.Sync] repeats the check before the first delivery. Shadow mode has no Sync.
+func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error {
+	err := r.in.admitBuckets(ctx, configured)
+	if errors.Is(err, ErrOutage) && !r.in.cfg.Shadow {
+		return nil
+	}
+	return unlessEnded(ctx, err)
+}
+
+// boundTracker is the [lostcommits.Tracker] of one run.
+type boundTracker struct {
+	*losses.Tracker
+	run *run
+}
+
+// serverKey names its run, because a wrapper may also pass a delivery to the inbox of another database.
+type serverKey struct{ run *run }
+
+// Bind implements [lostcommits.Tracker].
+func (k boundTracker) Bind(ctx context.Context, server durable.Server) context.Context {
+	return context.WithValue(ctx, serverKey{k.run}, server)
+}
+
+// checkedServer returns the only server on which a delivery may take effect, or zero for any.
+// It warns at the first Kafka record that [boundTracker.Bind] has not seen.
+func (r *run) checkedServer(ctx context.Context, msg *handler.Message) durable.Server {
+	server, isBound := ctx.Value(serverKey{r}).(durable.Server)
+	if !isBound && msg.Origin.Transport == "kafka" && !r.in.cfg.Shadow {
+		r.warnedOfUntracked.Do(func() {
+			r.in.log().WarnContext(ctx, "Kafka records arrive without the checks of their offsets and buckets",
+				slog.String("todo", "use kafka.Source, and let its wrappers pass on the contexts of Run and Deliver"))
+		})
+	}
+	return server
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/losses"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/startup"
@@ -93,6 +94,21 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Hold:      i.holdForOperator,
 	})
 	return i
+}
+
+func (in *Inbox) newLosses() *losses.Watch {
+	return losses.New(losses.Config{
+		Pool:        in.watched,
+		Schema:      in.cfg.Schema,
+		Consumer:    in.consumer,
+		Rows:        in.rows,
+		Monitor:     in.intake.monitor,
+		Activity:    in.activity,
+		Logger:      in.log(),
+		Timeout:     in.cfg.StatementTimeout,
+		Explain:     in.startup.Explain,
+		ReportPause: in.intake.reportLoss,
+	})
 }
 
 func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {

@@ -131,7 +131,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })
 		r.helpers.Go(func() { in.checkDates(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
-		r.helpers.Go(func() { in.lossWatch.run(ctx, r.drain.ended) })
+		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 		w.run(ctx, r)
 	})
 }

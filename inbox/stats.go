@@ -95,7 +95,7 @@ func (in *Inbox) Stats() Stats {
 		Stuck:            int(c.stuck.Load()),
 		Paused:           paused,
 		PausedBy:         pausedBy,
-		Losses:           in.losses.snapshot(),
+		Losses:           publicLosses(in.losses.Open()),
 		GatesClosed:      in.intake.closedGates(),
 		Blocked:          blocked,
 		BlockedKeys:      blockedKeys,

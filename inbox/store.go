@@ -113,7 +113,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			for i, outcome := range committed {
 				tasks[i].witness(outcome, began, res.Server)
 			}
-			in.lossWatch.meet(ctx, res.Server)
+			in.losses.Meet(ctx, res.Server)
 		}
 	}
 	for i, t := range tasks {

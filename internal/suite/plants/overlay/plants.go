@@ -52,7 +52,7 @@ func plants() map[string]Plant {
 		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
 		"shadow-under-random-id":  {{"inbox/shadow.go", "errors.Is(action.Err, result.ErrAmbiguousID)", "false"}},
 		"missing-pause-resumes":   {{"inbox/internal/pause/pause.go", "if state.HasLost(w.known) {", "if false {"}},
-		"blind-while-paused":      {{"inbox/losses_resend.go", "if w.witnesses.IsEmpty() {", "if w.witnesses.IsEmpty() || w.in.intake.pause.InForce() {"}},
+		"blind-while-paused":      {{"inbox/internal/losses/resend.go", "if w.witnesses.IsEmpty() {", "if w.witnesses.IsEmpty() || w.cfg.Monitor.Blocked() {"}},
 		"purge-forgets-mismatch": {
 			{"inbox/internal/stored/queries/keep_reused.sql", "= clock_timestamp()", "= processed_at"},
 			{"internal/postgres/heapwalk/purgeable.sql", "SELECT m.processed_at >= :cutoff", "SELECT false"},

@@ -1,0 +1,142 @@
+package losses
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// errUnproven is the cause of the alarm for a checkpoint without a row.
+var errUnproven = errors.New("its marks are of another database, and partition_offsets was not copied: " +
+	"check that no effect is missing, then restart the consumer")
+
+// Tracker keeps the offsets of a Kafka source in the database, and reports the losses of
+// its group. The source itself stops delivering.
+type Tracker struct {
+	*lostcommits.Offsets
+	cfg   *Config
+	known *knownLosses
+
+	// hasWatched is set after the first successful Sync. A missing privilege is then a
+	// failure like any other, because it may be the sign of a restore.
+	hasWatched bool
+
+	warnedOfPrivilege sync.Once
+
+	// Each of these is an alarm: Sync fails, Kafka keeps no checkpoints, or one had no row.
+	unsynced, unmarked, unproven blindSpot
+
+	// open holds the losses of the last Sync.
+	open []lostcommits.Loss
+
+	// endInterruption is nil unless a loss waits for a decision.
+	endInterruption func(recovered bool)
+}
+
+// Track returns the tracker for one run of a Kafka source.
+func (w *Watch) Track(group lostcommits.Group) *Tracker {
+	cfg := &w.cfg
+	offsets := &lostcommits.Offsets{Pool: cfg.Pool, Store: lostcommits.NewStore(cfg.Schema), Consumer: cfg.Consumer, Group: group, Timeout: cfg.Timeout}
+	return &Tracker{Offsets: offsets, cfg: cfg, known: &w.known}
+}
+
+// Sync implements [lostcommits.Tracker].
+func (k *Tracker) Sync(ctx context.Context, partitions []lostcommits.Progress) ([]lostcommits.Verdict, error) {
+	verdicts, open, err := k.Offsets.Sync(ctx, partitions)
+	err = k.cfg.Explain(err)
+	k.unsynced.set(k.cfg, "Kafka group "+k.Group.Name, err)
+	if errors.Is(err, lostcommits.ErrNoPrivilege) && !k.hasWatched {
+		return k.passUnwatched(ctx, partitions, err), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	k.hasWatched = true
+	for i, v := range verdicts {
+		if v.Unproven {
+			k.reportUnproven(ctx, partitions[i])
+		}
+	}
+	k.logChanges(ctx, open)
+	k.open = open
+	k.known.set(k, open)
+	k.reportInterruption(ctx)
+	return verdicts, nil
+}
+
+// passUnwatched keeps a consumer running whose role has only the grants of an earlier release.
+func (k *Tracker) passUnwatched(ctx context.Context, partitions []lostcommits.Progress, cause error) []lostcommits.Verdict {
+	k.warnedOfPrivilege.Do(func() {
+		k.cfg.Logger.WarnContext(ctx, "lost commits will go unnoticed: the database role lacks a privilege",
+			slog.String("group", k.Group.Name), slog.String("todo", "apply the output of semel migrate grants"), slog.Any("error", cause))
+	})
+	verdicts := make([]lostcommits.Verdict, len(partitions))
+	for i, p := range partitions {
+		verdicts[i].Step, verdicts[i].Offset = lostcommits.Unwatched, p.Offset
+	}
+	return verdicts
+}
+
+// reportUnproven raises an alarm for the rest of the run, because no later look can decide the case.
+func (k *Tracker) reportUnproven(ctx context.Context, p lostcommits.Progress) {
+	k.cfg.Logger.WarnContext(ctx, "the group has marks of another database: earlier effects may be missing", slog.String("group", k.Group.Name),
+		slog.String("topic", p.Topic), slog.Int("partition", int(p.Number)), slog.Int64("to_offset", p.Foreign))
+	k.unproven.raise(k.cfg, "earlier offsets of Kafka group "+k.Group.Name, errUnproven)
+}
+
+// ReportCheckpoints implements [lostcommits.Tracker].
+func (k *Tracker) ReportCheckpoints(failure error) {
+	k.unmarked.set(k.cfg, "marks of Kafka group "+k.Group.Name, failure)
+}
+
+// Close implements [lostcommits.Tracker].
+func (k *Tracker) Close() {
+	k.known.set(k, nil)
+	k.resume(false)
+	k.unsynced.clear()
+	k.unmarked.clear()
+	k.unproven.clear()
+}
+
+// logChanges logs the losses that have opened or closed since the last Sync.
+func (k *Tracker) logChanges(ctx context.Context, open []lostcommits.Loss) {
+	for _, l := range lacking(open, k.open) {
+		k.logOf(l).ErrorContext(ctx, "the database has lost commits of acknowledged messages")
+	}
+	for _, l := range lacking(k.open, open) {
+		k.logOf(l).InfoContext(ctx, "lost commits are read again or accepted")
+	}
+}
+
+// lacking returns the losses that are not among others.
+func lacking(losses, others []lostcommits.Loss) []lostcommits.Loss {
+	return slices.DeleteFunc(slices.Clone(losses), func(l lostcommits.Loss) bool {
+		return slices.ContainsFunc(others, func(other lostcommits.Loss) bool { return other.ID == l.ID })
+	})
+}
+
+func (k *Tracker) logOf(l lostcommits.Loss) *slog.Logger {
+	return k.cfg.Logger.With(slog.String("group", l.Source), slog.String("topic", l.Gap.Topic), slog.Int("partition", int(l.Gap.Number)),
+		slog.Int64("from_offset", l.Gap.From), slog.Int64("to_offset", l.Gap.To), slog.Time("since", l.Since))
+}
+
+// reportInterruption begins or ends the interruption, to match the open losses.
+func (k *Tracker) reportInterruption(ctx context.Context) {
+	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
+	case i >= 0 && k.endInterruption == nil:
+		k.endInterruption = k.cfg.ReportPause(ctx, k.Group.Name, k.open[i].Since)
+	case i < 0 && k.endInterruption != nil:
+		k.resume(true)
+	}
+}
+
+func (k *Tracker) resume(recovered bool) {
+	if k.endInterruption != nil {
+		k.endInterruption(recovered)
+		k.endInterruption = nil
+	}
+}

@@ -1,0 +1,121 @@
+// Package losses notices that a failover or a restore has removed the commits of acknowledged
+// messages. A Kafka source can go back, and has a [Tracker] of its offsets. For all other sources,
+// the [Watch] finds the span of time that must be sent again.
+package losses
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// Config configures a [Watch]. All fields are required.
+type Config struct {
+	Pool             *primary.Pool
+	Schema, Consumer string
+	Rows             *stored.Table
+	Monitor          *availability.Monitor
+	Activity         *activity.Recorder
+	Logger           *slog.Logger
+
+	// Timeout limits one statement, and Explain adds a pooler's part to its error.
+	Timeout time.Duration
+	Explain func(error) error
+
+	// ReportPause is called when a Kafka group begins to wait for a decision, and its result when the wait ends.
+	ReportPause func(ctx context.Context, group string, since time.Time) (end func(decided bool))
+}
+
+// Watch finds the spans of time that must be sent again, and reports them until an operator
+// closes them. It looks by the clock, so a pause or a full worker does not stop it. It also looks
+// when a message meets another server, and at shutdown. It is safe for concurrent use.
+type Watch struct {
+	cfg       Config
+	known     knownLosses
+	witnesses *witness.Book
+	logged    pace.Throttle
+
+	// againAt is when a message must look again, because a span is open or the last look has
+	// failed. Otherwise it is nil. A process without Run or Work has no other clock.
+	againAt atomic.Pointer[time.Time]
+
+	// looking has capacity 1. It guards the fields below.
+	looking chan struct{}
+	open    []lostcommits.Loss
+	blind   blindSpot
+}
+
+// New returns a watch without witnesses. It does no I/O.
+func New(cfg Config) *Watch {
+	return &Watch{cfg: cfg, witnesses: witness.NewBook(cfg.Schema, cfg.Consumer), looking: make(chan struct{}, 1)}
+}
+
+// Open returns the open losses of the watch and of its trackers. A loss repeats if two trackers know it.
+func (w *Watch) Open() []lostcommits.Loss { return w.known.all() }
+
+// blindSpot shows operators one reason why lost commits would go unnoticed. The zero value
+// shows none. It is not safe for concurrent use.
+type blindSpot struct{ endAlarm func() }
+
+// set raises the alarm, or ends it if cause is nil. An outage of the database has its own report.
+func (b *blindSpot) set(cfg *Config, subject string, cause error) {
+	if cause == nil || cfg.Monitor.DatabaseIsDown() {
+		b.clear()
+		return
+	}
+	b.raise(cfg, subject, cause)
+}
+
+func (b *blindSpot) raise(cfg *Config, subject string, cause error) {
+	if b.endAlarm == nil {
+		b.endAlarm = cfg.Activity.Alarm(activity.Unwatched, subject, cause)
+	}
+}
+
+func (b *blindSpot) clear() {
+	if b.endAlarm != nil {
+		b.endAlarm()
+		b.endAlarm = nil
+	}
+}
+
+// knownLosses holds the open losses, by the part of the process that watches them.
+// It is safe for concurrent use.
+type knownLosses struct {
+	mu sync.Mutex // guards byTracker
+
+	// byTracker has the key nil for the losses of sources that cannot go back.
+	byTracker map[*Tracker][]lostcommits.Loss
+}
+
+// set replaces the losses of one tracker.
+func (k *knownLosses) set(of *Tracker, losses []lostcommits.Loss) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(losses) == 0 {
+		delete(k.byTracker, of)
+		return
+	}
+	if k.byTracker == nil {
+		k.byTracker = make(map[*Tracker][]lostcommits.Loss)
+	}
+	k.byTracker[of] = losses
+}
+
+func (k *knownLosses) all() []lostcommits.Loss {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Concat(slices.Collect(maps.Values(k.byTracker))...)
+}

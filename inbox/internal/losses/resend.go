@@ -1,0 +1,175 @@
+package losses
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// This file reports the lost commits of sources that cannot go back. Their messages must be
+// sent again, so pausing the source would gain nothing. Kafka's losses are in kafka.go.
+
+const (
+	// lookEvery is the time between two looks at the database.
+	lookEvery = time.Second
+
+	// lastLookTimeout is short, because an unavailable database must not block a shutdown.
+	lastLookTimeout = 3 * time.Second
+)
+
+// errRecord marks a look that has found a loss, but could not write its row.
+var errRecord = errors.New("record a span")
+
+// Witness remembers an acknowledged message whose record can reveal a loss.
+func (w *Watch) Witness(of witness.Witness) { w.witnesses.Add(of) }
+
+// Run looks until ctx ends, and once more when drained is closed.
+func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
+	w.looking <- struct{}{}
+	w.blind.clear() // an alarm of an earlier run has ended with it
+	<-w.looking
+	for pace.Sleep(lookEvery, ctx.Done()) {
+		w.warn(ctx, w.look(ctx))
+	}
+	<-drained
+	w.LastLook(context.WithoutCancel(ctx))
+}
+
+// Meet looks if a message has met a server that was not searched for the witnesses. Otherwise it
+// costs no round trip. The caller must hold no connection of the pool.
+func (w *Watch) Meet(ctx context.Context, server durable.Server) {
+	if server.Started.IsZero() { // no server has answered
+		return
+	}
+	again := w.againAt.Load()
+	isDue := w.witnesses.IsNew(server) || again != nil && time.Now().After(*again)
+	if !isDue {
+		return
+	}
+	select {
+	case w.looking <- struct{}{}:
+		defer func() { <-w.looking }()
+		recording := context.WithoutCancel(ctx) // a webhook's short deadline must not drop the row
+		err := errors.Join(w.search(ctx), w.record(recording))
+		w.conclude(ctx, err)
+		w.warn(ctx, err)
+	default: // no message waits for another's look
+	}
+}
+
+// LastLook is the look of a process whose witnesses are about to be forgotten. It tries once for
+// each connection of the pool, because after a restore all of them may be broken.
+func (w *Watch) LastLook(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, min(lastLookTimeout, w.cfg.Timeout))
+	defer cancel()
+	err := w.look(ctx)
+	for tries := w.cfg.Pool.Stat().TotalConns() + 1; err != nil && ctx.Err() == nil && tries > 0; tries-- {
+		err = w.look(ctx)
+	}
+	if err != nil {
+		w.cfg.Logger.WarnContext(ctx, "last check for lost commits failed: a loss may go unnoticed", slog.Any("error", err))
+	}
+}
+
+// look waits for a look in progress, and then makes its own.
+func (w *Watch) look(ctx context.Context) error {
+	select {
+	case w.looking <- struct{}{}:
+		defer func() { <-w.looking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	err := errors.Join(w.search(ctx), w.record(ctx))
+	w.conclude(ctx, err)
+	return err
+}
+
+// conclude notes the result of a look.
+func (w *Watch) conclude(ctx context.Context, err error) {
+	if err == nil || ctx.Err() == nil {
+		w.blind.set(&w.cfg, "", err)
+	}
+	var again *time.Time
+	if err != nil || len(w.open) > 0 {
+		again = new(time.Now().Add(2 * lookEvery)) // Run comes first, if there is one
+	}
+	w.againAt.Store(again)
+}
+
+func (w *Watch) warn(ctx context.Context, err error) {
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case w.cfg.Monitor.DatabaseIsDown() || !w.logged.Due(): // an outage has its own log line
+	case errors.Is(err, errRecord):
+		w.cfg.Logger.WarnContext(ctx, "lost commits are not recorded: retrying", slog.Any("error", err))
+	default:
+		w.cfg.Logger.WarnContext(ctx, "check for lost commits failed: retrying", slog.Any("error", err))
+	}
+}
+
+// search looks for the witnesses if the server has changed. It reports a loss at once, because
+// the database may refuse its row.
+func (w *Watch) search(ctx context.Context) error {
+	if w.witnesses.IsEmpty() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	var server durable.Server
+	b := &pgx.Batch{}
+	w.cfg.Rows.QueueServer(b, &server)
+	if err := w.cfg.Pool.SendBatch(ctx, b).Close(); err != nil || !w.witnesses.IsNew(server) {
+		return err
+	}
+	since, lost, err := w.witnesses.Check(ctx, w.cfg.Pool)
+	if !lost {
+		return err
+	}
+	// Other processes may have acknowledged later than this one, so the span ends now.
+	// Commands print whole seconds.
+	l := lostcommits.Loss{
+		ID: pgtype.UUID{Bytes: uuid.New(), Valid: true}, Consumer: w.cfg.Consumer,
+		Since: since.Truncate(time.Second), Until: time.Now().Truncate(time.Second).Add(time.Second),
+	}
+	w.cfg.Logger.ErrorContext(ctx, "the database has lost commits of acknowledged messages: have this span sent again",
+		slog.Time("since", l.Since), slog.Time("until", l.Until))
+	w.open = append(w.open, l)
+	w.known.set(nil, slices.Clone(w.open))
+	return nil
+}
+
+// record writes the open spans to the database, and forgets those that an operator has closed.
+// It writes them each time, because a second restore may have removed them.
+func (w *Watch) record(ctx context.Context) error {
+	if len(w.open) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	store := lostcommits.NewStore(w.cfg.Schema)
+	for _, l := range w.open {
+		if err := store.Note(ctx, w.cfg.Pool.Pool, l); err != nil {
+			return fmt.Errorf("%w: %w", errRecord, err)
+		}
+	}
+	recorded, err := store.List(ctx, w.cfg.Pool.Pool, lostcommits.Filter{Consumer: w.cfg.Consumer, Closed: true})
+	if err != nil {
+		return err
+	}
+	closed := slices.DeleteFunc(recorded, lostcommits.Loss.IsOpen) // a missing row is no decision
+	w.open = lacking(w.open, closed)
+	w.known.set(nil, slices.Clone(w.open))
+	return nil
+}
