@@ -117,25 +117,6 @@ func unlessEnded(ctx context.Context, err error) error {
 	return err
 }
 
-// work handles stored messages, purges, and watches for lost commits.
-// One call in a process does so at a time.
-func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
-	select {
-	case in.working <- struct{}{}:
-		defer func() { <-in.working }()
-	case <-ctx.Done():
-		return
-	}
-	w := newWorker(in)
-	in.serve(ctx, w, draining, func(r *run) {
-		r.helpers.Go(func() { in.retention.Purge(ctx) })
-		r.helpers.Go(func() { in.checkDates(ctx) })
-		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
-		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
-		w.run(ctx, r)
-	})
-}
-
 // serve handles the messages that deliver brings, and drains when ctx ends or deliver returns.
 func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining ObserverFunc, deliver func(*run)) {
 	defer in.activity.Attend(pauser)()
@@ -154,15 +135,7 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	in.intake.pause.ReadNow(ctx) // the start checks may have passed long ago
 	in.intake.monitor.Add(ctx, &r.source)
 	defer in.intake.monitor.Remove(&r.source)
-	r.helpers.Go(func() { in.intake.pause.Run(ctx, r.drain.begun) })
-	r.helpers.Go(func() {
-		select {
-		case <-ctx.Done():
-			r.beginDrain(ctx, draining)
-		case <-r.drain.begun:
-		}
-		r.limitDrain(handlers, cancelHandlers)
-	})
+	r.startLoops(ctx, draining, cancelHandlers)
 
 	deliver(r)
 

@@ -80,7 +80,8 @@ func (s *stuckRows) sweep(ctx context.Context) {
 
 // checkDates readies the rows that were written while the database's clock was fast, until ctx ends.
 // It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
-func (in *Inbox) checkDates(ctx context.Context) {
+func (w *worker) checkDates(ctx context.Context) {
+	in := w.in
 	for {
 		began := time.Now()
 		if n, _ := in.rows.ResumeFuture(ctx, in.watched); n > 0 {

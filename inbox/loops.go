@@ -1,0 +1,58 @@
+package inbox
+
+import (
+	"context"
+)
+
+// This file lists the background loops of an inbox.
+//
+// The one worker of a process has these. [Inbox.work] starts them:
+//
+//	worker.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
+//	worker.renewAll      renews their leases            three times in a Lease
+//	worker.checkDates    readies rows dated too late    every minute, or less often
+//	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
+//	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
+//	losses.Run           checks for lost commits        every second
+//
+// Each source has these, and so has the worker. [run.startLoops] starts them:
+//
+//	pause.Run            reads the operator's pause     every second
+//	run.limitDrain       cancels handlers at shutdown   once, after DrainTimeout
+//
+// Two parts start their own, for as long as they have a source or a worker:
+//
+//	availability.Monitor probes during an outage        with a backoff, up to OutageMaxDelay
+//	activity.Recorder    writes counts and alarms       every 10 seconds
+
+// work handles stored messages, purges, and watches for lost commits.
+// One call in a process does so at a time.
+func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
+	select {
+	case in.working <- struct{}{}:
+		defer func() { <-in.working }()
+	case <-ctx.Done():
+		return
+	}
+	w := newWorker(in)
+	in.serve(ctx, w, draining, func(r *run) {
+		r.helpers.Go(func() { in.retention.Purge(ctx) })
+		r.helpers.Go(func() { w.checkDates(ctx) })
+		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
+		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
+		w.run(ctx, r)
+	})
+}
+
+// startLoops starts the loops of one source. They have ended when helpers has.
+func (r *run) startLoops(ctx context.Context, draining ObserverFunc, cancelHandlers context.CancelCauseFunc) {
+	r.helpers.Go(func() { r.in.intake.pause.Run(ctx, r.drain.begun) })
+	r.helpers.Go(func() {
+		select {
+		case <-ctx.Done():
+			r.beginDrain(ctx, draining)
+		case <-r.drain.begun:
+		}
+		r.limitDrain(r.handlers, cancelHandlers)
+	})
+}
