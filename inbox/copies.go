@@ -13,6 +13,18 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+// copies coordinates the copies of a message within this process. The zero value is ready to use.
+type copies struct {
+	// handling and storing let one copy of a message run at a time. Store has its own
+	// locks, so that it waits for no handler.
+	handling, storing idLocks
+
+	// alone lets one suspect with a crash in the journal run at a time. It uses only the zero id.
+	alone idLocks
+
+	histories histories
+}
+
 // idLocks lets one task at a time have an id. The zero value is ready to use.
 type idLocks struct {
 	mu   sync.Mutex // guards byID
@@ -72,9 +84,9 @@ func (t *task) copies() *idLocks {
 	case t.CallersTx != nil: // a copy may wait for a lock of that transaction
 		return &idLocks{}
 	case t.caller == policy.Store:
-		return &t.in.storing
+		return &t.in.copies.storing
 	}
-	return &t.in.handling
+	return &t.in.copies.handling
 }
 
 // awaitCopies waits for the lock of the message's id, without a worker or a connection.
@@ -113,7 +125,7 @@ func (t *task) duplicates(end *unlocking) bool {
 func (t *task) releaseCopies(outcome handler.Outcome) {
 	if t.admitted {
 		t.admitted = false
-		t.in.histories.keep(t, outcome)
+		t.in.copies.histories.keep(t, outcome)
 		t.copies().leave(t.lockedID, outcome)
 	}
 }

@@ -87,7 +87,7 @@ func (t *task) isolated(ctx context.Context, userCode bool, f func() result.Resu
 	if t.suspect == nil || !userCode {
 		return f()
 	}
-	alone := &t.in.alone
+	alone := &t.in.copies.alone
 	if t.suspect.crashes > 0 {
 		for end := alone.take(dedup.ID{}, t); end != nil; end = alone.take(dedup.ID{}, t) {
 			if err := t.rest(ctx, nil, end.done); err != nil {

@@ -281,7 +281,7 @@ func (t *task) admit(ctx context.Context) result.Result {
 // takeUp completes the admission of a task that has the lock of its id.
 func (t *task) takeUp(ctx context.Context) result.Result {
 	t.admitted, t.lockedID = true, t.ID
-	t.in.histories.recall(t)
+	t.in.copies.histories.recall(t)
 	if t.Rejection != nil {
 		return result.Result{Kind: result.Rejected, Err: t.Rejection}
 	}

@@ -170,7 +170,7 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 	case in.cfg.BadID == BadIDDeadLetter && hasPosition && missing && !hasIDHeader(msg):
 		// Another process may dead-letter the same record, so both claim one id.
 		identity.ID, identity.Text = surrogateID(msg), positionText(origin)
-		in.warnedOfMissingID.Do(func() {
+		in.logged.missingID.Do(func() {
 			in.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
 				slog.String("topic", result.Printable(origin.Topic)))
 		})

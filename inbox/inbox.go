@@ -16,7 +16,6 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
 	"github.com/semel-go/semel/inbox/internal/losses"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/route"
@@ -39,48 +38,37 @@ type Inbox struct {
 	consumer string
 	cfg      Config
 
-	schedule *schedule.Schedule
-	runner   *attempt.Runner
-	policy   policy.Config
-	rows     *stored.Table
-	journal  *journal.Journal
-	store    Store
-	activity *activity.Recorder
+	// A message passes these: see engine.go.
+	schedule  *schedule.Schedule
+	copies    copies
+	shortcut  shortcut
+	batchSize batchSize
+	runner    *attempt.Runner
+	policy    policy.Config
 
+	// These are the tables.
+	rows    *stored.Table
+	journal *journal.Journal
+	store   Store
+
+	// These work beside the messages: see parts.go and loops.go.
 	startup   *startup.Checks
-	counters  counters
-	silence   silence
-	blocked   blockedKeys
+	intake    *intake
 	losses    *losses.Watch
 	retention *retention.Keeper
-	intake    *intake
+	worker    workerState
 
-	// handling and storing let one copy of a message run at a time. Store has its own
-	// locks, so that it waits for no handler.
-	handling, storing idLocks
-
-	// alone lets one suspect with a crash in the journal run at a time. It uses only the zero id.
-	alone idLocks
-
-	shortcut  shortcut
-	histories histories
-	batchSize batchSize
-
-	fullDiskLog pace.Throttle
+	// These report.
+	activity *activity.Recorder
+	counters counters
+	silence  silence
+	logged   logLimits
 
 	// calls holds idle values of *call for reuse.
 	calls sync.Pool
 
 	// crew runs the goroutines of tasks that belong to no run.
 	crew *crew
-
-	warnedOfMissingID sync.Once
-
-	// working has capacity 1. The worker holds it, so that this process runs only one.
-	working chan struct{}
-
-	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
-	rowReady chan struct{}
 
 	// drainEnded is closed when a semel.Service has no more time for running handlers.
 	drainEnded chan struct{}
@@ -118,8 +106,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
 		shortcut: shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
 		crew:     newCrew(nil),
-		working:  make(chan struct{}, 1),
-		rowReady: make(chan struct{}, 1),
+		worker:   workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.schedule.SetGroupSize(cfg.MaxBatch)

@@ -29,8 +29,8 @@ import (
 // One call in a process does so at a time.
 func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	select {
-	case in.working <- struct{}{}:
-		defer func() { <-in.working }()
+	case in.worker.running <- struct{}{}:
+		defer func() { <-in.worker.running }()
 	case <-ctx.Done():
 		return
 	}

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -41,7 +43,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 		t.announce(context.WithoutCancel(ctx), a.Letter)
 	}
 	if res.Readied && t.Plan.Delay < pollAtRest {
-		signal(in.rowReady)
+		signal(in.worker.rowReady)
 	}
 }
 
@@ -51,7 +53,7 @@ func (t *task) reportStall(ctx context.Context, res result.Result, a policy.Acti
 	switch {
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):
 		t.in.activity.Note(ctx, activity.Condition{Kind: activity.DiskFull, Reason: "a disk is full"}, res.Err)
-		if t.in.fullDiskLog.Due() {
+		if t.in.logged.fullDisk.Due() {
 			t.log().ErrorContext(ctx, "a disk of the database is full: retrying", slog.Any("error", res.Err))
 		}
 	case t.run != nil && !handler.IsInFlight(res.Err) && t.run.interruptions.stallLog.Due():
@@ -154,6 +156,12 @@ func (t *task) log() *slog.Logger {
 }
 
 func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("consumer", in.consumer)) }
+
+// logLimits limits the log lines that every message could cause.
+type logLimits struct {
+	fullDisk, untyped pace.Throttle
+	missingID         sync.Once
+}
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.
 // It first checks for lost commits, whose proof ends with the process; see [Stats.Losses].

@@ -8,7 +8,6 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
@@ -16,8 +15,7 @@ import (
 // silence is the state for reporting the messages that lack a key or an effect, and cause no
 // dead letter. One such message is normal. If all are so, an operator must learn of it.
 type silence struct {
-	untypedLog pace.Throttle
-	keys       firstKeys
+	keys firstKeys
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -49,7 +47,7 @@ func (t *task) noteSilence(ctx context.Context, outcome handler.Outcome) {
 		return
 	}
 	t.in.activity.Note(ctx, c, nil)
-	if c.Kind == activity.Untyped && t.in.silence.untypedLog.Due() {
+	if c.Kind == activity.Untyped && t.in.logged.untyped.Due() {
 		t.log().ErrorContext(ctx, "message has no type: skipped")
 	}
 }

@@ -109,7 +109,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			return 0, res.Err
 		case result.Committed:
 			copy(outcomes, committed)
-			signal(in.rowReady)
+			signal(in.worker.rowReady)
 			for i, outcome := range committed {
 				tasks[i].witness(outcome, began, res.Server)
 			}

@@ -54,6 +54,17 @@ const (
 
 var errUnreadable = errors.New("the message cannot be read")
 
+// workerState is the state that outlasts a worker, and that the rest of the inbox shares with it.
+type workerState struct {
+	// running has capacity 1. The worker holds it, so that this process runs only one.
+	running chan struct{}
+
+	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
+	rowReady chan struct{}
+
+	blocked blockedKeys
+}
+
 // worker is the source of the messages in the inbox.
 type worker struct {
 	in *Inbox
@@ -96,7 +107,7 @@ func (w *worker) Pause() { w.paused.Store(true) }
 // Resume implements [handler.Pauser].
 func (w *worker) Resume() {
 	w.paused.Store(false)
-	signal(w.in.rowReady)
+	signal(w.in.worker.rowReady)
 }
 
 // run delivers ready rows until ctx ends, then waits for them and releases the unhandled ones.
@@ -127,7 +138,7 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-in.rowReady:
+		case <-in.worker.rowReady:
 			w.restUntil = time.Time{}
 			if wait := gather - time.Since(polled); wait > 0 {
 				timer.Reset(wait)

@@ -86,7 +86,7 @@ func (w *worker) checkDates(ctx context.Context) {
 		began := time.Now()
 		if n, _ := in.rows.ResumeFuture(ctx, in.watched); n > 0 {
 			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
-			signal(in.rowReady)
+			signal(in.worker.rowReady)
 		}
 		if !pace.Sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
 			return
