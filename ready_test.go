@@ -144,7 +144,7 @@ func TestReady_WithABusyPool(t *testing.T) {
 	testkit.Await(t, "an unready service", func() bool { return status(r.ServeReady) == http.StatusServiceUnavailable })
 }
 
-// Case N8: the server had reached max_connections, and the pool was busy for a moment.
+// The server had reached max_connections, and the pool was busy for a moment.
 // The refusal of the temporary connection made a working service unready.
 func TestReady_WithABusyPoolAndAFullServer(t *testing.T) {
 	t.Parallel()

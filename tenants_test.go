@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-// Case V3: A service has a consumer and a relay in the schema of each tenant. Each relay kept a
+// A service has a consumer and a relay in the schema of each tenant. Each relay kept a
 // connection of its own, and the parts opened temporary ones, so 40 tenants needed 57.
 func TestService_ConnectionsDoNotGrowWithTenants(t *testing.T) {
 	t.Parallel()

@@ -163,7 +163,7 @@ type notSent struct{ error }
 func (notSent) NotSent() bool   { return true }
 func (n notSent) Unwrap() error { return n.error }
 
-// Case P9: a call panics or exits its goroutine. The breaker does not get
+// A call panics or exits its goroutine. The breaker does not get
 // stuck, and a poison message does not open it.
 func TestDo_PanicAndGoexit(t *testing.T) {
 	t.Parallel()

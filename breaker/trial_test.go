@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case P4: a dependency is down for ten minutes under constant load from a
+// A dependency is down for ten minutes under constant load from a
 // hundred callers. It receives only single trials, and traffic resumes after
 // the first successful one.
 func TestTrial_LongOutage(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 var firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
 
-// Cases G1, G2, G4 and G7: the overview names each incident first, and leaves a healthy service alone.
+// The overview names each incident first, and leaves a healthy service alone.
 func TestOverview_Scenes(t *testing.T) {
 	t.Parallel()
 

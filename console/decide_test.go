@@ -134,7 +134,7 @@ func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	require.EqualValues(t, 4, b.Count(t, `SELECT state FROM calls`))
 }
 
-// Case G11: the page called pending events "Waiting", and waiting ones "Retrying".
+// The page called pending events "Waiting", and waiting ones "Retrying".
 func TestStates_NamedAsInCommands(t *testing.T) {
 	t.Parallel()
 

@@ -18,7 +18,7 @@ var (
 	actions = [...]string{"start-job", "stop-job", "continue-job", "decide-letter", "decide-event", "decide-call", "payload", "download", "edit", "error-body"}
 )
 
-// Case U4: the page is opened without credentials. The handler refuses each page
+// The page is opened without credentials. The handler refuses each page
 // and each action, and reveals no data.
 func TestHandler_ClosedByDefault(t *testing.T) {
 	t.Parallel()
@@ -66,7 +66,7 @@ func TestHandler_Rights(t *testing.T) {
 	send(b.visit(t, "decider"), "decide-letter").says(http.StatusOK, "decider replayed it")
 }
 
-// Case U4: another site sends a POST. Without the token of this browser and this
+// Another site sends a POST. Without the token of this browser and this
 // operator, or from another origin, nothing changes.
 func TestHandler_Token(t *testing.T) {
 	t.Parallel()

@@ -60,7 +60,7 @@ func TestOverview_OneLetterHasNoRate(t *testing.T) {
 	require.NotRegexp(t, `(more|1 message|about 1) a minute`, textOf(overview.html+cause.html))
 }
 
-// Case T3: 30 letters died, and two minutes later a try of five failed. The pages said that the
+// 30 letters died, and two minutes later a try of five failed. The pages said that the
 // cause adds messages, and listed the time of the try above earlier ones.
 func TestOverview_FailedTryIsNoGrowth(t *testing.T) {
 	t.Parallel()

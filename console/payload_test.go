@@ -105,7 +105,7 @@ func TestPayload_Codec(t *testing.T) {
 	require.Zero(t, service.Count(t, `SELECT position('corrected' IN payload) FROM dead_letters`))
 }
 
-// Case U4: a producer puts HTML and bidi controls into every field of a message.
+// A producer puts HTML and bidi controls into every field of a message.
 // Each page shows them as text.
 func TestPages_TextStaysText(t *testing.T) {
 	t.Parallel()

@@ -54,7 +54,7 @@ func (p *proxy) submit(on *page, label string, fields ...string) *page {
 	return on.do(http.MethodPost, action, values, "Origin", p.URL)
 }
 
-// Case G9: behind a proxy that changes the Host header, each POST was refused.
+// Behind a proxy that changes the Host header, each POST was refused.
 // The page blamed the cookies, and nothing was logged.
 func TestProxy_RefusalNamesTheSetting(t *testing.T) {
 	t.Parallel()

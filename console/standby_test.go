@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case F2: an operator discards an event while the standby is unavailable, and the commit's wait is
+// An operator discards an event while the standby is unavailable, and the commit's wait is
 // cancelled. The console reports no success, because a failover would bring the event back.
 func TestDecision_CancelledWaitForTheStandby(t *testing.T) {
 	t.Parallel()

@@ -141,7 +141,7 @@ func TestDead_Search(t *testing.T) {
 	search("carrier").says(http.StatusOK, "The search gave up after 2,000 dead letters").follow("Continue the search").says(http.StatusOK, "2 older dead letters have")
 }
 
-// Case G3: with the default settings, no record holds the key of a handled message. The page then said that it never arrived.
+// With the default settings, no record holds the key of a handled message. The page then said that it never arrived.
 func TestMessage_KeyOfAHandledMessage(t *testing.T) {
 	t.Parallel()
 

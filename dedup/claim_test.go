@@ -274,7 +274,7 @@ func TestRegister_Concurrent(t *testing.T) {
 	}
 }
 
-// Case A5: a trigger dropped the claim's row, and Claim reported a duplicate. It
+// A trigger dropped the claim's row, and Claim reported a duplicate. It
 // returns an error instead.
 func TestClaim_NoRecord(t *testing.T) {
 	t.Parallel()

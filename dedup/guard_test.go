@@ -207,7 +207,7 @@ func TestVersionGuard_ImpossibleConfig(t *testing.T) {
 	require.Panics(t, func() { dedup.VersionGuard(dedup.GuardConfig{First: -1}) })
 }
 
-// Case C21: A producer counts from 0, and its first event is retried after version 1.
+// A producer counts from 0, and its first event is retried after version 1.
 // A version that a header states as 0 is superseded, and a message without a version still runs.
 func TestVersionGuard_VersionZero(t *testing.T) {
 	t.Parallel()
@@ -234,7 +234,7 @@ func TestVersionGuard_VersionZero(t *testing.T) {
 	require.EqualValues(t, 1, b.entity(t).Version)
 }
 
-// Case C21: A producer writes the header occurred-at as a Unix time, or in another common form.
+// A producer writes the header occurred-at as a Unix time, or in another common form.
 // Every form gives the version that RFC 3339 gives, so stored versions stay comparable.
 func TestByTime_Forms(t *testing.T) {
 	t.Parallel()
@@ -275,7 +275,7 @@ func TestByTime_ThinEvent(t *testing.T) {
 	}
 }
 
-// Case C21: A producer writes the time of a CloudEvent without a zone, or as a Unix time.
+// A producer writes the time of a CloudEvent without a zone, or as a Unix time.
 // The event still has a version, in each mode and with each prefix of its headers.
 func TestByTime_CloudEvents(t *testing.T) {
 	t.Parallel()

@@ -197,7 +197,7 @@ func TestTakePurgeTurn(t *testing.T) {
 	require.False(t, taken)
 }
 
-// Case D15: a purge while four writers insert (NServiceBus.Persistence.Sql#778; MassTransit#5918)
+// A purge while four writers insert (NServiceBus.Persistence.Sql#778; MassTransit#5918)
 //
 // Scaled down: 300,000 old rows. Every tenth claim is of an id that is being
 // purged: it is a duplicate, or it is claimed anew and stays. Two purges run at
@@ -282,7 +282,7 @@ func (b *purgeBundle) claim(ctx context.Context, id string) (claimed bool, err e
 	return claimed && err == nil, err
 }
 
-// Case D15: the table levels off once it is purged as fast as it grows (NServiceBus.Persistence.Sql#778; MassTransit#5918)
+// The table levels off once it is purged as fast as it grows (NServiceBus.Persistence.Sql#778; MassTransit#5918)
 func TestPurge_TheTableLevelsOff(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

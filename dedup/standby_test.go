@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case F1: a claim met a record that the standby lacked, and wrote nothing.
+// A claim met a record that the standby lacked, and wrote nothing.
 // So the caller's COMMIT did not wait, and the failover removed an acknowledged message.
 func TestClaim_CommitWaitsForStandbyAfterDuplicate(t *testing.T) {
 	t.Parallel()

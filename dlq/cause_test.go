@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case G6: the rate was an average over five minutes, also for a cause that had lasted one.
+// The rate was an average over five minutes, also for a cause that had lasted one.
 func TestGroups_RateOfAYoungCause(t *testing.T) {
 	t.Parallel()
 
@@ -52,7 +52,7 @@ func TestGroups_RateOfAYoungCause(t *testing.T) {
 	}
 }
 
-// Case T3: A failed replay made its group grow again, although no letter was new. The rate counts
+// A failed replay made its group grow again, although no letter was new. The rate counts
 // only new letters, and only a group with one in the last minute comes first.
 func TestGroups_FailedReplayIsNoGrowth(t *testing.T) {
 	t.Parallel()
@@ -172,7 +172,7 @@ func TestErrorCause(t *testing.T) {
 	}
 }
 
-// Case G6: panics with one text were one group, wherever they happened. The migration also splits the stored groups.
+// Panics with one text were one group, wherever they happened. The migration also splits the stored groups.
 func TestGroups_PanicsFromBeforeTheMigration(t *testing.T) {
 	t.Parallel()
 

@@ -174,7 +174,7 @@ func TestIndex_TruncateAndExtremeValues(t *testing.T) {
 	b.requireExact(t)
 }
 
-// Case U5: with millions of dead letters, the lists and counts of a console took seconds (river#746).
+// With millions of dead letters, the lists and counts of a console took seconds (river#746).
 // The rows that they read from the large tables do not depend on the number of letters.
 func TestIndex_ReadsFewRows(t *testing.T) {
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case K8: an undecodable record reaches the dead letters as it came, bytes
+// An undecodable record reaches the dead letters as it came, bytes
 // intact (otel-contrib#39909; watermill#184).
 func TestStore_KeepsTheMessageAsItCame(t *testing.T) {
 	t.Parallel()

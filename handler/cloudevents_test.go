@@ -13,7 +13,7 @@ const (
 	attributes     = `{"specversion":"1.0","id":"7","source":"/shop","type":"paid","time":"2024-02-29T12:00:00Z","rank":3,"subject":null`
 )
 
-// Case B10: one CloudEvent arrives in structured mode and in binary mode.
+// One CloudEvent arrives in structured mode and in binary mode.
 // Both give the same message.
 func TestReadHeaders_StructuredCloudEvent(t *testing.T) {
 	t.Parallel()

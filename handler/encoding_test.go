@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case B8: a producer sends JSON with a byte order mark, in UTF-16, or compressed.
+// A producer sends JSON with a byte order mark, in UTF-16, or compressed.
 // The first is decoded, and the error for the others names the encoding.
 func TestJSON_Encodings(t *testing.T) {
 	t.Parallel()
@@ -43,7 +43,7 @@ func TestJSON_Encodings(t *testing.T) {
 	}
 }
 
-// Case E11: a JSON handler gets a tombstone, or the bytes of a schema registry or another serializer.
+// A JSON handler gets a tombstone, or the bytes of a schema registry or another serializer.
 // The error names the format and the remedy.
 func TestJSON_Formats(t *testing.T) {
 	t.Parallel()
@@ -77,7 +77,7 @@ func TestJSON_Formats(t *testing.T) {
 	}
 }
 
-// Case B9: a producer writes message-version as a binary integer.
+// A producer writes message-version as a binary integer.
 // It is read as that number, and non-numeric text gives no version.
 func TestReadHeaders_BinaryVersion(t *testing.T) {
 	t.Parallel()

@@ -91,7 +91,7 @@ func TestSkip(t *testing.T) {
 	require.NoError(t, skips(t.Context(), nil, &handler.Message{}), "outside of the engine")
 }
 
-// Case E9: Spring Kafka writes the type in JSON quotes.
+// Spring Kafka writes the type in JSON quotes.
 // Mux finds its route with or without the quotes, and unquotes no other producer's type.
 func TestMux_SpringQuotes(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// Case C4: middleware locks a row, and skips its message if the work is done. Two messages
+// Middleware locks a row, and skips its message if the work is done. Two messages
 // for that row shared a batch, and the postponed function did the work twice.
 func TestBatch_MiddlewareReadsBeforeTheHandler(t *testing.T) {
 	t.Parallel()
@@ -69,7 +69,7 @@ func TestBatch_MiddlewareReadsBeforeTheHandler(t *testing.T) {
 	}
 }
 
-// Case C4: the messages of a batch differ in key, so a version guard by key keeps them in
+// The messages of a batch differ in key, so a version guard by key keeps them in
 // one call. That does not hold if middleware has replaced the keys.
 func TestBatch_GuardByKeyStaysBatched(t *testing.T) {
 	t.Parallel()
@@ -106,7 +106,7 @@ func TestBatch_GuardByKeyStaysBatched(t *testing.T) {
 	}
 }
 
-// Case E6: a call ignores its context and outlasts the time of a batch, but not HandlerTimeout.
+// A call ignores its context and outlasts the time of a batch, but not HandlerTimeout.
 // The engine reported the handler as stuck, which it would not do for a single message.
 func TestBatch_SlowHandlerIsNotStuck(t *testing.T) {
 	t.Parallel()
@@ -128,7 +128,7 @@ func TestBatch_SlowHandlerIsNotStuck(t *testing.T) {
 	require.Empty(t, b.Events.Kinds(inbox.Stuck))
 }
 
-// Case E6: a handler makes an optional write in a savepoint, and another session holds the row
+// A handler makes an optional write in a savepoint, and another session holds the row
 // for a moment. The short lock_timeout of the batch dropped a write that succeeds alone.
 func TestBatch_OptionalWriteWaitsForALock(t *testing.T) {
 	t.Parallel()

@@ -119,7 +119,7 @@ func TestBatch_HandlerDefeatsTheGuard(t *testing.T) {
 	require.Len(t, b.Letters(t), 2)
 }
 
-// Case D10: a batch has one id twice, and another process has the same ids in opposite
+// A batch has one id twice, and another process has the same ids in opposite
 // order. Each message has one effect, without a deadlock.
 func TestBatch_OverlappingIDs(t *testing.T) {
 	t.Parallel()
@@ -152,7 +152,7 @@ func TestBatch_OverlappingIDs(t *testing.T) {
 	require.Equal(t, 50, b.Count(t, `SELECT count(DISTINCT message_id) FROM effects`))
 }
 
-// Case D11: one message of 100 fails, and the process restarts before it acknowledges.
+// One message of 100 fails, and the process restarts before it acknowledges.
 // The other 99 have one effect each, and the failed one is retried.
 func TestBatch_FailureAndRestart(t *testing.T) {
 	t.Parallel()

@@ -510,7 +510,7 @@ func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 	require.Empty(t, b.Letters(t))
 }
 
-// Case C12: a database was moved by logical replication, which copies no sequences.
+// A database was moved by logical replication, which copies no sequences.
 // New rows then came before the old ones, and ViaInbox ran the newest message of a key first.
 func TestStart_SequenceIsBehind(t *testing.T) {
 	t.Parallel()
@@ -578,7 +578,7 @@ func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	require.True(t, log.Has("level=WARN", "sequences not checked"))
 }
 
-// Case V3: The callers of StoreTx hold the whole pool, and each starts another consumer. All
+// The callers of StoreTx hold the whole pool, and each starts another consumer. All
 // start checks pass, although they take turns on two temporary connections.
 func TestStart_ManyConsumersOnAFullPool(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func processCopies(ctx context.Context, in *inbox.Inbox, n int) []string {
 	return results
 }
 
-// Case D5: concurrent copies were handled twice, or all but one failed with a
+// Concurrent copies were handled twice, or all but one failed with a
 // unique violation (grape-idempotency#10; laravel-cashier-mollie#321).
 func TestConcurrency_FiftyCopiesInTwoProcesses(t *testing.T) {
 	t.Parallel()
@@ -61,7 +61,7 @@ func TestConcurrency_FiftyCopiesInTwoProcesses(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// Case D6: a process froze in a handler past every timeout, and another process
+// A process froze in a handler past every timeout, and another process
 // handled the message. The first then resumed and also committed (River
 // JobCompleteTx; wolverine#585).
 func TestConcurrency_FrozenProcessWakesUp(t *testing.T) {
@@ -156,7 +156,7 @@ func TestConcurrency_FirstCopyNotSettled(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// Case D9: under SERIALIZABLE and REPEATABLE READ every conflict raises 40001.
+// Under SERIALIZABLE and REPEATABLE READ every conflict raises 40001.
 // Counted as a failure, it spent the attempts of healthy messages
 // (MassTransit#5114; Altinn/dialogporten#1763).
 func TestConcurrency_StrictIsolation(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case M2: a redelivery with a repeated id header moves to an id of its own, and is a duplicate there.
+// A redelivery with a repeated id header moves to an id of its own, and is a duplicate there.
 // That proves nothing for another message that waits for the shared id.
 func TestRepeatedID_WaiterIsNoCopyOfAMovedMessage(t *testing.T) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case P1: a message crashed every process that received it, and other messages
+// A message crashed every process that received it, and other messages
 // were blamed too (pg-transactional-outbox; DBOS). A stored message becomes a
 // dead letter after the third crash. All others take effect once, and the
 // process keeps running.
@@ -96,7 +96,7 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 	}
 }
 
-// Case P1: messages that were only waiting when their process died were blamed
+// Messages that were only waiting when their process died were blamed
 // for the crash. A message that waits for its key, a suspect or a lock runs no
 // user code. It is handled after any number of kills.
 func TestCrash_KilledWhileWaiting(t *testing.T) {
@@ -178,7 +178,7 @@ func redelivered(id string) *handler.Message {
 	return msg
 }
 
-// Case A4: during outages the journal could not record that attempts had ended,
+// During outages the journal could not record that attempts had ended,
 // and the message became a dead letter "crashed". Only process crashes count.
 func TestCrashMarks_OutageIsNotACrash(t *testing.T) {
 	t.Parallel()
@@ -204,7 +204,7 @@ func TestCrashMarks_OutageIsNotACrash(t *testing.T) {
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM attempt_journal`))
 }
 
-// Case A4: copies still running in this process counted as crashes, and the
+// Copies still running in this process counted as crashes, and the
 // third copy became a dead letter. All copies but one are duplicates.
 func TestCrashMarks_RunningCopyIsNotACrash(t *testing.T) {
 	t.Parallel()

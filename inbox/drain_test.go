@@ -109,7 +109,7 @@ func TestRun_DrainDuringPause(t *testing.T) {
 	require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"))
 }
 
-// Case K6: at shutdown, a message waiting for its key left a gap before
+// At shutdown, a message waiting for its key left a gap before
 // finished messages. Kafka commits only a prefix, so it redelivered all of
 // them.
 func TestRun_DrainLeavesNoHoles(t *testing.T) {
@@ -237,7 +237,7 @@ func TestRun_RevokedWhileDraining(t *testing.T) {
 	require.Equal(t, "settled", src.answer("b1"))
 }
 
-// Case U6: a client closed while finishing work panicked or lost the result
+// A client closed while finishing work panicked or lost the result
 // (river#400). The test repeatedly stops a worker at random times. Each message
 // takes effect once, and a drain leaves no lease.
 func TestWork_DrainsAtAnyMoment(t *testing.T) {
@@ -270,7 +270,7 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	}
 }
 
-// Case U6: the pool is closed while a worker runs. The worker stops on
+// The pool is closed while a worker runs. The worker stops on
 // cancellation without a panic. Its messages are handled once after their
 // leases expire.
 func TestWork_PoolIsClosed(t *testing.T) {

@@ -90,7 +90,7 @@ func TestPoll_DueInThousandsOfYears(t *testing.T) {
 	}
 }
 
-// Case B2: the default retries ended after half a minute. The shortest of 10,000
+// The default retries ended after half a minute. The shortest of 10,000
 // drawn schedules outlasts an hour, and the longest ends within a day.
 func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	t.Parallel()

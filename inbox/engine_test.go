@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case D1: a store recorded the message before the work. After a failure it
+// A store recorded the message before the work. After a failure it
 // treated the redelivery as a duplicate, and the message was lost (watermill
 // Deduplicator; postel#129).
 func TestProcess_FailedThenRedelivered(t *testing.T) {
@@ -51,7 +51,7 @@ func TestProcess_FailedThenRedelivered(t *testing.T) {
 	require.Empty(t, b.Letters(t))
 }
 
-// Case D2: with a payload hash as the id, different messages with equal bodies
+// With a payload hash as the id, different messages with equal bodies
 // counted as duplicates (watermill Deduplicator).
 func TestProcess_EqualPayloadsAreTwoMessages(t *testing.T) {
 	t.Parallel()
@@ -67,7 +67,7 @@ func TestProcess_EqualPayloadsAreTwoMessages(t *testing.T) {
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
-// Case D3: the writes of failed attempts persisted, because the handler used a
+// The writes of failed attempts persisted, because the handler used a
 // separate transaction (watermill-sql default schema).
 func TestProcess_FailedAttemptRollsBack(t *testing.T) {
 	t.Parallel()
@@ -94,7 +94,7 @@ func TestProcess_FailedAttemptRollsBack(t *testing.T) {
 	require.Equal(t, int64(2), in.Stats().FailedAttempts)
 }
 
-// Case D4: after a failed statement, a transaction rejects all statements
+// After a failed statement, a transaction rejects all statements
 // (25P02). Consumers that retried inside it never recovered (watermill-sql;
 // apache/camel#9286).
 func TestProcess_HandlerContinuesAfterFailedStatement(t *testing.T) {
@@ -231,7 +231,7 @@ func TestProcess_Savepoint(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// Case D13: two subscribers shared one record of ids, and the second one never
+// Two subscribers shared one record of ids, and the second one never
 // saw the message (zuksmaq/messaging; efureev/go-outbox).
 func TestProcess_TwoConsumers(t *testing.T) {
 	t.Parallel()
@@ -378,7 +378,7 @@ func TestProcess_AfterCommitPanics(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// Case A5: a trigger dropped the claim's row, and the message was acknowledged as a
+// A trigger dropped the claim's row, and the message was acknowledged as a
 // duplicate. Every way into the engine returns an error instead.
 func TestNoRecord_ClaimIsDropped(t *testing.T) {
 	t.Parallel()
@@ -405,7 +405,7 @@ func TestNoRecord_ClaimIsDropped(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), msg, handler.Processed)
 }
 
-// Case A5: a trigger dropped the claim of a stored message, which then waited silently
+// A trigger dropped the claim of a stored message, which then waited silently
 // for lease after lease. The worker pauses with an error until the trigger is gone.
 func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 	t.Parallel()
@@ -422,7 +422,7 @@ func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 	require.Eventually(t, func() bool { return in.Stats().Processed == 1 }, deadline, tick)
 }
 
-// Case A5: a trigger dropped the row in the inbox, and the claim was committed
+// A trigger dropped the row in the inbox, and the claim was committed
 // without the message. Store and StoreAll write a dead letter.
 func TestNoRecord_StoredRowIsDropped(t *testing.T) {
 	t.Parallel()

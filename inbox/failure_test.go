@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case P2: the dead letter used the handler's expired context, so it was never
+// The dead letter used the handler's expired context, so it was never
 // written (watermill#636).
 func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 	require.Contains(t, strings.Join(letters[0].Errors, "\n"), "handler timeout after 20ms")
 }
 
-// Case P3: all attempts shared one deadline, so retries had no time left
+// All attempts shared one deadline, so retries had no time left
 // (watermill#467).
 func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 	t.Parallel()

@@ -452,7 +452,7 @@ func TestGate_OnlyDuplicates(t *testing.T) {
 	require.False(t, in.Stats().Paused)
 }
 
-// Case C11: in light traffic, a dependency answered 500 to one message only. Its own failures
+// In light traffic, a dependency answered 500 to one message only. Its own failures
 // opened the breaker and were refunded each time, so it never became a dead letter.
 func TestGate_PoisonInLightTraffic(t *testing.T) {
 	t.Parallel()

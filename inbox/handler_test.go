@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-// Case C22: a handler changed its message and failed. The retry, the dead letter and the
+// A handler changed its message and failed. The retry, the dead letter and the
 // caller then had the changed message.
 func TestHandler_ChangesItsMessage(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ func TestHandler_ChangesItsMessage(t *testing.T) {
 	}
 }
 
-// Case C22: a handler registered a callback in a savepoint and rolled that back. The
+// A handler registered a callback in a savepoint and rolled that back. The
 // callback ran, and announced a write that did not exist.
 func TestHandler_AfterCommitInASavepoint(t *testing.T) {
 	t.Parallel()
@@ -124,7 +124,7 @@ func (b *testBundle) awaitSlowStatement(ctx context.Context, pid uint32) error {
 	})
 }
 
-// Case C23: a goroutine of a handler still used the transaction after the handler had
+// A goroutine of a handler still used the transaction after the handler had
 // returned, and the engine's rollback killed the process. The attempt fails, and other messages go on.
 func TestHandler_GoroutineOutlivesIt(t *testing.T) {
 	t.Parallel()
@@ -209,7 +209,7 @@ func TestHandler_GoroutineOutlivesIt(t *testing.T) {
 	}
 }
 
-// Case C23: goroutines of a handler send statements at the same time, and go on after it has
+// Goroutines of a handler send statements at the same time, and go on after it has
 // returned. Whatever the timing, each message has one effect or a dead letter.
 func TestHandler_GoroutinesShareTheTransaction(t *testing.T) {
 	t.Parallel()

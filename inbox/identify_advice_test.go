@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case E10: Kafka records have an unrelated header "id", or have no headers on a broker without topic ids.
+// Kafka records have an unrelated header "id", or have no headers on a broker without topic ids.
 // Their dead letters name the cause and point to Config.ID. A caller's own loop can lack positions on any broker.
 func TestIDs_Advice(t *testing.T) {
 	t.Parallel()

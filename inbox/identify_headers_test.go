@@ -92,7 +92,7 @@ func refuseForGood(context.Context, pgx.Tx, *handler.Message) error {
 	return handler.Permanent(errors.New("refused"))
 }
 
-// Case M1: ten records without an id all had the reference number "R-", and shared one invoice.
+// Ten records without an id all had the reference number "R-", and shared one invoice.
 // Each has its own number, whether it is delivered, stored, replayed or part of a batch.
 func TestMissingID_CallsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
@@ -144,7 +144,7 @@ func TestMissingID_CallsHaveTheClaimedID(t *testing.T) {
 	}
 }
 
-// Case M1: the log named no message if its producer had sent no id. It has the claimed id.
+// The log named no message if its producer had sent no id. It has the claimed id.
 func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
 
@@ -160,7 +160,7 @@ func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 	require.Contains(t, ofHandler.String(), want)
 }
 
-// Case M1: the events of a record without an id named no cause. They name the claimed id.
+// The events of a record without an id named no cause. They name the claimed id.
 func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
 
@@ -174,7 +174,7 @@ func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM outbox JOIN processed_messages ON causation_id = message_id::text AND correlation_id = causation_id`))
 }
 
-// Case M2: a stream processor appended each line's id to the id of its order, and a second line
+// A stream processor appended each line's id to the id of its order, and a second line
 // was silently a duplicate. Each further line is a dead letter, and true copies stay quiet.
 func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 	t.Parallel()
@@ -217,7 +217,7 @@ func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 	}
 }
 
-// Case M2: only the header that gives the id can make it ambiguous. The two records arrive
+// Only the header that gives the id can make it ambiguous. The two records arrive
 // together, so one may wait for the other in the process.
 func TestRepeatedID_Headers(t *testing.T) {
 	t.Parallel()
@@ -253,7 +253,7 @@ func TestRepeatedID_Headers(t *testing.T) {
 	}
 }
 
-// Case M5: Spring Cloud Function wrote an event twice with the prefix "ce-", and both records took
+// Spring Cloud Function wrote an event twice with the prefix "ce-", and both records took
 // effect. The second is a duplicate. So is the first for a process that knows only its position.
 func TestDashedEvent_HasOneEffect(t *testing.T) {
 	t.Parallel()
@@ -278,7 +278,7 @@ func TestDashedEvent_HasOneEffect(t *testing.T) {
 	}
 }
 
-// Case M5: a consumer has recorded a message without reading its "ce-" headers. The redelivery
+// A consumer has recorded a message without reading its "ce-" headers. The redelivery
 // is a duplicate under each config, although the fingerprint includes the type.
 func TestDashedEvent_KeepsRecordedIdentity(t *testing.T) {
 	t.Parallel()
@@ -308,7 +308,7 @@ func TestDashedEvent_KeepsRecordedIdentity(t *testing.T) {
 	}
 }
 
-// Case M5: "ce-" headers must not turn different messages into copies, or into dead letters.
+// "ce-" headers must not turn different messages into copies, or into dead letters.
 func TestDashedEvent_DifferentMessages(t *testing.T) {
 	t.Parallel()
 
@@ -331,7 +331,7 @@ func TestDashedEvent_DifferentMessages(t *testing.T) {
 	requireProcessedAs(t, in, atReusedOffset, handler.Mismatch)
 }
 
-// Case M5: an event became a dead letter, because its id had another payload. A process that knows
+// An event became a dead letter, because its id had another payload. A process that knows
 // only its position must not run the redelivery, or a replay would be its second effect.
 func TestDashedEvent_MismatchIsRecordedByPosition(t *testing.T) {
 	t.Parallel()
@@ -367,7 +367,7 @@ func (b *testBundle) interruptAfterCall(t *testing.T, msg *handler.Message, invo
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-// Case M5: a rebalance interrupts an event after its call. A process that knows only
+// A rebalance interrupts an event after its call. A process that knows only
 // its position must not call again under another key.
 func TestDashedEvent_InterruptedAfterCall(t *testing.T) {
 	t.Parallel()
@@ -384,7 +384,7 @@ func TestDashedEvent_InterruptedAfterCall(t *testing.T) {
 	require.Equal(t, map[string]int{"R-/shop+a": 1, "R-/shop+b": 1}, invoices)
 }
 
-// Case M5: a rebalance interrupts an event after a call inside its handler, so the record of its position
+// A rebalance interrupts an event after a call inside its handler, so the record of its position
 // rolls back. A process that knows only the position must not call again under another key.
 func TestDashedEvent_CallInsideTheHandler(t *testing.T) {
 	t.Parallel()

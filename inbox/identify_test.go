@@ -32,7 +32,7 @@ func badIDs() map[string]string {
 	}
 }
 
-// Case D8: messages without a usable id were handled without deduplication, or
+// Messages without a usable id were handled without deduplication, or
 // redelivered forever (DBOS py#759; watermill#184).
 func TestIDs_Unusable(t *testing.T) {
 	t.Parallel()
@@ -124,7 +124,7 @@ func asRedelivery(msg *handler.Message) *handler.Message {
 	return &again
 }
 
-// Case C3: two messages without an id had the same body, and the second was acknowledged as a copy.
+// Two messages without an id had the same body, and the second was acknowledged as a copy.
 // Each gets its own dead letter, unless it is a redelivery and an open letter has its content.
 func TestIDs_SameBodyWithoutID(t *testing.T) {
 	t.Parallel()
@@ -168,7 +168,7 @@ func TestIDs_SameBodyWithoutID(t *testing.T) {
 	}
 }
 
-// Case C3: a restart marked two prefetched messages without an id as redelivered. They differed
+// A restart marked two prefetched messages without an id as redelivered. They differed
 // only in routing key or correlation id, and the second was acknowledged as a copy.
 func TestIDs_SameBodyWithoutIDOrType(t *testing.T) {
 	t.Parallel()
@@ -189,7 +189,7 @@ func TestIDs_SameBodyWithoutIDOrType(t *testing.T) {
 	requireOutcome(t, in, seat("seat.\x00", ""), handler.Dead)
 }
 
-// Case C3: a truncated log used an offset again, for another record with an unusable id.
+// A truncated log used an offset again, for another record with an unusable id.
 // That record was counted as a copy of the first.
 func TestIDs_UnusableAtAReusedPosition(t *testing.T) {
 	t.Parallel()
@@ -261,7 +261,7 @@ func TestProcess_NilUUID(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), &handler.Message{ID: "new", AliasID: nilUUID}, handler.Processed)
 }
 
-// Case A14: the application's role may neither delete records nor read calls.
+// The application's role may neither delete records nor read calls.
 // A message with two ids and the owner of its second id are both handled.
 func TestAlias_NeedsNoOptionalRights(t *testing.T) {
 	t.Parallel()
@@ -295,7 +295,7 @@ func requireProcessedAs(t *testing.T, in *inbox.Inbox, msg *handler.Message, wan
 	require.Equal(t, want, outcome)
 }
 
-// Case B1: records without an id all became dead letters. Each is handled once
+// Records without an id all became dead letters. Each is handled once
 // under its position, and the consumer warns once.
 func TestMissingID_HandledByPosition(t *testing.T) {
 	t.Parallel()
@@ -315,7 +315,7 @@ func TestMissingID_HandledByPosition(t *testing.T) {
 	requireProcessedAs(t, in, reused, handler.Mismatch)
 }
 
-// Case B1: during a deploy, one process dead-letters records without an id and
+// During a deploy, one process dead-letters records without an id and
 // another handles them. Both claim the same id, so a replay adds no second effect.
 func TestMissingID_BesideDeadLetters(t *testing.T) {
 	t.Parallel()
@@ -405,7 +405,7 @@ func TestProcess_ComparesStablePart(t *testing.T) {
 	require.Equal(t, handler.Mismatch, process(`{"amount":2,"pending":1}`, `{"amount":2}`))
 }
 
-// Case D12: a known id with a different payload counted as a duplicate, and a
+// A known id with a different payload counted as a duplicate, and a
 // second payment was lost (powertools-lambda-typescript#1502).
 func TestProcess_SameIDOtherPayload(t *testing.T) {
 	t.Parallel()
@@ -515,7 +515,7 @@ func TestProcess_SameIDOtherPayload(t *testing.T) {
 	})
 }
 
-// Case B13: one event arrives in two shapes, each at another process. The second shape
+// One event arrives in two shapes, each at another process. The second shape
 // is a duplicate, but a changed payload of the same shape is a mismatch.
 func TestVariants(t *testing.T) {
 	t.Parallel()
@@ -557,7 +557,7 @@ func TestVariants(t *testing.T) {
 	require.Equal(t, 8, b.Count(t, `SELECT count(*) FROM processed_messages WHERE fingerprint = $1 AND message_id = message_id(message_text)`, dedup.Fingerprint("", []byte("a"))))
 }
 
-// Case B10: a consumer has recorded structured CloudEvents by Config.ID or by position.
+// A consumer has recorded structured CloudEvents by Config.ID or by position.
 // A copy from a source that unwraps such events is still a duplicate.
 func TestEnvelope_KeepsRecordedIdentity(t *testing.T) {
 	t.Parallel()
@@ -593,7 +593,7 @@ func cloudRecord(unwrap bool) *handler.Message {
 	return msg
 }
 
-// Case B10: the previous release dead-letters a structured CloudEvent under a surrogate id.
+// The previous release dead-letters a structured CloudEvent under a surrogate id.
 // Whichever release gets the record first, it has one effect, with the event's data.
 func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
 	t.Parallel()

@@ -47,7 +47,7 @@ func openDe8d662(t *testing.T) *testBundle {
 	return b
 }
 
-// Case M5: de8d662 has handled, stored and dead-lettered events by their positions.
+// Release de8d662 has handled, stored and dead-lettered events by their positions.
 // None of their redeliveries takes effect, and the waiting ones finish once.
 func TestDe8d662_DashedEvents(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestDe8d662_DashedEvents(t *testing.T) {
 	require.Equal(t, []int{0, 1, 1}, []int{b.Effects(t, "/shop process"), b.Effects(t, "/shop store"), b.Effects(t, "/shop fail")})
 }
 
-// Case M1: de8d662 died after calls under the key "R-", for a record without an id and for one
+// Release de8d662 died after calls under the key "R-", for a record without an id and for one
 // with "ce-" headers. Both calls keep that key, so the provider gets no further invoice.
 func TestDe8d662_CallsKeepTheirKeys(t *testing.T) {
 	t.Parallel()
@@ -94,7 +94,7 @@ func TestDe8d662_CallsKeepTheirKeys(t *testing.T) {
 	}
 }
 
-// Case M2: a record of de8d662 does not say which line of the order was handled.
+// A record of de8d662 does not say which line of the order was handled.
 // No line runs again, and none is dropped.
 func TestDe8d662_RepeatedIDs(t *testing.T) {
 	t.Parallel()

@@ -44,7 +44,7 @@ func (s checkedElsewhere) Run(ctx context.Context, sink handler.Sink) error {
 	return nil
 }
 
-// Case F6: after a failover, messages in memory ran before anything had looked for lost commits.
+// After a failover, messages in memory ran before anything had looked for lost commits.
 // They overtook the messages of the gap.
 func TestTracker_UncheckedServer(t *testing.T) {
 	t.Parallel()

@@ -196,7 +196,7 @@ func resendCases() []resendCase {
 	return cases
 }
 
-// Case F6: a restore removed messages that RabbitMQ or a webhook's sender had seen acknowledged.
+// A restore removed messages that RabbitMQ or a webhook's sender had seen acknowledged.
 // The consumer continued without a word, so no operator had them sent again.
 //
 // All consumers share one restart and one restore, so the subtests run in order.

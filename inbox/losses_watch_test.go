@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case M6: only the worker's poll looked for lost commits, and a paused consumer does not poll.
+// Only the worker's poll looked for lost commits, and a paused consumer does not poll.
 // Webhooks that it had stored were lost in a restore, and the next deploy removed the only proof.
 func TestLossWatch_WithoutWork(t *testing.T) {
 	t.Parallel()
@@ -84,7 +84,7 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 	})
 }
 
-// Case M9: a dump was loaded into a running server. A server was known only by its start time,
+// A dump was loaded into a running server. A server was known only by its start time,
 // so the process never looked for the messages that it had acknowledged.
 func TestLossWatch_TableReplaced(t *testing.T) {
 	t.Parallel()

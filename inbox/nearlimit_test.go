@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case C2: a message had to follow a stored one of its key, but a short outage kept it out of the inbox.
+// A message had to follow a stored one of its key, but a short outage kept it out of the inbox.
 // It then joined a batch with the plan to be stored, and the process panicked.
 func TestNearLimit_FollowerIsNotBatched(t *testing.T) {
 	t.Parallel()

@@ -127,7 +127,7 @@ func (s *sequence) ofKeys(t *testing.T) map[string][]string {
 	return seen
 }
 
-// Case U1: a dead letter replayed concurrently from two tabs and in bulk has
+// A dead letter replayed concurrently from two tabs and in bulk has
 // one effect (ServiceControl#4797). Two workers run, and another operator calls
 // Inbox.Replay.
 func TestReplay_FromTwoTabs(t *testing.T) {
@@ -585,7 +585,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 	})
 }
 
-// Case E7: a message with two ids had handled the content of a mismatch, and left an alias
+// A message with two ids had handled the content of a mismatch, and left an alias
 // under its id. Each discard of that letter failed with "a replay was faster".
 func TestDiscard_MismatchBehindAnAlias(t *testing.T) {
 	t.Parallel()

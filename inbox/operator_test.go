@@ -288,7 +288,7 @@ func TestRunNow_IsHandled(t *testing.T) {
 	require.Equal(t, []string{"a1", "a2", "a3"}, h.seen(t))
 }
 
-// Case B2: long retries can block an ordered key for hours. After 5 minutes a warning
+// Long retries can block an ordered key for hours. After 5 minutes a warning
 // and Stats name the key, also in a consumer that started later.
 func TestBlockedKeys(t *testing.T) {
 	t.Parallel()

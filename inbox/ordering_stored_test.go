@@ -22,7 +22,7 @@ func (b *testBundle) ofOneKey(n int) (msgs []*handler.Message, ids []string) {
 	return msgs, ids
 }
 
-// Case C13: a worker with PerKey stopped and released the messages that it had prefetched.
+// A worker with PerKey stopped and released the messages that it had prefetched.
 // After the restart they ran behind the other messages of their key, and shuffled.
 func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 	t.Parallel()
@@ -74,7 +74,7 @@ func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 	}
 }
 
-// Case C13: a worker stopped while it passed prefetched messages to the engine.
+// A worker stopped while it passed prefetched messages to the engine.
 // The engine refused some at random, and ran later ones of their key.
 func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	t.Parallel()
@@ -103,7 +103,7 @@ func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	require.Equal(t, want, s.seen(t))
 }
 
-// Case C13: StoreAll gave all its messages the same time, so workers took them in the order
+// StoreAll gave all its messages the same time, so workers took them in the order
 // of their places on disk. After a vacuum, that is not the order stored.
 func TestPerKey_StoredOrderIgnoresThePlaceOnDisk(t *testing.T) {
 	t.Parallel()

@@ -71,7 +71,7 @@ func (s *sequence) seen(t *testing.T) []string {
 	return ids
 }
 
-// Case P7: a poison message blocks its ordered key, while other keys continue.
+// A poison message blocks its ordered key, while other keys continue.
 // Replaying or discarding it releases its successors in order (Axon sequenced
 // dead letters).
 func TestStrict_PoisonAtTheHead(t *testing.T) {

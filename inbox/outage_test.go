@@ -51,7 +51,7 @@ func (b *testBundle) through(t *testing.T, params string) (*faultproxy.Proxy, *p
 	return proxy, pool
 }
 
-// Case D7: COMMIT reached the server, but its reply was lost. Assuming failure
+// COMMIT reached the server, but its reply was lost. Assuming failure
 // doubled the effect; assuming success could lose it (pgx#1223).
 func TestFault_CommitAnswerLost(t *testing.T) {
 	t.Parallel()
@@ -248,7 +248,7 @@ func TestFault_TableGoneWhileRunning(t *testing.T) {
 	require.Len(t, b.Letters(t), 2)
 }
 
-// Case A2: a locked table looked healthy to the probe. It is an outage: intake pauses
+// A locked table looked healthy to the probe. It is an outage: intake pauses
 // and no attempt is spent.
 func TestProbe_LockedTable(t *testing.T) {
 	t.Parallel()
@@ -281,7 +281,7 @@ func TestProbe_LockedTable(t *testing.T) {
 	}
 }
 
-// Case A2: without its synchronous standby the server answered no COMMIT, but a probe
+// Without its synchronous standby the server answered no COMMIT, but a probe
 // that rolled back looked healthy. The message stays unacknowledged until a COMMIT is confirmed.
 func TestProbe_MissingSynchronousStandby(t *testing.T) {
 	t.Parallel()
@@ -352,7 +352,7 @@ func (b *testBundle) failsAtCommit(t *testing.T) (repair func()) {
 	return b.trigger(t, `CONSTRAINT TRIGGER full_disk AFTER INSERT ON effects INITIALLY DEFERRED`, `RAISE 'tablespace is full' USING ERRCODE = 'disk_full'`)
 }
 
-// Case A2: the server ended a handler's idle session before every COMMIT, and
+// The server ended a handler's idle session before every COMMIT, and
 // the message ran forever. It becomes a dead letter, and its key continues.
 func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	t.Parallel()
@@ -376,7 +376,7 @@ func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	require.Zero(t, b.Effects(t, "idle"))
 }
 
-// Case A2: Process reported an outage for one message, and its caller
+// Process reported an outage for one message, and its caller
 // redelivered it forever. The repeats of all calls count together.
 func TestStalled_CallerRepeats(t *testing.T) {
 	t.Parallel()
@@ -394,7 +394,7 @@ func TestStalled_CallerRepeats(t *testing.T) {
 	require.GreaterOrEqual(t, len(b.Events.Kinds(inbox.Handled)), 3*20)
 }
 
-// Case A2: a handler answered "in flight" every time, and its message waited for
+// A handler answered "in flight" every time, and its message waited for
 // ever. It becomes a dead letter.
 func TestStalled_AlwaysInFlight(t *testing.T) {
 	t.Parallel()
@@ -409,7 +409,7 @@ func TestStalled_AlwaysInFlight(t *testing.T) {
 	b.onlyLetter(t, "export is running")
 }
 
-// Case A2: every COMMIT fails while the probe succeeds. Intake pauses, the log names
+// Every COMMIT fails while the probe succeeds. Intake pauses, the log names
 // the statement, and no message spends an attempt.
 func TestStalled_ManyInARow(t *testing.T) {
 	t.Parallel()
@@ -431,7 +431,7 @@ func TestStalled_ManyInARow(t *testing.T) {
 	require.Zero(t, in.Stats().FailedAttempts)
 }
 
-// Case A2: a forgotten session held a message, which waited without a log line. The
+// A forgotten session held a message, which waited without a log line. The
 // log names the session, and the message is handled when the session ends.
 func TestStalled_HeldByAnotherSession(t *testing.T) {
 	t.Parallel()
@@ -463,7 +463,7 @@ func TestStalled_HeldByAnotherSession(t *testing.T) {
 	}
 }
 
-// Case A2: the database refused one dead letter every time, and only a warning said
+// The database refused one dead letter every time, and only a warning said
 // so. An error names the message, which stays unacknowledged until it can be written.
 func TestStalled_DeadLetterIsRefused(t *testing.T) {
 	t.Parallel()
@@ -478,7 +478,7 @@ func TestStalled_DeadLetterIsRefused(t *testing.T) {
 	b.onlyLetter(t, "too large")
 }
 
-// Case A2: stalling messages filled a worker's window and looked like a common fault.
+// Stalling messages filled a worker's window and looked like a common fault.
 // The healthy message behind them is handled.
 func TestStalled_HealthyMessageBehindMany(t *testing.T) {
 	t.Parallel()
@@ -500,7 +500,7 @@ func TestStalled_HealthyMessageBehindMany(t *testing.T) {
 	require.Eventually(t, func() bool { return in.Stats().Processed == 1 }, 3*deadline, tick)
 }
 
-// Case A2: a trigger kept a handled message in the inbox, which ran again silently
+// A trigger kept a handled message in the inbox, which ran again silently
 // with every lease. The log names the cause, and the repeats count.
 func TestStalled_RowStaysInTheInbox(t *testing.T) {
 	t.Parallel()
@@ -521,7 +521,7 @@ func TestStalled_RowStaysInTheInbox(t *testing.T) {
 	}
 }
 
-// Case E2: the table of records was locked, and ProcessBatch got 60 messages.
+// The table of records was locked, and ProcessBatch got 60 messages.
 // Each waited for its own timeouts, so the call took more than nine minutes.
 func TestFault_WaitingCallersShareAnOutage(t *testing.T) {
 	t.Parallel()
@@ -576,7 +576,7 @@ func TestFault_WaitingCallersShareAnOutage(t *testing.T) {
 	}
 }
 
-// Case F9: the handler's table could not grow, while the probe found free pages.
+// The handler's table could not grow, while the probe found free pages.
 // Each message used its attempts on the full disk.
 func TestFault_DiskFullInTheHandler(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ func (b *testBundle) partitionByHash(t *testing.T) {
 	}
 }
 
-// Case V4: the records were partitioned by hash, and every purge failed. A position repeats
+// The records were partitioned by hash, and every purge failed. A position repeats
 // in each partition, so the purge must not take the record of a neighbour along.
 func TestPartitions_Purge(t *testing.T) {
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestPartitions_Purge(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(doctor.SharedSchema(t.Context(), b.Pool, b.Schema)), "records_")
 }
 
-// Case V4: on records that are partitioned by hash, each way to accept a message finds
+// On records that are partitioned by hash, each way to accept a message finds
 // its copy. A restore of the table is still noticed as lost commits.
 func TestPartitions_Claims(t *testing.T) {
 	t.Parallel()
@@ -81,7 +81,7 @@ func TestPartitions_Claims(t *testing.T) {
 	w.requireSpan(t, lostAt, lostAt)
 }
 
-// Case V5: the records were partitioned by time, so their key had to include the time.
+// The records were partitioned by time, so their key had to include the time.
 // Every claim failed, and the consumer reported an outage for ever.
 func TestPartitions_ByTimeAreRefused(t *testing.T) {
 	t.Parallel()

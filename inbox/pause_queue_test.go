@@ -35,7 +35,7 @@ func (*pauseDeadlines) TraceAcquireEnd(context.Context, *pgxpool.Pool, pgxpool.T
 
 func (*pauseDeadlines) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// Case V3: Hundreds of consumers queue at one pool. A read of the pause had spent its time in
+// Hundreds of consumers queue at one pool. A read of the pause had spent its time in
 // that queue, so it was cancelled at once, and pgx closed the connection.
 func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ func (b *testBundle) storedPause(t *testing.T) consumerpause.State {
 	return state
 }
 
-// Case M8: an operator paused a bad release, and restored the database to before the pause.
+// An operator paused a bad release, and restored the database to before the pause.
 // The process took the missing pause for a resume, and the bad release ran again.
 func TestPause_SurvivesARestore(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 	}
 }
 
-// Case M8: a deploy follows the restore before the process has read its pause again.
+// A deploy follows the restore before the process has read its pause again.
 func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 	t.Parallel()
 

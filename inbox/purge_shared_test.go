@@ -42,7 +42,7 @@ func (b *testBundle) purgeStates(t *testing.T) []string {
 	return states
 }
 
-// Case V2: the purge of each consumer read the whole table. Now a consumer's turn leaves
+// The purge of each consumer read the whole table. Now a consumer's turn leaves
 // a request, and one scan serves all requests, each with its own retention.
 func TestPurge_OneScanServesAll(t *testing.T) {
 	t.Parallel()
@@ -76,7 +76,7 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 	require.Zero(t, turns["short"](), "a consumer that was served does not scan at its next turn")
 }
 
-// Case V2: a request holds the cutoff of the process that purges. Another process of that
+// A request holds the cutoff of the process that purges. Another process of that
 // consumer starts with a shorter retention, which must not reach the scan.
 func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	t.Parallel()

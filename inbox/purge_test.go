@@ -191,7 +191,7 @@ func (b *testBundle) purgeRecords(t *testing.T) int {
 	return b.Count(t, `SELECT count(*) FROM processed_messages`)
 }
 
-// Case C15: a mismatch was replayed on day 13, and the record of its reused id was purged on
+// A mismatch was replayed on day 13, and the record of its reused id was purged on
 // day 15. A copy of the mismatch then took effect again.
 func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 	t.Parallel()
@@ -258,7 +258,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 	}
 }
 
-// Case C15: the replay of a mismatch made a call and failed. The purge deleted the call
+// The replay of a mismatch made a call and failed. The purge deleted the call
 // although the letter was open, so the next replay could repeat it.
 func TestPurge_KeepsTheCallsOfAFailedMismatch(t *testing.T) {
 	t.Parallel()
@@ -273,7 +273,7 @@ func TestPurge_KeepsTheCallsOfAFailedMismatch(t *testing.T) {
 	require.Equal(t, 2, b.purgeRecords(t), "calls stay as long as their record")
 }
 
-// Case C15: a message with two ids was replayed on day 13, and its alias was purged on day 15.
+// A message with two ids was replayed on day 13, and its alias was purged on day 15.
 // A resend with a new property then took effect again, instead of going to an operator.
 func TestPurge_KeepsTheAliasOfAReplay(t *testing.T) {
 	t.Parallel()

@@ -278,7 +278,7 @@ func orderID(msg *handler.Message) (string, error) {
 	return order, nil
 }
 
-// Case C14: a team set Config.ID because of a dead letter, and the producer sent the message
+// A team set Config.ID because of a dead letter, and the producer sent the message
 // again. The replay of the letter then added a second effect.
 func TestReplay_AfterTheIDChanged(t *testing.T) {
 	t.Parallel()
@@ -325,7 +325,7 @@ func TestReplay_AfterTheIDChanged(t *testing.T) {
 	}
 }
 
-// Case C14: a replay fails after its Prepare has called a provider. A resent copy must not
+// A replay fails after its Prepare has called a provider. A resent copy must not
 // call again under its own id, and the next replay must still run.
 func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	t.Parallel()
@@ -346,7 +346,7 @@ func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, ""))
 }
 
-// Case C14: the message that arrived under the new id has other content than the dead letter.
+// The message that arrived under the new id has other content than the dead letter.
 // The operator learns that from the first replay, and decides with a second one.
 func TestReplay_NewIDHasOtherContent(t *testing.T) {
 	t.Parallel()
@@ -367,7 +367,7 @@ func TestReplay_NewIDHasOtherContent(t *testing.T) {
 	require.Equal(t, 2, b.Effects(t, ""))
 }
 
-// Case C14: a replay ran beside another message with its new id, whose record was then purged.
+// A replay ran beside another message with its new id, whose record was then purged.
 // A copy that arrived two days after the replay took effect again.
 func TestReplay_KeepsTheRecordOfATakenNewID(t *testing.T) {
 	t.Parallel()
@@ -388,7 +388,7 @@ func TestReplay_KeepsTheRecordOfATakenNewID(t *testing.T) {
 	require.Equal(t, 2, b.Effects(t, ""))
 }
 
-// Case C14: a dead letter has neither the stable part of a webhook nor the payload before an edit.
+// A dead letter has neither the stable part of a webhook nor the payload before an edit.
 // A copy that followed the replay became a mismatch, and the replay of that doubled the effect.
 func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 	t.Parallel()
@@ -421,7 +421,7 @@ func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 	}
 }
 
-// Case C14: two letters hold one message, and an operator discards the one that has the new id.
+// Two letters hold one message, and an operator discards the one that has the new id.
 // The replay of the other must run, or the message would be lost.
 func TestReplay_NewIDOfADiscardedCopy(t *testing.T) {
 	t.Parallel()

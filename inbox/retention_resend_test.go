@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case M4: an operator resends an event of Checkout.com after 89 days.
+// An operator resends an event of Checkout.com after 89 days.
 // Its record had been purged, so it ran again.
 func TestProviderRetention_ResendAfter89Days(t *testing.T) {
 	t.Parallel()

@@ -70,7 +70,7 @@ func (b *testBundle) delay(t *testing.T) time.Duration {
 	return delay
 }
 
-// Case P5: a long Retry-After was capped at the maximum backoff. A message
+// A long Retry-After was capped at the maximum backoff. A message
 // whose first attempt took over 15 minutes was silently dropped (backoff#159,
 // #188). Quick attempts and workers honour Retry-After, and its length does not
 // exhaust the message.
@@ -116,7 +116,7 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	}
 }
 
-// Case P5: a first attempt outlasted the whole retry schedule, so the message
+// A first attempt outlasted the whole retry schedule, so the message
 // was never retried (backoff#159, #188). The age of a message counts from its
 // first failure.
 func TestRetry_FirstAttemptLate(t *testing.T) {
@@ -136,7 +136,7 @@ func TestRetry_FirstAttemptLate(t *testing.T) {
 	require.Empty(t, b.Letters(t))
 }
 
-// Case P5: a waiting message reached its maximum age and was dropped without
+// A waiting message reached its maximum age and was dropped without
 // its scheduled attempt. Only a failed attempt can exhaust a message.
 func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 	t.Parallel()
@@ -171,7 +171,7 @@ func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 	}
 }
 
-// Case P6: 1000 messages failed together and were always retried together (AWS
+// 1000 messages failed together and were always retried together (AWS
 // on backoff and jitter). Retries spread over the whole interval, for both
 // sources and workers.
 func TestRetry_ManyAtOnceSpread(t *testing.T) {
@@ -299,7 +299,7 @@ func TestRetryOf(t *testing.T) {
 	}
 }
 
-// Case B2: a dependency that failed for two minutes turned messages into dead letters.
+// A dependency that failed for two minutes turned messages into dead letters.
 // The default retries last over an hour, also if the error asks for a short delay.
 func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 	t.Parallel()
@@ -369,7 +369,7 @@ func TestRetry_PartlyFilledStaysValid(t *testing.T) {
 	}
 }
 
-// Case B3: after 12 attempts on a long schedule, one different error exhausted
+// After 12 attempts on a long schedule, one different error exhausted
 // the message. Each schedule counts its own attempts and age, also when every
 // attempt has a new consumer.
 func TestRetryOf_CountsPerSchedule(t *testing.T) {

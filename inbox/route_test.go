@@ -483,7 +483,7 @@ func TestRoute_CalledInAHandler(t *testing.T) {
 	require.Equal(t, []string{"evt_1", "", "", "-"}, []string{e.CorrelationID, e.CausationID, e.Source, headerOf(e, handler.HeaderTraceparent)})
 }
 
-// Case A13: a dead message has a huge tracestate and more headers than AMQP can
+// A dead message has a huge tracestate and more headers than AMQP can
 // carry. Its event omits them and says so, and the dead letter keeps them.
 func TestRoute_OversizedHeaders(t *testing.T) {
 	t.Parallel()
@@ -513,7 +513,7 @@ func TestRoute_OversizedHeaders(t *testing.T) {
 	require.Equal(t, msg.Headers, b.Letters(t)[0].Message.Headers)
 }
 
-// Case C6: the event of a dead letter reaches a consumer and dies there too. It is kept as
+// The event of a dead letter reaches a consumer and dies there too. It is kept as
 // a dead letter, but neither that nor a failed replay gives another event.
 func TestRoute_RoutedLetterDies(t *testing.T) {
 	t.Parallel()

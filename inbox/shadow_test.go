@@ -65,7 +65,7 @@ func TestShadow(t *testing.T) {
 	}
 }
 
-// Case C16: shadow mode ran a message under a random id, although its own id was free.
+// Shadow mode ran a message under a random id, although its own id was free.
 // Its redelivery after that mode became a dead letter, whose replay doubled the effect.
 func TestShadow_RedeliveryAfterTheMode(t *testing.T) {
 	t.Parallel()

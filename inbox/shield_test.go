@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case P9: a panic killed the worker, or its stack was lost. A call of
+// A panic killed the worker, or its stack was lost. A call of
 // runtime.Goexit, such as FailNow in a handler, ended the message's goroutine.
 func TestFailure_PanicAndGoexit(t *testing.T) {
 	t.Parallel()

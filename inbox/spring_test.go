@@ -30,7 +30,7 @@ func fromSpring() *handler.Message {
 		"correlation-id", `"a\"b"`, "occurred-at", `"2026-01-02T03:04:05Z"`)
 }
 
-// Case E9: Spring Kafka writes every header in JSON quotes, and Mux skipped the message as an unknown type.
+// Spring Kafka writes every header in JSON quotes, and Mux skipped the message as an unknown type.
 // Prepare and the handler see the fields without quotes, and the record is the one that a release writes.
 func TestSpring_QuotedHeaders(t *testing.T) {
 	t.Parallel()

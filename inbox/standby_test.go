@@ -424,7 +424,7 @@ func (b *standbyBundle) testReadOnly(t *testing.T) {
 	})
 }
 
-// Case F2: a COMMIT was cancelled while the standby was unavailable, and then the standby was promoted.
+// A COMMIT was cancelled while the standby was unavailable, and then the standby was promoted.
 // The message had been acknowledged, and had no effect on the new primary.
 func TestFailover_CancelledCommit(t *testing.T) {
 	t.Parallel()

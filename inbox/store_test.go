@@ -53,7 +53,7 @@ func TestStore(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// Case H5: a copy had to wait for the running handler, and the provider treated
+// A copy had to wait for the running handler, and the provider treated
 // the delay as a failure. Store detects duplicates and mismatches of a stored
 // message without waiting.
 func TestStore_CopyWhileItsHandlerRuns(t *testing.T) {
@@ -274,7 +274,7 @@ func storeCopies(ctx context.Context, in *inbox.Inbox) func() map[handler.Outcom
 	}
 }
 
-// Case B15: 200 copies of a callback waited for the worker that handled the first, and
+// 200 copies of a callback waited for the worker that handled the first, and
 // occupied a pool of 4. A copy reads the committed record and waits for no lock.
 func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 	t.Parallel()
@@ -319,7 +319,7 @@ func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 	}
 }
 
-// Case B15: copies must wait while the first claim is uncommitted. They share one
+// Copies must wait while the first claim is uncommitted. They share one
 // connection, and one of them is stored if that claim rolls back.
 func TestStore_WaitingCopiesShareAConnection(t *testing.T) {
 	t.Parallel()
@@ -461,7 +461,7 @@ func TestRoom_MaxStored(t *testing.T) {
 	}
 }
 
-// Case E3: the first callers of StoreTx held all connections of the pool.
+// The first callers of StoreTx held all connections of the pool.
 // The start checks and the check for room needed one more, so all callers hung.
 func TestStoreTx_CallersHoldThePool(t *testing.T) {
 	t.Parallel()

@@ -134,7 +134,7 @@ func TestEnd_LeavesTheInbox(t *testing.T) {
 	}
 }
 
-// Case H6: the deletion of an order arrived before its last update, and the
+// The deletion of an order arrived before its last update, and the
 // update recreated the order (cashier-stripe#1759).
 func TestVersionGuard_DeletedBeforeUpdated(t *testing.T) {
 	t.Parallel()

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case N10: an operator's pause waited for its COMMIT, and so held the consumer's row.
+// An operator's pause waited for its COMMIT, and so held the consumer's row.
 // A process that wanted to record its settings there could not start.
 func TestStart_ConsumersRowIsLocked(t *testing.T) {
 	t.Parallel()
@@ -56,7 +56,7 @@ func TestStart_ConsumersRowIsLocked(t *testing.T) {
 	}
 }
 
-// Case N9: messages were stored while the database's clock was 8 hours fast.
+// Messages were stored while the database's clock was 8 hours fast.
 // After its correction they waited for 8 hours, and nothing reported them.
 func TestWorker_ClockWasFast(t *testing.T) {
 	t.Parallel()
@@ -85,7 +85,7 @@ func TestWorker_ClockWasFast(t *testing.T) {
 	testkit.Await(t, "the warning", func() bool { return log.Has("readied messages that are dated in the future") })
 }
 
-// Case N15: the disk of the handler's table was full, and Semel's tables had room.
+// The disk of the handler's table was full, and Semel's tables had room.
 // The log blamed a statement of the engine, and the operator's checks found nothing.
 func TestFault_DiskFullIsNamed(t *testing.T) {
 	t.Parallel()

@@ -279,7 +279,7 @@ func TestTooOld_ManyThroughProcess(t *testing.T) {
 	require.Equal(t, handler.Dead, outcome)
 }
 
-// Case B4: after a purge, messages with a timestamp of 0 or in seconds became dead
+// After a purge, messages with a timestamp of 0 or in seconds became dead
 // letters and paused the consumer. Such a time is unknown, for every source.
 func TestTooOld_ImplausibleTime(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Case A16: a handler ignored the error of a statement that pgx never sent, and the
+// A handler ignored the error of a statement that pgx never sent, and the
 // message counted as processed. Such a handler has failed, unless it rolled back to
 // a savepoint.
 func TestHandlerTx_IgnoredError(t *testing.T) {
@@ -96,7 +96,7 @@ func TestHandlerTx_IgnoredError(t *testing.T) {
 	}
 }
 
-// Case A16: a handler returned nil after its context had ended, without its
+// A handler returned nil after its context had ended, without its
 // last write. After a timeout the attempt fails; after the caller cancels, the
 // message must be redelivered.
 func TestHandlerTx_NilAfterTheContextEnded(t *testing.T) {
@@ -122,7 +122,7 @@ func TestHandlerTx_NilAfterTheContextEnded(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), message("evt_3"), handler.Processed)
 }
 
-// Case B7: in the mode simple_protocol, pgx reports an unsent batch with an untyped error.
+// In the mode simple_protocol, pgx reports an unsent batch with an untyped error.
 // A handler that ignores this error has failed, as in the other modes.
 func TestHandlerTx_UnsentBatchInTextModes(t *testing.T) {
 	t.Parallel()
@@ -173,7 +173,7 @@ func requireOutcome(t *testing.T, in *inbox.Inbox, msg *handler.Message, want ha
 	require.Equal(t, want, outcome)
 }
 
-// Case A6: a handler's script ended the transaction and began another one, and the
+// A handler's script ended the transaction and began another one, and the
 // engine committed that one. A rollback fails the attempt, and a commit makes a
 // dead letter at once.
 func TestSameTx_HandlerEndsTheTransaction(t *testing.T) {
@@ -258,7 +258,7 @@ func TestSameTx_BehindPgBouncer(t *testing.T) {
 	}
 }
 
-// Case A6: after a handler's ROLLBACK, its writes autocommitted in every
+// After a handler's ROLLBACK, its writes autocommitted in every
 // attempt. A later statement is refused, and a script that has committed is not
 // repeated.
 func TestSameTx_WritesAfterRollback(t *testing.T) {
@@ -276,7 +276,7 @@ func TestSameTx_WritesAfterRollback(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "script"))
 }
 
-// Case A6: a handler committed, and its dead letter could not be written at once. The
+// A handler committed, and its dead letter could not be written at once. The
 // next delivery writes it, instead of being a duplicate.
 func TestSameTx_CommitIsRemembered(t *testing.T) {
 	t.Parallel()
@@ -302,7 +302,7 @@ func (b *testBundle) trigger(t *testing.T, head, body string) (drop func()) {
 	return func() { b.Exec(t, `DROP FUNCTION `+name+` CASCADE`) }
 }
 
-// Case A3: a handler's role or search path made the engine's next statement fail,
+// A handler's role or search path made the engine's next statement fail,
 // which counted as an endless outage. The engine's statements use the pool's
 // settings, and the handler's deferred triggers keep the handler's.
 func TestConclude_HandlerChangesSettings(t *testing.T) {
@@ -330,7 +330,7 @@ func TestConclude_HandlerChangesSettings(t *testing.T) {
 	}
 }
 
-// Case A3: a handler made its transaction read-only, and the engine's next write
+// A handler made its transaction read-only, and the engine's next write
 // counted as an endless outage. PostgreSQL cannot undo that setting, so the attempt fails.
 func TestConclude_HandlerSetsReadOnly(t *testing.T) {
 	t.Parallel()
@@ -344,7 +344,7 @@ func TestConclude_HandlerSetsReadOnly(t *testing.T) {
 	require.Zero(t, b.Effects(t, "evt_1"))
 }
 
-// Case A3: a handler's SET without LOCAL stayed on the pooled connection and failed
+// A handler's SET without LOCAL stayed on the pooled connection and failed
 // every later claim. The engine replaces that connection.
 func TestConclude_HandlerChangesTheSession(t *testing.T) {
 	t.Parallel()

@@ -233,7 +233,7 @@ func openPool(t *testing.T, config *pgxpool.Config) *pgxpool.Pool {
 	return pool
 }
 
-// Case P1: crash detection must cost healthy messages nothing
+// Crash detection must cost healthy messages nothing
 // (pg-transactional-outbox; DBOS). The test counts statements on the wire, with
 // and without a suspect in progress.
 func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {

@@ -39,7 +39,7 @@ func (*pollCounter) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndD
 
 func (*pollCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// Case V3: Each idle consumer polled for messages and timers every second. With 200 tenants,
+// Each idle consumer polled for messages and timers every second. With 200 tenants,
 // planning those statements took a whole core of the database.
 func TestWork_AtRestOnlyGlances(t *testing.T) {
 	t.Parallel()

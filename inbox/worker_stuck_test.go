@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-// Case E7: in a rolling deploy, a process with Strict stored messages behind one that a process with PerKey was running.
+// In a rolling deploy, a process with Strict stored messages behind one that a process with PerKey was running.
 // That process readied no successor, and the key stalled for up to ten minutes.
 func TestOrdering_RollingDeploy(t *testing.T) {
 	t.Parallel()

@@ -117,7 +117,7 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	require.EqualValues(t, 1, runs.Load())
 }
 
-// Case K13: messages awaiting a retry were kept in memory, and a million of
+// Messages awaiting a retry were kept in memory, and a million of
 // them crashed the process (parallel-consumer#832). They wait in the database,
 // so a worker handles due messages without extra memory. SEMEL_TEST_WAITING
 // sets their number (make soak: a million).

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case C20: an operator restores an archive beside Debezium's slot, and Debezium
+// An operator restores an archive beside Debezium's slot, and Debezium
 // published the discarded events. Restore now refuses while such a slot exists.
 func TestRestore_BesideASlot(t *testing.T) {
 	t.Parallel()

@@ -63,7 +63,7 @@ func (b *testBundle) stored(t *testing.T, where string) map[string]string {
 
 const oldRows = `coalesce(o.published_at, o.discarded_at) < clock_timestamp() - interval '7 days'`
 
-// Case O10: an archiving purge finds pending and quarantined events among old
+// An archiving purge finds pending and quarantined events among old
 // ones, and leaves them. Each deleted event is archived once and can be
 // restored unchanged.
 func TestPurge_Archives(t *testing.T) {
@@ -167,7 +167,7 @@ func (f *faults) Read(ctx context.Context, name string) ([]byte, error) {
 	return f.DirectoryArchive.Read(ctx, name)
 }
 
-// Case O10: the archive fails at each of a purge's calls in turn. Nothing is
+// The archive fails at each of a purge's calls in turn. Nothing is
 // deleted, and the next purge resumes with the same events and object.
 func TestPurge_ArchiveFails(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,7 @@ func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: f(r), Header: http.Header{}, Body: http.NoBody, Request: r}, nil
 }
 
-// Case B14: an endpoint answers 404 during a deploy, and may be slow afterwards.
+// An endpoint answers 404 during a deploy, and may be slow afterwards.
 // The relay publishes every event, and by default gives each request 15 to 30 seconds.
 func TestRelay_EndpointIsDeployed(t *testing.T) {
 	t.Parallel()

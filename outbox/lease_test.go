@@ -44,7 +44,7 @@ func TestRelay_Takeover(t *testing.T) {
 	require.Equal(t, int64(8), query[int64](t, b, `SELECT min(epoch) FROM semel.relay_leases`))
 }
 
-// Case O3: the lease expires during a batch, and then the old owner resumes.
+// The lease expires during a batch, and then the old owner resumes.
 // Its results are rejected, counted and logged, and its remaining events are
 // not sent (langwatch#7037).
 func TestRelay_OldOwnerWakesUp(t *testing.T) {
@@ -185,7 +185,7 @@ func TestRelay_LogsItsWaitForOldLeases(t *testing.T) {
 	require.Len(t, log.Lines(waits), 1)
 }
 
-// Case N7: a database from pg_dump --schema-only has no lease rows, and the relay silently published
+// A database from pg_dump --schema-only has no lease rows, and the relay silently published
 // nothing. The log and the status report missing rows, and the relay resumes when they are back.
 func TestRelay_ReportsMissingLeaseRows(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case E15: no role may set the slot's start time, as on a managed server. The reader's
+// No role may set the slot's start time, as on a managed server. The reader's
 // connection then proves since when the slot exists.
 func TestMarkPublished_WithoutASuperuser(t *testing.T) {
 	t.Parallel()

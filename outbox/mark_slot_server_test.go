@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case C20: an event is written while the outbox is being added to the publication, so
+// An event is written while the outbox is being added to the publication, so
 // the slot never sends it. A server that records commit times shows that, and no event is marked.
 func TestMarkPublished_DuringAChangeOfThePublication(t *testing.T) {
 	t.Parallel()

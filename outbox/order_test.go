@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case O1: transaction A writes event 1 and stays open, B writes 2 and commits,
+// Transaction A writes event 1 and stays open, B writes 2 and commits,
 // the relay passes, A commits. A relay that remembers the last number it read
 // never publishes event 1 (kamu-cli#1398, eventuous#222).
 func TestRelay_LateCommit(t *testing.T) {
@@ -34,10 +34,10 @@ func TestRelay_LateCommit(t *testing.T) {
 	require.Len(t, p.messages(), 2)
 }
 
-// Case O2: two relays share one aggregate, and sends are slow or fail. With
+// Two relays share one aggregate, and sends are slow or fail. With
 // SKIP LOCKED, the second relay would send later events first
 // (kafkaflow-contrib#24).
-// Case O5: each event that does not fail is sent once.
+// Each event that does not fail is sent once.
 func TestRelay_TwoRelaysKeepOrder(t *testing.T) {
 	t.Parallel()
 

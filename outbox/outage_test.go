@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case O6: the broker stalls or reports an outage. A relay that publishes
+// The broker stalls or reports an outage. A relay that publishes
 // inside its read transaction holds locks and spends attempts meanwhile
 // (MassTransit#4299; sentry#67045). This relay does neither, and no event is
 // lost or reordered.
@@ -180,7 +180,7 @@ func TestRelay_BehindARefusedEvent(t *testing.T) {
 	require.NotContains(t, log.String(), "circuit breaker open")
 }
 
-// Case F9: the disk is full, so the relay can record nothing. No event uses an attempt, and all
+// The disk is full, so the relay can record nothing. No event uses an attempt, and all
 // are marked once there is room.
 func TestRelay_DiskFull(t *testing.T) {
 	t.Parallel()

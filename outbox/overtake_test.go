@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case O1: an event commits after the relay has passed its seq, and its
+// An event commits after the relay has passed its seq, and its
 // successor follows immediately. The successor must not be published first.
 func TestRelay_LateCommitKeepsOrder(t *testing.T) {
 	t.Parallel()

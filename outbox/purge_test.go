@@ -38,7 +38,7 @@ func (b *testBundle) counts(t *testing.T) map[string]int {
 	return counts
 }
 
-// Case O10: a purge finds pending and quarantined events among old ones. It
+// A purge finds pending and quarantined events among old ones. It
 // deletes only published and discarded events.
 func TestPurge(t *testing.T) {
 	t.Parallel()

@@ -208,7 +208,7 @@ func TestRelay_OneTakesThePurgeLease(t *testing.T) {
 	}
 }
 
-// Case O10: a relay's archive is temporarily unavailable, so nothing is
+// A relay's archive is temporarily unavailable, so nothing is
 // deleted. The error appears in Stats and once in the log, and purging resumes
 // when the archive returns.
 func TestRelay_Archives(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case O9: a backup or a report holds a snapshot while events are written. A
+// A backup or a report holds a snapshot while events are written. A
 // queue that depends on the oldest snapshot stalls (NikolayS/pgque), but the
 // relay publishes in order. Published rows cannot be vacuumed meanwhile; `make
 // bench` measures that cost (relay.held_snapshot).

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case O8: all events of one aggregate type fail because its exchange has no
+// All events of one aggregate type fail because its exchange has no
 // binding. Other types continue, and this type resumes after the repair.
 func TestRelay_OneTypeFails(t *testing.T) {
 	t.Parallel()
@@ -90,7 +90,7 @@ type limited struct {
 
 func (p limited) AtOnce() int { return p.atOnce }
 
-// Case O8: topic A is slow, topic B fast. B is not delayed by A
+// Topic A is slow, topic B fast. B is not delayed by A
 // (transaction-outbox#788).
 func TestRelay_SlowTopic(t *testing.T) {
 	t.Parallel()
@@ -134,7 +134,7 @@ func TestRelay_SlowTopic(t *testing.T) {
 	}
 }
 
-// Case O8: the slow topic's backlog exceeds the relay's memory limit. Later
+// The slow topic's backlog exceeds the relay's memory limit. Later
 // events of another topic are published whether the slow topic stalls or
 // advances. No event is lost or reordered.
 func TestRelay_SlowTopicWithALongBacklog(t *testing.T) {

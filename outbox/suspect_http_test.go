@@ -36,7 +36,7 @@ func endpoint(t *testing.T, status int) *webhook.Publisher {
 	return p
 }
 
-// Case A11: an HTTP endpoint fails several events in a row and accepts the later ones.
+// An HTTP endpoint fails several events in a row and accepts the later ones.
 // The good events are published, and the bad ones end in quarantine.
 func TestRelay_BadEventsOverHTTP(t *testing.T) {
 	t.Parallel()

@@ -40,7 +40,7 @@ func (b *testBundle) awaitQuarantined(t *testing.T, n int) {
 	}, deadline, tick, "%d events in quarantine", n)
 }
 
-// Case A11: so many events fail in a row that it looks like an outage, and one good
+// So many events fail in a row that it looks like an outage, and one good
 // aggregate follows. It passes them, and they end in quarantine without further traffic.
 func TestRelay_BadEventsInARow(t *testing.T) {
 	t.Parallel()
@@ -91,7 +91,7 @@ func (p allOrNothing) Publish(ctx context.Context, msgs []*handler.Message) []er
 	return p.recorder.Publish(ctx, msgs)
 }
 
-// Case A11: a publisher fails a whole batch because of one event. Only that event
+// A publisher fails a whole batch because of one event. Only that event
 // spends attempts and ends in quarantine.
 func TestRelay_BadEventFailsItsBatch(t *testing.T) {
 	t.Parallel()
@@ -107,7 +107,7 @@ func TestRelay_BadEventFailsItsBatch(t *testing.T) {
 	require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox WHERE published_at IS NOT NULL`))
 }
 
-// Case A11: the broker fails in the middle of a backlog, returns briefly, and fails
+// The broker fails in the middle of a backlog, returns briefly, and fails
 // again, each time for longer than MaxAge. No event spends an attempt.
 func TestRelay_OutageBeyondMaxAge(t *testing.T) {
 	t.Parallel()

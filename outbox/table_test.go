@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case A12: an operator replaces the outbox table or its sequence under a running
+// An operator replaces the outbox table or its sequence under a running
 // relay. The relay logs an error, and publishes again after the repair that it names.
 func TestRelay_TableReplaced(t *testing.T) {
 	t.Parallel()
@@ -68,7 +68,7 @@ func TestRelay_TableReplaced(t *testing.T) {
 	}
 }
 
-// Case C1: the outbox is replaced, and its new sequence has passed the reader's position
+// The outbox is replaced, and its new sequence has passed the reader's position
 // before the next read. The relay read on from that position, so an event was published
 // before the earlier ones of its aggregate.
 func TestRelay_NewSequencePassesTheReader(t *testing.T) {
@@ -129,7 +129,7 @@ func TestRelay_NewSequencePassesTheReader(t *testing.T) {
 	}
 }
 
-// Case F4: an operator lowers the sequence while the relay sends an event, and a new event gets
+// An operator lowers the sequence while the relay sends an event, and a new event gets
 // the same seq. The relay took it for the old one, and published its successor first.
 func TestRelay_SeqReusedAfterSetval(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case A13: a message has an oversized or malformed trace context, and its handler
+// A message has an oversized or malformed trace context, and its handler
 // writes an event. The event inherits only the valid part, within the limits of W3C.
 func TestWrite_TraceFromOutside(t *testing.T) {
 	t.Parallel()

@@ -41,7 +41,7 @@ func (b *testBundle) script(t *testing.T, from, to int) string {
 	return sql.String()
 }
 
-// Case C5: a migration waited without limit behind pg_dump, and all claims waited behind
+// A migration waited without limit behind pg_dump, and all claims waited behind
 // the migration. Now every migration has a lock_timeout, unless the session has its own.
 func TestMigrate_BoundsItsWaits(t *testing.T) {
 	t.Parallel()
@@ -74,7 +74,7 @@ func TestMigrate_BoundsItsWaits(t *testing.T) {
 	}
 }
 
-// Case C5: pg_dump runs during a migration from version 7. The migration gives up, and says why.
+// pg_dump runs during a migration from version 7. The migration gives up, and says why.
 func TestUp_BesideADump(t *testing.T) {
 	t.Parallel()
 
@@ -94,7 +94,7 @@ func TestUp_BesideADump(t *testing.T) {
 	}
 }
 
-// Case C5: a printed migration gives up, and psql continues with the next ones. They
+// A printed migration gives up, and psql continues with the next ones. They
 // refuse to run, or the schema would claim a version whose steps are missing.
 func TestPrint_StopsAfterAFailedMigration(t *testing.T) {
 	t.Parallel()

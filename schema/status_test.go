@@ -99,7 +99,7 @@ func TestCheck_WithoutPrivilege(t *testing.T) {
 	require.ErrorContains(t, schema.CheckAccess(t.Context(), b.pool, b.name, schema.Application), "table "+quoted+".consumers is missing")
 }
 
-// Case E13: row security hides the applied migrations from the service's role. Every
+// Row security hides the applied migrations from the service's role. Every
 // function names that cause, and none asks for a migration.
 func TestCheck_RowSecurity(t *testing.T) {
 	t.Parallel()
@@ -129,7 +129,7 @@ func TestCheck_RowSecurity(t *testing.T) {
 	require.NoError(t, schema.Check(t.Context(), service, b.name))
 }
 
-// Case E13: row security hides another table, so a relay would find no event. The
+// Row security hides another table, so a relay would find no event. The
 // check of the privileges names the table until a policy admits the role.
 func TestCheckAccess_RowSecurity(t *testing.T) {
 	t.Parallel()
@@ -187,7 +187,7 @@ func TestStatus(t *testing.T) {
 	require.Equal(t, []any{99, "from_the_future", 7}, []any{last.Version, last.Name, last.OldestBinary})
 }
 
-// Case N7: a database from pg_dump --schema-only has the tables without their rows. Check said
+// A database from pg_dump --schema-only has the tables without their rows. Check said
 // that it had no tables, and Up failed because they existed. Both name the cause and the remedy.
 func TestSchemaOnlyDump(t *testing.T) {
 	t.Parallel()

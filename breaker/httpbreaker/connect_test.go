@@ -243,7 +243,7 @@ func TestRoundTrip_CallerCancels(t *testing.T) {
 	}
 }
 
-// Case P4: a hundred callers use a host that is down. After three failed
+// A hundred callers use a host that is down. After three failed
 // requests, no further request reaches it.
 func TestRoundTrip_ManyAtOnce(t *testing.T) {
 	t.Parallel()

@@ -96,7 +96,7 @@ func TestCheck_Body(t *testing.T) {
 	require.False(t, body.closed)
 }
 
-// Case P5: Retry-After asks for one hour. The message waits that long, but the
+// Retry-After asks for one hour. The message waits that long, but the
 // breaker allows a trial after five minutes.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
@@ -117,7 +117,7 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-// Case E8: A provider limits the rate with 403, or reports a temporary 413 or 423, and sends Retry-After.
+// A provider limits the rate with 403, or reports a temporary 413 or 423, and sends Retry-After.
 // The message is retried after that time, and the credentials are not blamed.
 func TestRetryAfter_TemporaryRefusal(t *testing.T) {
 	t.Parallel()

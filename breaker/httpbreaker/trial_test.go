@@ -49,7 +49,7 @@ func TestTrial_BodyIsNeverClosed(t *testing.T) {
 	require.NoError(t, resp.Body.Close())
 }
 
-// Case P9: a base transport panics in a trial; the next one may try.
+// A base transport panics in a trial; the next one may try.
 func TestTrial_BasePanics(t *testing.T) {
 	t.Parallel()
 

@@ -96,7 +96,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 	}
 }
 
-// Case T1: two equal calls were resolved, one by the command and one in the console, and their
+// Two equal calls were resolved, one by the command and one in the console, and their
 // rows in the audit differed. Each action that both offer must record the same rows in both ways.
 func TestActions_SameAuditRowsInBothWays(t *testing.T) {
 	t.Parallel()

@@ -62,7 +62,7 @@ func (s *trap) semel(t *testing.T, variable string, args ...string) (output stri
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-// Case E12: An env file leaves quotes, a space or a carriage return around the connection string.
+// An env file leaves quotes, a space or a carriage return around the connection string.
 // The command reads the string, and does not dial the default server.
 func TestAddress_DatabaseIsRead(t *testing.T) {
 	t.Parallel()
@@ -79,7 +79,7 @@ func TestAddress_DatabaseIsRead(t *testing.T) {
 	require.Zero(t, s.dials.Load())
 }
 
-// Case E12: A broker's address has quotes, a carriage return or the scheme of another tool.
+// A broker's address has quotes, a carriage return or the scheme of another tool.
 // The relay starts with the address that was meant.
 func TestAddress_BrokerIsRead(t *testing.T) {
 	t.Parallel()
@@ -105,7 +105,7 @@ func TestAddress_BrokerIsRead(t *testing.T) {
 	}
 }
 
-// Case E12: An address has the form of another tool, or a password that is not escaped.
+// An address has the form of another tool, or a password that is not escaped.
 // The command refuses it before it connects, and does not print the password.
 func TestAddress_Refused(t *testing.T) {
 	t.Parallel()

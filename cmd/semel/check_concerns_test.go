@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/scenes"
 )
 
-// Cases G1, G2, G4 and G7: a plain check judges each incident, and the doctor reports the same concerns.
+// A plain check judges each incident, and the doctor reports the same concerns.
 func TestCheck_Scenes(t *testing.T) {
 	t.Parallel()
 
@@ -117,7 +117,7 @@ func TestCheck_LostConnectionHidesOnlyOnePart(t *testing.T) {
 	require.Equal(t, 1, strings.Count(unwrapped(output.String()), "cannot be read"), output.String())
 }
 
-// Case G2: the warning about a stopped consumer stays until an operator retires it.
+// The warning about a stopped consumer stays until an operator retires it.
 func TestConsumer_Retire(t *testing.T) {
 	t.Parallel()
 

@@ -87,7 +87,7 @@ func TestCompletion_HasNoEffect(t *testing.T) {
 	require.Contains(t, mustRun(t, db, "dlq", "list", "-json"), "[]")
 }
 
-// Case T7: After -state, the Tab key offered nothing, and the operator had to look up the help.
+// After -state, the Tab key offered nothing, and the operator had to look up the help.
 // It now offers each fixed value, in the forms in which the shells pass the word.
 func TestCompletion_Values(t *testing.T) {
 	t.Parallel()
@@ -117,7 +117,7 @@ func TestCompletion_Values(t *testing.T) {
 	}
 }
 
-// Case T7: An operator had to list the consumers and copy a name to pause one. The Tab key now
+// An operator had to list the consumers and copy a name to pause one. The Tab key now
 // offers the names, except those that a shell would interpret.
 func TestCompletion_Consumers(t *testing.T) {
 	t.Parallel()

@@ -121,7 +121,7 @@ func TestConsole_Header(t *testing.T) {
 	require.False(t, proxy.may("payload", "X-User", "vera"))
 }
 
-// Case N14: a proxy sent the name of its upstream as Host, and the manual did not expect the refusal.
+// A proxy sent the name of its upstream as Host, and the manual did not expect the refusal.
 func TestConsole_PublicURLKeepsTheGuard(t *testing.T) {
 	t.Parallel()
 

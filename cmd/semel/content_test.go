@@ -73,7 +73,7 @@ func TestShow_Encoded(t *testing.T) {
 	require.NoError(t, <-done)
 }
 
-// Case G12: "semel dlq show" printed 5 MB of text to the terminal.
+// "semel dlq show" printed 5 MB of text to the terminal.
 func TestShow_LongText(t *testing.T) {
 	t.Parallel()
 

@@ -32,7 +32,7 @@ func withSettings(t *testing.T, db *pgtest.DB, settings string) *pgtest.DB {
 	return other
 }
 
-// Case B7: with a German date style nothing started, and other output settings left messages unhandled.
+// With a German date style nothing started, and other output settings left messages unhandled.
 // A message passes the inbox, the dead letters, the ledger, the relay and the archive unchanged, in every query mode.
 func TestSessionSettings(t *testing.T) {
 	t.Parallel()

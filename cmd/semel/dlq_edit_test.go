@@ -39,7 +39,7 @@ func editFromInput(t *testing.T, s *shop, payload string, args ...string) result
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// Case G12: an empty file and invalid JSON were accepted without a word, and - was a file name.
+// An empty file and invalid JSON were accepted without a word, and - was a file name.
 func TestDLQ_EditWarns(t *testing.T) {
 	t.Parallel()
 

@@ -46,7 +46,7 @@ func TestDLQ_OneLetterHasNoRate(t *testing.T) {
 	require.Contains(t, mustRun(t, s.db, "dlq", "groups"), "Z, recent\n")
 }
 
-// Case T3: 30 letters died two minutes ago, and a try of five has just failed. The group was
+// 30 letters died two minutes ago, and a try of five has just failed. The group was
 // shown with "12.0 more a minute", although no letter was new.
 func TestDLQ_FailedTryIsNoGrowth(t *testing.T) {
 	t.Parallel()

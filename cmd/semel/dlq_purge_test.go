@@ -47,7 +47,7 @@ func TestDLQ_Purge(t *testing.T) {
 	require.Equal(t, "3 redacted", remaining())
 }
 
-// Case T7: The dry run did not say whether a purge would delete two letters or two million.
+// The dry run did not say whether a purge would delete two letters or two million.
 // It now counts them, and the purge that follows changes exactly as many.
 func TestDLQ_PurgeCountsInADryRun(t *testing.T) {
 	t.Parallel()

@@ -146,7 +146,7 @@ func TestDLQ_ReplayAfterRowWasDeleted(t *testing.T) {
 	require.Equal(t, []string{"p1"}, s.effects(t))
 }
 
-// Case U1: a dead letter is replayed from two tabs and by a bulk command at the
+// A dead letter is replayed from two tabs and by a bulk command at the
 // same time (ServiceControl#4797). Its effect happens once.
 func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	t.Parallel()

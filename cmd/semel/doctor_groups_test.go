@@ -23,7 +23,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case T6: one consumer takes Stripe's webhooks, and another reads Kafka in a group of another name.
+// One consumer takes Stripe's webhooks, and another reads Kafka in a group of another name.
 // The doctor said "committed no offsets" of both, and missed a topic that outlasts the ids.
 func TestDoctor_RecordedGroups(t *testing.T) {
 	t.Parallel()

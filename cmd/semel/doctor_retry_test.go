@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// Case B2: the doctor reported 24 hours for retries that ended within 31 seconds. It
+// The doctor reported 24 hours for retries that ended within 31 seconds. It
 // states the shortest and the longest time, and names the keys that retries block.
 func TestDoctor_RetryTimesAndBlockedKeys(t *testing.T) {
 	t.Parallel()

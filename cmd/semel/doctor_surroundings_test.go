@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// Case G10: two consumers on a pool of 4 could hold all its connections, and the doctor said "ok".
+// Two consumers on a pool of 4 could hold all its connections, and the doctor said "ok".
 func TestDoctor_SharedPool(t *testing.T) {
 	t.Parallel()
 
@@ -61,7 +61,7 @@ func TestDoctor_SharedPool(t *testing.T) {
 	require.NotRegexp(t, `warning +pool`, doctor(t, db, nil).stdout, "the handlers of a service take turns")
 }
 
-// Case G10: the doctor failed on Neon, and nothing warned of a role named semel.
+// The doctor failed on Neon, and nothing warned of a role named semel.
 func TestDoctor_Surroundings(t *testing.T) {
 	t.Parallel()
 

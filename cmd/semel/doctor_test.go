@@ -120,7 +120,7 @@ func TestDoctor_MalformedSettings(t *testing.T) {
 	require.Contains(t, r.stdout, "retries, consumer shipping: retries end with attempt 8 or after 24h")
 }
 
-// Case D14: rows were purged, and then Kafka delivered their messages again
+// Rows were purged, and then Kafka delivered their messages again
 // (wolverine#1725, NServiceBus outbox docs). The doctor refuses such a retention
 // before anything is purged, and before the consumer has started.
 func TestDoctor_TopicOutlastsRetention(t *testing.T) {

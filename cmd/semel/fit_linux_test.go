@@ -32,7 +32,7 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 	require.NotContains(t, onScreen("dlq", "list", "-wide"), strings.Repeat("x", 61))
 }
 
-// Case T7: An operator who listed dead letters could not see which orders they held up. A terminal
+// An operator who listed dead letters could not see which orders they held up. A terminal
 // now shows the key, and a pipe keeps the released columns unless -keys asks for it.
 func TestDLQ_ListShowsTheKey(t *testing.T) {
 	t.Parallel()

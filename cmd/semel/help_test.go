@@ -56,7 +56,7 @@ func TestHelp_ExitCodes(t *testing.T) {
 	}
 }
 
-// Case G12: "semel help dlq" printed the help of the program.
+// "semel help dlq" printed the help of the program.
 func TestHelp_OfACommand(t *testing.T) {
 	t.Parallel()
 

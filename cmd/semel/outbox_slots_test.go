@@ -64,7 +64,7 @@ func TestPublishedBy(t *testing.T) {
 	require.Contains(t, mustRun(t, db.DB, append(check, "-trust-slot")...), "ok   pending age 0s")
 }
 
-// Case E15: a slot loses its publication, or belongs to another tool. The doctor warns of
+// A slot loses its publication, or belongs to another tool. The doctor warns of
 // the first, and the status claims of neither that Debezium has published events.
 func TestSlots_WithoutTheOutbox(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func TestProviderRetention_Warnings(t *testing.T) {
 	require.NotContains(t, doctor("-consumer", "shipping"), "webhook retention")
 }
 
-// Case M16: the nightly purge applied one age to all consumers, and cron read no warning.
+// The nightly purge applied one age to all consumers, and cron read no warning.
 // A webhook that was resent on day 20 ran twice.
 func TestInboxPurge_ObeysEachRetention(t *testing.T) {
 	t.Parallel()

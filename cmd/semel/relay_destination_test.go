@@ -38,7 +38,7 @@ func (p *relayProcess) awaitLog(t *testing.T, text string) {
 	testkit.Await(t, "the relay logs: "+text, func() bool { return strings.Contains(p.stderr.String(), text) })
 }
 
-// Case C10: one relay published to Kafka and another to HTTP, from the same outbox.
+// One relay published to Kafka and another to HTTP, from the same outbox.
 // Each destination got half of the events, and nothing said so.
 func TestRelay_TwoDestinations(t *testing.T) {
 	t.Parallel()
@@ -63,7 +63,7 @@ func TestRelay_TwoDestinations(t *testing.T) {
 	require.NotContains(t, semel(t, db.URL, "doctor", "-schema", db.Schema, "-json").stdout, "only a part of the events")
 }
 
-// Case C6: a relay sent the events of dead letters to the topic or exchange of all events.
+// A relay sent the events of dead letters to the topic or exchange of all events.
 // Consumers took them for new messages, and nothing said so.
 func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 	t.Parallel()

@@ -88,7 +88,7 @@ func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 	require.Equal(t, 1, keys[name+".order 7"])
 }
 
-// Case F8: The command gets a list of RabbitMQ nodes, and the first one is down.
+// The command gets a list of RabbitMQ nodes, and the first one is down.
 // The relay publishes through the second.
 func TestRelay_RabbitMQ_Nodes(t *testing.T) {
 	t.Parallel()

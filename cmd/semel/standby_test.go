@@ -16,7 +16,7 @@ func TestSynchronousStandby(t *testing.T) {
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	require.Zero(t, semel(t, pair.URL(), "migrate", "up").code)
 
-	// Case F7: a connection string names both servers but no timeout, so a frozen primary stops
+	// A connection string names both servers but no timeout, so a frozen primary stops
 	// all work for minutes. The doctor says so, and also what a failover could lose.
 	t.Run("Doctor", func(t *testing.T) {
 		pair.Primary.Exec(t, `CREATE ROLE limited LOGIN PASSWORD 'limited'`)
@@ -53,7 +53,7 @@ func TestSynchronousStandby(t *testing.T) {
 		}
 	})
 
-	// Case F2: the standby is unavailable, and the wait of semel recover -accept is cancelled.
+	// The standby is unavailable, and the wait of semel recover -accept is cancelled.
 	// The command must not succeed, because a failover would open the loss again.
 	t.Run("AcceptLoss", func(t *testing.T) {
 		pair.Primary.Exec(t, `INSERT INTO semel.losses (consumer_id, source, lost_since, lost_until) VALUES (1, '', now(), now())`)
@@ -66,7 +66,7 @@ func TestSynchronousStandby(t *testing.T) {
 		require.Contains(t, r.stderr, "a failover can still undo this change")
 	})
 
-	// Case F1: the standby is unavailable, and the waits of an import and of its repeat are cancelled.
+	// The standby is unavailable, and the waits of an import and of its repeat are cancelled.
 	// Neither run succeeds, because the failover removes the records and their messages would run again.
 	t.Run("Import", func(t *testing.T) {
 		pair.Primary.Exec(t, `CREATE TABLE old AS SELECT 'a' AS id`)

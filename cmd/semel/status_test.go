@@ -25,7 +25,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/scenes"
 )
 
-// Case T2: A leased message was taken in the command, and delayed in the metrics. In each
+// A leased message was taken in the command, and delayed in the metrics. In each
 // incident, the command, the console and the metrics show the same counts and states.
 func TestStatus_AllViewsAgree(t *testing.T) {
 	t.Parallel()
@@ -241,7 +241,7 @@ func badDay(t *testing.T) *pgtest.DB {
 	return db
 }
 
-// Case T7: No command gave an overview, so an operator without the console ran five of them.
+// No command gave an overview, so an operator without the console ran five of them.
 // The command status shows the concerns, the causes, the consumers and the events.
 func TestStatus(t *testing.T) {
 	t.Parallel()
@@ -309,7 +309,7 @@ func TestConsumer_ListNeedsOneConnection(t *testing.T) {
 	require.Contains(t, unwrapped(r.stdout), "billing not paused")
 }
 
-// Case T7: The list of consumers said only "not paused", also of one that had stopped days ago.
+// The list of consumers said only "not paused", also of one that had stopped days ago.
 // It adds the condition and the counts, and a pipe keeps the released columns unless -wide asks for them.
 func TestConsumer_ListSaysMore(t *testing.T) {
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case A8: The provider charges, its answer is lost, and it refuses the repeat.
+// The provider charges, its answer is lost, and it refuses the repeat.
 // The call goes to an operator, and a replay does not charge again.
 func TestAnswer_RepeatRefused(t *testing.T) {
 	t.Parallel()
@@ -37,7 +37,7 @@ func TestAnswer_RepeatRefused(t *testing.T) {
 	}
 }
 
-// Case A8: An operator retries a call with an unknown outcome, and the provider refuses it.
+// An operator retries a call with an unknown outcome, and the provider refuses it.
 // The outcome of the first attempt is still unknown.
 func TestAnswer_RetryRefused(t *testing.T) {
 	t.Parallel()
@@ -53,7 +53,7 @@ func TestAnswer_RetryRefused(t *testing.T) {
 	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1, "an answered attempt is not in progress")
 }
 
-// Case A8: The HTTP client resends a request whose answer was lost, within one attempt.
+// The HTTP client resends a request whose answer was lost, within one attempt.
 // The error of the second request proves nothing about the first.
 func TestAnswer_ResentByClient(t *testing.T) {
 	t.Parallel()
@@ -85,10 +85,10 @@ func TestAnswer_ResentByClient(t *testing.T) {
 	})
 }
 
-// Case A8: A repeat cannot resolve the call, and the provider can be asked.
+// A repeat cannot resolve the call, and the provider can be asked.
 // The ledger sends nothing while the lost attempt may be in progress, and asks afterwards.
 //
-// Case C9: The provider answers the repeat with 409 "already exists".
+// The provider answers the repeat with 409 "already exists".
 // The ledger asks too, and keeps the key if the answer is No.
 func TestAnswer_ProviderIsAsked(t *testing.T) {
 	t.Parallel()
@@ -138,7 +138,7 @@ func TestAnswer_ProviderIsAsked(t *testing.T) {
 	}
 }
 
-// Case A10: The provider stores an error under the key and sends it for every repeat.
+// The provider stores an error under the key and sends it for every repeat.
 // The attempts count, the message reaches an operator, and the breaker stays closed.
 func TestAnswer_StoredError(t *testing.T) {
 	t.Parallel()
@@ -171,7 +171,7 @@ func TestAnswer_StoredError(t *testing.T) {
 	}
 }
 
-// Case A10: Three keys get a 500, which opens the breaker.
+// Three keys get a 500, which opens the breaker.
 // A marked stored reply closes it, and an unmarked 500 still counts as an outage.
 func TestAnswer_StoredErrorAsTrial(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case A10: One key is "in progress" for ever, or its failures keep the breaker open.
+// One key is "in progress" for ever, or its failures keep the breaker open.
 // These repeats cost no attempt, so the ledger ends them and an operator decides.
 func TestBounds_ReachOperator(t *testing.T) {
 	t.Parallel()

@@ -84,7 +84,7 @@ func (r replicated) state(t *testing.T) string {
 		`SELECT coalesce(min(semel.call_state_name(state)), '') FROM semel.calls WHERE message_text = $1`, r.msg.ID)
 }
 
-// Case F2: the standby is unavailable, and the wait for it is interrupted while the ledger records
+// The standby is unavailable, and the wait for it is interrupted while the ledger records
 // a call. The provider gets no request, because the failover then removes that record.
 func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 	t.Parallel()
@@ -172,7 +172,7 @@ func (r replicated) resolveLocally(t *testing.T, d calls.Decision) {
 	require.Len(t, changed, 1)
 }
 
-// Case F1: the standby leaves at some point of a call, and returns later. Until then the
+// The standby leaves at some point of a call, and returns later. Until then the
 // ledger reports an outage, and afterwards the call has one effect and needs no operator.
 func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 	t.Parallel()

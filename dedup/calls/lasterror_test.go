@@ -20,7 +20,7 @@ func (b *testBundle) recordedError(t *testing.T) string {
 	return r.Error
 }
 
-// Case G8: a call without keys failed. The reason for not repeating it replaced the provider's error.
+// A call without keys failed. The reason for not repeating it replaced the provider's error.
 func TestLastError_Kept(t *testing.T) {
 	t.Parallel()
 

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case A9: An answer is lost, and the next attempt comes after the provider forgot the key.
+// An answer is lost, and the next attempt comes after the provider forgot the key.
 // The ledger repeats the call within the documented lifetime only, and then asks an operator.
 func TestProviders_KeyLifetime(t *testing.T) {
 	t.Parallel()
@@ -49,7 +49,7 @@ func TestProviders_KeyLifetime(t *testing.T) {
 	}
 }
 
-// Case A8: The provider refuses the first attempt as a duplicate, for example behind a proxy that retries.
+// The provider refuses the first attempt as a duplicate, for example behind a proxy that retries.
 // Unlike other refusals, this one does not allow a new key.
 func TestProviders_Duplicate(t *testing.T) {
 	t.Parallel()

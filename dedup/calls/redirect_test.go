@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case C9: The provider charges and answers with a redirect.
+// The provider charges and answers with a redirect.
 // The call goes to an operator, and a replay does not charge again.
 func TestRedirect(t *testing.T) {
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestRedirect(t *testing.T) {
 	}
 }
 
-// Case C9: The provider charges, answers 303, and can be asked.
+// The provider charges, answers 303, and can be asked.
 // Yes completes the call, and No never leads to a new key.
 func TestRedirect_ProviderIsAsked(t *testing.T) {
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestRedirect_ProviderIsAsked(t *testing.T) {
 	}
 }
 
-// Case C9: A provider without keys charges and answers 303, and the caller's client follows it.
+// A provider without keys charges and answers 303, and the caller's client follows it.
 // The failure of that second request does not make the ledger charge again.
 func TestRedirect_Followed(t *testing.T) {
 	t.Parallel()

@@ -65,7 +65,7 @@ func (b *testBundle) purgeLater(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// Case M12: a call was answered, and its message then ended without its effect.
+// A call was answered, and its message then ended without its effect.
 // The provider had done work that nothing recorded, and no operator was told.
 func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/examples/edifact"
 )
 
-// Case B19: an editor saves an interchange that declares UNOC in another encoding.
+// An editor saves an interchange that declares UNOC in another encoding.
 // The parser reads the same text, or its error names the encoding.
 func TestParse_SavedForms(t *testing.T) {
 	t.Parallel()

@@ -134,7 +134,7 @@ func FuzzCanonical(f *testing.F) {
 	})
 }
 
-// Case B19: an invoice uses NAD+SU, MOA+77, a price basis or other common qualifiers.
+// An invoice uses NAD+SU, MOA+77, a price basis or other common qualifiers.
 // The document has the right parties, prices and total.
 func TestCanonical_Qualifiers(t *testing.T) {
 	t.Parallel()

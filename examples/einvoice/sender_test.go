@@ -99,7 +99,7 @@ func TestSender_Refused(t *testing.T) {
 	require.Zero(t, p.Counts().Effects)
 }
 
-// Case A8: The first request is lost, and the provider refuses the tax number of the repeat.
+// The first request is lost, and the provider refuses the tax number of the repeat.
 // The sender asks the provider, so the dead letter names the refusal and not an unknown outcome.
 func TestSender_RefusedAfterLostRequest(t *testing.T) {
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case M11: after lost commits, handlers wrote their events again under new ids, so receivers
+// After lost commits, handlers wrote their events again under new ids, so receivers
 // acted twice. With the manual's recipe, each event of each message and consumer keeps one id.
 func TestEventID_SurvivesLostCommits(t *testing.T) {
 	t.Parallel()

@@ -89,7 +89,7 @@ func TestOtherFrameworks(t *testing.T) {
 	}
 }
 
-// Case M2: a team finds the dead letter of a second line, and chooses the last id as the manual says.
+// A team finds the dead letter of a second line, and chooses the last id as the manual says.
 // The replay and further lines take effect, and a copy of the replayed line does not.
 func TestIDFromHeaders_ChoosesTheLastValue(t *testing.T) {
 	t.Parallel()
@@ -110,7 +110,7 @@ func TestIDFromHeaders_ChoosesTheLastValue(t *testing.T) {
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
-// Case M1: the manual's options gave ten records without an id one invoice. Each gets its own,
+// The manual's options gave ten records without an id one invoice. Each gets its own,
 // and so does each record whose header "id" names a customer.
 func TestByInvoiceNumber(t *testing.T) {
 	t.Parallel()

@@ -38,7 +38,7 @@ const heartbeatTopic = "__debezium-heartbeat.semel"
 // Debezium replaces the relay, configured from docs/guides/outbox.md. Only the
 // names of slot, schema and topics differ, because the servers are shared.
 //
-// Case C20: the manual started the connector before the relay, so version 2 overtook
+// The manual started the connector before the relay, so version 2 overtook
 // version 1. With its present steps, the versions arrive in order.
 func TestDebezium(t *testing.T) {
 	if os.Getenv(debeziumVariable) == "" {

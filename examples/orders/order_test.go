@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/examples/edifact"
 )
 
-// Case B19: an order states a price for 100 units, or in another unit or currency.
+// An order states a price for 100 units, or in another unit or currency.
 // The total is right, or the error names the cause.
 func TestReadOrder_Prices(t *testing.T) {
 	t.Parallel()

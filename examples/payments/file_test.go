@@ -30,7 +30,7 @@ func readBodies(r io.Reader) (bodies []string, err error) {
 	}
 }
 
-// Case B19: events are saved as a JSON array, pretty-printed, in UTF-16 or with Mac
+// Events are saved as a JSON array, pretty-printed, in UTF-16 or with Mac
 // line ends. They give the same callbacks as JSON Lines.
 func TestInput_SavedForms(t *testing.T) {
 	t.Parallel()

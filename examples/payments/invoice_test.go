@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Case B12: two events of an invoice have the same second and arrive in either order.
+// Two events of an invoice have the same second and arrive in either order.
 // Both run, and the invoice ends with the later status.
 func TestInvoice_SameSecond(t *testing.T) {
 	t.Parallel()

@@ -168,7 +168,7 @@ func TestFunc_UseAfterReturn(t *testing.T) {
 	b.requireState(1, "")
 }
 
-// Case E1: a handler passes a statement of the service's *sql.DB to Tx.Stmt, as a cache of
+// A handler passes a statement of the service's *sql.DB to Tx.Stmt, as a cache of
 // statements does. The error names the remedy, and the handler's own statements work.
 func TestFunc_StatementOfTheService(t *testing.T) {
 	t.Parallel()

@@ -29,7 +29,7 @@ func checkSet(t *testing.T, sql string) string {
 	})
 }
 
-// Case E5: a set-based handler joins its messages to one row, which PostgreSQL updates only
+// A set-based handler joins its messages to one row, which PostgreSQL updates only
 // once. Check passed, because it never gave the handler two messages.
 func TestCheck_SetBasedHandler(t *testing.T) {
 	t.Parallel()
@@ -47,7 +47,7 @@ func TestCheck_SetBasedHandler(t *testing.T) {
 	})
 }
 
-// Case E6: a handler stages its rows in a temporary table. In a batch, each handler also
+// A handler stages its rows in a temporary table. In a batch, each handler also
 // books the rows of the earlier ones, and Check names that if the consumer uses batches.
 func TestCheck_TemporaryTable(t *testing.T) {
 	t.Parallel()

@@ -34,7 +34,7 @@ func TestCheckNew_CorrectCachePasses(t *testing.T) {
 	require.EqualValues(t, 4*2, commits.Load(), "the fifth scenario loses the answer to each COMMIT")
 }
 
-// Case E5: a correct handler defers a statement, which therefore also runs after a failure.
+// A correct handler defers a statement, which therefore also runs after a failure.
 // Check accused the handler of ignoring that failure.
 func TestCheck_DeferredStatement(t *testing.T) {
 	t.Parallel()

@@ -48,7 +48,7 @@ func (tx crashingTx) Commit(ctx context.Context) error {
 	return errCrash
 }
 
-// Case U2: a group grows during its replay, and the replaying process restarts (ServiceControl#660, #2040).
+// A group grows during its replay, and the replaying process restarts (ServiceControl#660, #2040).
 // The job keeps its list and replays each letter once, although every one dies again.
 func TestDrive_CrashesWhileTheGroupGrows(t *testing.T) {
 	t.Parallel()
@@ -302,7 +302,7 @@ func TestDrive_DiscardAndAssign(t *testing.T) {
 	require.ElementsMatch(t, []string{"assign 1 ann", "assign 2 ann", "discard 1 ben", "discard 2 ben", "reopen 1 cat"}, b.decisions(t))
 }
 
-// Case E4: a job replayed letters of an unknown type while the route was still missing.
+// A job replayed letters of an unknown type while the route was still missing.
 // The replays waited for another process, and the job ended as done without a failure.
 func TestDrive_TypeIsStillUnknown(t *testing.T) {
 	t.Parallel()

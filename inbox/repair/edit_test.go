@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/codectest"
 )
 
-// Case U3: an edited message and its original were both handled (ServicePulse#2424).
+// An edited message and its original were both handled (ServicePulse#2424).
 // The edit has one effect in the message's place, and a later copy of the original is a duplicate.
 func TestEdit(t *testing.T) {
 	t.Parallel()

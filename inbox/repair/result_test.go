@@ -18,7 +18,7 @@ func (b *testBundle) results(t *testing.T, id int64) []int64 {
 	return []int64{job.Handled, job.Superseded, job.Skipped, job.DiedAgain, job.Waiting}
 }
 
-// Case G5: a small job read its results from the current state of its letters. After a later
+// A small job read its results from the current state of its letters. After a later
 // replay had succeeded, the failed job said that all its messages were handled.
 func TestJob_ResultNeverChanges(t *testing.T) {
 	t.Parallel()

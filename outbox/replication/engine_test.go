@@ -21,7 +21,7 @@ import (
 // Two relays that never poll share the events of the log. Each computes the shards
 // as the database does.
 //
-// Case L6: both relays stop cleanly, and a third one starts. No event is repeated,
+// Both relays stop cleanly, and a third one starts. No event is repeated,
 // and no slot remains.
 func TestEngine(t *testing.T) {
 	t.Parallel()
@@ -47,7 +47,7 @@ func TestEngine(t *testing.T) {
 	b.requirePublishedOnce(t)
 }
 
-// Case L4: events are committed while no slot exists, so the next slot begins after
+// Events are committed while no slot exists, so the next slot begins after
 // them. The relay publishes them from the table before it follows the log.
 func TestEngine_EventsBeforeTheSlot(t *testing.T) {
 	t.Parallel()
@@ -63,7 +63,7 @@ func TestEngine_EventsBeforeTheSlot(t *testing.T) {
 	b.requirePublishedOnce(t)
 }
 
-// Case L1: one statement writes 1,000 events, and the relay is killed after half of
+// One statement writes 1,000 events, and the relay is killed after half of
 // them. The next relay publishes the rest.
 func TestEngine_KilledWithinATransaction(t *testing.T) {
 	t.Parallel()
@@ -90,7 +90,7 @@ func TestEngine_KilledWithinATransaction(t *testing.T) {
 	require.Greater(t, b.requirePublished(t), 1000)
 }
 
-// Case L2: the slot's position passes the first event of a long transaction, and the
+// The slot's position passes the first event of a long transaction, and the
 // relay is killed. The next relay publishes the whole transaction in order.
 func TestEngine_KilledDuringALongTransaction(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func (b *testBundle) awaitConfirmed(t *testing.T) {
 	b.await(t, `SELECT confirmed_flush_lsn >= $1::text::pg_lsn FROM pg_replication_slots`, end)
 }
 
-// Case L7: the broker refuses one event and confirms later ones. The event retains no
+// The broker refuses one event and confirms later ones. The event retains no
 // WAL, and is published before its successors after an operator's retry.
 func TestEngine_FailedEvent(t *testing.T) {
 	t.Parallel()

@@ -59,7 +59,7 @@ func bothEngines(t *testing.T, server *pgserver.Server, url string) map[*testBun
 	return relays
 }
 
-// Case F3: an event becomes visible while the synchronous standby is unavailable, and the standby
+// An event becomes visible while the synchronous standby is unavailable, and the standby
 // is then promoted. The relay published that event, although the failover removed its change.
 func TestFailover_UnreplicatedEvent(t *testing.T) {
 	t.Parallel()
@@ -137,7 +137,7 @@ func TestFailover_IdleWithAStandby(t *testing.T) {
 	}
 }
 
-// Case F5: the old primary turns read-only and keeps its connections. The relay went on
+// The old primary turns read-only and keeps its connections. The relay went on
 // reading there, and published nothing until it was restarted.
 func TestFailover_OldPrimaryReadOnly(t *testing.T) {
 	t.Parallel()
@@ -160,7 +160,7 @@ func TestFailover_OldPrimaryReadOnly(t *testing.T) {
 	}
 }
 
-// Case F5: one name still leads to the old primary, which is back as a standby. The relay
+// One name still leads to the old primary, which is back as a standby. The relay
 // read there, although a standby lists no open writers and so cannot keep the order.
 func TestFailover_NameLeadsToAStandby(t *testing.T) {
 	t.Parallel()
@@ -193,7 +193,7 @@ func TestFailover_NameLeadsToAStandby(t *testing.T) {
 	}
 }
 
-// Case F7: the primary freezes, and its standby is promoted. The relay waited for the timeouts
+// The primary freezes, and its standby is promoted. The relay waited for the timeouts
 // of its statements, and then for the pool to give up their connections.
 func TestFailover_OldPrimarySilent(t *testing.T) {
 	t.Parallel()
@@ -248,7 +248,7 @@ func (b restorable) lowerSequence(t *testing.T) {
 	b.exec(t, `DELETE FROM semel.outbox; SELECT setval('semel.outbox_seq_seq', 1, false)`)
 }
 
-// Case F4: the sequence goes back while the broker is unavailable, and writers pass its old value
+// The sequence goes back while the broker is unavailable, and writers pass its old value
 // before the relay reconnects. The relay read on from its position, and skipped the first events.
 func TestFailover_SequencePassesTheReader(t *testing.T) {
 	t.Parallel()
@@ -288,7 +288,7 @@ func TestFailover_SequencePassesTheReader(t *testing.T) {
 	}
 }
 
-// Case F4: a restore reuses the seq of an event that the relay is still sending. The relay
+// A restore reuses the seq of an event that the relay is still sending. The relay
 // took the new event for that one, and published its successor first.
 func TestFailover_SeqOfAnEventInMemory(t *testing.T) {
 	t.Parallel()

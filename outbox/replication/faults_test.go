@@ -74,7 +74,7 @@ func TestEngine_SlotDropped(t *testing.T) {
 	b.requirePublishedOnce(t)
 }
 
-// Case L3: an open transaction makes the slot exceed max_slot_wal_keep_size. The relay
+// An open transaction makes the slot exceed max_slot_wal_keep_size. The relay
 // polls, and creates a new slot.
 func TestEngine_SlotLost(t *testing.T) {
 	t.Parallel()

@@ -47,7 +47,7 @@ func (b *testBundle) freezable(t *testing.T) (replication.Engine, *freezer) {
 	return replication.Engine{Conn: config}, f
 }
 
-// Case E15: a relay freezes while the server has no wal_sender_timeout. Its session
+// A relay freezes while the server has no wal_sender_timeout. Its session
 // has a timeout of its own, so the slot ends and retains no more WAL.
 func TestEngine_Frozen(t *testing.T) {
 	t.Parallel()

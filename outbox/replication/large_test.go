@@ -79,7 +79,7 @@ func (p *sequences) counts() (total, misplaced int) {
 	return p.total, p.misplaced
 }
 
-// Case L5: one transaction writes 1,000,000 events, and another writes one meanwhile.
+// One transaction writes 1,000,000 events, and another writes one meanwhile.
 // The single event does not wait, the order holds, and the process stays below 200 MB.
 func TestEngine_HugeTransaction(t *testing.T) {
 	// Not parallel: the test measures the memory.

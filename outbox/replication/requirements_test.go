@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case L3: the server cannot give the relay a slot. The relay names the setting and polls.
+// The server cannot give the relay a slot. The relay names the setting and polls.
 func TestEngine_MissingSettings(t *testing.T) {
 	t.Parallel()
 
@@ -79,7 +79,7 @@ func TestEngine_MissingRights(t *testing.T) {
 	require.NotContains(t, relay.logged(), "hidden")
 }
 
-// Case E15: the owner of the outbox is no superuser, and may not create a publication.
+// The owner of the outbox is no superuser, and may not create a publication.
 // The relay's log names each statement with a role that may run it.
 func TestEngine_AdviceForTheOwner(t *testing.T) {
 	t.Parallel()

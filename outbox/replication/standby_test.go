@@ -38,7 +38,7 @@ func (b *testBundle) setStandbys(t *testing.T, names string) {
 	b.server.Exec(t, `CHECKPOINT`) // The checkpointer tells the sessions whether to wait.
 }
 
-// Case C19: a commit waits for a failed standby, and then the relay begins to count as
+// A commit waits for a failed standby, and then the relay begins to count as
 // a standby. The relay has confirmed no position that releases the commit.
 func TestEngine_ReleasesNoWaitingCommit(t *testing.T) {
 	t.Parallel()

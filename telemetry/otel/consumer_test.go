@@ -231,7 +231,7 @@ func TestTrace_Attributes(t *testing.T) {
 	}
 }
 
-// Case G11: The group was the name of Semel's consumer, so it matched no group of the broker.
+// The group was the name of Semel's consumer, so it matched no group of the broker.
 // The source here names its group as a kafka.Source does.
 func TestTrace_KafkaGroup(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case B10: a Kafka record holds a CloudEvent in structured mode.
+// A Kafka record holds a CloudEvent in structured mode.
 // The message has the event's id, type and data.
 func TestSource_StructuredCloudEvent(t *testing.T) {
 	t.Parallel()

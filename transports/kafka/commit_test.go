@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K2: record 77 finished while record 50 was still failing. Its offset was
+// Record 77 finished while record 50 was still failing. Its offset was
 // committed, and a restart lost record 50 (franz-go#128, #1055).
 func TestSource_CommitsTheLowestInFlight(t *testing.T) {
 	t.Parallel()
@@ -93,7 +93,7 @@ func TestSource_LastCommitRefused(t *testing.T) {
 	require.EqualValues(t, 10, b.committed(t, 0))
 }
 
-// Case K15: an unanswered commit arrived after its retry and moved the offset
+// An unanswered commit arrived after its retry and moved the offset
 // back (franz-go#689).
 func TestSource_CommitLandsLate(t *testing.T) {
 	t.Parallel()
@@ -133,7 +133,7 @@ func TestSource_CommitLandsLate(t *testing.T) {
 	b.awaitCommitted(t, 0, 2) // the idle source corrects it
 }
 
-// Case K15, without broker faults: deliveries are settled or returned in random
+// Without broker faults, deliveries are settled or returned in random
 // order. Committed offsets never decrease or pass an unsettled record.
 func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K6: after SIGTERM with 1000 records in flight, finished records were
+// After SIGTERM with 1000 records in flight, finished records were
 // redelivered (watermill#446; parallel-consumer#826).
 func TestSource_DrainFinishes(t *testing.T) {
 	t.Parallel()
@@ -46,7 +46,7 @@ func TestSource_DrainFinishes(t *testing.T) {
 	})
 }
 
-// Case K6: a crash loses nothing. The partition's next owner receives the
+// A crash loses nothing. The partition's next owner receives the
 // uncommitted records.
 func TestSource_CrashLosesNothing(t *testing.T) {
 	t.Parallel()

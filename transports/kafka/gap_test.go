@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Cases K10 and K15: aborted transactions and control records leave offset
+// Aborted transactions and control records leave offset
 // gaps. Consumers waited for the missing offsets, and commits stopped one short
 // of the end (parallel-consumer#329, #409; franz-go#1042).
 func TestSource_Transactions(t *testing.T) {
@@ -50,7 +50,7 @@ func TestSource_Transactions(t *testing.T) {
 	})
 }
 
-// Case K10: compaction leaves gaps too.
+// Compaction leaves gaps too.
 func TestSource_CompactedTopic(t *testing.T) {
 	t.Parallel()
 

@@ -40,7 +40,7 @@ func (b *testBundle) frequentSource(opts ...kgo.Opt) (*kafka.Source, *log) {
 	return source, logged
 }
 
-// Case B6: partitions added under a running consumer were read after five minutes.
+// Partitions added under a running consumer were read after five minutes.
 // The source finds them at its next check and logs the change.
 func TestSource_PartitionsAdded(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ type namedSink struct {
 
 func (s namedSink) Consumer() string { return s.name }
 
-// Case B16: two consumers in one group each got half of the messages, silently.
+// Two consumers in one group each got half of the messages, silently.
 // Both warn and name each other.
 func TestSource_SharedGroup(t *testing.T) {
 	t.Parallel()
@@ -112,7 +112,7 @@ func TestSource_SuspectsAfterNamedOwner(t *testing.T) {
 	require.True(t, successor.sink.Next(t).Message.Origin.Redelivered)
 }
 
-// Case B18: with KIP-848, a static member that was killed could not start until its
+// With KIP-848, a static member that was killed could not start until its
 // old session ended. The source waits for that end and then consumes.
 func TestSource_InstanceIDStillHeld(t *testing.T) {
 	t.Parallel()

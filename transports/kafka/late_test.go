@@ -37,7 +37,7 @@ func keyed(id, payload string) *handler.Message {
 	return &handler.Message{ID: id, Key: []byte("order-1"), Payload: []byte(payload)}
 }
 
-// Case C17: the broker confirms a record after its call has ended. The retry takes that
+// The broker confirms a record after its call has ended. The retry takes that
 // confirmation instead of writing a copy, unless its content differs or an older record would follow it.
 func TestPublisher_LateConfirmation(t *testing.T) {
 	t.Parallel()
@@ -52,7 +52,7 @@ func TestPublisher_LateConfirmation(t *testing.T) {
 		{name: "TakenOnce", late: keyed("1", "a"), calls: [][]*handler.Message{{keyed("1", "a")}, {keyed("1", "a")}}, want: []string{"a", "a"}},
 		{name: "OtherPayload", late: keyed("1", "a"), calls: [][]*handler.Message{{keyed("1", "b")}}, want: []string{"a", "b"}},
 		{name: "BehindACopy", late: keyed("2", "b"), calls: [][]*handler.Message{{keyed("1", "a"), keyed("2", "b")}}, want: []string{"b", "a", "b"}},
-		// Case M13: the copy of the older event came in a call of its own, and stayed the key's last record.
+		// The copy of the older event came in a call of its own, and stayed the key's last record.
 		{name: "BehindACopyOfAnotherCall", late: keyed("2", "b"), calls: [][]*handler.Message{{keyed("1", "a")}, {keyed("2", "b")}}, want: []string{"b", "a", "b"}},
 		{name: "BehindAnotherKey", late: keyed("2", "b"), calls: [][]*handler.Message{{{ID: "1", Key: []byte("order-2"), Payload: []byte("a")}}, {keyed("2", "b")}}, want: []string{"b", "a"}},
 		{name: "NoID", late: keyed("", "a"), calls: [][]*handler.Message{{keyed("", "a")}}, want: []string{"a", "a"}},

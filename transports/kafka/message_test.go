@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case K7: consumers crashed on valid records: a tombstone, no key, no headers,
+// Consumers crashed on valid records: a tombstone, no key, no headers,
 // a nil header, a repeated header (spring-kafka#1494; kafka-go#659).
 func TestSource_UnusualRecords(t *testing.T) {
 	t.Parallel()

@@ -42,7 +42,7 @@ func TestSource_StartOffset(t *testing.T) {
 	})
 }
 
-// Case K11: retention deleted the committed offset, and the consumer silently
+// Retention deleted the committed offset, and the consumer silently
 // skipped to the end (franz-go#309, #1416).
 func TestSource_FellOffRetention(t *testing.T) {
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestSource_FellOffRetention(t *testing.T) {
 	})
 }
 
-// Case K11, during Run: retention deleted records ahead of a lagging consumer.
+// During Run, retention deleted records ahead of a lagging consumer.
 func TestSource_OvertakenByRetention(t *testing.T) {
 	t.Parallel()
 
@@ -84,7 +84,7 @@ func TestSource_OvertakenByRetention(t *testing.T) {
 	require.EqualValues(t, 5, r.source.Stats().RecordsLost)
 }
 
-// Case K11, reversed: the log was truncated or recreated and ends before the
+// The log was truncated or recreated and ends before the
 // committed offset. The source rereads it, so that no record is skipped.
 func TestSource_CommittedPastTheEnd(t *testing.T) {
 	t.Parallel()
@@ -105,7 +105,7 @@ func TestSource_CommittedPastTheEnd(t *testing.T) {
 	})
 }
 
-// Case K11, with kgo.NoResetOffset: Run returns an error.
+// With kgo.NoResetOffset, records are deleted before they are read. Run returns an error.
 func TestSource_NoResetOffset(t *testing.T) {
 	t.Parallel()
 

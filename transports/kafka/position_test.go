@@ -16,7 +16,7 @@ import (
 
 func startAtEnd() kgo.Opt { return kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()) }
 
-// Case C8: a new group started at the end of a quiet partition, and so committed nothing.
+// A new group started at the end of a quiet partition, and so committed nothing.
 // After a restart it started at the end again, and skipped the records written meanwhile.
 func TestSource_StartPositionSurvivesRestart(t *testing.T) {
 	t.Parallel()

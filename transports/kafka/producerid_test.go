@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Case C18: the brokers refuse the producer id until an ACL reaches them, one after the
+// The brokers refuse the producer id until an ACL reaches them, one after the
 // other. Publish reports an outage until then, and afterwards works with the same client.
 func TestPublisher_ProducerIDRefused(t *testing.T) {
 	t.Parallel()
@@ -49,7 +49,7 @@ func TestPublisher_ProducerIDRefused(t *testing.T) {
 	}
 }
 
-// Case C18: the first attempt ends before a slow broker has answered, and the ACL is still
+// The first attempt ends before a slow broker has answered, and the ACL is still
 // missing at the second. The client must not get to keep that refusal either.
 func TestPublisher_ProducerIDRefusedAfterTimeout(t *testing.T) {
 	t.Parallel()

@@ -342,7 +342,7 @@ func TestPublisher_TopicSizeLimit(t *testing.T) {
 	})
 }
 
-// Case A15: a small message shared a batch with another call's large one, and both
+// A small message shared a batch with another call's large one, and both
 // failed permanently. Only the large message fails.
 func TestPublisher_LargeMessageOfAnotherCall(t *testing.T) {
 	t.Parallel()

@@ -31,7 +31,7 @@ func (b *testBundle) joiningSource(t *testing.T, opts ...kgo.Opt) *kafka.Source 
 	return b.sourceOf(config, opts...)
 }
 
-// Case K4: one of four partitions was revoked with work in flight. The work of
+// One of four partitions was revoked with work in flight. The work of
 // the other three was lost too (PostHog#80897; franz-go#320).
 func TestSource_OnePartitionRevoked(t *testing.T) {
 	t.Parallel()

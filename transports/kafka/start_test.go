@@ -216,7 +216,7 @@ func TestSource_WrongPassword(t *testing.T) {
 	require.NotContains(t, err.Error(), "secret")
 }
 
-// Case K12: two processes with one static member id fenced each other without
+// Two processes with one static member id fenced each other without
 // end.
 func TestSource_StaticMemberTwice(t *testing.T) {
 	t.Parallel()

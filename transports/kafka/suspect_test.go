@@ -64,7 +64,7 @@ func (b *testBundle) crash(t *testing.T, n, settled int, config kafka.SourceConf
 	link.cut()
 }
 
-// Case P1: the commit alone determines which records may have been in flight at
+// The commit alone determines which records may have been in flight at
 // a crash. Exactly as many are marked as the window allowed.
 func TestSource_SuspectsAfterCrash(t *testing.T) {
 	t.Parallel()

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Case B4: a record's timestamp of 0, or in another unit than milliseconds, was
+// A record's timestamp of 0, or in another unit than milliseconds, was
 // taken for a date. Such a record has no broker time.
 func TestMessage_TimestampUnits(t *testing.T) {
 	t.Parallel()

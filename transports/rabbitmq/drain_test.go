@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q8: with handlers running and the broker unavailable, Close hung forever
+// With handlers running and the broker unavailable, Close hung forever
 // (go-rabbitmq#151, go-rabbitmq#174; watermill-amqp).
 func TestSource_StopsInEveryBrokerState(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case B17: the old process of a rolling deploy holds the user's last connection or channel.
+// The old process of a rolling deploy holds the user's last connection or channel.
 // The new source waits, and consumes after the old process has ended.
 func TestSource_UserLimitReached(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestSource_UserLimitReached(t *testing.T) {
 	}
 }
 
-// Case B17: the broker answers 404, 530 or 541 at the start, for a temporary or a lasting reason.
+// The broker answers 404, 530 or 541 at the start, for a temporary or a lasting reason.
 // Only a lasting reason, such as a denied transient queue, ends Run.
 func TestSource_AmbiguousCodes(t *testing.T) {
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case C7: the broker added x-death to large headers, which then exceeded the frame size.
+// The broker added x-death to large headers, which then exceeded the frame size.
 // The source reconnected for ever, and a quorum queue dropped the messages behind it too.
 func TestSource_HeadersBeyondFrameSize(t *testing.T) {
 	t.Parallel()
@@ -93,7 +93,7 @@ func TestSource_UnreadableHeaders(t *testing.T) {
 	require.NotContains(t, logged.String(), "unavailable")
 }
 
-// Case C7: a message with unreadable headers returned all prefetched messages at each reconnect,
+// A message with unreadable headers returned all prefetched messages at each reconnect,
 // until the quorum queue dropped them. Now only that message reaches the delivery limit.
 func TestSource_UnreadableHeadersSpareOthers(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case A1: every pause requeued the prefetched messages, until the quorum queue
+// Every pause requeued the prefetched messages, until the quorum queue
 // dropped them. A short pause returns nothing, however often it happens.
 func TestSource_ShortPausesHold(t *testing.T) {
 	t.Parallel()
@@ -53,7 +53,7 @@ func TestSource_ShortPausesHold(t *testing.T) {
 	}
 }
 
-// Case A1: the engine keeps started messages at a closed gate, beyond the broker's
+// The engine keeps started messages at a closed gate, beyond the broker's
 // consumer timeout. An expired hold returns them too, and another consumer gets them.
 func TestSource_HoldExpires(t *testing.T) {
 	t.Parallel()
@@ -96,7 +96,7 @@ func TestSource_HoldExpires(t *testing.T) {
 	}
 }
 
-// Case A1: crashes and deploys count against the delivery limit too. The source
+// Crashes and deploys count against the delivery limit too. The source
 // marks a message before it reaches the limit, and ignores a producer's copy of the count.
 func TestSource_NearLimit(t *testing.T) {
 	t.Parallel()
@@ -136,7 +136,7 @@ func TestSource_NearLimit(t *testing.T) {
 	}
 }
 
-// Case A1: a dead letter exchange silenced the warning about the delivery limit.
+// A dead letter exchange silenced the warning about the delivery limit.
 // The warning names the limit, also for a queue that an ordered source declares.
 func TestSource_WarnsOfDeliveryLimit(t *testing.T) {
 	t.Parallel()

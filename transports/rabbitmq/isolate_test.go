@@ -33,7 +33,7 @@ func publishAmongOthers(t *testing.T, p *rabbitmq.Publisher, msg *handler.Messag
 	return errs[middle]
 }
 
-// Case A15: a message above max_message_size closed the channel, which counted as
+// A message above max_message_size closed the channel, which counted as
 // an outage. It fails permanently, and its neighbours are published once.
 func TestPublisher_AboveBrokerLimit(t *testing.T) {
 	t.Parallel()
@@ -52,7 +52,7 @@ func TestPublisher_AboveBrokerLimit(t *testing.T) {
 	require.Equal(t, 40, b.ready(t))
 }
 
-// Case A15: the broker refuses a small message while others are unconfirmed. The
+// The broker refuses a small message while others are unconfirmed. The
 // publisher finds that message, and only it fails.
 func TestPublisher_FindsRefusedMessage(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case C17: a slow network delayed each confirm beyond the attempt, and the retries filled
+// A slow network delayed each confirm beyond the attempt, and the retries filled
 // it with copies. A retry now takes the late confirm, and sends again only after a failure.
 func TestPublisher_LateConfirm(t *testing.T) {
 	t.Parallel()

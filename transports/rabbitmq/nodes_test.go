@@ -36,7 +36,7 @@ func (b *testBundle) proxiedNodes(t *testing.T, n int) (nodes []*faultproxy.Prox
 	return nodes, urls
 }
 
-// Case F8: The first node of a list is down and the second is frozen, so it accepts connections and never answers.
+// The first node of a list is down and the second is frozen, so it accepts connections and never answers.
 // Source and publisher reach the third, and the log names each node but no password.
 func TestNodes_FailedAtStart(t *testing.T) {
 	t.Parallel()
@@ -60,7 +60,7 @@ func TestNodes_FailedAtStart(t *testing.T) {
 	require.NotContains(t, log.String(), "s3cret")
 }
 
-// Case F8: The node of a source and a publisher freezes, and later their next node dies.
+// The node of a source and a publisher freezes, and later their next node dies.
 // Both move on each time, and return to the first node after the last.
 func TestNodes_FailedLater(t *testing.T) {
 	t.Parallel()
@@ -106,7 +106,7 @@ func publishUntilConfirmed(t *testing.T, p *rabbitmq.Publisher, id string) {
 	}
 }
 
-// Case F8: One node refuses the source at its start, as a node does that has lost its users or queues.
+// One node refuses the source at its start, as a node does that has lost its users or queues.
 // The source uses another node, and Run ends only if all nodes refuse.
 func TestNodes_Refusal(t *testing.T) {
 	t.Parallel()
@@ -165,7 +165,7 @@ func TestNodes_Refusal(t *testing.T) {
 	})
 }
 
-// Case F8: A list of amqps nodes has one TLS configuration without a server name.
+// A list of amqps nodes has one TLS configuration without a server name.
 // Dial receives the address of each node in turn, and the handshake names that node.
 func TestNodes_DialAndServerName(t *testing.T) {
 	t.Parallel()
@@ -206,7 +206,7 @@ func TestNodes_DialAndServerName(t *testing.T) {
 	}
 }
 
-// Case F8: An operator adds nodes to the URL of one relay, while another relay still has a single node.
+// An operator adds nodes to the URL of one relay, while another relay still has a single node.
 // Both name the same destination, and the record of a single node stays as it was released.
 func TestNodes_Destination(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case B8: a message with AMQP properties and nested headers is received and published again.
+// A message with AMQP properties and nested headers is received and published again.
 // The properties arrive as headers, and everything leaves with its original type.
 func TestMessage_PropertiesAndNestedHeaders(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestMessage_PropertiesAndNestedHeaders(t *testing.T) {
 	require.Equal(t, table, got.Headers)
 }
 
-// Case B10: a structured CloudEvent arrives without message_id, and then with it.
+// A structured CloudEvent arrives without message_id, and then with it.
 // The first has the event's id and data, and the second stays as it arrived.
 func TestMessage_StructuredCloudEvent(t *testing.T) {
 	t.Parallel()

@@ -23,7 +23,7 @@ func publishOne(ctx context.Context, p *rabbitmq.Publisher, msg *handler.Message
 	return p.Publish(ctx, []*handler.Message{msg})[0]
 }
 
-// Case Q6: the broker confirms an unroutable message, and it counted as
+// The broker confirms an unroutable message, and it counted as
 // published (Brighter ADR 0063). Only that message fails, even if another has
 // the same id.
 func TestPublisher_Unroutable(t *testing.T) {
@@ -63,7 +63,7 @@ func TestPublisher_Unroutable(t *testing.T) {
 	}
 }
 
-// Case N6: only OrderPaid has a subscriber, so OrderPlaced blocked its aggregate, and the error
+// Only OrderPaid has a subscriber, so OrderPlaced blocked its aggregate, and the error
 // offered no way out. It names the manual's queue, which takes such events and keeps none.
 func TestPublisher_EventWithoutSubscriber(t *testing.T) {
 	t.Parallel()
@@ -89,7 +89,7 @@ func TestPublisher_EventWithoutSubscriber(t *testing.T) {
 	require.False(t, kept)
 }
 
-// Case Q6: the broker nacks a message because the queue is full. The outcome is
+// The broker nacks a message because the queue is full. The outcome is
 // unknown, and the error is not permanent.
 func TestPublisher_Nack(t *testing.T) {
 	t.Parallel()
@@ -108,7 +108,7 @@ func TestPublisher_Nack(t *testing.T) {
 	require.Equal(t, uint64(0), p.Stats().Failures, "a nack is not a connection failure")
 }
 
-// Case Q6: the connection is lost between publish and confirm; the wait for the
+// The connection is lost between publish and confirm; the wait for the
 // confirm hung for ever (amqp091-go#182).
 func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 	t.Parallel()
@@ -130,7 +130,7 @@ func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher recovers")
 }
 
-// Case Q6: the broker stops responding, and TCP reports no error.
+// The broker stops responding, and TCP reports no error.
 func TestPublisher_NoConfirm(t *testing.T) {
 	t.Parallel()
 
@@ -150,7 +150,7 @@ func TestPublisher_NoConfirm(t *testing.T) {
 	require.Equal(t, 2, l.dialled())
 }
 
-// Case Q9: the broker blocks publishers during a memory alarm. The publisher
+// The broker blocks publishers during a memory alarm. The publisher
 // waits and reports the state Blocked.
 func TestPublisher_Blocked(t *testing.T) {
 	t.Parallel()

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case A7: a source on a stream never saw the messages published before its start.
+// A source on a stream never saw the messages published before its start.
 // Run refuses a stream, also when it cannot read the queue's arguments.
 func TestSource_RefusesStream(t *testing.T) {
 	t.Parallel()
@@ -41,7 +41,7 @@ func TestSource_RefusesStream(t *testing.T) {
 	}
 }
 
-// Case A7: an operator replaces the queue of a running source with a stream. The
+// An operator replaces the queue of a running source with a stream. The
 // source reports it and waits for a queue that it can consume.
 func TestSource_QueueReplacedByStream(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q3: the connection was cut, the channel closed, the queue deleted, or
+// The connection was cut, the channel closed, the queue deleted, or
 // the broker unavailable. The consumer stalled forever and reported itself
 // healthy (watermill#262, knative eventing-rabbitmq#1369).
 func TestSource_Recovers(t *testing.T) {
@@ -82,7 +82,7 @@ func TestSource_Recovers(t *testing.T) {
 	}
 }
 
-// Case Q3: the broker closes the channel after an acknowledgement with an
+// The broker closes the channel after an acknowledgement with an
 // unknown tag. The connection stays open.
 func TestSource_ChannelClosedByServer(t *testing.T) {
 	t.Parallel()
@@ -113,7 +113,7 @@ func TestSource_ChannelClosedByServer(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// Case Q7: acknowledgements for a channel that had been replaced closed the new
+// Acknowledgements for a channel that had been replaced closed the new
 // one, whose acknowledgements then closed the next, and so on
 // (amqp091-go#296).
 func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
@@ -170,7 +170,7 @@ type sinkFunc func(context.Context, *handler.Delivery) error
 
 func (f sinkFunc) Deliver(ctx context.Context, d *handler.Delivery) error { return f(ctx, d) }
 
-// Case Q3: the broker stops reading, and an acknowledgement blocks in the
+// The broker stops reading, and an acknowledgement blocks in the
 // socket. Without a write deadline, the client library would hold the lock that
 // it needs to close the connection.
 func TestSource_AnswerBlocks(t *testing.T) {
@@ -192,7 +192,7 @@ func TestSource_AnswerBlocks(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// Case N13: RabbitMQ 4.3 reports a consumer timeout as basic.cancel, and the error blamed only a
+// RabbitMQ 4.3 reports a consumer timeout as basic.cancel, and the error blamed only a
 // deleted queue. That frame has no reason, so a deletion stands in for the timeout here.
 func TestSource_CancelNamesTheConsumerTimeout(t *testing.T) {
 	t.Parallel()

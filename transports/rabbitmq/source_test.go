@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
-// Case Q1: the second of two deliveries finished first, and its "multiple"
+// The second of two deliveries finished first, and its "multiple"
 // acknowledgement covered both. The process then crashed, and the first was
 // lost (wolverine).
 func TestSource_LaterSettledKeepsEarlier(t *testing.T) {
@@ -40,7 +40,7 @@ func TestSource_LaterSettledKeepsEarlier(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// Case Q2: a process crashed repeatedly with 200 deliveries in flight
+// A process crashed repeatedly with 200 deliveries in flight
 // (wolverine#4162).
 func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 	t.Parallel()
@@ -81,7 +81,7 @@ func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 	b.requireEmpty(t)
 }
 
-// Case Q4: an undecodable body without id or type was redelivered forever
+// An undecodable body without id or type was redelivered forever
 // (wolverine#2383). The source delivers it unchanged and acknowledges it when
 // it is settled.
 func TestSource_BareMessage(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Case B4: an AMQP timestamp of 0, or in another unit than seconds, was taken for
+// An AMQP timestamp of 0, or in another unit than seconds, was taken for
 // the time of the event. That time is unknown.
 func TestMessage_TimestampUnits(t *testing.T) {
 	t.Parallel()

@@ -150,7 +150,7 @@ type broken struct{}
 
 func (broken) Read([]byte) (int, error) { return 0, errors.New("connection reset with some content") }
 
-// Case H2: the body is chunked. The signature covers its content, not the
+// The body is chunked. The signature covers its content, not the
 // framing.
 func TestBody_Chunked(t *testing.T) {
 	t.Parallel()

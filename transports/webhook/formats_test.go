@@ -22,7 +22,7 @@ func received(t *testing.T, preset webhook.Preset, headers map[string]string, pa
 	return b.store.stored()[0]
 }
 
-// Case B10: a provider posts one CloudEvent in binary mode and in structured mode.
+// A provider posts one CloudEvent in binary mode and in structured mode.
 // Both have the same id, type and payload, and a preset that identifies the envelope keeps it.
 func TestHandler_CloudEvents(t *testing.T) {
 	t.Parallel()
@@ -52,7 +52,7 @@ func TestHandler_CloudEvents(t *testing.T) {
 	}
 }
 
-// Case B11: Paddle sends the time and the signatures in one header.
+// Paddle sends the time and the signatures in one header.
 // The request is accepted only with one recent, signed time.
 func TestPaddle(t *testing.T) {
 	t.Parallel()
@@ -82,7 +82,7 @@ func TestPaddle(t *testing.T) {
 	require.NotEqual(t, msg.Stable, received(t, preset, nil, strings.Replace(payload, "txn_1", "txn_2", 1)).Stable)
 }
 
-// Case B11: a Standard Webhooks secret has no prefix, or has 75 bytes.
+// A Standard Webhooks secret has no prefix, or has 75 bytes.
 // It verifies the same signatures as its form with the prefix.
 func TestStandardWebhooks_SecretForms(t *testing.T) {
 	t.Parallel()
@@ -95,7 +95,7 @@ func TestStandardWebhooks_SecretForms(t *testing.T) {
 	}
 }
 
-// Case B13: Stripe sends an event in the shape of an API version.
+// Stripe sends an event in the shape of an API version.
 // The message names that version, and its compared bytes are those of earlier releases.
 func TestStripe_APIVersion(t *testing.T) {
 	t.Parallel()

@@ -54,7 +54,7 @@ func TestHandler_AnswersOutcomes(t *testing.T) {
 	}
 }
 
-// Case H7: the database is unavailable. The provider gets status 503 with
+// The database is unavailable. The provider gets status 503 with
 // Retry-After, because only stored messages may be acknowledged.
 func TestHandler_StoringFails(t *testing.T) {
 	t.Parallel()

@@ -293,7 +293,7 @@ func (p *fakePayPal) overTLS(t *testing.T, host string, file []byte) *http.Trans
 	}
 }
 
-// Case N2: PayPal's file holds only the signing certificate, without its issuer.
+// PayPal's file holds only the signing certificate, without its issuer.
 // The default preset found no chain, and refused every request.
 func TestPayPal_FileWithOnlyTheLeaf(t *testing.T) {
 	t.Parallel()

@@ -161,7 +161,7 @@ func TestPublisher_LargeAnswer(t *testing.T) {
 	}
 }
 
-// Case E8: An endpoint sends its status and leaves the body open.
+// An endpoint sends its status and leaves the body open.
 // The status decides the result, without a wait for the request's timeout.
 func TestPublisher_OpenBody(t *testing.T) {
 	t.Parallel()
@@ -191,7 +191,7 @@ func TestPublisher_OpenBody(t *testing.T) {
 	}
 }
 
-// Case E8: An endpoint limits the rate with 403 and Retry-After.
+// An endpoint limits the rate with 403 and Retry-After.
 // No event goes to quarantine, and the publisher pauses as it does after a 429.
 func TestPublisher_RateLimitedBy403(t *testing.T) {
 	t.Parallel()

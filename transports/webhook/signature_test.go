@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case H1: a callback signed an hour ahead was accepted, which allowed replays
+// A callback signed an hour ahead was accepted, which allowed replays
 // for 65 minutes (stripe-php#657). Another was replayed just inside the
 // tolerance (camunda connectors#8989). The tolerance applies in both
 // directions, and a replay within it is a duplicate.
@@ -70,7 +70,7 @@ func TestVerify_AgeAfterSignature(t *testing.T) {
 	})
 }
 
-// Case H3: a signature header is empty, huge, not hex, multibyte, repeated, or
+// A signature header is empty, huge, not hex, multibyte, repeated, or
 // has many signatures. One SDK compared lengths in characters and crashed on
 // multibyte input (workos-ruby#138). Each request gets status 401 and is not
 // stored.
@@ -188,7 +188,7 @@ func TestVerify_TimeWithLeadingZero(t *testing.T) {
 	}
 }
 
-// Case H4: a callback with a bad signature was handled and got status 200
+// A callback with a bad signature was handled and got status 200
 // (adyen-salesforce-commerce-cloud#1230). Such a request must be rejected, and
 // its content neither stored nor logged.
 func TestVerify_BadSignature(t *testing.T) {
@@ -271,7 +271,7 @@ func TestStandardWebhooks_Asymmetric(t *testing.T) {
 	require.Error(t, webhook.StandardWebhooks(public).Sign(p.unsigned(body), signedAt))
 }
 
-// Case N3: a proxy joins the parts of a list with a comma and a blank. The request got status 401.
+// A proxy joins the parts of a list with a comma and a blank. The request got status 401.
 func TestSignature_BlanksInAList(t *testing.T) {
 	t.Parallel()
 

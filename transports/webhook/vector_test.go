@@ -185,7 +185,7 @@ func TestHMAC_Forms(t *testing.T) {
 	}
 }
 
-// Case H2: a proxy or framework alters the body with CRLF, a BOM or Unicode
+// A proxy or framework alters the body with CRLF, a BOM or Unicode
 // escapes. SDKs that re-encoded the body before verifying rejected valid
 // requests (stripe-node#341; smee-client#325). Here any changed byte
 // invalidates the signature, and signed bytes are stored unchanged.
@@ -226,7 +226,7 @@ func TestVerify_RawBytes(t *testing.T) {
 	})
 }
 
-// Case H2: the body is compressed with gzip. It is rejected, because providers
+// The body is compressed with gzip. It is rejected, because providers
 // do not specify which form they sign.
 func TestVerify_Gzip(t *testing.T) {
 	t.Parallel()
@@ -250,7 +250,7 @@ func TestVerify_Gzip(t *testing.T) {
 	})
 }
 
-// Case H12: during a rotation, the provider signs with the old secret, the new
+// During a rotation, the provider signs with the old secret, the new
 // one, or both. The receiver accepts both secrets, so it loses no callback.
 func TestVerify_Rotation(t *testing.T) {
 	t.Parallel()

@@ -119,7 +119,7 @@ func TestShip(t *testing.T) {
 	}
 }
 
-// Case E1: a handler used a GORM session with PrepareStmt. GORM cached a statement of that
+// A handler used a GORM session with PrepareStmt. GORM cached a statement of that
 // handler's transaction, which broke later messages and the service's own transactions.
 func TestGORM_SessionWithPrepareStmt(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
-// Case P4: a dependency is unavailable for ten minutes. The source pauses and
+// A dependency is unavailable for ten minutes. The source pauses and
 // only single trials start. All messages continue after recovery (watermill
 // CircuitBreaker; gobreaker#30).
 func TestMonitor_TenMinutes(t *testing.T) {

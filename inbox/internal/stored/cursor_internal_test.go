@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// Case V1: polls under an open snapshot begin at a floor. That floor must follow the writers
+// Polls under an open snapshot begin at a floor. That floor must follow the writers
 // and the rows that are left, and it is valid only for one server and a steady clock.
 func TestCursor(t *testing.T) {
 	t.Parallel()

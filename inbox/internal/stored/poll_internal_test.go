@@ -40,7 +40,7 @@ func (db *countingDB) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResu
 	return db.Pool.SendBatch(ctx, counted)
 }
 
-// Case V1: a dump keeps a snapshot open while messages and timers pass. Each poll walked the index
+// A dump keeps a snapshot open while messages and timers pass. Each poll walked the index
 // entries of all that had left, so a message cost ten times as much after a million.
 // The subtests share a private server and its polls, so they run in order.
 func TestPolls_UnderAnOpenSnapshot(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
 )
 
-// Case F8: A list of nodes passed for one odd host, or for a virtual host.
+// A list of nodes passed for one odd host, or for a virtual host.
 // Each documented form now gives one URL for each node.
 func TestSplit_List(t *testing.T) {
 	t.Parallel()
@@ -34,7 +34,7 @@ func TestSplit_List(t *testing.T) {
 	}
 }
 
-// Case F8: The URL of one node has a comma or a semicolon in its password, virtual host or query.
+// The URL of one node has a comma or a semicolon in its password, virtual host or query.
 // It keeps the meaning that it had before lists were read.
 func TestSplit_SingleNode(t *testing.T) {
 	t.Parallel()
@@ -52,7 +52,7 @@ func TestSplit_SingleNode(t *testing.T) {
 	}
 }
 
-// Case F8: A list has another separator, an empty item, or nodes that disagree.
+// A list has another separator, an empty item, or nodes that disagree.
 // It is refused, and the error shows no password.
 func TestSplit_Refused(t *testing.T) {
 	t.Parallel()

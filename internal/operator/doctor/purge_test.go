@@ -102,7 +102,7 @@ func TestPurges_Forbidden(t *testing.T) {
 	require.True(t, findings[0].Failed, "a closed connection fails the check")
 }
 
-// Case B20: the doctor asked for a purge of records that a call with an unknown outcome keeps.
+// The doctor asked for a purge of records that a call with an unknown outcome keeps.
 // It warns only if a purge deletes a record, and that purge clears the warning.
 func TestPurges_AgreesWithThePurge(t *testing.T) {
 	t.Parallel()

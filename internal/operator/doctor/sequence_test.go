@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case C12: rows were copied into a new database, but their sequences were not.
+// Rows were copied into a new database, but their sequences were not.
 // The doctor names each sequence that keeps a consumer from starting, with a repair that works.
 func TestSequences(t *testing.T) {
 	t.Parallel()

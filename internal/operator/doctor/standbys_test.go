@@ -23,7 +23,7 @@ func failover(t *testing.T, setting string, senders ...doctor.WALSender) doctor.
 	return findings[0]
 }
 
-// Case T4: any WAL sender passed for the synchronous standby, whatever the setting asked for.
+// Any WAL sender passed for the synchronous standby, whatever the setting asked for.
 // In each form of the setting, the doctor counts only the listed clients and needs enough of them.
 func TestFailover_FormsOfTheSetting(t *testing.T) {
 	t.Parallel()
@@ -80,7 +80,7 @@ func TestFailover_UnknownForm(t *testing.T) {
 	}
 }
 
-// Case T5: a managed database replicates its disk, and the doctor said that a failover loses commits.
+// A managed database replicates its disk, and the doctor said that a failover loses commits.
 // It says what it cannot see, and warns only of a standby that it sees.
 func TestFailover_ReplicatedDisk(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestFailover_ReplicatedDisk(t *testing.T) {
 	require.Empty(t, doctor.Replication{}.Failover(false))
 }
 
-// Case T4: the synchronous standby is unavailable while a relay follows the log, and an ordinary role got "ok".
+// The synchronous standby is unavailable while a relay follows the log, and an ordinary role got "ok".
 // No client but a standby satisfies the doctor, whether or not its role sees sync_state.
 func TestFailover_OtherWALSenders(t *testing.T) {
 	t.Parallel()

@@ -111,7 +111,7 @@ func withoutFingerprint() inbox.Config {
 	return inbox.Config{Fingerprint: func(*handler.Message) []byte { return nil }}
 }
 
-// Case M3: a producer kept the type in its envelope, and a Mux skipped every message without a
+// A producer kept the type in its envelope, and a Mux skipped every message without a
 // word. The first such message is reported, also beside healthy ones.
 func TestAlarms_Untyped(t *testing.T) {
 	t.Parallel()
@@ -154,7 +154,7 @@ func TestAlarms_TypeFoundByTheFallback(t *testing.T) {
 	require.Empty(t, needed(read(t, db)))
 }
 
-// Cases M3 and N4: all messages of a healthy consumer began to end without an effect, and no
+// All messages of a healthy consumer began to end without an effect, and no
 // person could know. Its replicas raise the alarm together, and one success ends it.
 func TestAlarms_EveryPath(t *testing.T) {
 	t.Parallel()

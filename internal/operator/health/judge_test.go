@@ -209,7 +209,7 @@ func TestJudge_Unread(t *testing.T) {
 	require.Equal(t, []string{"dead_letters!", "unreadable?"}, judged(t, s))
 }
 
-// Case G2: a backlog that no process counts was shown as 0.
+// A backlog that no process counts was shown as 0.
 func TestState_Backlog(t *testing.T) {
 	t.Parallel()
 

@@ -47,7 +47,7 @@ func needed(state *health.State) (kinds []health.Kind) {
 	return kinds
 }
 
-// Cases G1, G2, G4 and G7: each incident was missing from the page, or passed semel check.
+// Each incident was missing from the page, or passed semel check.
 func TestRead_Scenes(t *testing.T) {
 	t.Parallel()
 
@@ -68,7 +68,7 @@ func TestRead_Scenes(t *testing.T) {
 	}
 }
 
-// Case G1: failures escalate with each feature that changes how they are stored.
+// Failures escalate with each feature that changes how they are stored.
 func TestRead_FailingVariants(t *testing.T) {
 	t.Parallel()
 
@@ -259,7 +259,7 @@ func asRole(t *testing.T, b *inboxkit.Bundle, grants schema.Role) (pool *pgxpool
 	return pool, role
 }
 
-// Case G2: the warning vanished with the consumer's activity. An older program purges with a
+// The warning vanished with the consumer's activity. An older program purges with a
 // plain DELETE, and its role may not write the columns that keep the warning.
 func TestRead_StoppedOutlastsThePurge(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case V1: a forgotten snapshot kept every dead row for hours, and semel check passed.
+// A forgotten snapshot kept every dead row for hours, and semel check passed.
 // The operator's role may not see when the transaction of another role began.
 func TestRead_OldSnapshot(t *testing.T) {
 	t.Parallel()
@@ -59,7 +59,7 @@ func TestRead_OldSnapshot(t *testing.T) {
 	require.Empty(t, holder())
 }
 
-// Case V1: vacuum was held up until the server refused all writes. No check had warned of it.
+// Vacuum was held up until the server refused all writes. No check had warned of it.
 func TestJudge_Vacuum(t *testing.T) {
 	t.Parallel()
 

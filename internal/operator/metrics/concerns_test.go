@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// Case G2: A stopped consumer showed a backlog of 0, and its alert resolved. It has a concern
+// A stopped consumer showed a backlog of 0, and its alert resolved. It has a concern
 // until it is retired, and no series for its broker.
 func TestBacklog_LivenessAndLag(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case N4: a large webhook got status 413, without a log line or a metric. Each refusal is
+// A large webhook got status 413, without a log line or a metric. Each refusal is
 // counted, and each reason has a log line that the other reasons cannot suppress.
 func TestProcess_RefusedWebhooks(t *testing.T) {
 	t.Parallel()

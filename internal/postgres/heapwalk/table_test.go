@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Case A12: an operator partitions a table, gives it child tables, or replaces it with
+// An operator partitions a table, gives it child tables, or replaces it with
 // a view. Every purge of that table returns an error that names it.
 func TestTables_NotPlain(t *testing.T) {
 	t.Parallel()
@@ -56,7 +56,7 @@ func TestTables_NotPlain(t *testing.T) {
 			refused(records.PurgeCalls(ctx, db.Pool, dedup.MinRetention, dedup.PurgeConfig{}))
 			refused(records.Purge(ctx, db.Pool, dedup.MinRetention, dedup.PurgeConfig{}))
 
-			if name == "Partitioned" { // the records may be; see case V4
+			if name == "Partitioned" { // the records may be partitioned
 				return
 			}
 			db = pgtest.New(t) // otherwise the purge would refuse calls first
@@ -67,7 +67,7 @@ func TestTables_NotPlain(t *testing.T) {
 	}
 }
 
-// Case A12: an operator replaces a table between two steps of a purge. The purge stops
+// An operator replaces a table between two steps of a purge. The purge stops
 // with an error.
 func TestTables_Replaced(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case B7: pgx could not read the text of times, intervals and bytes under other output settings.
+// pgx could not read the text of times, intervals and bytes under other output settings.
 // Each target returns the value that pgx reads from the binary format.
 func TestTargets(t *testing.T) {
 	t.Parallel()

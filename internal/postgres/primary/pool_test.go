@@ -117,7 +117,7 @@ func writeEffect(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	return err
 }
 
-// Case F7: the primary freezes while consumers wait for it, and the standby is promoted.
+// The primary freezes while consumers wait for it, and the standby is promoted.
 // Each message gets its one effect on the new primary, without a timeout or a used attempt.
 func TestWatch_WorkResumesAfterAFrozenPrimary(t *testing.T) {
 	t.Parallel()
@@ -181,7 +181,7 @@ func TestWatch_WorkResumesAfterAFrozenPrimary(t *testing.T) {
 	testkit.Await(t, "the end of that outage", func() bool { return b.log.Has("database recovered", "consumer=idle") })
 }
 
-// Case F7: the primary freezes and later continues, and no standby takes its place.
+// The primary freezes and later continues, and no standby takes its place.
 // Lost and idle connections free their places, but a transaction in progress is not given up.
 func TestWatch_SilentPrimaryWithoutSuccessor(t *testing.T) {
 	t.Parallel()

@@ -30,7 +30,7 @@ func TestPool_DropsAReadOnlyConnection(t *testing.T) {
 	require.NoError(t, pool.RequireWritable(t.Context()))
 }
 
-// Case V3: A busy pool delays hundreds of parts. If each watched it alone, each would open a
+// A busy pool delays hundreds of parts. If each watched it alone, each would open a
 // connection to test the server.
 func TestWatch_IsSharedByThePartsOfAPool(t *testing.T) {
 	t.Parallel()

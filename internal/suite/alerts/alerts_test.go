@@ -22,7 +22,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Case G1: Every message of a consumer failed, and no alert fired for hours. Each incident
+// Every message of a consumer failed, and no alert fired for hours. Each incident
 // fires exactly its alerts, and a healthy service fires none.
 func TestAlerts_Incidents(t *testing.T) {
 	t.Parallel()

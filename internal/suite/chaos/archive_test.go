@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case O10: two processes purge and archive. Kills hit every point between the
+// Two processes purge and archive. Kills hit every point between the
 // commit of a batch and the deletion of its rows, twice each. At each kill,
 // every event is in the table or the archive. At the end it is in exactly one
 // object. Pending and quarantined events stay in the table.

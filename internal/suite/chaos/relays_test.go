@@ -15,10 +15,10 @@ import (
 // Relays are killed twice at each point, on Kafka. CHAOS_POINT, CHAOS_BROKER
 // and CHAOS_PLANT work as in TestChaos.
 //
-// Case O4: a relay is killed between the broker's confirmation and the mark.
+// A relay is killed between the broker's confirmation and the mark.
 // The event is published again with the same id.
 //
-// Case O5, scaled down: make chaos has 16 relays and 100,000 events.
+// This is scaled down: make chaos has 16 relays and 100,000 events.
 func TestChaos_Relays(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

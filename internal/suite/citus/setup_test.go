@@ -119,7 +119,7 @@ func TestSetup_HindersNoTransaction(t *testing.T) {
 	}
 }
 
-// Case V5: an operator distributed the records. The consumer reported an outage for ever.
+// An operator distributed the records. The consumer reported an outage for ever.
 func TestStart_DistributedTables(t *testing.T) {
 	b := setup(t)
 	b.exec(t, `SELECT create_distributed_table('`+b.schema+`.processed_messages', 'message_id', shard_count => 2, colocate_with => 'none')`)

@@ -88,7 +88,7 @@ func TestStandbyAway_PrimaryRestarted(t *testing.T) {
 	r.promoteAbsentStandby()
 }
 
-// Case F2: an operator cancels the waiting commits, which then succeed with only a warning.
+// An operator cancels the waiting commits, which then succeed with only a warning.
 // The consumer must not acknowledge their messages.
 func TestStandbyAway_CommitsCancelled(t *testing.T) {
 	eachVariant(t, consumerVariants, func(t *testing.T, s setup) {
@@ -100,7 +100,7 @@ func TestStandbyAway_CommitsCancelled(t *testing.T) {
 	})
 }
 
-// Case F1: commits time out, and a restarted consumer gets their messages again. It finds
+// Commits time out, and a restarted consumer gets their messages again. It finds
 // their records, but must not acknowledge them as duplicates.
 func TestStandbyAway_ConsumerRestarted(t *testing.T) {
 	eachVariant(t, consumerVariants, func(t *testing.T, s setup) {
@@ -116,7 +116,7 @@ func TestStandbyAway_ConsumerRestarted(t *testing.T) {
 	})
 }
 
-// Case F1: a webhook's time ends during its COMMIT, and the sender gets 503. The resend
+// A webhook's time ends during its COMMIT, and the sender gets 503. The resend
 // finds the record, but must not get 200.
 func TestStandbyAway_WebhookResent(t *testing.T) {
 	situation(t)
@@ -145,7 +145,7 @@ func resendWebhooks(t *testing.T, s setup) {
 	r.promoteAbsentStandby()
 }
 
-// Case F3: the application's requests time out in COMMIT, which makes their events visible.
+// The application's requests time out in COMMIT, which makes their events visible.
 // The relay must not publish them.
 func TestStandbyAway_WritersTimeOut(t *testing.T) {
 	eachVariant(t, relayVariants, func(t *testing.T, s setup) {
@@ -158,7 +158,7 @@ func TestStandbyAway_WritersTimeOut(t *testing.T) {
 	})
 }
 
-// Case F3: an operator cancels the waiting commits of the application and of the relay.
+// An operator cancels the waiting commits of the application and of the relay.
 // The relay must not take its own cancelled commit as a proof.
 func TestStandbyAway_WritersCancelled(t *testing.T) {
 	eachVariant(t, []variant{plain, relayOnLog}, func(t *testing.T, s setup) {

@@ -66,7 +66,7 @@ func TestDiskFull_SemelsTables(t *testing.T) {
 		END $$`)
 }
 
-// Case F9: only the handler's table cannot grow, so the consumer's probe succeeds. The
+// Only the handler's table cannot grow, so the consumer's probe succeeds. The
 // handler's error must still use no attempt.
 func TestDiskFull_HandlersTable(t *testing.T) {
 	fillTables(t, `ALTER TABLE public.effects SET TABLESPACE disk`)

@@ -92,7 +92,7 @@ func startAndLose(t *testing.T, s setup, m mishap, when restart) *rig {
 	return r
 }
 
-// Case F6: the consumer pauses at the gap. After semel recover -yes, each message has one
+// The consumer pauses at the gap. After semel recover -yes, each message has one
 // effect, in order.
 func TestLostCommits_Recover(t *testing.T) {
 	situation(t)
@@ -149,7 +149,7 @@ func (r *rig) finishRecovery() {
 	require.NotEmpty(r.t, r.losses(), "the loss is not on record")
 }
 
-// Case F6: with AutoRecover, the consumer goes back to the gap without an operator.
+// With AutoRecover, the consumer goes back to the gap without an operator.
 func TestLostCommits_AutoRecover(t *testing.T) {
 	situation(t)
 	for _, when := range restarts {
@@ -165,7 +165,7 @@ func TestLostCommits_AutoRecover(t *testing.T) {
 	}
 }
 
-// Case F6: RabbitMQ cannot go back. The consumer continues, and reports a span of time that
+// RabbitMQ cannot go back. The consumer continues, and reports a span of time that
 // covers every lost message.
 func TestLostCommits_RabbitMQ(t *testing.T) {
 	situation(t)

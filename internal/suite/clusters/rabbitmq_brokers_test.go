@@ -57,7 +57,7 @@ func TestRabbitMQ_OtherNodeLeadsAndIsKilled(t *testing.T) {
 	r.finish()
 }
 
-// Case F8: the node of consumer and relay leads the queue, and dies. Both go to the next node.
+// The node of consumer and relay leads the queue, and dies. Both go to the next node.
 func TestRabbitMQ_ConnectedLeaderKilled(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 0, setup{})
 
@@ -92,7 +92,7 @@ func TestRabbitMQ_ConnectedLeaderKilledWithSlowConsumer(t *testing.T) {
 	r.finish()
 }
 
-// Case F8: the node of consumer and relay hangs, and its kernel still accepts connections.
+// The node of consumer and relay hangs, and its kernel still accepts connections.
 // Both leave it. When it thaws, it finds old messages and acknowledgements in its sockets.
 func TestRabbitMQ_ConnectedLeaderFrozen(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 0, setup{})
@@ -107,7 +107,7 @@ func TestRabbitMQ_ConnectedLeaderFrozen(t *testing.T) {
 	r.finish()
 }
 
-// Case F8: consumer and relay start while the first node of their list hangs. Both get past it.
+// Consumer and relay start while the first node of their list hangs. Both get past it.
 func TestRabbitMQ_StartPastFrozenNode(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 1, setup{})
 	r.stopConsumers()
@@ -122,7 +122,7 @@ func TestRabbitMQ_StartPastFrozenNode(t *testing.T) {
 	r.finish()
 }
 
-// Case F8: an operator drains the node of consumer and relay before an upgrade. It closes
+// An operator drains the node of consumer and relay before an upgrade. It closes
 // their connections and refuses new ones.
 func TestRabbitMQ_Maintenance(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 0, setup{})

@@ -14,7 +14,7 @@ import (
 
 // In the situations of this file, the way of a restore could hide its loss from the consumer.
 
-// Case M6: a paused consumer stores webhooks, the database is restored to before them, and
+// A paused consumer stores webhooks, the database is restored to before them, and
 // a deploy follows. Only the old process knows of these webhooks, so it must report their loss.
 func TestLostCommits_WhilePaused(t *testing.T) {
 	situation(t)
@@ -47,7 +47,7 @@ func (r *rig) awaitStored(n int64) {
 	r.await("further stored messages", func() bool { return r.total(stored) >= want })
 }
 
-// Case M7: a dump is restored without privileges, and the grants arrive seconds later.
+// A dump is restored without privileges, and the grants arrive seconds later.
 // The refusals in between must not end the detection.
 func TestLostCommits_GrantsArriveLate(t *testing.T) {
 	situation(t)
@@ -61,7 +61,7 @@ func TestLostCommits_GrantsArriveLate(t *testing.T) {
 	r.recoverWith(semel)
 }
 
-// Case M9: a dump is restored beside the database, and the two names are swapped. The server
+// A dump is restored beside the database, and the two names are swapped. The server
 // has not restarted, but the consumer must pause before it handles a message behind the gap.
 func TestLostCommits_NamesSwapped(t *testing.T) {
 	situation(t)

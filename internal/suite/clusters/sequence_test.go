@@ -48,7 +48,7 @@ func TestLostEvents_SequenceGoesBack(t *testing.T) {
 	})
 }
 
-// Case F4: Kafka is unavailable during the failover, and the relay reconnects only after the writers
+// Kafka is unavailable during the failover, and the relay reconnects only after the writers
 // have passed the old seq. So it never sees the sequence go back.
 func TestLostEvents_RelayReconnectsLate(t *testing.T) {
 	topic, network := topicBehindNetwork(t)
@@ -72,7 +72,7 @@ func TestLostEvents_RelayReconnectsLate(t *testing.T) {
 	r.finishWithGhosts(removed)
 }
 
-// Case F4: the relay still holds lost events in memory when new events get their seq.
+// The relay still holds lost events in memory when new events get their seq.
 // It must not take the new ones as already read.
 func TestLostEvents_SeqReusedInMemory(t *testing.T) {
 	const attemptTimeout = 15 * time.Second // outlasts the stall, so that the relay keeps its events

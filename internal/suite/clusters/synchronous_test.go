@@ -51,7 +51,7 @@ func TestSynchronous_SwitchoverAndBack(t *testing.T) {
 	})
 }
 
-// Case F7: the primary hangs, and its kernel still accepts connections. The documented
+// The primary hangs, and its kernel still accepts connections. The documented
 // connection string leads past it.
 func TestSynchronous_FrozenPrimary(t *testing.T) {
 	r := start(t, setup{failing: sharedDatabase})
@@ -65,7 +65,7 @@ func TestSynchronous_FrozenPrimary(t *testing.T) {
 	r.finish()
 }
 
-// Case F5: the old primary turns read-only and keeps its connections. Consumer and relay
+// The old primary turns read-only and keeps its connections. Consumer and relay
 // must leave it by themselves.
 func TestSynchronous_ReadOnlyPrimary(t *testing.T) {
 	eachVariant(t, []variant{plain, relayOnLog, ledger, viaInbox}, func(t *testing.T, s setup) {
@@ -83,7 +83,7 @@ func TestSynchronous_ReadOnlyPrimary(t *testing.T) {
 	})
 }
 
-// Case F5: a name still leads to the old primary when that returns as a standby. After the
+// A name still leads to the old primary when that returns as a standby. After the
 // name has moved, the pools hold connections to both servers.
 func TestSynchronous_NameMovesLate(t *testing.T) {
 	r := start(t, setup{failing: sharedDatabase, route: oneName})

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case D7: the connection of a batch breaks at each protocol message. Its two new messages
+// The connection of a batch breaks at each protocol message. Its two new messages
 // and its duplicate have one effect each, and no attempt is spent.
 func TestCut_Batch(t *testing.T) {
 	t.Parallel()

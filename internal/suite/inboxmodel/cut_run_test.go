@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/transports/memory"
 )
 
-// Case D7: like TestCut, but for a source with several workers and concurrent
+// Like TestCut, but for a source with several workers and concurrent
 // messages. Connections break at random points, and the service restarts
 // periodically.
 func TestCut_Run(t *testing.T) {

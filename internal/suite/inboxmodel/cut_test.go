@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case D7: the connection breaks at an arbitrary point (pgx#1223). The test
+// The connection breaks at an arbitrary point (pgx#1223). The test
 // cuts before and after each protocol message of the client, and before each
 // reply. No effect is lost or doubled, and no connection leaks. Only a cut in
 // the handler's own statement spends an attempt. A dead letter and its event

@@ -23,7 +23,7 @@ import (
 // lastChecksLimit is the time after which a process that shuts down may give up its last checks.
 const lastChecksLimit = 2 * time.Second
 
-// Cases M6 and M8 as histories, and a gap that only AutoRecover can close.
+// Restores around a pause as fixed histories, and a gap that only AutoRecover can close.
 func TestMixed_Restore(t *testing.T) {
 	t.Parallel()
 

@@ -23,7 +23,7 @@ import (
 
 const adyenKey = "6b6579"
 
-// Case N1: the reference of a report is a file name with times in it.
+// The reference of a report is a file name with times in it.
 // Its refusal made Adyen hold up the payments behind it.
 func TestAdyen_ReportWithColonsRunsOnce(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestAdyen_ReportWithColonsRunsOnce(t *testing.T) {
 	testkit.Await(t, "the report is handled", func() bool { return in.Stats().Processed == 1 })
 }
 
-// Case N1: Adyen escapes no colon, so other fields can give the same signed text.
+// Adyen escapes no colon, so other fields can give the same signed text.
 // Of all ways to divide that text into fields, only the genuine one is accepted.
 func TestAdyen_SignedTextHasOneReading(t *testing.T) {
 	t.Parallel()
@@ -88,7 +88,7 @@ func divisions(text string, n int) (all [][]string) {
 	return all
 }
 
-// Case N5: many of Adyen's platform webhooks have no data.id. They had no key, and so no order.
+// Many of Adyen's platform webhooks have no data.id. They had no key, and so no order.
 func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 	t.Parallel()
 
@@ -114,7 +114,7 @@ func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 	}
 }
 
-// Case N5: de8d662 has handled three webhooks and stored two, all but the transfer without a key.
+// Release de8d662 has handled three webhooks and stored two, all but the transfer without a key.
 // Their copies now have keys, and are still duplicates.
 func TestAdyenPlatform_OpensTheRowsOfDe8d662(t *testing.T) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 
 // Each preset answers before its provider gives up, and asks for the retention that docs/reference/providers.md lists.
 //
-// Case M4: Checkout.com allows resends for 90 days, and other providers state no limit. Their presets kept 14 days.
+// Checkout.com allows resends for 90 days, and other providers state no limit. Their presets kept 14 days.
 func TestPresets_BringTheirLimits(t *testing.T) {
 	t.Parallel()
 
@@ -52,7 +52,7 @@ func TestPresets_BringTheirLimits(t *testing.T) {
 	}
 }
 
-// Case N4: a product with 2,048 variants has about 1.2 MB. It got status 413.
+// A product with 2,048 variants has about 1.2 MB. It got status 413.
 func TestShopify_LargeProductIsHandled(t *testing.T) {
 	t.Parallel()
 
@@ -69,7 +69,7 @@ func TestShopify_LargeProductIsHandled(t *testing.T) {
 	testkit.Await(t, "the product is handled", func() bool { return in.Stats().Processed == 1 })
 }
 
-// Case N4: each preset admits the size that docs/reference/configuration.md lists, and no more.
+// Each preset admits the size that docs/reference/configuration.md lists, and no more.
 func TestPresets_LimitTheBody(t *testing.T) {
 	t.Parallel()
 

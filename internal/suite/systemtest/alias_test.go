@@ -20,7 +20,7 @@ func withIDs(property, header, body string) amqp.Publishing {
 	return amqp.Publishing{MessageId: property, Headers: amqp.Table{handler.HeaderID: header}, Body: []byte(body)}
 }
 
-// Case A14: a service copied our headers onto a new message, which was dropped
+// A service copied our headers onto a new message, which was dropped
 // as a duplicate. The property is the id, and equal content under both ids goes
 // to an operator.
 func TestAlias_CopiedHeaders(t *testing.T) {
@@ -76,7 +76,7 @@ func TestAlias_CopiedHeaders(t *testing.T) {
 	}
 }
 
-// Case A14: during a deploy the previous release claims a message under its header
+// During a deploy the previous release claims a message under its header
 // and this release under its property. Only the first of them handles it.
 func TestAlias_BesidePreviousRelease(t *testing.T) {
 	t.Parallel()
@@ -112,7 +112,7 @@ func TestAlias_BesidePreviousRelease(t *testing.T) {
 	requireReason(t, b.letters(t)["b1"], dlq.AmbiguousID, `(a fingerprint is unknown) with the record of "b0"`)
 }
 
-// Case A14: the previous release made a mismatch of a message with copied
+// The previous release made a mismatch of a message with copied
 // headers, and an operator replays it. A copy under the property's id adds no
 // second effect, in either order.
 func TestAlias_ReplayedMismatch(t *testing.T) {

@@ -44,7 +44,7 @@ func (b *testBundle) charging(t *testing.T) (inbox.Config, *atomic.Int64) {
 	}}, &charges
 }
 
-// Case A14: a message whose id is on record as an alias makes a call.
+// A message whose id is on record as an alias makes a call.
 // The ledger does not take the alias for the message's outcome.
 func TestAlias_OwnerCalls(t *testing.T) {
 	t.Parallel()
@@ -59,7 +59,7 @@ func TestAlias_OwnerCalls(t *testing.T) {
 	require.EqualValues(t, 3, charges.Load())
 }
 
-// Case A14: the previous release made a call under the header's id and stopped before
+// The previous release made a call under the header's id and stopped before
 // its commit. Only a replay makes the call under the property's id.
 func TestAlias_CallOfPreviousRelease(t *testing.T) {
 	t.Parallel()
@@ -82,7 +82,7 @@ func TestAlias_CallOfPreviousRelease(t *testing.T) {
 	b.requireOneEffectEach(t, []string{"a1"})
 }
 
-// Case A14: messages with two ids are stored in bulk or in the caller's transaction.
+// Messages with two ids are stored in bulk or in the caller's transaction.
 // They get the outcomes that Store gives, and keep their order.
 func TestAlias_StoreAllAndStoreTx(t *testing.T) {
 	t.Parallel()
@@ -126,7 +126,7 @@ func TestAlias_StoreAllAndStoreTx(t *testing.T) {
 	}
 }
 
-// Case A14: an application claims an id that is on record only as an alias.
+// An application claims an id that is on record only as an alias.
 // The first claim wins and the second finds a duplicate.
 func TestAlias_Claim(t *testing.T) {
 	t.Parallel()
@@ -153,7 +153,7 @@ func TestAlias_Claim(t *testing.T) {
 	}
 }
 
-// Case A14: an alias is purged between two attempts of the message that owns its id.
+// An alias is purged between two attempts of the message that owns its id.
 // The message's call stays on record and is not repeated.
 func TestAlias_PurgeKeepsOwnersCall(t *testing.T) {
 	t.Parallel()

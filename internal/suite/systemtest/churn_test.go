@@ -43,7 +43,7 @@ func churnTime(t *testing.T) churn {
 	return churn{guests: 2, lasts: d, guestTime: 5 * time.Second}
 }
 
-// Case K3: a member joined and left every few seconds under load, with retries
+// A member joined and left every few seconds under load, with retries
 // pending. Records were lost or handled twice, and a partition that was paused
 // when it moved was never fetched again (spring-kafka#2525, #2576;
 // connect#4009).

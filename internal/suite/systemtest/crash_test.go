@@ -51,12 +51,12 @@ func (b *testBundle) respawnUntil(t *testing.T, o order, done func() bool) (deat
 	return child.RestartUntil(t, func() *child.Process { return b.spawnFor(t, o) }, done)
 }
 
-// Case P1: a message crashed every process that received it, and blocked the
+// A message crashed every process that received it, and blocked the
 // other messages (pg-transactional-outbox; DBOS). After the third crash it
 // becomes a dead letter. All others take effect once, and the process keeps
 // running.
 //
-// Case Q5: on a quorum queue, each crash counted against the delivery limit of
+// On a quorum queue, each crash counted against the delivery limit of
 // all 50 prefetched messages. The broker dropped healthy messages too
 // (rabbitmq-website#2207). Only the crashing message becomes a dead letter.
 func TestCrash_MessageKillsTheProcess(t *testing.T) {

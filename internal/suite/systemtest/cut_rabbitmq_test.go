@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: after a broken connection, a consumer stalled or handled messages
+// After a broken connection, a consumer stalled or handled messages
 // twice (watermill#262). The test cuts frames of the handshake, subscription,
 // deliveries, acknowledgements and shutdown. It cuts before and after each
 // client frame, and before each broker frame.

@@ -63,7 +63,7 @@ func (d *dependency) prepare(ctx context.Context, _ *handler.Message) error {
 	})
 }
 
-// Case P4: during a dependency outage, each rejection by the open or half-open
+// During a dependency outage, each rejection by the open or half-open
 // breaker counted as a failed attempt. Ten thousand healthy messages became
 // dead letters (watermill CircuitBreaker; gobreaker#30). Here the source
 // pauses, single messages test the dependency, and no attempt is spent. All

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case K6: SIGTERM with 1000 messages in flight. After a shutdown without a
+// SIGTERM with 1000 messages in flight. After a shutdown without a
 // drain, the next process handled finished work again (watermill#446;
 // parallel-consumer#826).
 func TestDrain_FinishedWorkIsNotRedelivered(t *testing.T) {
@@ -62,7 +62,7 @@ func TestDrain_FinishedWorkIsNotRedelivered(t *testing.T) {
 	})
 }
 
-// Case K6, with keys: messages that wait for their key leave gaps before
+// Messages that wait for their key leave gaps before
 // finished ones, and a Kafka offset cannot skip a gap. The drain handles them,
 // so that finished messages are not redelivered.
 func TestDrain_FinishedWorkIsNotRedeliveredWithKeys(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // expose even sampled logging of duplicates.
 const copies = 11
 
-// Case D17: each duplicate logged an error, so operators disabled the alert
+// Each duplicate logged an error, so operators disabled the alert
 // (NServiceBus.Persistence.Sql#1496). Duplicates from a source log no warning.
 func TestDuplicates_AreQuiet(t *testing.T) {
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestDuplicates_AreQuiet(t *testing.T) {
 	})
 }
 
-// Case D17: concurrent duplicates passed to Process log no warning.
+// Concurrent duplicates passed to Process log no warning.
 func TestDuplicates_AreQuietInProcess(t *testing.T) {
 	t.Parallel()
 

@@ -148,7 +148,7 @@ func publicGitHubMessages(t *testing.T) []*handler.Message {
 	return msgs
 }
 
-// Case E14: GitHub sends a push of 18 MB, and both the endpoint and the consumer have their defaults.
+// GitHub sends a push of 18 MB, and both the endpoint and the consumer have their defaults.
 // The push is accepted and handled.
 func TestGitHub_LargePush(t *testing.T) {
 	t.Parallel()
@@ -163,7 +163,7 @@ func TestGitHub_LargePush(t *testing.T) {
 	require.Equal(t, webhook.Stats{Processed: 1}, e.hook.Stats())
 }
 
-// Case E14: GitHub sends one event to two apps or hooks, with one delivery id and different bodies.
+// GitHub sends one event to two apps or hooks, with one delivery id and different bodies.
 // The second is a duplicate, while another body from the same hook stays a mismatch.
 func TestGitHub_SharedDeliveryID(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case K14: one key received most messages and another kept failing, which
+// One key received most messages and another kept failing, which
 // delayed unrelated keys (watermill#547; parallel-consumer#266). Here all keys
 // share one partition, with the busy keys first. The cold keys finish while the
 // hot key is blocked and the failing key still fails.

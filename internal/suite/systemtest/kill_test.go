@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// Case Q2: processes were killed repeatedly with a full prefetch, and messages
-// were lost or took effect twice (wolverine#4162). Case K6: SIGKILL in mid
+// Processes were killed repeatedly with a full prefetch, and messages
+// were lost or took effect twice (wolverine#4162). SIGKILL in mid
 // batch (parallel-consumer#826).
 func TestKill_Repeatedly(t *testing.T) {
 	services.Long(t)

@@ -143,7 +143,7 @@ func (l *longHandler) requireCleanFinish(t *testing.T, members ...*running) {
 	require.Zero(t, l.topic.left(t), "the offsets stay at the end after shutdown")
 }
 
-// Case K5: a handler outlasted the session timeout and the poll interval. Its
+// A handler outlasted the session timeout and the poll interval. Its
 // member was evicted, and the message was redelivered endlessly
 // (watermill#210). Here heartbeats and polls do not wait for handlers, so the
 // member stays.
@@ -165,7 +165,7 @@ func TestLongHandler_MemberStays(t *testing.T) {
 	})
 }
 
-// Case K5: a joining member waited forever for a partition with a running
+// A joining member waited forever for a partition with a running
 // handler (spring-kafka#2128). Here it gets the partition. Its copy of the
 // message waits for the first member's transaction.
 func TestLongHandler_RebalanceCompletes(t *testing.T) {
@@ -187,7 +187,7 @@ func TestLongHandler_RebalanceCompletes(t *testing.T) {
 	})
 }
 
-// Case K5: a member is evicted because the network blocks its heartbeats. Its
+// A member is evicted because the network blocks its heartbeats. Its
 // handlers finish after another member has received their messages. Each takes
 // effect once.
 func TestLongHandler_EvictionIsHarmless(t *testing.T) {

@@ -117,7 +117,7 @@ func TestLoss_NoAlarmAfterASafeFailover(t *testing.T) {
 	b.requireRecovered(t, r)
 }
 
-// Case F6: Kafka failed to take the last marks, and the partitions then stayed idle.
+// Kafka failed to take the last marks, and the partitions then stayed idle.
 // The marks were never repeated, so a consumer that started after a restore noticed nothing.
 func TestLoss_FailedMarksAreRepeated(t *testing.T) {
 	t.Parallel()

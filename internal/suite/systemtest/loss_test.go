@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Case F6: a standby that lacked commits was promoted under a running consumer. The consumer
+// A standby that lacked commits was promoted under a running consumer. The consumer
 // ran on past the gap without a word, and the later rewind broke the order.
 func TestLoss_LaggingReplica(t *testing.T) {
 	t.Parallel()
@@ -67,7 +67,7 @@ func TestLoss_LaggingReplica(t *testing.T) {
 	}
 }
 
-// Case F6: a snapshot was restored while the consumer was stopped. The next consumer
+// A snapshot was restored while the consumer was stopped. The next consumer
 // began at the group's offset, behind messages that no longer had an effect.
 func TestLoss_Snapshot(t *testing.T) {
 	t.Parallel()
@@ -98,7 +98,7 @@ func TestLoss_Snapshot(t *testing.T) {
 	b.requireRecovered(t, r)
 }
 
-// Case F6: a failover removed commits whose offsets were not written yet, so no row can
+// A failover removed commits whose offsets were not written yet, so no row can
 // reveal them. The consumer reads them again without an operator.
 func TestLoss_SinceTheLastWrite(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestLoss_SinceTheLastWrite(t *testing.T) {
 	b.requireRecovered(t, r)
 }
 
-// Case F6: a restore removed commits of a consumer that had stopped. The pause outlasts
+// A restore removed commits of a consumer that had stopped. The pause outlasts
 // a restart, and the decision holds for a consumer that starts later.
 func TestLoss_Afresh(t *testing.T) {
 	t.Parallel()
@@ -250,7 +250,7 @@ func TestLoss_OtherSourceContinues(t *testing.T) {
 	b.awaitPause(t, lossRound, 2*lossRound, r)
 }
 
-// Case F6: a failover removed stored messages that a worker held in memory. Their handlers
+// A failover removed stored messages that a worker held in memory. Their handlers
 // ran on the new primary, ahead of the gap.
 func TestLoss_StoredMessagesInMemory(t *testing.T) {
 	t.Parallel()

@@ -23,7 +23,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Case M7: the grants arrived seconds after a restore. One refusal turned the detection off
+// The grants arrived seconds after a restore. One refusal turned the detection off
 // until a restart, so the consumer passed over the gap.
 func TestLoss_GrantsArriveLate(t *testing.T) {
 	t.Parallel()
@@ -47,7 +47,7 @@ func TestLoss_GrantsArriveLate(t *testing.T) {
 	b.requireRecovered(t, r)
 }
 
-// Case M7: a role that has only the grants of an older version keeps consuming. But only
+// A role that has only the grants of an older version keeps consuming. But only
 // the log said that it was not watching, and new grants needed a restart.
 func TestLoss_RoleWithoutGrants(t *testing.T) {
 	t.Parallel()
@@ -76,7 +76,7 @@ func TestLoss_RoleWithoutGrants(t *testing.T) {
 	}
 }
 
-// Case M7: a consumer starts between a restore and its grants, and so runs past the gap.
+// A consumer starts between a restore and its grants, and so runs past the gap.
 // It must still report that gap when the grants arrive.
 func TestLoss_StartsBeforeTheGrants(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestLoss_StartsBeforeTheGrants(t *testing.T) {
 	b.requireOneEffectEach(t, ids(b.sent))
 }
 
-// Case M7: a client that may use only its own group keeps consuming, and notices a loss while
+// A client that may use only its own group keeps consuming, and notices a loss while
 // it runs. But after one refusal it never wrote a mark again.
 func TestLoss_MarksAreForbidden(t *testing.T) {
 	t.Parallel()
@@ -135,7 +135,7 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 	require.Len(t, b.log.Lines("Kafka refuses the group of marks"), 1)
 }
 
-// Case M9: a dump took the place of the tables, on a server that kept running.
+// A dump took the place of the tables, on a server that kept running.
 // The consumer handled later messages until its next write of the offsets.
 func TestLoss_TablesReplaced(t *testing.T) {
 	t.Parallel()
@@ -169,7 +169,7 @@ func TestLoss_TablesReplaced(t *testing.T) {
 	}
 }
 
-// Case M10: the data moved to tables that semel migrate up had made, and the switch came too
+// The data moved to tables that semel migrate up had made, and the switch came too
 // early. The consumer ignored the marks of the former tables, and reported nothing.
 func TestLoss_Move(t *testing.T) {
 	t.Parallel()

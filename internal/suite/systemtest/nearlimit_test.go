@@ -37,7 +37,7 @@ func (q *queue) ready(t *testing.T) int {
 	return state.Messages
 }
 
-// Case A1: a consumer restarts repeatedly while its dependency is unavailable, and the
+// A consumer restarts repeatedly while its dependency is unavailable, and the
 // broker counts each restart. The messages move to the inbox and keep their order.
 func TestNearLimit_Restarts(t *testing.T) {
 	t.Parallel()
@@ -79,7 +79,7 @@ func messagesOfOneKey(n int) []*handler.Message {
 	return msgs
 }
 
-// Case A1: only the first message of a key was redelivered ten times and is
+// Only the first message of a key was redelivered ten times and is
 // stored. The later messages of the key do not overtake it, also with the
 // default ordering.
 func TestNearLimit_KeyFollows(t *testing.T) {
@@ -97,7 +97,7 @@ func TestNearLimit_KeyFollows(t *testing.T) {
 	require.Positive(t, r.in.Stats().Stored)
 }
 
-// Case A1: a message near the delivery limit crashes its process in Config.ID, before
+// A message near the delivery limit crashes its process in Config.ID, before
 // it can be stored. It still ends in the dead letters.
 func TestNearLimit_CrashIsFound(t *testing.T) {
 	t.Parallel()
@@ -113,7 +113,7 @@ func TestNearLimit_CrashIsFound(t *testing.T) {
 	requireReason(t, b.allLetters(t)[0], dlq.Crashed, "killed its process")
 }
 
-// Case A1: a dependency stays unavailable while hold after hold expires. The messages
+// A dependency stays unavailable while hold after hold expires. The messages
 // move to the inbox before the broker drops them, and keep their order.
 func TestNearLimit_HoldsExpire(t *testing.T) {
 	t.Parallel()
@@ -140,7 +140,7 @@ func TestNearLimit_HoldsExpire(t *testing.T) {
 	require.Empty(t, b.letters(t))
 }
 
-// Case A1: the first message of a key is stored, and storing the second fails at first.
+// The first message of a key is stored, and storing the second fails at first.
 // The second does not overtake the first.
 func TestNearLimit_FollowerIsNotStoredAtOnce(t *testing.T) {
 	t.Parallel()

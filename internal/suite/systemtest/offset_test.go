@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-// Case K2: records up to 99 were done while record 50 still failed. The highest
+// Records up to 99 were done while record 50 still failed. The highest
 // offset was committed, so a restart lost record 50 (franz-go#128, #1055).
 func TestOffset_StaysAtTheLowestInFlight(t *testing.T) {
 	t.Parallel()

@@ -36,7 +36,7 @@ func outageTime(t *testing.T) time.Duration {
 	return d
 }
 
-// Case K1: PostgreSQL was unavailable for a minute under load. Consumers
+// PostgreSQL was unavailable for a minute under load. Consumers
 // acknowledged unstored messages, or exhausted the attempts of healthy ones
 // (wolverine#1708; dbos-transact-py#733).
 func TestOutage_DatabaseUnavailableUnderLoad(t *testing.T) {

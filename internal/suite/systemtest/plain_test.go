@@ -46,7 +46,7 @@ func (b *testBundle) scanInt(t *testing.T, sql string) (n int) {
 	return n
 }
 
-// Case B1: the README's Kafka consumer made a dead letter of every plain JSON
+// The README's Kafka consumer made a dead letter of every plain JSON
 // record. It handles each of 1,000 once.
 func TestPlainJSON_Kafka(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestPlainJSON_Kafka(t *testing.T) {
 	require.Equal(t, "semel running consumer=shipping", offsets.Sorted()[0].Metadata, "Run tells the source its consumer")
 }
 
-// Cases M2 and M5: two lines repeat the id header of their order. The topic also has two copies of
+// Two lines repeat the id header of their order. The topic also has two copies of
 // an event with the prefix "ce-". The second line is a dead letter, and the event has one effect.
 func TestCloudEventHeaders_Kafka(t *testing.T) {
 	t.Parallel()
@@ -97,7 +97,7 @@ func TestCloudEventHeaders_Kafka(t *testing.T) {
 	require.Equal(t, []int{3, 1}, []int{effects, letters})
 }
 
-// Case B1: RabbitMQ has no position, so 1,000 plain JSON messages become dead
+// RabbitMQ has no position, so 1,000 plain JSON messages become dead
 // letters. Their error says in one line what to set.
 func TestPlainJSON_RabbitMQ(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ func routes() handler.Func {
 // notJSON holds bytes that no text column and no decoder accepts.
 var notJSON = []byte("{\"amount\": \x00\xff\xfe 12")
 
-// Case K8: an undecodable record blocked its partition, was dropped, or was
+// An undecodable record blocked its partition, was dropped, or was
 // altered in the dead letters (otel-contrib#39909; watermill#184).
 func TestPoison_KafkaDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()
@@ -99,7 +99,7 @@ func TestPoison_KafkaDeadLettersAreUnchanged(t *testing.T) {
 	}
 }
 
-// Case Q4: a message with an undecodable body, or without an id or type, was
+// A message with an undecodable body, or without an id or type, was
 // requeued and redelivered endlessly (wolverine#2383).
 func TestPoison_RabbitMQDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: after a cut connection, a closed channel or a deleted queue, a
+// After a cut connection, a closed channel or a deleted queue, a
 // consumer stalled or handled messages twice (watermill#262; knative
 // eventing-rabbitmq#1369). Here each fault hits running, prefetched and queued
 // messages.

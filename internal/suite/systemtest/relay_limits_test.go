@@ -59,7 +59,7 @@ func limitProducer(t *testing.T, admin *kadm.Client, rate float64) (clientID str
 	return clientID
 }
 
-// Case C17: Kafka's quota delayed each batch beyond the attempt's timeout. The relay
+// Kafka's quota delayed each batch beyond the attempt's timeout. The relay
 // spent the whole quota on copies of one batch, and the backlog never shrank.
 func TestRelay_KafkaQuota(t *testing.T) {
 	t.Parallel()
@@ -91,7 +91,7 @@ func TestRelay_KafkaQuota(t *testing.T) {
 	require.Equal(t, backlog, b.events(t)[outbox.StatePublished])
 }
 
-// Case C18: a relay started before its Write ACL was granted, and Kafka refused its producer id.
+// A relay started before its Write ACL was granted, and Kafka refused its producer id.
 // The first events were quarantined, and the client kept the refusal until a restart.
 func TestRelay_KafkaACLGrantedLater(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case Q3: after a broker restart, a consumer stalled but reported itself
+// After a broker restart, a consumer stalled but reported itself
 // healthy (watermill#262). Here a real RabbitMQ is killed. Messages are at
 // every stage: unpublished, queued, prefetched, running, and committed but
 // unacknowledged.

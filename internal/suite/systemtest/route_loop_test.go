@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case C6: the relay published a dead letter's event where its consumer reads. The event
+// The relay published a dead letter's event where its consumer reads. The event
 // died too and gave a new one, without end.
 func TestRoute_LetterReturns(t *testing.T) {
 	t.Parallel()

@@ -24,13 +24,13 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// Case K9: if the dead letter topic is missing, a consumer that writes to it
+// If the dead letter topic is missing, a consumer that writes to it
 // must stall or lose the message. See franz-go's dead letter example and
 // Brighter ADR 0055. Here the source continues and each letter is in the
 // database. Its event waits in the outbox with the reason, until the topic
 // exists.
 //
-// Case B5: a relay quarantined the events of a topic that did not exist yet. They
+// A relay quarantined the events of a topic that did not exist yet. They
 // wait, and are published without an operator when the topic is created.
 func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, dead)
 }
 
-// Case K9: the dead letter topic has fewer partitions than its source, so
+// The dead letter topic has fewer partitions than its source, so
 // reusing the source partition fails (Spring's default). Here the key selects
 // the partition.
 func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
@@ -87,7 +87,7 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, dead)
 }
 
-// Case K9: the relay lacks permission to write to the dead letter topic. The
+// The relay lacks permission to write to the dead letter topic. The
 // letters are stored, and their events wait with that reason until permission
 // is granted.
 func TestRoute_DeadLetterTopicDenied(t *testing.T) {
@@ -130,7 +130,7 @@ func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	requirePublishedLetters(t, client, admin, dead, sent, poisoned)
 }
 
-// Case K9: a message is not acknowledged until its letter and event are
+// A message is not acknowledged until its letter and event are
 // committed, even if later messages are settled. The next process receives it.
 func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	t.Parallel()

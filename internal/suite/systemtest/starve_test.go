@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Case P8: one failing topic occupied all workers, or came first in every poll,
+// One failing topic occupied all workers, or came first in every poll,
 // and starved the others (Brighter ADR 0028; modulith#1022). Here many messages
 // of one topic or a few keys fail repeatedly. Healthy messages from the source
 // and the inbox are still handled. After the fix, all failing messages succeed.

@@ -58,7 +58,7 @@ func (tp *topic) reset(t *testing.T) {
 	require.NoError(t, tp.Admin.CommitAllOffsets(t.Context(), tp.Group, offsets))
 }
 
-// Case D14: rows were purged, and then Kafka delivered their messages again:
+// Rows were purged, and then Kafka delivered their messages again:
 // each would have been handled a second time (wolverine#1725, NServiceBus outbox docs).
 func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 	t.Parallel()
@@ -83,7 +83,7 @@ func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 	require.EqualValues(t, old+young, tp.committed(t)[0], "the partition continues")
 }
 
-// Case D14: an operator reset a group by mistake after a purge, which produced
+// An operator reset a group by mistake after a purge, which produced
 // a thousand dead letters (wolverine#1725). Here intake pauses after a hundred,
 // so the operator only has to correct the offsets.
 func TestTooOld_WholeTopicAgain(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case F1: a webhook timed out in its COMMIT while the standby was unavailable, and got a 503.
+// A webhook timed out in its COMMIT while the standby was unavailable, and got a 503.
 // The resend found the record and got a 200, and then the failover removed the message.
 func TestFailover_ResentWebhook(t *testing.T) {
 	t.Parallel()

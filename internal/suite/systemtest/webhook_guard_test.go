@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case C21: The older state of an object arrives after the newer one, with a time in milliseconds or version 0.
+// The older state of an object arrives after the newer one, with a time in milliseconds or version 0.
 // The version guard supersedes it, also after it was stored.
 func TestWebhook_OlderState(t *testing.T) {
 	t.Parallel()

@@ -23,7 +23,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case H7: the database refused connections or did not respond. A callback that
+// The database refused connections or did not respond. A callback that
 // is not stored gets status 503 with Retry-After. The provider retries, and
 // each callback takes effect once.
 func TestWebhook_DatabaseUnavailable(t *testing.T) {
@@ -67,7 +67,7 @@ func TestWebhook_DatabaseUnavailable(t *testing.T) {
 	require.Empty(t, b.allLetters(t))
 }
 
-// Case H7: the connection broke during the store, so the outcome was unknown.
+// The connection broke during the store, so the outcome was unknown.
 // Every acknowledged callback is stored, and retries are recognised as
 // duplicates.
 func TestWebhook_DatabaseCutWhileStoring(t *testing.T) {

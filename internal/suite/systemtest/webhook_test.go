@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// Case H5: the handler outlasted the provider's timeout (Shopify 5 s, GitHub 10
+// The handler outlasted the provider's timeout (Shopify 5 s, GitHub 10
 // s). The provider retried, and every retry was handled. Here the callback is
 // stored and acknowledged immediately, as are copies while the handler runs. It
 // takes effect once.
@@ -54,7 +54,7 @@ func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 	require.Equal(t, webhook.Stats{Stored: 1, Duplicate: 4}, e.hook.Stats())
 }
 
-// Case H5: with synchronous handling, the provider disconnects and retries. The
+// With synchronous handling, the provider disconnects and retries. The
 // first attempt continues. The retry waits for it and is acknowledged.
 func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 	t.Parallel()
@@ -115,7 +115,7 @@ func TestWebhook_FailsWhileTheProviderWaits(t *testing.T) {
 	b.requireOneEffectEach(t, []string{"stripe:evt_1"})
 }
 
-// Case H12: both secrets are valid during a rotation. A callback sent once with
+// Both secrets are valid during a rotation. A callback sent once with
 // each takes effect once.
 func TestWebhook_Rotation(t *testing.T) {
 	t.Parallel()

@@ -169,7 +169,7 @@ func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
 	require.Equal(t, 2, calls)
 }
 
-// Case V3: All parts of a process write at the same moment. Each opened a temporary connection,
+// All parts of a process write at the same moment. Each opened a temporary connection,
 // because the others had filled the pool.
 func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
 	t.Parallel()
@@ -215,7 +215,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 	}
 }
 
-// Case V3: Hundreds of recorders found the pool busy. Each opened a session with cold caches,
+// Hundreds of recorders found the pool busy. Each opened a session with cold caches,
 // which cost more than its write, and so kept the pool busy.
 func TestWrite_QueueSharesTheTemporaryConnection(t *testing.T) {
 	t.Parallel()
@@ -235,7 +235,7 @@ func TestWrite_QueueSharesTheTemporaryConnection(t *testing.T) {
 	require.EqualValues(t, 1, closed.Load())
 }
 
-// Case V3: In a long queue, each write got its turn just before its deadline, and was cut off.
+// In a long queue, each write got its turn just before its deadline, and was cut off.
 func TestWrite_HasItsOwnTimeout(t *testing.T) {
 	t.Parallel()
 

@@ -112,7 +112,7 @@ func TestStore_PauseDuringTheFirstStart(t *testing.T) {
 	require.Equal(t, []string{"paused=true unknown=false", "paused=false unknown=true", "paused=false unknown=true"}, outcomes)
 }
 
-// Case M8: an operator decides between a process's read of the restored row and its write.
+// An operator decides between a process's read of the restored row and its write.
 func TestStore_WriteBackYieldsToADecision(t *testing.T) {
 	t.Parallel()
 

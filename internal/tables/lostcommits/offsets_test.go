@@ -165,7 +165,7 @@ func TestOffsets_DuringARecovery(t *testing.T) {
 	require.Empty(t, next.open)
 }
 
-// Case F6: a row that only the primary has must not get a checkpoint. A safe failover would
+// A row that only the primary has must not get a checkpoint. A safe failover would
 // remove it, and that would look like a loss.
 func TestOffsets_Standby(t *testing.T) {
 	t.Parallel()

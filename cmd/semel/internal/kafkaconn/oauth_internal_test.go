@@ -64,7 +64,7 @@ func TestOAuth_Login(t *testing.T) { //nolint:paralleltest // sets variables
 	require.Equal(t, "n,,\x01auth=Bearer relay hunter2 client_credentials a api://b/.default\x01identityPoolId=pool-2\x01logicalCluster=lkc-1\x01\x01", string(sent))
 }
 
-// Case N13: Auth0 issues a token only for an audience, which no flag could set.
+// Auth0 issues a token only for an audience, which no flag could set.
 func TestOAuth_Audience(t *testing.T) { //nolint:paralleltest // sets variables
 	setClientCredentials(t, "hunter2", "")
 	url := serveTokens(t, func(w http.ResponseWriter, r *http.Request) {

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
 
-// Case B16: two consumers in one group each got half of the messages, silently.
+// Two consumers in one group each got half of the messages, silently.
 // The doctor names both, until one of them has left.
 func TestGroupTopics_SharedGroup(t *testing.T) {
 	t.Parallel()
@@ -69,7 +69,7 @@ func (c cluster) FetchOffsets(_ context.Context, group string) (kadm.OffsetRespo
 	return offsets, nil
 }
 
-// Case T6: the doctor looked for every consumer in the group of its name, and said "committed no offsets".
+// The doctor looked for every consumer in the group of its name, and said "committed no offsets".
 // It examines the recorded groups, and falls back to the name only without them.
 func TestGroupTopics_RecordedGroups(t *testing.T) {
 	t.Parallel()

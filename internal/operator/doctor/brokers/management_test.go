@@ -215,7 +215,7 @@ func TestManagement_Address(t *testing.T) {
 	require.NotContains(t, err.Error(), "hunter2")
 }
 
-// Case F8: The doctor has a list of nodes, and the first one fails.
+// The doctor has a list of nodes, and the first one fails.
 // It asks the next node and stays with it; if all fail, the error names each.
 func TestManagement_Nodes(t *testing.T) {
 	t.Parallel()

@@ -65,7 +65,7 @@ func TestQueues_Drops(t *testing.T) {
 	}
 }
 
-// Case M15: RabbitMQ 4.3 can delay returned messages, so that later ones overtake them. The
+// RabbitMQ 4.3 can delay returned messages, so that later ones overtake them. The
 // doctor reports that for a queue whose single active consumer is meant to keep the order.
 func TestQueues_DelayedRetry(t *testing.T) {
 	t.Parallel()
