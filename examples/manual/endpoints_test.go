@@ -61,7 +61,7 @@ func TestReceive_Downtime(t *testing.T) {
 func TestRunAPI_Downtime(t *testing.T) {
 	t.Parallel()
 
-	db := inboxtest.Database(t, `CREATE TABLE orders (id serial, item text)`)
+	db := inboxtest.Database(t, `CREATE TABLE orders (id uuid, item text)`)
 	downtime := inboxkit.NewDowntime(t, db.Pool, "")
 	service, err := semel.New(downtime.Pool, semel.Config{Consumers: []semel.Consumer{{Name: "shipping", Handler: handler.Skip}}})
 	require.NoError(t, err)
