@@ -88,8 +88,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	helpers.Go(func() { beside(consuming) })
 	pauser, _ := src.(handler.Pauser)
 	var err error
-	linked := control.WithConsumer(ctx, in.linkTo(src))
-	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithSink(linked, r), r) })
+	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, &sourceLink{run: r, given: src}), r) })
 	if err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}

@@ -61,26 +61,21 @@ func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 
 // sourceLink is the [control.Consumer] of one source.
 type sourceLink struct {
+	// run is embedded for its optional interfaces, which a wrapper of the sink hides.
+	*run
+
 	// given is the source that the inbox runs. It may wrap the one that uses the link.
 	given handler.Source
-
-	ordering Ordering
-	activity *activity.Recorder
-	log      *slog.Logger
 
 	// warned is needed because a wrapper may restart its source.
 	warned sync.Once
 }
 
-func (in *Inbox) linkTo(src handler.Source) *sourceLink {
-	return &sourceLink{given: src, ordering: in.cfg.Ordering, activity: in.activity, log: in.log()}
-}
-
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
-	if l.ordering == PerKey {
+	if l.in.cfg.Ordering == PerKey {
 		return func() {}
 	}
-	return l.activity.Alarm(activity.Unordered, subject, cause)
+	return l.in.activity.Alarm(activity.Unordered, subject, cause)
 }
 
 func (l *sourceLink) WarnIfHidden(ctx context.Context, src handler.Source) {
@@ -100,7 +95,7 @@ func (l *sourceLink) WarnIfHidden(ctx context.Context, src handler.Source) {
 	}
 	if len(off) > 0 {
 		l.warned.Do(func() {
-			l.log.WarnContext(ctx, "a wrapper hides the source's methods: safety checks are off",
+			l.in.log().WarnContext(ctx, "a wrapper hides the source's methods: safety checks are off",
 				slog.String("wrapper", fmt.Sprintf("%T", l.given)), slog.String("off", strings.Join(off, "; ")))
 		})
 	}

@@ -16,6 +16,7 @@ func (e *SourceDownError) Unwrap() error { return e.Err }
 
 // Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
+// It also has the optional interfaces of the inbox's sink; see [SinkAs].
 type Consumer interface {
 	AlarmUnordered(subject string, cause error) (end func())
 	WarnIfHidden(ctx context.Context, src handler.Source)
@@ -45,19 +46,12 @@ func WarnIfHidden(ctx context.Context, src handler.Source) {
 	}
 }
 
-type sinkKey struct{}
-
-// WithSink adds the inbox's own sink to the context of a source's Run, for [SinkAs].
-func WithSink(ctx context.Context, sink handler.Sink) context.Context {
-	return context.WithValue(ctx, sinkKey{}, sink)
-}
-
 // SinkAs returns sink as the optional interface T. If a user's wrapper hides T, it returns the
-// sink of [WithSink]. A source must not deliver to the result, which would bypass that wrapper.
+// [Consumer] as T. A source must not deliver to the result, which would bypass that wrapper.
 func SinkAs[T any](ctx context.Context, sink handler.Sink) (T, bool) {
 	if own, ok := sink.(T); ok {
 		return own, true
 	}
-	wrapped, ok := ctx.Value(sinkKey{}).(T)
+	wrapped, ok := ctx.Value(consumerKey{}).(T)
 	return wrapped, ok
 }
