@@ -51,6 +51,17 @@ func TestDecide_Overtaken(t *testing.T) {
 			meanwhile: `UPDATE losses SET decision = 'go_back', decided_by = 'ben', decided_at = now() WHERE topic IS NOT NULL`,
 			want:      "2 of 2 losses were not changed",
 		},
+		{
+			name: "DeletedRecordsAreAccepted", command: "recover -consumer shipping -accept",
+			stage: func(t *testing.T, s *shop) {
+				t.Helper()
+				s.db = withLosses(t)
+				_, err := s.db.Pool.Exec(t.Context(), `UPDATE losses SET from_offset = to_offset, deleted = 15 WHERE topic = 'orders'`)
+				require.NoError(t, err)
+			},
+			meanwhile: `UPDATE losses SET decision = 'accept', decided_by = 'ben', decided_at = now() WHERE deleted > 0`,
+			want:      "1 of 1 losses were not changed",
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

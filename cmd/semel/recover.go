@@ -96,15 +96,27 @@ func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
 	case !r.accept:
 		return nil
 	}
-	// An operator who closes the loss of resent messages must not skip a gap by accident.
-	undecided := inState(open, lostcommits.Paused, lostcommits.Resend, lostcommits.Deleted)
-	if len(undecided) == 0 && r.consumer != "" {
+	first, _ := acceptedFirst(open)
+	if len(first) == 0 && r.consumer != "" {
 		return open
 	}
-	resent := inState(open, lostcommits.Resend, lostcommits.Deleted)
-	return slices.DeleteFunc(undecided, func(l lostcommits.Loss) bool {
-		return l.State() == lostcommits.Paused && slices.ContainsFunc(resent, func(other lostcommits.Loss) bool { return other.Consumer == l.Consumer })
-	})
+	return first
+}
+
+// acceptedFirst returns the undecided losses that one -accept closes, and whether it leaves others.
+// It takes one state for each consumer, because an operator who has dealt with one must not close
+// another by accident. A gap is last, because it can still be read.
+func acceptedFirst(open []lostcommits.Loss) (first []lostcommits.Loss, leavesOthers bool) {
+	order := []lostcommits.State{lostcommits.Deleted, lostcommits.Resend, lostcommits.Paused}
+	undecided := inState(open, order...)
+	states := make(map[string]lostcommits.State)
+	for _, state := range slices.Backward(order) {
+		for _, l := range inState(undecided, state) {
+			states[l.Consumer] = state
+		}
+	}
+	first = slices.DeleteFunc(undecided, func(l lostcommits.Loss) bool { return l.State() != states[l.Consumer] })
+	return first, len(first) < len(undecided)
 }
 
 func inState(losses []lostcommits.Loss, states ...lostcommits.State) []lostcommits.Loss {
@@ -148,6 +160,10 @@ warning: the handlers run again. Events and calls of the lost transactions will 
 although they may have been published or sent already. The events get new ids, unless the handler
 sets them. The calls keep their keys.
 `
+	acceptOrderText = `
+Each -accept closes one kind of a consumer's losses: first deleted records, then spans of time,
+then paused gaps.
+`
 	followText = "Running consumers follow without a restart. A consumer that does not run follows when it starts.\n"
 )
 
@@ -174,6 +190,9 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 		r.printSpans(inState(left, lostcommits.Resend)),
 		r.printGaps("deleted by Kafka; have these records sent again:", inState(left, lostcommits.Deleted)),
 	)
+	if _, leavesOthers := acceptedFirst(open); leavesOthers {
+		fmt.Fprint(r.stdout, acceptOrderText)
+	}
 	if !r.accept && len(commits) > 0 {
 		fmt.Fprint(r.stdout, unnoticedText, repeatWarning)
 	}

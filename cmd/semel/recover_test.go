@@ -80,6 +80,26 @@ func TestRecover_AcceptClosesSpansFirst(t *testing.T) {
 	require.Equal(t, []int{2, 0}, []int{gaps, spans})
 }
 
+// An operator accepted the loss of deleted records. That also closed a span whose webhooks were not sent again yet.
+func TestRecover_AcceptClosesOneKind(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		UPDATE losses SET consumer_id = consumer_id('shipping');
+		UPDATE losses SET from_offset = to_offset, deleted = 15 WHERE topic = 'orders'`)
+	require.NoError(t, err)
+	shown := transcript(t, db, "recover")
+
+	for _, want := range []string{"0 deleted, 2 spans, 3 in all", "0 deleted, 0 spans, 1 in all", "0 deleted, 0 spans, 0 in all"} {
+		mustRun(t, db, "recover", "-accept", "-consumer", "shipping")
+		require.Equal(t, want, valueOf(t, db, `
+			SELECT format('%s deleted, %s spans, %s in all', count(nullif(deleted, 0)), count(*) - count(topic), count(*))
+			FROM losses WHERE decision IS NULL`))
+	}
+	require.Contains(t, shown, "Each -accept closes one kind")
+}
+
 func TestRecover_ShowsProgress(t *testing.T) {
 	t.Parallel()
 
