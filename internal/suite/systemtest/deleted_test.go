@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -51,6 +52,43 @@ func TestDeleted_WholePartition(t *testing.T) {
 	b.handleRound(t)
 
 	b.requireDeleted(t, 2*lossRound)
+}
+
+// Retention has removed the records from before a new group, and later an aborted transaction with
+// its marker. The consumer has handled none of these offsets, but has missed nothing.
+func TestDeleted_NothingMissed(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setupLoss(t)
+	deleteBefore := func(offset int64) {
+		oldest := kadm.Offsets{}
+		oldest.AddOffset(b.topic.Name, 0, offset, -1)
+		deleted, err := b.topic.Admin.DeleteRecords(t.Context(), oldest)
+		require.NoError(t, err)
+		require.NoError(t, deleted.Error())
+	}
+	b.sendRound(t)
+	deleteBefore(1)
+	producer, err := b.topic.NewClient(kgo.TransactionalID(b.topic.Group), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	require.NoError(t, err)
+	defer producer.Close()
+	require.NoError(t, producer.BeginTransaction())
+	require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: b.topic.Name}).FirstErr())
+	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	const afterMarker = lossRound + 2
+	r := b.consume(t)
+	b.await(t, fmt.Sprintf(`(SELECT max(next_offset) = %d FROM partition_offsets)`, afterMarker))
+	r.finish(t)
+
+	deleteBefore(afterMarker)
+	b.sendRound(t)
+	b.consume(t)
+	b.await(t, fmt.Sprintf(`(SELECT max(next_offset) = %d FROM partition_offsets)`, afterMarker+lossRound))
+
+	var losses int
+	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM losses`).Scan(&losses))
+	require.Zero(t, losses)
 }
 
 // A process of fa78e7c0 reads the same table of losses. It must neither pause for the report nor close it.
