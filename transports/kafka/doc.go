@@ -50,7 +50,9 @@
 // Older brokers, such as Kafka 3.9, take commits by the topic's name. So the last commit of that Run
 // can land on the new topic. The next source finds in the inbox's database that this offset belongs
 // to the deleted topic, and reads the new one from its start. It keeps a commit without a source's
-// metadata, such as an operator's, and one that was mirrored from another cluster.
+// metadata, such as an operator's, and one that was mirrored from another cluster. If only releases
+// before schema 26 have read the former topic, its cluster is unknown. The source then keeps the
+// commit too, and logs an error.
 //
 // That check needs topic ids and the table partition_offsets, but not the group of marks. Without
 // them, as in shadow mode or without an inbox, the source skips the new records before that

@@ -243,14 +243,23 @@ func (p *prover) sync(ctx context.Context) error {
 	p.checkpoints.save(ctx, written)
 	for i, a := range assignments {
 		if verdicts[i].Recreated {
-			p.member.source.health.rewound()
-			p.member.report.partition(a.partition, "the committed offset belongs to a deleted topic; reading the new topic from its start",
-				slog.Int64("committed_offset", partitions[i].Offset))
+			p.reportRecreated(a.partition, partitions[i].Offset, verdicts[i].Step)
 		}
 		a.follow(verdicts[i], positions[i], partitions[i].Deleted)
 	}
 	p.member.commits.commitSoon()
 	return nil
+}
+
+func (p *prover) reportRecreated(at partition, committed int64, step lostcommits.Step) {
+	m, offset := p.member, slog.Int64("committed_offset", committed)
+	if step != lostcommits.Restart {
+		m.report.partition(at, "the topic is a mirror or was recreated; continuing at the committed offset", offset,
+			slog.String("todo", "if it was recreated, stop the group and move it to the start of this partition"))
+		return
+	}
+	m.source.health.rewound()
+	m.report.partition(at, "the committed offset belongs to a deleted topic; reading the new topic from its start", offset)
 }
 
 // progress returns the assignment's state for the database, and the position that a proof

@@ -60,10 +60,11 @@ func TestRecreated_CommitOnTheNewTopic(t *testing.T) {
 		name, metadata, cluster string
 		isValid, long           bool
 	}{
-		{name: "LeftByFa78e7c0", metadata: "semel drained", cluster: "NULL"},
+		{name: "LeftByAShutdown", metadata: "semel drained", cluster: "cluster_id"},
 		{name: "LeftByACrash", metadata: "semel running consumer=" + consumer, cluster: "cluster_id", long: true},
 		{name: "SetByAnOperator", cluster: "cluster_id", isValid: true, long: true},
-		{name: "Mirrored", metadata: "semel drained", cluster: "'not ' || cluster_id", isValid: true},
+		{name: "Mirrored", metadata: "semel drained", cluster: "'not ' || cluster_id", isValid: true, long: true},
+		{name: "MirroredAfterFa78e7c0", metadata: "semel drained", cluster: "NULL", isValid: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -92,6 +93,7 @@ func TestRecreated_CommitOnTheNewTopic(t *testing.T) {
 			}
 			b.requireAllHandled(t, b.consume(t))
 			require.Equal(t, !tt.isValid, b.log.Has("belongs to a deleted topic"))
+			require.Equal(t, tt.cluster == "NULL", b.log.Has("is a mirror or was recreated"))
 		})
 	}
 }
@@ -117,23 +119,28 @@ func TestRecreated_BeforeAFailover(t *testing.T) {
 	require.Equal(t, 1, topics)
 }
 
-// A process of fa78e7c0 leaves the wrong commit, and a new one mends it. Both versions then share the group.
+// During an upgrade, a process of fa78e7c0 leaves the wrong commit. A new one mends it, because the old
+// one has kept the cluster in the rows. Both versions then share the group.
 func TestFa78e7c0_RecreatedTopic(t *testing.T) {
 	t.Parallel()
 
 	old, b := buildFa78e7c0(t), setupLoss(t)
+	r := b.consume(t)
+	b.handleRound(t)
+	r.finish(t)
 	b.sendRound(t)
 	release, stop := b.startOld(t, old)
-	b.await(t, fmt.Sprintf(`(SELECT count(*) = %d FROM partition_offsets)`, lossPartitions))
 	testkit.Await(t, "the first commits", func() bool {
 		commits, err := b.topic.Admin.FetchOffsets(t.Context(), b.topic.Group)
+		commits.KeepFunc(func(c kadm.OffsetResponse) bool { return strings.HasPrefix(c.Metadata, "semel running") })
 		return err == nil && len(commits[b.topic.Name]) == lossPartitions
 	})
 	b.recreateUnder(t, release)
 	stop()
 	t.Log("commits on the new topic:", b.topic.committed(t))
 
-	r := b.consume(t)
+	b.sendRound(t)
+	r = b.consume(t)
 	b.awaitEnd(t)
 	release, stop = b.startOld(t, old)
 	release()

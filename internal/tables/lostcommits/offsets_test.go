@@ -225,7 +225,7 @@ func TestOffsets_RecreatedTopic(t *testing.T) {
 		byOperator, wantRestart bool
 	}{
 		{name: "Recreated", rows: `('old', 'here', 0, 40, 1)`, wantRestart: true},
-		{name: "RowOfAnOlderRelease", rows: `('old', NULL, 0, 32, 1)`, wantRestart: true},
+		{name: "RowOfAnOlderRelease", rows: `('old', NULL, 0, 32, 1)`},
 		{name: "CrashBeforeTheFirstCommit", rows: `('old', 'here', 0, 32, 1), ('new', 'here', 0, 0, 0)`, wantRestart: true},
 		{name: "SetByAnOperator", rows: `('old', 'here', 0, 32, 1)`, byOperator: true},
 		{name: "NewTopicIsInUse", rows: `('old', 'here', 0, 32, 1), ('new', NULL, 0, 5, 0)`},

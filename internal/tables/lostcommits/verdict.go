@@ -85,6 +85,7 @@ type Verdict struct {
 	Unproven bool
 
 	// Recreated is set with [Restart] if the owner's offset belongs to a deleted topic of the same name.
+	// With [Continue] it may belong to one, but the topic may also be a mirror.
 	Recreated bool
 }
 
@@ -127,6 +128,8 @@ func (s *state) inherit(partitions []Progress) []Progress {
 // judge decides on one partition. A loss of p must be noted already.
 func (s *state) judge(p Progress) Verdict {
 	r := s.rowOf(p)
+	formerCluster, ofFormerTopic := s.resumesFormerTopic(p)
+	isUnclear := ofFormerTopic && formerCluster == ""
 	switch {
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
 		return Verdict{Step: Restart, Checkpoint: p.Known} // nothing proves the later records
@@ -134,27 +137,31 @@ func (s *state) judge(p Progress) Verdict {
 		return Verdict{Step: Wait}
 	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
 		return Verdict{Step: Restart, Checkpoint: r.Checkpoint}
-	case s.resumesDeletedTopic(p):
+	case ofFormerTopic && !isUnclear && formerCluster == p.Cluster:
 		return Verdict{Step: Restart, Checkpoint: s.rows[p.Partition].Checkpoint, Recreated: true} // offset 0 without a row
 	}
-	return Verdict{Step: Continue, Checkpoint: Checkpoint{First: r.First, Offset: p.Offset}, Server: s.server, Unproven: p.Foreign > p.Known.Offset}
+	return Verdict{
+		Step: Continue, Checkpoint: Checkpoint{First: r.First, Offset: p.Offset}, Server: s.server,
+		Unproven: p.Foreign > p.Known.Offset, Recreated: isUnclear,
+	}
 }
 
-// resumesDeletedTopic reports whether p starts at a commit that was meant for an earlier topic of
-// its name. Older brokers take commits by name, so a late one can land on a recreated topic.
+// resumesFormerTopic reports whether p starts at a commit that was meant for an earlier topic of
+// its name, and returns that topic's cluster. Older brokers take commits by name, so a late one
+// can land on a recreated topic.
 //
 // A source writes each offset to its topic's row before it commits it. So a commit is misplaced
 // if only the former topic's row covers it. A mirror in another cluster looks the same, but its
 // commits are valid: reading it again would repeat the records whose position is their id.
-func (s *state) resumesDeletedTopic(p Progress) bool {
+// That cannot be undone, so a commit also stays if the former cluster is unknown.
+func (s *state) resumesFormerTopic(p Progress) (cluster string, ok bool) {
 	own := s.rows[p.Partition]
 	hasAdvanced := own.Offset > own.First
 	if !p.Resumes || hasAdvanced || p.Offset <= own.Offset {
-		return false
+		return "", false
 	}
 	former, ok := s.formerRow(p.Partition)
-	inThisCluster := former.cluster == p.Cluster || former.cluster == ""
-	return ok && inThisCluster && former.First <= p.Offset && p.Offset <= former.Offset
+	return former.cluster, ok && former.First <= p.Offset && p.Offset <= former.Offset
 }
 
 // formerRow returns the latest row of p under another topic id. It returns false if there is none,
