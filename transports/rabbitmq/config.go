@@ -75,9 +75,10 @@ type SourceConfig struct {
 	// queue. They then return to the broker, which counts each return against its
 	// delivery limit. If negative, every pause returns them immediately. Defaults
 	// to 5 minutes, and to 1 minute for a source that keeps order, because its
-	// standby gets no messages meanwhile.
+	// standby gets no messages meanwhile. A gate's trial can end the pause, and the
+	// next pause starts a new hold. Only HoldAge limits such a series.
 	//
-	// On any type of queue, HoldTime also limits how long a paused source that keeps
+	// On a classic queue, HoldTime limits how long a paused source that keeps
 	// order waits for its started messages. Its standby then takes over. If HoldTime
 	// is negative, that limit is 1 minute.
 	HoldTime time.Duration

@@ -147,7 +147,8 @@
 // and requeues its messages in one step. Cancelling the consumer first would
 // let a standby overtake those messages, and a quorum queue keeps requeued
 // messages in requeue order. One returned message therefore delays all others
-// until the deliveries in flight have ended, at most for [SourceConfig.HoldTime].
+// until the deliveries in flight have ended. On a classic queue,
+// [SourceConfig.HoldTime] limits that wait.
 //
 // When it starts consuming, the source verifies its configuration with the
 // inspection described below. If the inspection fails, it logs a warning and
@@ -183,7 +184,8 @@
 //   - The broker is RabbitMQ 4.3 or later. It counts a closed channel against the limit, so the
 //     source returns its messages with nacks.
 //   - HoldTime is negative.
-//   - A message arrives in an empty queue just as a pause begins.
+//   - A message arrives in an empty queue just as a pause or a shutdown begins.
+//   - At that moment the broker refuses to count the queue, or takes over 2 s to deliver.
 //
 // # Queues that drop messages
 //

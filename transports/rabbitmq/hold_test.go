@@ -158,3 +158,26 @@ func TestSource_WarnsOfDeliveryLimit(t *testing.T) {
 	require.Len(t, lines, 1)
 	require.Contains(t, lines[0], "x-delivery-limit=20")
 }
+
+// An ordered source without holds gave up waiting for its started messages, to free the standby.
+// On a quorum queue each such return counted against the delivery limit, so there it waits.
+func TestSource_AwaitsStartedWhereReturnsCount(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.redeclare(t, false, false, amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true})
+	b.publish(t, text("started"))
+	config := b.sourceConfig()
+	config.SingleActiveConsumer, config.HoldTime, config.HoldAge = true, -1, time.Nanosecond
+	r := run(t, config, transporttest.SinkConfig{})
+	started := r.next(t, "started")
+	r.source.Pause()
+	r.await(t, rabbitmq.Paused)
+	standby := run(t, config, transporttest.SinkConfig{})
+	standby.await(t, rabbitmq.Consuming)
+	b.publish(t, text("later"))
+
+	started.Settled()
+
+	standby.next(t, "later").Settled()
+}

@@ -1,6 +1,10 @@
 package rabbitmq
 
-import amqp "github.com/rabbitmq/amqp091-go"
+import (
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
 
 // An ordinary queue promises no order. But if the source is its only reader, the broker keeps
 // the order as long as messages return in the right way. This file chooses that way.
@@ -10,7 +14,14 @@ import amqp "github.com/rabbitmq/amqp091-go"
 //
 // A quorum queue keeps messages in the order of their return, and without a delivery limit it puts
 // a nacked one last. Cancelling a consumer also returns the messages that are on their way to it.
-// Only closing the channel returns all messages in their order.
+// So the source lets those arrive, cancels, and later closes the channel, which returns all in order.
+// It must not stay subscribed instead: it would fetch more messages, whose return counts too.
+
+// The limit of [consumer.awaitArrivals], and the time between its checks.
+const (
+	arrivalTimeout  = 2 * time.Second
+	arrivalInterval = 10 * time.Millisecond
+)
 
 // resumesOnNewChannel reports whether new deliveries could overtake unanswered ones of the last
 // subscription. Waiting for those could take for ever: a closed gate keeps them, and may need
@@ -27,23 +38,34 @@ func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 // channel counts against the delivery limit and a nack does not. The message then matters
 // more than its order.
 func (c *consumer) returnsByClosing(conn *connection) bool {
-	return c.mayCancelToHold() && conn.isAtLeast(3, 0) && !conn.isAtLeast(4, 3)
+	return c.cancelsToHold() && conn.isAtLeast(3, 0) && !conn.isAtLeast(4, 3)
 }
 
-// staysToHold reports whether the consumer stays registered during a hold. On an empty queue
-// it would collect new messages, and the hold's expiry would count against their delivery limit.
-func (c *consumer) staysToHold(conn *connection) bool {
-	if !c.returnsByClosing(conn) {
-		return false
+// countArrivals tells resp of each delivery as it arrives, because the client library does
+// not show its buffer. The caller must read the result until it is closed.
+func countArrivals(deliveries <-chan amqp.Delivery, resp *responder, prefetch int) <-chan amqp.Delivery {
+	counted := make(chan amqp.Delivery, prefetch)
+	go func() {
+		defer close(counted)
+		for d := range deliveries {
+			resp.arrived.Add(1)
+			counted <- d
+		}
+	}()
+	return counted
+}
+
+// awaitArrivals waits until no message is on its way to the only reader: its prefetch is
+// full, or the queue is empty. The caller must withhold the acknowledgements.
+func (c *consumer) awaitArrivals(resp *responder, prefetch int) {
+	deadline := time.Now().Add(arrivalTimeout)
+	for resp.arrived.Load()-resp.answered.Load() < int64(prefetch) && time.Now().Before(deadline) {
+		q := c.counts(resp.ch.conn)
+		if q.Consumers != 1 || q.Messages == 0 {
+			return
+		}
+		time.Sleep(arrivalInterval)
 	}
-	q := c.counts(conn)
-	return q.Consumers == 1 && (q.Messages > 0 || c.queue.unlimited)
-}
-
-// staysToClose reports whether the consumer stays registered until its channel closes.
-// Beside other consumers it would only keep new messages from them.
-func (c *consumer) staysToClose(conn *connection) bool {
-	return c.counts(conn).Consumers == 1
 }
 
 // counts returns the numbers of the queue's consumers and ready messages. Without an answer, both are 0.

@@ -137,3 +137,64 @@ func TestSource_NacksWhereClosingCounts(t *testing.T) {
 	started.Settled()
 	require.NoError(t, r.ended(t))
 }
+
+// The only reader stayed subscribed while it drained or held. Each acknowledgement then fetched
+// another message, whose return counted against the delivery limit. Here the first return drops it.
+func TestSource_OnlyReaderSparesBacklog(t *testing.T) {
+	t.Parallel()
+
+	for _, end := range []string{"Stop", "Pause"} {
+		t.Run(end, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.redeclare(t, false, false, amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": 0})
+			b.publish(t, numbered(1, 5)...)
+			b.awaitReady(t, 5)
+			config := b.sourceConfig()
+			config.Prefetch = 2
+			r := run(t, config, transporttest.SinkConfig{})
+			first, second := r.next(t, "1"), r.next(t, "2")
+
+			if end == "Stop" {
+				r.cancel()
+				r.await(t, rabbitmq.Draining)
+			} else {
+				r.source.Pause()
+				r.await(t, rabbitmq.Paused)
+			}
+			first.Settled()
+			second.Settled()
+			r.stop(t)
+
+			for _, id := range []string{"3", "4", "5"} {
+				d, _, err := b.channel.Get(b.queue, true)
+				require.NoError(t, err)
+				require.Equal(t, id, d.MessageId)
+			}
+		})
+	}
+}
+
+// A stop follows an acknowledgement at once. If the source cancels while the next messages are
+// on their way, the queue gets them back before the earlier ones.
+func TestSource_OnlyReaderLetsMessagesArrive(t *testing.T) {
+	t.Parallel()
+
+	const rounds, prefetch = 8, 4
+	b := setupQuorum(t, rounds+2*prefetch)
+	config := b.sourceConfig()
+	config.Prefetch = prefetch
+	for n := 1; n <= rounds; n++ {
+		r := run(t, config, transporttest.SinkConfig{Limit: 1})
+		d := r.next(t, strconv.Itoa(n))
+		r.sink.AwaitBlocked(t)
+		d.Settled()
+		next := r.next(t, strconv.Itoa(n+1))
+		r.cancel()
+		r.sink.Refuse(errGiveBack)
+		next.Returned(errGiveBack)
+		r.stop(t)
+		b.awaitReady(t, rounds+2*prefetch-n)
+	}
+}

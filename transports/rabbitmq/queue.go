@@ -28,9 +28,6 @@ type queueInfo struct {
 	// deliveryLimit is the declared limit, or 0 if it is unknown.
 	deliveryLimit int64
 
-	// unlimited is set if neither the declaration nor the broker's default sets a delivery limit.
-	unlimited bool
-
 	// lacksMaxPriority is set if the queue is known to be declared without x-max-priority.
 	lacksMaxPriority bool
 }
