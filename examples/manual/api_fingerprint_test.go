@@ -36,11 +36,22 @@ func TestFingerprint(t *testing.T) {
 		{"OtherContent", upload("a", "PDF"), upload("a", "PNG"), 422},
 		{"OtherFilename", upload("a", "PDF"), upload("b", "PDF"), 422},
 		{"ReorderedFields", asJSON(`{"a":1,"b":{"c":2,"d":3}}`), asJSON(`{"b": {"d": 3, "c": 2}, "a": 1}`), 201},
+		{"OtherEscapes", asJSON(`[{"a":"ü/"},[],null]`), asJSON(`[{"a":"\u00fc\/"},[],null]`), 201},
+		{"OtherDirectory", upload(`"a/x"`, "PDF"), upload(`"b/x"`, "PDF"), 422},
+		{"EmptyList", asJSON(`[]`), asJSON(`null`), 422},
+		{"OtherCase", asJSON(`{"a":1}`), asJSON(`{"A":1}`), 422},
 		{"ReorderedList", asJSON(`[1,2]`), asJSON(`[2,1]`), 422},
 		{"LargeNumbers", asJSON(`9007199254740992`), asJSON(`9007199254740993`), 422},
 		{"SecondValue", asJSON(`{} 1`), asJSON(`{} 2`), 422},
 		{"SameInvalidBody", asJSON(`{a`), asJSON(`{a`), 201},
 		{"OtherInvalidBody", asJSON(`{a`), asJSON(`{b`), 422},
+
+		// Decoded into a map, each of these pairs was equal. So the second request got the first one's response.
+		{"Latin1", asJSON("\"M\xfcller\""), asJSON("\"M\xf6ller\""), 422},
+		{"LoneSurrogates", asJSON(`{"\ud800":1}`), asJSON(`{"\ud801":1}`), 422},
+		{"RepeatedField", asJSON(`{"a":{"cents":1},"a":{}}`), asJSON(`{"a":{"cents":2},"a":{}}`), 422},
+		{"FieldInTwoCases", asJSON(`{"cents":1,"Cents":2}`), asJSON(`{"Cents":2,"cents":1}`), 422},
+		{"FileThatLooksLikeJSON", body{"text/plain", "1"}, body{"text/plain", "\n1"}, 422},
 	}
 	db := pgtest.New(t)
 	cfg := manual.ForOldClients(func(*http.Request) string { return "ann" })
