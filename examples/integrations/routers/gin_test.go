@@ -4,10 +4,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
 
 	withgin "github.com/semel-go/semel/examples/integrations/routers/gin"
 )
@@ -61,4 +63,36 @@ func TestGin(t *testing.T) {
 		}))
 		return router
 	})
+}
+
+// A user made a middleware of the adapter. Gin runs a chain only once, so after a collision the
+// client got 200 without an order. And a repeat ran the rest of the chain without a transaction.
+func TestGin_AsMiddleware(t *testing.T) {
+	t.Parallel()
+
+	gin.SetMode(gin.TestMode)
+	var runs atomic.Int32
+	s := openShop(t, func(t *testing.T, s *shop) http.Handler {
+		t.Helper()
+		logger := func(c *gin.Context) {
+			c.Next()
+			s.logged <- c.Writer.Status()
+		}
+		once := withgin.Idempotent(s.keys(t, func(*http.Request) string { return "ann" }), func(c *gin.Context, tx pgx.Tx) error {
+			c.Next()
+			return s.finish(c.Request.Context(), tx, c.Param("action"))
+		})
+		router := gin.New()
+		router.POST("/orders/:action", logger, once, func(c *gin.Context) {
+			runs.Add(1)
+			c.Status(http.StatusCreated)
+		})
+		return router
+	})
+
+	for _, status := range []int{500, 201, 201} {
+		require.Equal(t, status, s.post(t, "ann", "collide", book).status)
+	}
+	require.Equal(t, 422, s.post(t, "ann", "create", book).status)
+	require.EqualValues(t, 2, runs.Load(), "one run that rolled back, and one that committed")
 }

@@ -7,6 +7,7 @@ package gin
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -23,13 +24,22 @@ import (
 //
 // An error in c.Errors rolls back like a returned one. Neither reaches your middleware, which
 // would append a second response. So h itself writes the status of a refusal, such as 404.
+//
+// Make it the last handler of its route. After a deadlock or a serialization failure, h runs
+// again, but c.Next does not. So the request fails if that run sets no status and writes nothing.
 func Idempotent(keys *idempotency.Keys, h func(*gin.Context, pgx.Tx) error) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		writer, request, earlier := c.Writer, c.Request, len(c.Errors)
+		runs := 0
 		run := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 			defer func() { c.Writer, c.Request, c.Errors = writer, request, c.Errors[:earlier] }()
-			c.Writer, c.Request = &buffered{ResponseWriter: w, status: http.StatusOK, size: unwritten}, r
+			buffer := &buffered{ResponseWriter: w, size: unwritten}
+			c.Writer, c.Request = buffer, r
+			runs++
 			err := h(c, tx)
+			if err == nil && runs > 1 && buffer.status == 0 && !buffer.Written() {
+				err = errors.New("the handler ran again and gave no response: it must not rely on c.Next")
+			}
 			c.Writer.WriteHeaderNow()
 			for _, noted := range c.Errors[earlier:] { // c.JSON reports its failure only here
 				err = errors.Join(err, noted)
@@ -39,6 +49,9 @@ func Idempotent(keys *idempotency.Keys, h func(*gin.Context, pgx.Tx) error) gin.
 		r := request.WithContext(context.WithValue(request.Context(), contextKey{}, c))
 		r.Pattern = r.Method + " " + c.FullPath() // names the route for operators
 		keys.Handler(run).ServeHTTP(writer, r)
+		if runs == 0 || writer.Status() >= http.StatusBadRequest { // no later handler may act on a repeat or a failure
+			c.Abort()
+		}
 	}
 }
 
@@ -67,7 +80,7 @@ func (w *buffered) WriteHeader(status int) {
 
 func (w *buffered) WriteHeaderNow() {
 	if !w.Written() {
-		w.ResponseWriter.WriteHeader(w.status)
+		w.ResponseWriter.WriteHeader(w.Status())
 		w.size = 0
 	}
 }
@@ -80,7 +93,7 @@ func (w *buffered) Write(p []byte) (int, error) {
 }
 
 func (w *buffered) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
-func (w *buffered) Status() int                       { return w.status }
+func (w *buffered) Status() int                       { return cmp.Or(w.status, http.StatusOK) }
 func (w *buffered) Size() int                         { return w.size }
 func (w *buffered) Written() bool                     { return w.size != unwritten }
 func (w *buffered) Flush()                            { w.WriteHeaderNow() }
