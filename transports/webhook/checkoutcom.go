@@ -9,7 +9,11 @@ import "net/http"
 //
 // The message: id, type, key and time are id, type, data.id and created_on.
 // data.id is no id of a notification: a payment shares it with its captures and refunds.
-// Without data.id, the key is the session_id of an authentication, or else data.sub_entity_id.
+// Without data.id, the key is the id of the authentication, issued or digital card, issuing
+// dispute, identity check, payment instrument or sub-entity.
+//
+// Each authorization and presentment of an issued card has its own data.id. To order those
+// of one transaction, return data.transaction_id from [Config.Key].
 //
 // Use no version guard. Each event describes one change, so a guard would skip a
 // partial refund that a later one has overtaken.
@@ -18,8 +22,6 @@ import "net/http"
 //
 // Checkout.com retries for 30 hours and allows manual resends for 90 days, so the
 // preset asks for a retention of 92 days. Its time limit for an answer is unknown.
-//
-// Open point: the events of card issuing and of identity checks were not examined, and may have no key.
 //
 // Source: checkout.com/docs/workflows/set-up-your-webhook-receiver.
 func CheckoutCom(secrets ...string) Preset {
@@ -46,5 +48,13 @@ func (c checkoutCom) read(h http.Header, body []byte) event {
 // checkoutComFamilies are the events without data.id. The types of a sub-entity have no common beginning.
 var checkoutComFamilies = families{
 	{"authentication_", "data/session_id"},
+	{"card_", "data/card_id"},
+	{"digital_card_", "data/digital_card_id"},
+	{"issuing_", "event_data/dispute_id"},
+	{"aml_verification_", "data/aml_verification_id"},
+	{"face_authentication_", "data/face_authentication_id"},
+	{"id_document_verification_", "data/id_document_verification_id"},
+	{"identity_verification_", "data/identity_verification_id"},
+	{"payment_instrument_", "data/payment_instrument/id"},
 	{"", "data/sub_entity_id"},
 }

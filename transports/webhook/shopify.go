@@ -17,12 +17,12 @@ import (
 // X-Shopify-Event-Id is no id of a notification: several subscriptions share it, with different bodies.
 //
 // If the body has no id, the key ends with the entity's other ids, as in ".../inventory_levels/ITEM/LOCATION".
-// That holds for inventory levels, fulfillment orders, discounts, companies, listings, products of a
-// feed, payment methods, billing cycles, app charges, email consents and locales.
-// The events of a fulfillment order are changes, so use no version guard for them.
+// That holds for inventory levels, discounts, companies, listings, products of a feed, payment
+// methods, billing cycles, app charges, email consents and locales.
 //
-// A topic that adds a detail to an entity, such as orders/edited or returns/update, has no key.
-// With one, a version guard would skip an earlier event that holds the whole entity.
+// A topic that describes one change has no key, such as orders/edited, returns/update and those of
+// fulfillment orders. With one, a version guard would skip an event that no later one replaces.
+// If you use no guard, [Config.Key] can order them.
 //
 // Stable: all of the body.
 //
@@ -81,9 +81,6 @@ var shopifyFamilies = families{
 	{"discounts/delete", "admin_graphql_api_id"},
 	{"discounts/redeemcode_", "redeem_code/id"},
 	{"discounts/update", "admin_graphql_api_id"},
-	{"fulfillment_orders/", "fulfillment_order/id"},
-	{"fulfillment_orders/", "submitted_fulfillment_order/id"},
-	{"fulfillment_orders/", "original_fulfillment_order/id"},
 	{"inventory_levels/", "inventory_item_id location_id"},
 	{"locales/", "locale"},
 	{"product_feeds/", "productFeed/id product/id"},

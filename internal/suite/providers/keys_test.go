@@ -67,10 +67,19 @@ func senders(t *testing.T) map[string]sender {
 			{"terminalBoarding.triggered", `{"merchantId":"M1","uniqueTerminalId":"T1"}`, "T1"},
 			{"balancePlatform.balanceAccountPayoutScheduleExecution.failed", `{"balanceAccountPayoutScheduleId":"S1"}`, ""},
 		}},
-		"CheckoutCom": {webhook.CheckoutCom(secret), `{"id":"ID","type":"TYPE","timestamp":"TIME","data":DATA}`, []sample{
-			{"payment_captured", `{"id":"pay_1","sub_entity_id":"ent_1"}`, "pay_1"},
-			{"authentication_approved", `{"session_id":"sid_1"}`, "sid_1"},
-			{"sub_entity_created", `{"sub_entity_id":"ent_1"}`, "ent_1"},
+		"CheckoutCom": {webhook.CheckoutCom(secret), `{"id":"ID","type":"TYPE","timestamp":"TIME",DATA}`, []sample{
+			{"payment_captured", `"data":{"id":"pay_1","sub_entity_id":"ent_1"}`, "pay_1"},
+			{"authentication_approved", `"data":{"session_id":"sid_1"}`, "sid_1"},
+			{"sub_entity_created", `"data":{"sub_entity_id":"ent_1"}`, "ent_1"},
+			{"payment_instrument_verification_passed", `"data":{"sub_entity_id":"ent_1","payment_instrument":{"id":"src_1"}}`, "src_1"},
+			{"card_suspended", `"data":{"card_id":"crd_1"}`, "crd_1"},
+			{"digital_card_provisioned", `"data":{"digital_card_id":"dcr_1","card_id":"crd_1"}`, "dcr_1"},
+			{"presentment_received", `"data":{"id":"msg_1","transaction_id":"trx_1"}`, "msg_1"},
+			{"issuing_chargeback_processed", `"event_data":{"dispute_id":"idsp_1","card":{"id":"crd_1"}}`, "idsp_1"},
+			{"aml_verification_monitoring_alert", `"data":{"applicant_id":"aplt_1","aml_verification_id":"amlv_1"}`, "amlv_1"},
+			{"face_authentication_closed", `"data":{"applicant_id":"aplt_1","face_authentication_id":"fav_1"}`, "fav_1"},
+			{"id_document_verification_started", `"data":{"applicant_id":"aplt_1","id_document_verification_id":"iddv_1"}`, "iddv_1"},
+			{"identity_verification_started", `"data":{"applicant_id":"aplt_1","identity_verification_id":"idv_1"}`, "idv_1"},
 		}},
 		"GitHub": {webhook.GitHub(secret), `DATA`, []sample{
 			{"installation_target", `{"organization":{"login":"acme"},"installation":{"id":7}}`, "acme"},
@@ -103,12 +112,6 @@ func senders(t *testing.T) map[string]sender {
 			{"app_subscriptions/update", `{"app_subscription":{"admin_graphql_api_id":"g1"}}`, "shop/app_subscriptions/g1"},
 			{"app_purchases_one_time/update", `{"app_purchase_one_time":{"admin_graphql_api_id":"g1"}}`, "shop/app_purchases_one_time/g1"},
 			{"inventory_levels/update", `{"inventory_item_id":271878346596884015,"location_id":2}`, "shop/inventory_levels/271878346596884015/2"},
-			{"fulfillment_orders/cancelled", `{"fulfillment_order":{"id":"g1"}}`, "shop/fulfillment_orders/g1"},
-			{"fulfillment_orders/moved", `{"original_fulfillment_order":{"id":"g1"},"moved_fulfillment_order":{"id":"g2"}}`, "shop/fulfillment_orders/g1"},
-			{
-				"fulfillment_orders/fulfillment_request_submitted",
-				`{"original_fulfillment_order":{"id":"g1"},"submitted_fulfillment_order":{"id":"g2"}}`, "shop/fulfillment_orders/g2",
-			},
 			{"product_listings/remove", `{"product_listing":{"product_id":1}}`, "shop/product_listings/1"},
 			{"scheduled_product_listings/add", `{"scheduled_product_listing":{"product_id":1}}`, "shop/scheduled_product_listings/1"},
 			{"collection_listings/update", `{"collection_listing":{"collection_id":1}}`, "shop/collection_listings/1"},
@@ -118,7 +121,9 @@ func senders(t *testing.T) map[string]sender {
 			{"locales/update", `{"locale":"fr"}`, "shop/locales/fr"},
 			{"inventory_levels/connect", `{"inventory_item_id":1}`, ""},
 
-			// Under the key of their entity, these would make a version guard skip its whole state.
+			// Under the key of their entity, these would make a version guard skip an event that no later one replaces.
+			{"fulfillment_orders/placed_on_hold", `{"fulfillment_order":{"id":"g1"}}`, ""},
+			{"fulfillment_orders/fulfillment_request_submitted", `{"original_fulfillment_order":{"id":"g1"},"submitted_fulfillment_order":{"id":"g1"}}`, ""},
 			{"orders/edited", `{"order_edit":{"id":2,"order_id":1}}`, ""},
 			{"returns/update", `{"admin_graphql_api_id":"g1"}`, ""},
 			{"app_subscriptions/approaching_capped_amount", `{"app_subscription":{"admin_graphql_api_id":"g1"}}`, ""},
