@@ -1,8 +1,6 @@
 package inbox
 
-import (
-	"context"
-)
+import "context"
 
 // This file lists the background loops of an inbox.
 //
@@ -14,6 +12,11 @@ import (
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
 //	losses.Run           checks for lost commits        every second
+//
+// The loop of polls also runs these, when they are due:
+//
+//	Inbox.checkBlocked   reports blocked keys           every 10 seconds
+//	stuckRows.resume     readies rows of stuck keys     every 2 seconds, or less often
 //
 // Each source has these, and so has the worker. [run.startLoops] starts them:
 //
@@ -44,7 +47,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	})
 }
 
-// startLoops starts the loops of one source. They have ended when helpers has.
+// startLoops starts the loops of one source. They have ended when helpers.Wait returns.
 func (r *run) startLoops(ctx context.Context, draining ObserverFunc, cancelHandlers context.CancelCauseFunc) {
 	r.helpers.Go(func() { r.in.intake.pause.Run(ctx, r.drain.begun) })
 	r.helpers.Go(func() {

@@ -41,7 +41,7 @@ const (
 // ErrPaused is the cause of an operator's pause.
 var ErrPaused error = pausedError{}
 
-// pausedError is an [result.ErrOutage] whose text does not blame the database.
+// pausedError is a [result.ErrOutage] whose text does not blame the database.
 type pausedError struct{}
 
 func (pausedError) Error() string        { return "paused by an operator" }
