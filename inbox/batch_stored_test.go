@@ -36,7 +36,7 @@ func TestStoredBatch_IsOneSet(t *testing.T) {
 
 			works(t, in)
 
-			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, []int{1, 1, 10}, []int{b.Effects(t, "UPDATE of 10"), b.Effects(t, "DELETE of 10"), b.Effects(t, "seqscan on")})
 			require.Equal(t, 10, b.Count(t, `SELECT count(*) FROM processed_messages WHERE outcome = 1`))
 		})
@@ -99,7 +99,7 @@ func TestStoredBatch_ReadiesSuccessors(t *testing.T) {
 
 	works(t, in)
 
-	testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+	testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, 3, b.Effects(t, "readied"))
 	require.Equal(t, 5, b.Count(t, `SELECT count(*) FROM processed_messages WHERE outcome = 1`))
 }
@@ -115,7 +115,7 @@ func TestStoredBatch_PollExceedsMaxInFlight(t *testing.T) {
 
 	works(t, in)
 
-	testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+	testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 }
 
 // Behind a pooler, pgx sends the arrays of a batch and the times of a poll as text.
@@ -135,7 +135,7 @@ func TestStoredBatch_QueryModes(t *testing.T) {
 
 			works(t, in)
 
-			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, 1, b.effectTransactions(t))
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -75,7 +76,7 @@ func TestBatch_SameResultsAsSingleRuns(t *testing.T) {
 			b.Exec(t, `CREATE TABLE checked_late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)`)
 			newInbox := b.InboxOn
 			if name == "Slow" {
-				newInbox = b.Bundle.InboxOn // keeps the time limit of batches
+				newInbox = (&inboxkit.Bundle{DB: b.DB, Events: b.Events}).InboxOn // keeps the time limit of batches
 			}
 			history := func(maxBatch int) (facts []any, undone int64) {
 				consumer := "batch" + strconv.Itoa(maxBatch)
@@ -196,7 +197,7 @@ func TestBatch_StoredInbox(t *testing.T) {
 
 			works(t, in)
 
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, 11, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Equal(t, 2, b.effectTransactions(t))
 		})
@@ -296,7 +297,7 @@ func TestBatch_QueryModes(t *testing.T) {
 			if mode != "describe_exec" { // pgx does not support it behind a pooler
 				url = b.pgBouncerFor(t, mode)
 			}
-			in := b.InboxOn(t, through(t, url, "&default_query_exec_mode="+mode), "shipping", effect, inbox.Config{MaxBatch: 100})
+			in := b.InboxOn(t, inboxkit.PoolThrough(t, url, "&default_query_exec_mode="+mode), "shipping", effect, inbox.Config{MaxBatch: 100})
 			msgs[0].ID, msgs[1].ID = outbox.NewID(), outbox.NewID() // a UUID is stored without a text
 			msgs[2].ID, msgs[3].Variant = `{"it's",\ NULL}`, "NULL"
 			processAll(t, in, msgs[:2]...)

@@ -2,7 +2,6 @@ package inbox_test
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,25 +21,13 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/memory"
 )
-
-// with returns a pool on the same database with other session settings.
-func (b *testBundle) with(t *testing.T, settings map[string]string) *pgxpool.Pool {
-	t.Helper()
-	cfg, err := pgxpool.ParseConfig(b.URL)
-	require.NoError(t, err)
-	for name, value := range settings {
-		cfg.ConnConfig.RuntimeParams[name] = value
-	}
-	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool
-}
 
 // Process and Run report a bad setup at start, and the error names the remedy.
 func TestStart_Refused(t *testing.T) {
@@ -58,8 +45,8 @@ func TestStart_Refused(t *testing.T) {
 		want error
 		says string
 	}{
-		{name: "SynchronousCommitOff", pool: b.with(t, map[string]string{"synchronous_commit": "off"}), want: inbox.ErrSynchronousCommit, says: "set it to on"},
-		{name: "ReadOnly", pool: b.with(t, map[string]string{"default_transaction_read_only": "on"}), want: inbox.ErrReadOnlyDatabase, says: "primary"},
+		{name: "SynchronousCommitOff", pool: b.PoolWith(t, map[string]string{"synchronous_commit": "off"}), want: inbox.ErrSynchronousCommit, says: "set it to on"},
+		{name: "ReadOnly", pool: b.PoolWith(t, map[string]string{"default_transaction_read_only": "on"}), want: inbox.ErrReadOnlyDatabase, says: "primary"},
 		{name: "NoTables", pool: b.Pool, cfg: inbox.Config{Schema: "missing_schema"}, want: schema.ErrOutdated, says: "semel migrate up"},
 		{name: "Unreachable", pool: unreachable, want: inbox.ErrOutage, says: "127.0.0.1"},
 	}
@@ -70,12 +57,12 @@ func TestStart_Refused(t *testing.T) {
 			if tt.cfg.Schema == "" {
 				tt.cfg.Schema = b.Schema
 			}
-			in, err := inbox.New(tt.pool, "shipping", effect, tt.cfg)
+			in, err := inbox.New(tt.pool, "shipping", inboxkit.Effect, tt.cfg)
 			require.NoError(t, err, "New does no I/O")
-			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			ctx, cancel := context.WithTimeout(t.Context(), inboxkit.Deadline)
 			defer cancel()
 
-			_, err = in.Process(ctx, message("evt_1"))
+			_, err = in.Process(ctx, inboxkit.Message("evt_1"))
 			require.ErrorIs(t, err, tt.want)
 			require.ErrorContains(t, err, tt.says)
 			require.ErrorContains(t, err, `"shipping"`)
@@ -94,12 +81,12 @@ func TestStart_AgainAfterFailing(t *testing.T) {
 	b := setup(t)
 	table := pgx.Identifier{b.Schema, "schema_migrations"}.Sanitize()
 	b.Exec(t, `ALTER TABLE `+table+` RENAME TO hidden`)
-	in := b.Inbox(t, effect, inbox.Config{})
-	_, err := in.Process(t.Context(), message("evt_1"))
+	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
+	_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 	require.ErrorIs(t, err, schema.ErrOutdated)
 
 	b.Exec(t, `ALTER TABLE `+pgx.Identifier{b.Schema, "hidden"}.Sanitize()+` RENAME TO schema_migrations`)
-	outcome, err := in.Process(t.Context(), message("evt_1"))
+	outcome, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
@@ -119,10 +106,10 @@ func TestStart_NewerSchema(t *testing.T) {
 		if msg.Type == "poison" {
 			return handler.Permanent(errors.New("poison"))
 		}
-		return effect(ctx, tx, msg)
+		return inboxkit.Effect(ctx, tx, msg)
 	}, inbox.Config{})
 	for want, msg := range map[handler.Outcome]*handler.Message{
-		handler.Processed: message("evt_1"),
+		handler.Processed: inboxkit.Message("evt_1"),
 		handler.Dead:      {ID: "evt_2", Type: "poison"},
 	} {
 		outcome, err := in.Process(t.Context(), msg)
@@ -132,7 +119,7 @@ func TestStart_NewerSchema(t *testing.T) {
 	require.Len(t, b.Letters(t), 1)
 
 	b.Exec(t, migrate, schema.Version+2, schema.Version+2)
-	_, err := b.Inbox(t, effect, inbox.Config{}).Process(t.Context(), message("evt_3"))
+	_, err := b.Inbox(t, inboxkit.Effect, inbox.Config{}).Process(t.Context(), inboxkit.Message("evt_3"))
 
 	require.ErrorIs(t, err, schema.ErrTooNew)
 	require.ErrorContains(t, err, "deploy a newer one")
@@ -157,9 +144,9 @@ func TestStart_MissingPermission(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{})
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})
 
-	_, err = in.Process(t.Context(), message("evt_1"))
+	_, err = in.Process(t.Context(), inboxkit.Message("evt_1"))
 
 	require.ErrorIs(t, err, schema.ErrForbidden)
 	require.ErrorContains(t, err, "GRANT")
@@ -171,25 +158,25 @@ func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := b.asApplication(t)
+	pool := b.AsApplication(t)
 	right := `UPDATE, INSERT ON ` + pgx.Identifier{b.Schema, "processed_messages"}.Sanitize()
 	role := pool.Config().ConnConfig.User
 	logged := &testkit.Log{}
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))})
-	src := newScripted()
-	r := start(t, in, src)
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))})
+	src := inboxkit.NewScripted()
+	r := inboxkit.Start(t, in, src)
 
 	b.Exec(t, `REVOKE `+right+` FROM `+role)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("evt_1"), nil)))
 	require.Eventually(t, func() bool {
 		return logged.Has("database unavailable", "permission denied for table processed_messages", "42501")
-	}, deadline, tick)
-	require.Empty(t, src.answer("evt_1"))
+	}, inboxkit.Deadline, inboxkit.Tick)
+	require.Empty(t, src.Answer("evt_1"))
 	b.Exec(t, `GRANT `+right+` TO `+role)
 
-	require.Eventually(t, func() bool { return src.answer("evt_1") == "settled" }, deadline, tick)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	require.Eventually(t, func() bool { return src.Answer("evt_1") == "settled" }, inboxkit.Deadline, inboxkit.Tick)
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 	require.Zero(t, in.Stats().FailedAttempts)
 	require.Empty(t, b.Letters(t))
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
@@ -202,16 +189,16 @@ func TestStart_SynchronousCommit(t *testing.T) {
 
 	b := setup(t)
 	for _, value := range []string{"on", "local", "remote_write", "remote_apply"} {
-		in := b.InboxOn(t, b.with(t, map[string]string{"synchronous_commit": value}), "shipping", effect, inbox.Config{})
-		outcome, err := in.Process(t.Context(), message(value))
+		in := b.InboxOn(t, b.PoolWith(t, map[string]string{"synchronous_commit": value}), "shipping", inboxkit.Effect, inbox.Config{})
+		outcome, err := in.Process(t.Context(), inboxkit.Message(value))
 		require.NoError(t, err, value)
 		require.Equal(t, handler.Processed, outcome)
 	}
 
 	// A setting on the role does not appear in the pool's configuration.
-	pool := b.asApplication(t)
+	pool := b.AsApplication(t)
 	b.Exec(t, `ALTER ROLE `+pool.Config().ConnConfig.User+` SET synchronous_commit = off`)
-	_, err := b.InboxOn(t, pool, "shipping", effect, inbox.Config{}).Process(t.Context(), message("off"))
+	_, err := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{}).Process(t.Context(), inboxkit.Message("off"))
 	require.ErrorIs(t, err, inbox.ErrSynchronousCommit)
 }
 
@@ -231,7 +218,7 @@ func TestStart_Encoding(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 
-	_, err = b.InboxOn(t, pool, "shipping", effect, inbox.Config{}).Process(t.Context(), message("evt_1"))
+	_, err = b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{}).Process(t.Context(), inboxkit.Message("evt_1"))
 
 	require.ErrorIs(t, err, inbox.ErrEncoding)
 	require.ErrorContains(t, err, "SQL_ASCII")
@@ -245,7 +232,7 @@ func TestStart_ConsumerCollision(t *testing.T) {
 	b := setup(t)
 	b.Exec(t, `INSERT INTO `+pgx.Identifier{b.Schema, "consumers"}.Sanitize()+` (id, name) VALUES ($1, 'another')`, dedup.ConsumerID("shipping"))
 
-	_, err := b.Inbox(t, effect, inbox.Config{}).Process(t.Context(), message("evt_1"))
+	_, err := b.Inbox(t, inboxkit.Effect, inbox.Config{}).Process(t.Context(), inboxkit.Message("evt_1"))
 
 	require.ErrorIs(t, err, dedup.ErrConsumerCollision)
 	require.ErrorContains(t, err, `"another"`)
@@ -254,7 +241,7 @@ func TestStart_ConsumerCollision(t *testing.T) {
 func TestRun_NoSource(t *testing.T) {
 	t.Parallel()
 
-	require.ErrorContains(t, setup(t).Inbox(t, effect, inbox.Config{}).Run(t.Context(), nil), "source is nil")
+	require.ErrorContains(t, setup(t).Inbox(t, inboxkit.Effect, inbox.Config{}).Run(t.Context(), nil), "source is nil")
 }
 
 // A shutdown during the start checks is not an error, so an aborted deploy
@@ -268,41 +255,17 @@ func TestRun_StoppedWhileStarting(t *testing.T) {
 	defer func() { require.NoError(t, blocker.Rollback(context.WithoutCancel(t.Context()))) }()
 	_, err = blocker.Exec(t.Context(), `LOCK TABLE `+pgx.Identifier{b.Schema, "schema_migrations"}.Sanitize()+` IN ACCESS EXCLUSIVE MODE`)
 	require.NoError(t, err)
-	in := b.Inbox(t, effect, inbox.Config{})
+	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() { done <- in.Run(ctx, newScripted()) }()
+	go func() { done <- in.Run(ctx, inboxkit.NewScripted()) }()
 	require.Eventually(t, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = '`+b.Schema+`' AND wait_event_type = 'Lock'`) > 0
-	}, deadline, tick)
+	}, inboxkit.Deadline, inboxkit.Tick)
 
 	stop()
 
 	require.NoError(t, <-done)
-}
-
-// asApplication returns a pool whose role has only the application grants. It
-// revokes the default function privileges of PUBLIC.
-func (b *testBundle) asApplication(t *testing.T) *pgxpool.Pool {
-	t.Helper()
-	cfg, err := pgxpool.ParseConfig(b.URL)
-	require.NoError(t, err)
-	cfg.ConnConfig.User, cfg.ConnConfig.Password = "semel_test_"+strings.ToLower(rand.Text()[:16]), rand.Text()
-	role := cfg.ConnConfig.User
-	b.Exec(t, `CREATE ROLE `+role+` LOGIN PASSWORD '`+cfg.ConnConfig.Password+`'`)
-	t.Cleanup(func() {
-		_, err := b.Pool.Exec(context.WithoutCancel(t.Context()), `DROP OWNED BY `+role+`; DROP ROLE `+role)
-		require.NoError(t, err)
-	})
-	b.Exec(t, `REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA `+pgx.Identifier{b.Schema}.Sanitize()+` FROM PUBLIC`)
-	var sql strings.Builder
-	require.NoError(t, schema.Grants(&sql, b.Schema, schema.Application, role))
-	b.Exec(t, sql.String()+`GRANT INSERT ON effects TO `+role)
-
-	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool
 }
 
 // The application privileges from semel migrate grants are sufficient for the
@@ -311,7 +274,7 @@ func TestGrants_ApplicationRunsTheEngine(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.requireWholeEngine(t, b.asApplication(t))
+	b.requireWholeEngine(t, b.AsApplication(t))
 }
 
 // requireWholeEngine requires that each statement of the engine works on pool.
@@ -322,7 +285,7 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 		if msg.Type == "broken" && !fixed.Load() {
 			return handler.Permanent(errors.New("broken"))
 		}
-		return effect(ctx, tx, msg)
+		return inboxkit.Effect(ctx, tx, msg)
 	}, inbox.Config{Prepare: func(context.Context, *handler.Message) error { return nil }})
 
 	process := func(want handler.Outcome, msg *handler.Message) {
@@ -331,8 +294,8 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 		require.NoError(t, err)
 		require.Equal(t, want, outcome)
 	}
-	process(handler.Processed, message("evt_1"))
-	process(handler.Duplicate, message("evt_1"))
+	process(handler.Processed, inboxkit.Message("evt_1"))
+	process(handler.Duplicate, inboxkit.Message("evt_1"))
 	process(handler.Mismatch, &handler.Message{ID: "evt_1", Payload: []byte("another")})
 	process(handler.Dead, &handler.Message{Payload: []byte("no id")})
 	process(handler.Duplicate, asRedelivery(&handler.Message{Payload: []byte("no id")})) // raises the letter's count
@@ -348,30 +311,21 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 		fixed.Store(true)
 	}
 
-	b.insertRecords(t, "shipping", "purged-", 10, "20 days")
-	b.due(t)
-	inbox.PurgeEvery(in, 6*time.Hour, tick)
+	b.InsertRecords(t, "shipping", "purged-", 10, "20 days")
+	b.MakePurgeDue(t)
+	control.Of(in).PurgeEvery(6*time.Hour, inboxkit.Tick)
 	queue := memory.NewQueue("payments")
-	require.NoError(t, errors.Join(queue.Publish(t.Context(), []*handler.Message{message("evt_3")})...))
+	require.NoError(t, errors.Join(queue.Publish(t.Context(), []*handler.Message{inboxkit.Message("evt_3")})...))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- in.Run(ctx, memory.NewSource(queue)) }()
 	require.NoError(t, queue.Wait(t.Context()))
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM processed WHERE message LIKE 'purged-%'`) == 0 }, deadline, tick)
-	process(handler.Dead, old("purged-1", 21*day))
+	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM processed WHERE message LIKE 'purged-%'`) == 0 }, inboxkit.Deadline, inboxkit.Tick)
+	process(handler.Dead, inboxkit.Old("purged-1", 21*inboxkit.Day))
 	cancel()
 	require.NoError(t, <-done)
 	require.Equal(t, 1, b.Effects(t, "evt_3"))
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM dead_letters WHERE reason = 'too_old'`))
-}
-
-// through returns a pool on a PgBouncer's URL.
-func through(t *testing.T, url, settings string) *pgxpool.Pool {
-	t.Helper()
-	pool, err := pgxpool.New(t.Context(), url+settings)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	return pool
 }
 
 // pgBouncerFor starts a PgBouncer that supports the query mode. Only pgx's
@@ -395,17 +349,17 @@ func TestPgBouncer(t *testing.T) {
 
 			b := setup(t)
 			url, settings := b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode
-			first, second := through(t, url, settings), through(t, url, settings)
+			first, second := inboxkit.PoolThrough(t, url, settings), inboxkit.PoolThrough(t, url, settings)
 			b.requireWholeEngine(t, first)
 
 			var copies sync.WaitGroup
 			var processed [100]int
 			var mu sync.Mutex
 			for _, pool := range []*pgxpool.Pool{first, second} {
-				in := b.InboxOn(t, pool, "billing", effect, inbox.Config{})
+				in := b.InboxOn(t, pool, "billing", inboxkit.Effect, inbox.Config{})
 				for i := range processed {
 					copies.Go(func() {
-						outcome, err := in.Process(t.Context(), message(fmt.Sprint("many_", i)))
+						outcome, err := in.Process(t.Context(), inboxkit.Message(fmt.Sprint("many_", i)))
 						mu.Lock()
 						defer mu.Unlock()
 						if err == nil && outcome == handler.Processed {
@@ -434,19 +388,19 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			pool := through(t, b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
-			h := &blocking{release: make(chan struct{})}
-			in := b.InboxOn(t, pool, "shipping", h.handle, inbox.Config{Workers: 1, Lease: 3 * time.Second, DrainTimeout: time.Minute})
-			msgs := []*handler.Message{message("evt_1"), message("evt_2"), message("evt_3")}
+			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
+			h := &inboxkit.Blocking{Release: make(chan struct{})}
+			in := b.InboxOn(t, pool, "shipping", h.Handle, inbox.Config{Workers: 1, Lease: 3 * time.Second, DrainTimeout: time.Minute})
+			msgs := []*handler.Message{inboxkit.Message("evt_1"), inboxkit.Message("evt_2"), inboxkit.Message("evt_3")}
 			for _, want := range []handler.Outcome{handler.Stored, handler.Duplicate} {
 				outcomes, err := in.StoreAll(t.Context(), msgs)
 				require.NoError(t, err)
 				require.Equal(t, []handler.Outcome{want, want, want}, outcomes)
 			}
-			stop := works(t, in)
+			stop := inboxkit.Works(t, in)
 
 			const later = `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > stored_at + interval '7 seconds'`
-			require.Eventually(t, func() bool { return b.Count(t, later) == 2 }, deadline, tick, "the leases of waiting messages are renewed")
+			require.Eventually(t, func() bool { return b.Count(t, later) == 2 }, inboxkit.Deadline, inboxkit.Tick, "the leases of waiting messages are renewed")
 			taken := 0
 			for _, e := range b.Events.Kinds(inbox.Taken) {
 				taken += e.Messages
@@ -454,8 +408,8 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			require.Equal(t, 3, taken, "no lease expired")
 			stopped := make(chan struct{})
 			go func() { defer close(stopped); stop() }()
-			require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) == 1 }, deadline, tick)
-			close(h.release)
+			require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) == 1 }, inboxkit.Deadline, inboxkit.Tick)
+			close(h.Release)
 			<-stopped
 			require.Equal(t, 1, b.Effects(t, "evt_1")+b.Effects(t, "evt_2")+b.Effects(t, "evt_3"))
 			require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND ready_at <= clock_timestamp()`), "the leases are released")
@@ -469,16 +423,16 @@ func TestPgBouncer_PreparedStatements(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := through(t, b.PgBouncer(t), "&pool_min_conns=2&pool_health_check_period=50ms")
+	pool := inboxkit.PoolThrough(t, b.PgBouncer(t), "&pool_min_conns=2&pool_health_check_period=50ms")
 	// The check at start waits only briefly for its second connection.
-	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, deadline, tick)
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{})
+	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, inboxkit.Deadline, inboxkit.Tick)
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})
 
-	_, err := in.Process(t.Context(), message("evt_1"))
+	_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 	require.ErrorIs(t, err, inbox.ErrPooler)
 	require.ErrorContains(t, err, "default_query_exec_mode=cache_describe")
 	require.ErrorContains(t, err, "max_prepared_statements")
-	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, deadline, tick)
+	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, inboxkit.Deadline, inboxkit.Tick)
 	err = in.Run(t.Context(), memory.NewSource(memory.NewQueue("payments")))
 	require.ErrorIs(t, err, inbox.ErrPooler)
 	require.Zero(t, b.Effects(t, "evt_1"))
@@ -493,10 +447,10 @@ func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 	url := b.PgBouncer(t)
 	var processes sync.WaitGroup
 	for p := range 4 {
-		in := b.InboxOn(t, through(t, url, "&pool_max_conns=1"), fmt.Sprint("consumer-", p), effect, inbox.Config{})
+		in := b.InboxOn(t, inboxkit.PoolThrough(t, url, "&pool_max_conns=1"), fmt.Sprint("consumer-", p), inboxkit.Effect, inbox.Config{})
 		processes.Go(func() {
 			for i := range 25 {
-				outcome, err := in.Process(t.Context(), message(fmt.Sprint("evt_", i)))
+				outcome, err := in.Process(t.Context(), inboxkit.Message(fmt.Sprint("evt_", i)))
 				if err != nil && !errors.Is(err, inbox.ErrPooler) || err == nil && outcome != handler.Processed {
 					t.Errorf("evt_%d: %s, %v", i, outcome, err)
 				}
@@ -524,9 +478,9 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 		{name: "Owner", pool: func(b *testBundle, _ *testing.T) *pgxpool.Pool { return b.Pool }, sequences: []string{
 			inboxSequence, "dead_letters_id_seq", "dead_letter_changes_seq_seq", "decisions_id_seq", "activity_messages_id_seq", "outbox_seq_seq",
 		}},
-		{name: "Application", pool: (*testBundle).asApplication, sequences: []string{inboxSequence, "dead_letters_id_seq", "decisions_id_seq"}},
+		{name: "Application", pool: (*testBundle).AsApplication, sequences: []string{inboxSequence, "dead_letters_id_seq", "decisions_id_seq"}},
 		{name: "RoleCannotReadSequences", sequences: []string{inboxSequence}, pool: func(b *testBundle, t *testing.T) *pgxpool.Pool {
-			pool := b.asApplication(t)
+			pool := b.AsApplication(t)
 			b.Exec(t, `REVOKE ALL ON ALL SEQUENCES IN SCHEMA `+pgx.Identifier{b.Schema}.Sanitize()+` FROM `+pool.Config().ConnConfig.User)
 			return pool
 		}},
@@ -537,17 +491,17 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 
 			b := setup(t)
 			pool := tt.pool(b, t)
-			cfg := inbox.Config{Ordering: inbox.ViaInbox, DeadLetterRoute: route, Activity: inbox.ActivityAll}
-			before := b.Inbox(t, effect, cfg)
-			processAll(t, before, keyed("m1", "k"), keyed("m2", "k"), keyed("m3", "k"), message(" "))
+			cfg := inbox.Config{Ordering: inbox.ViaInbox, DeadLetterRoute: inboxkit.Route, Activity: inbox.ActivityAll}
+			before := b.Inbox(t, inboxkit.Effect, cfg)
+			inboxkit.ProcessAll(t, before, inboxkit.Keyed("m1", "k"), inboxkit.Keyed("m2", "k"), inboxkit.Keyed("m3", "k"), inboxkit.Message(" "))
 			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 			require.NoError(t, before.FlushActivity(t.Context()))
 			for _, sequence := range tt.sequences {
 				b.Exec(t, `SELECT setval($1, 1, false)`, sequence)
 			}
-			in := b.InboxOn(t, pool, "shipping", effect, cfg)
+			in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, cfg)
 
-			_, err := in.Store(t.Context(), keyed("m4", "k"))
+			_, err := in.Store(t.Context(), inboxkit.Keyed("m4", "k"))
 
 			require.Error(t, err)
 			require.NotErrorIs(t, err, inbox.ErrOutage)
@@ -556,7 +510,7 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 			}
 			_, repair, _ := strings.Cut(err.Error(), ", and run ")
 			b.Exec(t, repair)
-			requireOutcome(t, in, keyed("m4", "k"), handler.Stored)
+			inboxkit.RequireOutcome(t, in, inboxkit.Keyed("m4", "k"), handler.Stored)
 			require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM (SELECT message FROM stored ORDER BY seq DESC LIMIT 1) AS last WHERE message = 'm4'`))
 		})
 	}
@@ -573,7 +527,7 @@ func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	_, err = maintenance.Exec(t.Context(), `LOCK activity_messages`)
 	require.NoError(t, err)
 
-	requireOutcome(t, b.Inbox(t, effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}), message("evt_1"), handler.Processed)
+	inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}), inboxkit.Message("evt_1"), handler.Processed)
 
 	require.True(t, log.Has("level=WARN", "sequences not checked"))
 }

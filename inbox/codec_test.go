@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -132,10 +133,10 @@ func TestCodec(t *testing.T) {
 	}{
 		{"Direct", func(_ *testing.T, b *testBundle) *pgxpool.Pool { return b.Pool }},
 		{"PgBouncer", func(t *testing.T, b *testBundle) *pgxpool.Pool {
-			return through(t, b.PgBouncer(t), "&pool_max_conns=8&default_query_exec_mode=cache_describe")
+			return inboxkit.PoolThrough(t, b.PgBouncer(t), "&pool_max_conns=8&default_query_exec_mode=cache_describe")
 		}},
 		{"PgBouncerExec", func(t *testing.T, b *testBundle) *pgxpool.Pool {
-			return through(t, b.PgBouncer(t), "&pool_max_conns=8&default_query_exec_mode=exec")
+			return inboxkit.PoolThrough(t, b.PgBouncer(t), "&pool_max_conns=8&default_query_exec_mode=exec")
 		}},
 	}
 	for _, tt := range tests {
@@ -170,7 +171,7 @@ func TestCodec(t *testing.T) {
 			works(t, in)
 			require.Eventually(t, func() bool {
 				_, err := inbox.NewStore(b.Schema).RunNow(t.Context(), pool, "shipping", "late")
-				return err == nil && b.inboxRows(t) == 0
+				return err == nil && b.InboxRows(t) == 0
 			}, deadline, tick)
 			require.Equal(t, 10, s.count())
 			for id, n := range s.seen {
@@ -241,7 +242,7 @@ func TestCodec_KeyMissing(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%key id "k1"%' AND attempts = 0 AND ready_at > now() + interval '5 minutes'`) == 1
 	}, deadline, tick)
-	require.Equal(t, 2, b.inboxRows(t), "a2 waits behind a1")
+	require.Equal(t, 2, b.InboxRows(t), "a2 waits behind a1")
 	store := inbox.NewStore(b.Schema)
 	whole, err := store.Load(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)
@@ -260,7 +261,7 @@ func TestCodec_KeyMissing(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, results[0].Changed)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "a1") == 1 && b.Effects(t, "a2") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "a1") == 1 && b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.Empty(t, b.Letters(t))
 }
 
@@ -286,7 +287,7 @@ func TestCodec_KeysUnavailable(t *testing.T) {
 	require.Zero(t, b.Count(t, `SELECT coalesce(sum(attempts), 0) FROM inbox_messages`))
 
 	ring.Fail(nil)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	for _, id := range ids {
 		require.Equal(t, 1, b.Effects(t, id))
 	}
@@ -335,12 +336,12 @@ func TestCodec_CannotEncode(t *testing.T) {
 			src := newScripted()
 			r := start(t, in, src)
 			for _, id := range []string{"dead", "late", ""} {
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(secret(id, ""), nil)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(secret(id, ""), nil)))
 			}
 			asked := ring.Asked()
 			require.Eventually(t, func() bool { return ring.Asked() >= asked+20 }, deadline, tick, "encoding is retried")
 			for _, id := range []string{"dead", "late", ""} {
-				require.Empty(t, src.answer(id))
+				require.Empty(t, src.Answer(id))
 			}
 			require.Empty(t, b.Letters(t))
 			require.Zero(t, b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_text <> 'warm-up'`))
@@ -348,7 +349,7 @@ func TestCodec_CannotEncode(t *testing.T) {
 
 			ring.Fail(nil)
 			for _, id := range []string{"dead", "late", ""} {
-				require.Eventually(t, func() bool { return src.answer(id) == "settled" }, deadline, tick)
+				require.Eventually(t, func() bool { return src.Answer(id) == "settled" }, deadline, tick)
 			}
 			require.Len(t, b.Letters(t), 2)
 			require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
@@ -356,8 +357,8 @@ func TestCodec_CannotEncode(t *testing.T) {
 			_, err = inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "late")
 			require.NoError(t, err)
 			require.Eventually(t, func() bool { return s.count() == 1 }, deadline, tick)
-			r.stop()
-			require.NoError(t, r.wait(t))
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 		})
 	}
 }
@@ -382,7 +383,7 @@ func TestReplay_KeyMissing(t *testing.T) {
 		require.NotErrorIs(t, err, inbox.ErrOutage, name)
 		require.ErrorContains(t, err, `"k1"`, name)
 		require.Equal(t, dlq.Open, b.Letters(t)[0].State)
-		require.Zero(t, b.inboxRows(t))
+		require.Zero(t, b.InboxRows(t))
 	}
 
 	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
@@ -395,7 +396,7 @@ func TestReplay_KeyMissing(t *testing.T) {
 	require.Equal(t, 1, b.Count(t, `SELECT attempts FROM inbox_messages`), "a job counts the replay as failing")
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = now()`)
 	works(t, b.Inbox(t, s.handle, inbox.Config{Codec: ring}))
-	require.Eventually(t, func() bool { return s.count() == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return s.count() == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, dlq.Resolved, b.Letters(t)[0].State)
 }
 

@@ -32,6 +32,10 @@ func (in *Inbox) newHandle() controlled {
 		Gates:           in.cfg.Gates,
 		ReadPauseEvery:  in.intake.pause.ReadEvery,
 
+		PurgeEvery: in.retention.PurgeEvery,
+		Purge:      in.retention.Purge,
+		PurgeOnce:  in.retention.PurgeOnce,
+
 		ExpectDuplicates: in.shortcut.turnOn,
 		Shortcuts:        in.shortcut.taken.Load,
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -77,12 +78,12 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			require.Equal(t, fmt.Sprint("evt_", killer), letters[0].Message.ID)
 			require.Contains(t, letters[0].Errors[0], "during 3 crashes")
 			if tt.strict { // the key continues after an operator's decision
-				require.Equal(t, behind+1, b.inboxRows(t))
+				require.Equal(t, behind+1, b.InboxRows(t))
 				require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
 			}
 			_, err := in.Store(t.Context(), message("after"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 && b.Effects(t, "after") == 1 }, child.Timeout, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && b.Effects(t, "after") == 1 }, child.Timeout, tick)
 			alive.Finish(t)
 			rows, err := b.Pool.Query(t.Context(), `SELECT DISTINCT message_id || ' ' || count(*) FROM effects GROUP BY message_id HAVING count(*) <> 1 OR message_id = $1`, fmt.Sprint("evt_", killer))
 			require.NoError(t, err)
@@ -158,7 +159,7 @@ func TestCrash_KilledWhileWaiting(t *testing.T) {
 			}
 			require.NoError(t, holder.Rollback(t.Context()))
 			w := b.worker(t)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, child.Timeout, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, child.Timeout, tick)
 			err = w.Terminate(t)
 			if !w.KilledBy(syscall.SIGTERM) { // with no work left, the signal may arrive before its handler is installed
 				require.NoError(t, err)
@@ -240,7 +241,7 @@ func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	processAll(t, b.Inbox(t, failPermanently, inbox.Config{}), distinctKeys(2)...)
+	processAll(t, b.Inbox(t, inboxkit.FailPermanently, inbox.Config{}), distinctKeys(2)...)
 	for _, letter := range b.Letters(t) {
 		require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
 	}

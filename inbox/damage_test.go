@@ -82,7 +82,7 @@ func TestWork_DamagedRows(t *testing.T) {
 
 	works(t, in)
 	works(t, process())
-	require.Eventually(t, func() bool { return b.inboxRows(t) == stays }, deadline, tick, "a damaged row blocks other rows")
+	require.Eventually(t, func() bool { return b.InboxRows(t) == stays }, deadline, tick, "a damaged row blocks other rows")
 	require.Equal(t, 1, b.Effects(t, "last"))
 	for _, tt := range tests {
 		require.Equal(t, 1, b.Effects(t, "before-"+tt.name), tt.name)
@@ -112,7 +112,7 @@ func TestWork_DamagedRows(t *testing.T) {
 			require.True(t, results[0].Changed, "%s is %s", tt.name, results[0].State)
 		}
 	}
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 2*len(tests)+1, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Empty(t, b.Letters(t))
 }
@@ -243,7 +243,7 @@ func TestStore_EditedPlace(t *testing.T) {
 			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 
 			works(t, in)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, []string{"first", "second", "third", "fourth", "fifth", "replayed"}, h.seen(t))
 			require.Len(t, b.Letters(t), 1)
 		})
@@ -273,7 +273,7 @@ func TestWork_EditedAges(t *testing.T) {
 	for _, l := range b.Letters(t) {
 		require.Equal(t, map[string]dlq.Reason{"shipping": dlq.UnknownType, "billing": dlq.Exhausted}[l.Consumer], l.Reason)
 	}
-	require.Zero(t, b.inboxRows(t))
+	require.Zero(t, b.InboxRows(t))
 }
 
 // An operator set ready_at and stored_at to an extreme time. Status
@@ -343,7 +343,7 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 		require.Equal(t, inbox.StateReady, r.State)
 	}
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	for _, id := range []string{"stopped", "inserted", "head", "behind"} {
 		require.Equal(t, 1, b.Effects(t, id), id)
 	}

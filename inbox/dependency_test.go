@@ -18,61 +18,9 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/memory"
 )
-
-var (
-	errUnavailable = errors.New("503 service unavailable")
-	errBadRequest  = errors.New("500 for this message")
-)
-
-// provider is an external service behind a breaker.
-type provider struct {
-	breaker *breaker.Breaker
-	down    atomic.Bool
-	poison  atomic.Value // id of a message that always gets status 500
-	calls   atomic.Int64 // calls that passed the breaker
-}
-
-func newProvider(cfg breaker.Config) *provider {
-	if cfg.OpenFor == 0 {
-		cfg.OpenFor, cfg.OpenMax = 20*time.Millisecond, 100*time.Millisecond
-	}
-	p := &provider{breaker: breaker.New("invoices", cfg)}
-	p.poison.Store("")
-	return p
-}
-
-func (p *provider) call(ctx context.Context, msg *handler.Message) error {
-	return p.breaker.Do(ctx, func(context.Context) error {
-		p.calls.Add(1)
-		switch {
-		case p.down.Load():
-			return errUnavailable
-		case p.poison.Load() == msg.ID:
-			return errBadRequest
-		}
-		return nil
-	})
-}
-
-// handle calls the provider in the handler.
-func (p *provider) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	if err := p.call(ctx, msg); err != nil {
-		return err
-	}
-	return effect(ctx, tx, msg)
-}
-
-// goesDown makes the provider fail and opens the breaker with another
-// consumer's calls.
-func (p *provider) goesDown() {
-	p.down.Store(true)
-	for p.breaker.State() == breaker.Closed {
-		_ = p.call(context.Background(), message("other-consumer"))
-	}
-	p.calls.Store(0)
-}
 
 // publish adds n numbered messages to queue.
 func publish(t *testing.T, queue *memory.Queue, from, n int) {
@@ -80,15 +28,6 @@ func publish(t *testing.T, queue *memory.Queue, from, n int) {
 	for i := range n {
 		require.NoError(t, queue.Publish(t.Context(), []*handler.Message{message(fmt.Sprint("evt_", from+i))})[0])
 	}
-}
-
-// requireNothingSpent requires that there are no failed attempts or dead
-// letters.
-func (b *testBundle) requireNothingSpent(t *testing.T, in *inbox.Inbox) {
-	t.Helper()
-	require.Zero(t, in.Stats().FailedAttempts)
-	require.Zero(t, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts > 0 OR first_failed_at IS NOT NULL`))
-	require.Empty(t, b.Letters(t))
 }
 
 // An open breaker spends no attempt, in the handler or in Prepare. Only
@@ -102,8 +41,8 @@ func TestDependency_Unavailable(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{})
-			p.goesDown()
+			p := inboxkit.NewProvider(breaker.Config{})
+			p.GoesDown()
 			needs := func(msg *handler.Message) bool { return msg.ID[len(msg.ID)-1] == '0' }
 			log := &testkit.Log{}
 			cfg := inbox.Config{Workers: 4, Logger: slog.New(slog.NewTextHandler(log, nil))}
@@ -111,14 +50,14 @@ func TestDependency_Unavailable(t *testing.T) {
 			if where == "Handler" {
 				h = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 					if needs(msg) {
-						return p.handle(ctx, tx, msg)
+						return p.Handle(ctx, tx, msg)
 					}
 					return effect(ctx, tx, msg)
 				}
 			} else {
 				cfg.Prepare = func(ctx context.Context, msg *handler.Message) error {
 					if needs(msg) {
-						return p.call(ctx, msg)
+						return p.Call(ctx, msg)
 					}
 					return nil
 				}
@@ -128,21 +67,21 @@ func TestDependency_Unavailable(t *testing.T) {
 			publish(t, queue, 0, 100)
 			stop := runs(t, in, memory.NewSource(queue))
 			require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 90 }, deadline, tick, "other messages continue")
-			require.Eventually(t, func() bool { return p.calls.Load() > 3 && in.Stats().Running == 0 }, deadline, tick, "trial calls are made")
+			require.Eventually(t, func() bool { return p.Calls.Load() > 3 && in.Stats().Running == 0 }, deadline, tick, "trial calls are made")
 			require.Equal(t, 10, in.Stats().Waiting)
 			require.False(t, in.Stats().Paused)
 			require.Empty(t, in.Stats().GatesClosed)
 			require.Eventually(t, func() bool { // between two trials
 				return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND state LIKE 'idle in transaction%'`, b.Schema) == 0
 			}, deadline, tick)
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 
-			p.down.Store(false)
+			p.Down.Store(false)
 			require.NoError(t, queue.Wait(t.Context()))
 			stop()
 			require.Equal(t, 100, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Equal(t, 1, b.Effects(t, "evt_0"))
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 			require.True(t, log.Has("level=WARN", "its messages wait", "dependency=invoices"))
 			require.True(t, log.Has("level=INFO", "its messages resume", "dependency=invoices"))
 		})
@@ -159,13 +98,13 @@ func TestDependency_BudgetSpent(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{})
+			p := inboxkit.NewProvider(breaker.Config{})
 			var refusals atomic.Int64
 			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if refusals.Add(1) <= 3 {
-					return &breaker.OpenError{Breaker: p.breaker, RetryIn: time.Millisecond, Err: breaker.ErrBudget}
+					return &breaker.OpenError{Breaker: p.Breaker, RetryIn: time.Millisecond, Err: breaker.ErrBudget}
 				}
-				return p.handle(ctx, tx, msg)
+				return p.Handle(ctx, tx, msg)
 			}, inbox.Config{QuickAttempts: 3})
 			if how == "Run" {
 				queue := memory.NewQueue("payments")
@@ -178,7 +117,7 @@ func TestDependency_BudgetSpent(t *testing.T) {
 				require.NoError(t, err)
 			}
 			require.Equal(t, 1, b.Effects(t, "evt_1"))
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -188,21 +127,21 @@ func TestDependency_Drain(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: time.Hour})
-	p.goesDown()
-	in := b.Inbox(t, p.handle, inbox.Config{DrainTimeout: time.Hour})
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
+	p.GoesDown()
+	in := b.Inbox(t, p.Handle, inbox.Config{DrainTimeout: time.Hour})
 	src := newScripted()
 	r := start(t, in, src)
 	for i := range 20 {
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(keyed(fmt.Sprint("evt_", i), fmt.Sprint(i%4)), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(keyed(fmt.Sprint("evt_", i), fmt.Sprint(i%4)), nil)))
 	}
 	require.Eventually(t, func() bool { s := in.Stats(); return s.Waiting == 20 && s.Running == 0 }, deadline, tick)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 	for i := range 20 {
-		require.Equal(t, inbox.ErrDraining.Error(), src.answer(fmt.Sprint("evt_", i)))
+		require.Equal(t, inbox.ErrDraining.Error(), src.Answer(fmt.Sprint("evt_", i)))
 	}
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }
 
 // A source can revoke a message that waits for a dependency.
@@ -210,18 +149,18 @@ func TestDependency_Revoked(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: time.Hour})
-	p.goesDown()
-	in := b.Inbox(t, p.handle, inbox.Config{})
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
+	p.GoesDown()
+	in := b.Inbox(t, p.Handle, inbox.Config{})
 	src := newScripted()
 	r := start(t, in, src)
 	revoked := make(chan struct{})
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), revoked)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), revoked)))
 	require.Eventually(t, func() bool { s := in.Stats(); return s.Waiting == 1 && s.Running == 0 }, deadline, tick)
 	close(revoked)
-	require.Eventually(t, func() bool { return src.answer("evt_1") == inbox.ErrRevoked.Error() }, deadline, tick)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	require.Eventually(t, func() bool { return src.Answer("evt_1") == inbox.ErrRevoked.Error() }, deadline, tick)
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // Crash suspects run one at a time. While one waits for a dependency, another
@@ -230,15 +169,15 @@ func TestDependency_Suspect(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	p.goesDown()
+	p := inboxkit.NewProvider(breaker.Config{})
+	p.GoesDown()
 	second, release := make(chan struct{}), make(chan struct{})
 	var running, together atomic.Int64
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		together.Store(max(together.Load(), running.Add(1)))
 		defer running.Add(-1)
 		if msg.ID == "evt_1" {
-			return p.handle(ctx, tx, msg)
+			return p.Handle(ctx, tx, msg)
 		}
 		close(second)
 		<-release
@@ -250,7 +189,7 @@ func TestDependency_Suspect(t *testing.T) {
 		msg := message(id)
 		msg.Origin.Redelivered = true
 		b.Exec(t, `INSERT INTO attempt_journal (consumer_id, message_id) VALUES (consumer_id('shipping'), message_id($1))`, id)
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(msg, nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, nil)))
 	}
 
 	deliver("evt_1")
@@ -261,16 +200,16 @@ func TestDependency_Suspect(t *testing.T) {
 	case <-time.After(deadline):
 		t.Fatal("evt_2 waits for a dependency that it does not need")
 	}
-	p.down.Store(false)
-	require.Eventually(t, func() bool { return p.breaker.RetryIn() == 0 }, deadline, tick)
+	p.Down.Store(false)
+	require.Eventually(t, func() bool { return p.Breaker.RetryIn() == 0 }, deadline, tick)
 	close(release)
 	for _, id := range []string{"evt_1", "evt_2"} {
-		require.Eventually(t, func() bool { return src.answer(id) == "settled" }, deadline, tick)
+		require.Eventually(t, func() bool { return src.Answer(id) == "settled" }, deadline, tick)
 	}
 	require.Equal(t, int64(1), together.Load())
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM attempt_journal`))
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // A waiting stored message keeps its lease, so other workers do not treat it as
@@ -279,17 +218,17 @@ func TestDependency_LeaseIsKept(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: 2 * time.Second})
-	p.goesDown()
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second})
+	p.GoesDown()
 	cfg := inbox.Config{Lease: 300 * time.Millisecond}
-	in := b.Inbox(t, p.handle, cfg)
+	in := b.Inbox(t, p.Handle, cfg)
 	_, err := in.Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	stop := works(t, in)
 	require.Eventually(t, func() bool { s := in.Stats(); return s.Waiting == 1 && s.Running == 0 }, deadline, tick)
 	other := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("taken by another worker") }, cfg)
 	works(t, other)
-	p.down.Store(false)
+	p.Down.Store(false)
 	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
 	require.Zero(t, other.Stats().FailedAttempts)
 	stop()
@@ -307,7 +246,7 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 		{name: "Goexit", call: func(context.Context, <-chan struct{}) error { runtime.Goexit(); return nil }},
 		{name: "Panic", call: func(context.Context, <-chan struct{}) error { panic("no") }},
 		{name: "Hangs", call: func(ctx context.Context, _ <-chan struct{}) error { <-ctx.Done(); return ctx.Err() }},
-		{name: "Stuck", call: func(_ context.Context, release <-chan struct{}) error { <-release; return errUnavailable }},
+		{name: "Stuck", call: func(_ context.Context, release <-chan struct{}) error { <-release; return inboxkit.ErrUnavailable }},
 	}
 	for _, tt := range tests {
 		for _, gate := range []bool{true, false} {
@@ -315,17 +254,17 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 				t.Parallel()
 
 				b := setup(t)
-				p := newProvider(breaker.Config{OpenFor: 20 * time.Millisecond, OpenMax: 50 * time.Millisecond, TrialTimeout: 400 * time.Millisecond})
-				p.goesDown()
-				p.down.Store(false)
+				p := inboxkit.NewProvider(breaker.Config{OpenFor: 20 * time.Millisecond, OpenMax: 50 * time.Millisecond, TrialTimeout: 400 * time.Millisecond})
+				p.GoesDown()
+				p.Down.Store(false)
 				release := make(chan struct{})
 				var trials atomic.Int64
 				cfg := inbox.Config{Workers: 3, HandlerTimeout: 300 * time.Millisecond, WatchdogGrace: 100 * time.Millisecond, QuickAttempts: 5}
 				if gate {
-					cfg.Gates = []*breaker.Breaker{p.breaker}
+					cfg.Gates = []*breaker.Breaker{p.Breaker}
 				}
 				in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-					err := p.breaker.Do(ctx, func(ctx context.Context) error {
+					err := p.Breaker.Do(ctx, func(ctx context.Context) error {
 						if trials.Add(1) <= 2 {
 							return tt.call(ctx, release)
 						}
@@ -373,32 +312,32 @@ func TestDependency_FailuresThatOpenedIt(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{Failures: tt.failures})
+			p := inboxkit.NewProvider(breaker.Config{Failures: tt.failures})
 			cfg := tt.cfg
 			cfg.Workers = 4
 			if tt.gate {
-				cfg.Gates = p.gated().Gates
+				cfg.Gates = p.Gated().Gates
 			}
 			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-				if err := p.call(ctx, msg); err != nil {
+				if err := p.Call(ctx, msg); err != nil {
 					return tt.mark(err)
 				}
 				return effect(ctx, tx, msg)
 			}, cfg)
-			p.down.Store(true)
+			p.Down.Store(true)
 			queue := memory.NewQueue("payments")
 			publish(t, queue, 0, 50)
 			stop := runs(t, in, memory.NewSource(queue))
 			require.Eventually(t, func() bool {
-				return p.calls.Load() > 10 && in.Stats().Running <= 1 && in.Stats().FailedAttempts < int64(tt.failures)
+				return p.Calls.Load() > 10 && in.Stats().Running <= 1 && in.Stats().FailedAttempts < int64(tt.failures)
 			}, deadline, tick)
-			require.Zero(t, b.inboxRows(t))
+			require.Zero(t, b.InboxRows(t))
 			require.Empty(t, b.Letters(t))
-			p.down.Store(false)
+			p.Down.Store(false)
 			require.NoError(t, queue.Wait(t.Context()))
 			stop()
 			require.Equal(t, 50, b.Count(t, `SELECT count(*) FROM effects`))
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -410,17 +349,17 @@ func TestDependency_QuickAttemptsGivenBack(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{Failures: 3})
-	in := b.Inbox(t, p.handle, inbox.Config{QuickAttempts: 3})
-	p.down.Store(true)
+	p := inboxkit.NewProvider(breaker.Config{Failures: 3})
+	in := b.Inbox(t, p.Handle, inbox.Config{QuickAttempts: 3})
+	p.Down.Store(true)
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.ErrorIs(t, err, inbox.ErrOutage)
-	require.ErrorIs(t, err, errUnavailable)
-	require.EqualValues(t, 3, p.calls.Load())
-	b.requireNothingSpent(t, in)
+	require.ErrorIs(t, err, inboxkit.ErrUnavailable)
+	require.EqualValues(t, 3, p.Calls.Load())
+	b.RequireNothingSpent(t, in)
 	require.Len(t, b.Events.Kinds(inbox.AttemptFailed), 2)
 
-	p.down.Store(false)
+	p.Down.Store(false)
 	require.Eventually(t, func() bool {
 		outcome, err := in.Process(t.Context(), message("evt_1"))
 		return err == nil && outcome == handler.Processed
@@ -436,7 +375,7 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{Failures: 3})
+	p := inboxkit.NewProvider(breaker.Config{Failures: 3})
 	var own atomic.Bool
 	own.Store(true)
 	errOwn := errors.New("invalid order")
@@ -444,24 +383,24 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 		if own.Swap(false) {
 			return errOwn
 		}
-		return p.handle(ctx, tx, msg)
+		return p.Handle(ctx, tx, msg)
 	}, inbox.Config{QuickAttempts: 3, Retry: inbox.Retry{Attempts: 8, Delay: time.Hour, MaxDelay: time.Hour}})
-	p.down.Store(true)
+	p.Down.Store(true)
 	outcome, err := in.Process(t.Context(), message("evt_1")) // one unrelated failure, then two failed calls
 	require.NoError(t, err)
 	require.Equal(t, handler.Stored, outcome)
 	require.Equal(t, 3, b.Count(t, `SELECT attempts FROM inbox_messages`))
 	require.EqualValues(t, 3, in.Stats().FailedAttempts)
 
-	p.goesDown()
+	p.GoesDown()
 	stop := works(t, in)
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp()`)
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 }, deadline, tick)
 	require.EqualValues(t, 1, in.Stats().FailedAttempts)
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE first_failed_at IS NOT NULL AND lease_owner IS NOT NULL`))
 
-	p.down.Store(false)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	p.Down.Store(false)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	stop()
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
@@ -474,15 +413,15 @@ func TestDependency_UnrelatedFinalError(t *testing.T) {
 
 	for _, mark := range []func(error) error{handler.Permanent, func(err error) error { return err }} {
 		b := setup(t)
-		p := newProvider(breaker.Config{OpenFor: 20 * time.Millisecond})
+		p := inboxkit.NewProvider(breaker.Config{OpenFor: 20 * time.Millisecond})
 		var attempts atomic.Int64
 		in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			switch attempts.Add(1) {
 			case 1:
-				p.down.Store(true)
-				return p.call(ctx, msg)
+				p.Down.Store(true)
+				return p.Call(ctx, msg)
 			case 2:
-				p.goesDown()
+				p.GoesDown()
 			}
 			return mark(errors.New("invalid order"))
 		}, inbox.Config{QuickAttempts: 2, Retry: inbox.Retry{Attempts: 2}})
@@ -509,9 +448,9 @@ func TestDependency_PoisonAmongOthers(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{Failures: 3})
-	p.poison.Store("poison")
-	in := b.Inbox(t, p.handle, inbox.Config{Workers: 4, QuickAttempts: 2, Retry: inbox.Retry{Attempts: 4, Delay: time.Millisecond, MaxDelay: 20 * time.Millisecond}})
+	p := inboxkit.NewProvider(breaker.Config{Failures: 3})
+	p.Poison.Store("poison")
+	in := b.Inbox(t, p.Handle, inbox.Config{Workers: 4, QuickAttempts: 2, Retry: inbox.Retry{Attempts: 4, Delay: time.Millisecond, MaxDelay: 20 * time.Millisecond}})
 	queue := memory.NewQueue("payments")
 	stop := runs(t, in, memory.NewSource(queue))
 	require.NoError(t, queue.Publish(t.Context(), []*handler.Message{message("poison")})[0])
@@ -524,7 +463,7 @@ func TestDependency_PoisonAmongOthers(t *testing.T) {
 	letter := b.Letters(t)[0]
 	require.Equal(t, dlq.Exhausted, letter.Reason)
 	require.Equal(t, 4, letter.Attempts)
-	require.Contains(t, letter.Errors[0], errBadRequest.Error())
+	require.Contains(t, letter.Errors[0], inboxkit.ErrBadRequest.Error())
 	require.Equal(t, sent, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
@@ -533,7 +472,9 @@ func TestDependency_NoBreaker(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return handler.Unavailable(errUnavailable) }, inbox.Config{})
+	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
+		return handler.Unavailable(inboxkit.ErrUnavailable)
+	}, inbox.Config{})
 	outcome, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
@@ -547,10 +488,10 @@ func TestDependency_RetryAfter(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	p.down.Store(true)
+	p := inboxkit.NewProvider(breaker.Config{})
+	p.Down.Store(true)
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if err := p.handle(ctx, tx, msg); err != nil {
+		if err := p.Handle(ctx, tx, msg); err != nil {
 			return handler.Unavailable(handler.RetryAfter(time.Hour, err))
 		}
 		return nil
@@ -558,12 +499,12 @@ func TestDependency_RetryAfter(t *testing.T) {
 	queue := memory.NewQueue("payments")
 	publish(t, queue, 0, 2)
 	stop := runs(t, in, memory.NewSource(queue))
-	require.Eventually(t, func() bool { return p.calls.Load() > 5 && in.Stats().Waiting == 2 }, deadline, tick)
-	require.Zero(t, b.inboxRows(t))
+	require.Eventually(t, func() bool { return p.Calls.Load() > 5 && in.Stats().Waiting == 2 }, deadline, tick)
+	require.Zero(t, b.InboxRows(t))
 
-	p.down.Store(false)
+	p.Down.Store(false)
 	require.NoError(t, queue.Wait(t.Context()))
 	stop()
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -24,29 +25,29 @@ func TestRun_DrainLetsRunningFinish(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	h := &blocking{release: make(chan struct{})}
-	in := b.Inbox(t, h.handle, inbox.Config{Workers: 2})
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	in := b.Inbox(t, h.Handle, inbox.Config{Workers: 2})
 	src := newScripted()
 	r := start(t, in, src)
 	for i := range 10 {
 		msg := message(fmt.Sprintf("evt_%d", i))
 		msg.Key = []byte{byte(i % 5)}
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(msg, nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, nil)))
 	}
-	require.Eventually(t, func() bool { return h.running.Load() == 2 }, deadline, tick)
+	require.Eventually(t, func() bool { return h.Running.Load() == 2 }, deadline, tick)
 
-	r.stop()
+	r.Stop()
 	// evt_5 and evt_6 wait behind the running messages and are returned after
 	// them.
 	require.Eventually(t, func() bool { return in.Stats().Waiting == 2 }, deadline, tick)
-	require.ErrorIs(t, r.sink.Deliver(t.Context(), &handler.Delivery{Message: message("late")}), inbox.ErrDraining)
-	close(h.release)
-	require.NoError(t, r.wait(t))
+	require.ErrorIs(t, r.Sink.Deliver(t.Context(), &handler.Delivery{Message: message("late")}), inbox.ErrDraining)
+	close(h.Release)
+	require.NoError(t, r.Wait(t))
 
-	require.Equal(t, "settled", src.answer("evt_0"))
-	require.Equal(t, "settled", src.answer("evt_1"))
+	require.Equal(t, "settled", src.Answer("evt_0"))
+	require.Equal(t, "settled", src.Answer("evt_1"))
 	for i := 2; i < 10; i++ {
-		require.Equal(t, inbox.ErrDraining.Error(), src.answer(fmt.Sprintf("evt_%d", i)))
+		require.Equal(t, inbox.ErrDraining.Error(), src.Answer(fmt.Sprintf("evt_%d", i)))
 	}
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Zero(t, in.Stats().FailedAttempts)
@@ -73,16 +74,16 @@ func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 	}, inbox.Config{DrainTimeout: 20 * time.Millisecond, WatchdogGrace: 20 * time.Millisecond})
 	src := newScripted()
 	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("polite"), nil)))
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("stuck"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("polite"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("stuck"), nil)))
 	require.Eventually(t, func() bool { return running.Load() == 2 }, deadline, tick)
 
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 
 	require.ErrorIs(t, <-cause, inbox.ErrDraining)
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("polite"))
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("stuck"))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("polite"))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("stuck"))
 	require.Equal(t, 1, in.Stats().Stuck)
 	require.Zero(t, in.Stats().FailedAttempts, "shutdown is not a failure")
 	require.Empty(t, b.Letters(t))
@@ -100,13 +101,13 @@ func TestRun_DrainDuringPause(t *testing.T) {
 	}, inbox.Config{QuickDelay: time.Hour, QuickMaxDelay: time.Hour, DrainTimeout: 30 * time.Millisecond})
 	src := newScripted()
 	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool { return in.Stats().FailedAttempts == 1 && in.Stats().Waiting == 1 }, deadline, tick)
 
-	r.stop()
+	r.Stop()
 
-	require.NoError(t, r.wait(t))
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"))
+	require.NoError(t, r.Wait(t))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("evt_1"))
 }
 
 // At shutdown, a message waiting for its key left a gap before
@@ -128,22 +129,22 @@ func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	deliver := func(id, key string) {
 		msg := message(id)
 		msg.Key = []byte(key)
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(msg, nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, nil)))
 	}
 	deliver("a1", "a")
 	deliver("a2", "a") // waits behind a1
 	deliver("b1", "b")
-	require.Eventually(t, func() bool { return src.answer("b1") == "settled" }, deadline, tick)
+	require.Eventually(t, func() bool { return src.Answer("b1") == "settled" }, deadline, tick)
 	deliver("a3", "a") // also waits, but no later message has started
 
-	r.stop()
+	r.Stop()
 	close(release)
-	require.NoError(t, r.wait(t))
+	require.NoError(t, r.Wait(t))
 
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("a3"))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("a3"))
 
-	require.Equal(t, "settled", src.answer("a1"))
-	require.Equal(t, "settled", src.answer("a2"), "a2 arrived before b1, which is settled")
+	require.Equal(t, "settled", src.Answer("a1"))
+	require.Equal(t, "settled", src.Answer("a2"), "a2 arrived before b1, which is settled")
 }
 
 // A drain does not wait for an unavailable database.
@@ -155,22 +156,22 @@ func TestRun_DrainDuringOutage(t *testing.T) {
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Workers: 2, DrainTimeout: time.Hour})
 	src := newScripted()
 	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_0"), nil)))
-	require.Eventually(t, func() bool { return src.answer("evt_0") == "settled" }, deadline, tick)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_0"), nil)))
+	require.Eventually(t, func() bool { return src.Answer("evt_0") == "settled" }, deadline, tick)
 	proxy.Pause()
 	proxy.Refuse(true)
 	proxy.Cut()
 	proxy.Resume()
 	for i := 1; i < 20; i++ {
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprintf("evt_%d", i)), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(fmt.Sprintf("evt_%d", i)), nil)))
 	}
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 
 	for i := 1; i < 20; i++ {
-		require.Equal(t, inbox.ErrDraining.Error(), src.answer(fmt.Sprintf("evt_%d", i)))
+		require.Equal(t, inbox.ErrDraining.Error(), src.Answer(fmt.Sprintf("evt_%d", i)))
 	}
 	require.Zero(t, in.Stats().FailedAttempts)
 }
@@ -183,27 +184,18 @@ func TestRun_DrainWhilePaused(t *testing.T) {
 	b := setup(t)
 	proxy, pool := b.through(t, "")
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: 2 * time.Second})
-	src := &pausing{scripted: newScripted()}
-	r := startSource(t, in, src, src.scripted)
+	src := &inboxkit.Pausing{Scripted: newScripted()}
+	r := inboxkit.StartSource(t, in, src, src.Scripted)
 	proxy.Refuse(true)
 	proxy.Cut()
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
-	require.Eventually(t, src.paused.Load, deadline, tick)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), nil)))
+	require.Eventually(t, src.Paused.Load, deadline, tick)
 
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 
-	require.False(t, src.paused.Load())
+	require.False(t, src.Paused.Load())
 }
-
-type pausing struct {
-	*scripted
-	paused atomic.Bool
-}
-
-func (p *pausing) Pause() { p.paused.Store(true) }
-
-func (p *pausing) Resume() { p.paused.Store(false) }
 
 // A drain keeps messages that precede a started message. If a rebalance revokes
 // one, it is returned without waiting for a free worker.
@@ -211,30 +203,30 @@ func TestRun_RevokedWhileDraining(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	h := &blocking{release: make(chan struct{})}
-	in := b.Inbox(t, h.handle, inbox.Config{Workers: 2})
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	in := b.Inbox(t, h.Handle, inbox.Config{Workers: 2})
 	src := newScripted()
 	r := start(t, in, src)
 	revoked := make(chan struct{})
 	deliver := func(id, key string, revoked <-chan struct{}) {
 		msg := message(id)
 		msg.Key = []byte(key)
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(msg, revoked)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, revoked)))
 	}
 	deliver("a1", "a", nil)
 	deliver("a2", "a", revoked) // waits behind a1
 	deliver("b1", "b", nil)
-	require.Eventually(t, func() bool { return h.running.Load() == 2 }, deadline, tick)
+	require.Eventually(t, func() bool { return h.Running.Load() == 2 }, deadline, tick)
 
-	r.stop()
+	r.Stop()
 	require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) == 1 }, deadline, tick)
 	close(revoked)
-	require.Eventually(t, func() bool { return src.answer("a2") == inbox.ErrRevoked.Error() }, deadline, tick)
+	require.Eventually(t, func() bool { return src.Answer("a2") == inbox.ErrRevoked.Error() }, deadline, tick)
 
-	close(h.release)
-	require.NoError(t, r.wait(t))
-	require.Equal(t, "settled", src.answer("a1"))
-	require.Equal(t, "settled", src.answer("b1"))
+	close(h.Release)
+	require.NoError(t, r.Wait(t))
+	require.Equal(t, "settled", src.Answer("a1"))
+	require.Equal(t, "settled", src.Answer("b1"))
 }
 
 // A client closed while finishing work panicked or lost the result
@@ -261,10 +253,10 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 				time.AfterFunc(rand.N(15*time.Millisecond), cancel)
 				require.NoError(t, in.Work(ctx))
 				require.Zero(t, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`))
-				require.Equal(t, stored-b.inboxRows(t), b.Count(t, `SELECT count(*) FROM effects`), "every removed message took effect")
+				require.Equal(t, stored-b.InboxRows(t), b.Count(t, `SELECT count(*) FROM effects`), "every removed message took effect")
 			}
 			works(t, b.Inbox(t, effect, inbox.Config{Ordering: ordering}))
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			b.requireEffectsOnce(t, stored)
 		})
 	}
@@ -300,7 +292,7 @@ func TestWork_PoolIsClosed(t *testing.T) {
 		require.NoError(t, <-ended)
 	}
 	works(t, b.Inbox(t, effect, cfg))
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	b.requireEffectsOnce(t, stored)
 	require.Empty(t, b.Letters(t))
 }

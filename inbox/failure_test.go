@@ -228,11 +228,11 @@ func TestFailure_DeadLetterAlwaysRefused(t *testing.T) {
 
 	src := newScripted()
 	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_2"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_2"), nil)))
 	require.Eventually(t, func() bool { return in.Stats().FailedAttempts == 2 }, deadline, tick)
-	r.stop()
-	require.NoError(t, r.wait(t))
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_2"))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("evt_2"))
 
 	b.Exec(t, `DROP TRIGGER refuse ON dead_letters`)
 	outcome, err := in.Process(t.Context(), message("evt_2"))
@@ -278,14 +278,14 @@ func TestFailure_WraparoundIsAnOutage(t *testing.T) {
 	r := start(t, in, src)
 	b.Exec(t, `CREATE TRIGGER refuse BEFORE INSERT ON processed_messages FOR EACH ROW EXECUTE FUNCTION refuse()`)
 
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	b.Exec(t, `DROP TRIGGER refuse ON processed_messages`)
 
-	require.Eventually(t, func() bool { return src.answer("evt_1") == "settled" }, deadline, tick)
+	require.Eventually(t, func() bool { return src.Answer("evt_1") == "settled" }, deadline, tick)
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 	require.Empty(t, b.Letters(t))
 	require.Zero(t, in.Stats().FailedAttempts)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }

@@ -19,13 +19,9 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/memory"
 )
-
-// gated is a configuration with the provider as a gate.
-func (p *provider) gated() inbox.Config {
-	return inbox.Config{Workers: 4, Gates: []*breaker.Breaker{p.breaker}}
-}
 
 // While a gate is closed, the source is paused and the consumer starts one
 // trial message at a time. Closing and opening are each reported once.
@@ -33,54 +29,54 @@ func TestGate(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
+	p := inboxkit.NewProvider(breaker.Config{})
 	log := &testkit.Log{}
-	cfg := p.gated()
+	cfg := p.Gated()
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	var running, most atomic.Int64
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		now := running.Add(1)
 		defer running.Add(-1)
-		if p.down.Load() {
+		if p.Down.Load() {
 			most.Store(max(most.Load(), now))
 		}
-		return p.handle(ctx, tx, msg)
+		return p.Handle(ctx, tx, msg)
 	}, cfg)
-	src := &pausing{scripted: newScripted()}
-	r := startSource(t, in, src, src.scripted)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("first"), nil)))
-	require.Eventually(t, func() bool { return src.answer("first") == "settled" }, deadline, tick)
+	src := &inboxkit.Pausing{Scripted: newScripted()}
+	r := inboxkit.StartSource(t, in, src, src.Scripted)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("first"), nil)))
+	require.Eventually(t, func() bool { return src.Answer("first") == "settled" }, deadline, tick)
 	require.Empty(t, in.Stats().GatesClosed)
 
-	p.goesDown()
+	p.GoesDown()
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	require.Equal(t, []string{"invoices"}, in.Stats().GatesClosed)
 	for i := range 100 { // for both the source and the worker
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(fmt.Sprint("evt_", i)), nil)))
 		_, err := in.Store(t.Context(), message(fmt.Sprint("stored_", i)))
 		require.NoError(t, err, "Store needs no dependency")
 	}
-	require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick)
+	require.Eventually(t, func() bool { return p.Calls.Load() > 5 }, deadline, tick)
 	require.True(t, in.Stats().Paused)
-	require.True(t, src.paused.Load())
+	require.True(t, src.Paused.Load())
 	require.EqualValues(t, 1, most.Load(), "one trial at a time")
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 
-	p.down.Store(false)
-	src.out.Wait()
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 && !in.Stats().Paused }, deadline, tick)
-	require.False(t, src.paused.Load())
-	r.stop()
-	require.NoError(t, r.wait(t))
+	p.Down.Store(false)
+	src.Out.Wait()
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && !in.Stats().Paused }, deadline, tick)
+	require.False(t, src.Paused.Load())
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 	require.Equal(t, 201, b.Count(t, `SELECT count(DISTINCT message_id) FROM effects`))
 	require.Equal(t, 201, b.Count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 	require.EqualValues(t, 1, in.Stats().Outages)
 	require.Empty(t, in.Stats().GatesClosed)
 
 	require.Len(t, log.Lines("intake paused"), 1)
-	require.True(t, log.Has("level=ERROR", "dependency=invoices", "dependency unavailable: intake paused", errUnavailable.Error()))
+	require.True(t, log.Has("level=ERROR", "dependency=invoices", "dependency unavailable: intake paused", inboxkit.ErrUnavailable.Error()))
 	require.Len(t, log.Lines("intake resumed"), 1)
 	require.True(t, log.Has("level=INFO", "dependency=invoices", "after="))
 	for _, kind := range []inbox.EventKind{inbox.Paused, inbox.Resumed} {
@@ -98,19 +94,19 @@ func TestGate_Poison(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	p.poison.Store("evt_0")
-	p.goesDown()
-	cfg := p.gated()
+	p := inboxkit.NewProvider(breaker.Config{})
+	p.Poison.Store("evt_0")
+	p.GoesDown()
+	cfg := p.Gated()
 	cfg.Workers = 1
-	in := b.Inbox(t, p.handle, cfg)
+	in := b.Inbox(t, p.Handle, cfg)
 	queue := memory.NewQueue("payments")
 	publish(t, queue, 0, 30)
 	stop := runs(t, in, memory.NewSource(queue))
-	require.Eventually(t, func() bool { return p.calls.Load() > 3 }, deadline, tick)
-	p.down.Store(false)
+	require.Eventually(t, func() bool { return p.Calls.Load() > 3 }, deadline, tick)
+	p.Down.Store(false)
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 29 }, deadline, tick)
-	p.poison.Store("")
+	p.Poison.Store("")
 	require.NoError(t, queue.Wait(t.Context()))
 	stop()
 	require.Equal(t, 30, b.Count(t, `SELECT count(*) FROM effects`)+len(b.Letters(t)), "evt_0 may have exhausted its attempts while others succeeded")
@@ -122,25 +118,25 @@ func TestGate_Work(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	p.goesDown()
-	in := b.Inbox(t, p.handle, p.gated())
+	p := inboxkit.NewProvider(breaker.Config{})
+	p.GoesDown()
+	in := b.Inbox(t, p.Handle, p.Gated())
 	for i := range 200 {
 		_, err := in.Store(t.Context(), message(fmt.Sprint("evt_", i)))
 		require.NoError(t, err)
 	}
 	stop := works(t, in)
-	require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick)
+	require.Eventually(t, func() bool { return p.Calls.Load() > 5 }, deadline, tick)
 	require.LessOrEqual(t, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), inbox.ConfigOf(in).WorkAhead)
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 	stop()
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`), "a drain releases the leases")
 
-	p.down.Store(false)
+	p.Down.Store(false)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 200, b.Count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }
 
 // The database and a gate fail and recover in every order. No attempt is spent
@@ -154,9 +150,9 @@ func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 				t.Parallel()
 
 				b := setup(t)
-				p := newProvider(breaker.Config{})
+				p := inboxkit.NewProvider(breaker.Config{})
 				proxy, pool := b.through(t, "")
-				in := b.InboxOn(t, pool, "shipping", p.handle, p.gated())
+				in := b.InboxOn(t, pool, "shipping", p.Handle, p.Gated())
 				queue := memory.NewQueue("payments")
 				publish(t, queue, 0, 50)
 				stop := runs(t, in, memory.NewSource(queue))
@@ -171,23 +167,23 @@ func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 					cutDatabase()
 					publish(t, queue, 50, 50)
 					paused(1)
-					p.goesDown()
+					p.GoesDown()
 					paused(2)
 				} else {
-					p.goesDown()
+					p.GoesDown()
 					publish(t, queue, 50, 50)
-					require.Eventually(t, func() bool { return p.calls.Load() > 2 }, deadline, tick)
+					require.Eventually(t, func() bool { return p.Calls.Load() > 2 }, deadline, tick)
 					cutDatabase()
 					paused(2)
 				}
 				require.True(t, in.Stats().Paused)
 				if back == "Database" {
 					proxy.Refuse(false)
-					require.Eventually(t, func() bool { return p.calls.Load() > 5 }, deadline, tick, "trials resume")
+					require.Eventually(t, func() bool { return p.Calls.Load() > 5 }, deadline, tick, "trials resume")
 					require.Equal(t, 50, b.Count(t, `SELECT count(*) FROM effects`))
-					p.down.Store(false)
+					p.Down.Store(false)
 				} else {
-					p.down.Store(false)
+					p.Down.Store(false)
 					require.Never(t, func() bool { return !in.Stats().Paused }, 200*time.Millisecond, tick)
 					proxy.Refuse(false)
 				}
@@ -195,7 +191,7 @@ func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 				stop()
 				require.Equal(t, 100, b.Count(t, `SELECT count(DISTINCT message_id) FROM effects`))
 				require.Equal(t, 100, b.Count(t, `SELECT count(*) FROM effects`))
-				b.requireNothingSpent(t, in)
+				b.RequireNothingSpent(t, in)
 				require.False(t, in.Stats().Paused)
 			})
 		}
@@ -208,11 +204,11 @@ func TestGate_Process(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: 300 * time.Millisecond})
-	in := b.Inbox(t, p.handle, p.gated())
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: 300 * time.Millisecond})
+	in := b.Inbox(t, p.Handle, p.Gated())
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
-	p.goesDown()
+	p.GoesDown()
 	require.Equal(t, []string{"invoices"}, in.Stats().GatesClosed)
 	claims := len(b.Events.Kinds(inbox.Claimed))
 	_, err = in.Process(t.Context(), message("evt_2"))
@@ -223,24 +219,24 @@ func TestGate_Process(t *testing.T) {
 	require.ErrorAs(t, err, &depErr)
 	require.Equal(t, "invoices", depErr.Name)
 	require.ErrorContains(t, err, `dependency "invoices" is unavailable`)
-	require.Zero(t, p.calls.Load())
+	require.Zero(t, p.Calls.Load())
 	outcome, err := in.Store(t.Context(), message("evt_3"))
 	require.NoError(t, err, "Store still works")
 	require.Equal(t, handler.Stored, outcome)
 
-	require.Eventually(t, func() bool { return p.breaker.RetryIn() == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return p.Breaker.RetryIn() == 0 }, deadline, tick)
 	_, err = in.Process(t.Context(), message("evt_2"))
 	require.ErrorIs(t, err, inbox.ErrOutage)
-	require.ErrorIs(t, err, errUnavailable)
-	require.EqualValues(t, 1, p.calls.Load())
+	require.ErrorIs(t, err, inboxkit.ErrUnavailable)
+	require.EqualValues(t, 1, p.Calls.Load())
 
-	p.down.Store(false)
+	p.Down.Store(false)
 	require.Eventually(t, func() bool {
 		outcome, err := in.Process(t.Context(), message("evt_2"))
 		return err == nil && outcome == handler.Processed
 	}, deadline, tick)
 	require.Equal(t, 1, b.Effects(t, "evt_2"))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }
 
 // A message that waits for a dependency blocks its key, whether it is delivered
@@ -253,19 +249,19 @@ func TestGate_KeepsOrder(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{})
+			p := inboxkit.NewProvider(breaker.Config{})
 			seen := b.sequence(t, func(*handler.Message) error { return nil })
 			cfg := inbox.Config{Workers: 4, Ordering: inbox.Strict}
 			if gate {
-				cfg.Gates = p.gated().Gates
+				cfg.Gates = p.Gated().Gates
 			}
 			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-				if err := p.call(ctx, msg); err != nil {
+				if err := p.Call(ctx, msg); err != nil {
 					return err
 				}
 				return seen.handle(ctx, tx, msg)
 			}, cfg)
-			p.goesDown()
+			p.GoesDown()
 			queue := memory.NewQueue("payments")
 			var want []string
 			for n := range 10 {
@@ -281,10 +277,10 @@ func TestGate_KeepsOrder(t *testing.T) {
 				}
 			}
 			stop := runs(t, in, memory.NewSource(queue))
-			require.Eventually(t, func() bool { return p.calls.Load() > 10 }, deadline, tick)
-			p.down.Store(false)
+			require.Eventually(t, func() bool { return p.Calls.Load() > 10 }, deadline, tick)
+			p.Down.Store(false)
 			require.NoError(t, queue.Wait(t.Context()))
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			stop()
 			got := seen.seen(t)
 			require.Len(t, got, len(want))
@@ -292,7 +288,7 @@ func TestGate_KeepsOrder(t *testing.T) {
 				of := slices.DeleteFunc(slices.Clone(got), func(id string) bool { return id[:1] != key })
 				require.IsIncreasing(t, of)
 			}
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -310,7 +306,7 @@ func TestGate_InvalidConfig(t *testing.T) {
 
 // recalling is a source that revokes its deliveries when it is paused.
 type recalling struct {
-	*scripted
+	*inboxkit.Scripted
 	mu      sync.Mutex
 	revoked chan struct{} // for current deliveries; nil while paused
 	pauses  int
@@ -343,44 +339,44 @@ func TestGate_SourceThatRecalls(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{OpenFor: 2 * time.Second, OpenMax: 2 * time.Second}) // long enough to reject all started messages
-	cfg := p.gated()
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second, OpenMax: 2 * time.Second}) // long enough to reject all started messages
+	cfg := p.Gated()
 	cfg.Workers = 3
 	hold := make(chan struct{})
 	var begun atomic.Int64
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		begun.Add(1)
 		<-hold
-		return p.handle(ctx, tx, msg)
+		return p.Handle(ctx, tx, msg)
 	}, cfg)
-	src := &recalling{scripted: newScripted(), revoked: make(chan struct{})}
-	r := startSource(t, in, src, src.scripted)
+	src := &recalling{Scripted: newScripted(), revoked: make(chan struct{})}
+	r := inboxkit.StartSource(t, in, src, src.Scripted)
 	revoked := src.revoked
 	for i := range 10 {
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), revoked)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(fmt.Sprint("evt_", i)), revoked)))
 	}
 	require.Eventually(t, func() bool { return begun.Load() == 3 }, deadline, tick)
-	p.goesDown()
+	p.GoesDown()
 	for i := 3; i < 10; i++ {
-		require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == inbox.ErrRevoked.Error() }, deadline, tick)
+		require.Eventually(t, func() bool { return src.Answer(fmt.Sprint("evt_", i)) == inbox.ErrRevoked.Error() }, deadline, tick)
 	}
 	close(hold)
-	require.Eventually(t, func() bool { return p.calls.Load() > 3 }, deadline, tick)
+	require.Eventually(t, func() bool { return p.Calls.Load() > 3 }, deadline, tick)
 	for i := range 3 {
-		require.Empty(t, src.answer(fmt.Sprint("evt_", i)))
+		require.Empty(t, src.Answer(fmt.Sprint("evt_", i)))
 	}
 	src.mu.Lock()
 	require.Equal(t, 1, src.pauses, "the source stayed paused")
 	src.mu.Unlock()
 
-	p.down.Store(false)
+	p.Down.Store(false)
 	for i := range 3 {
-		require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == "settled" }, deadline, tick)
+		require.Eventually(t, func() bool { return src.Answer(fmt.Sprint("evt_", i)) == "settled" }, deadline, tick)
 	}
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }
 
 // If a gate closes before or during a drain, messages that are not running are
@@ -393,40 +389,40 @@ func TestGate_Drain(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{OpenFor: time.Hour})
-			cfg := p.gated()
+			p := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
+			cfg := p.Gated()
 			cfg.Workers, cfg.DrainTimeout = 2, time.Hour
-			h := &blocking{release: make(chan struct{})}
-			in := b.Inbox(t, h.handle, cfg)
-			src := &pausing{scripted: newScripted()}
-			r := startSource(t, in, src, src.scripted)
+			h := &inboxkit.Blocking{Release: make(chan struct{})}
+			in := b.Inbox(t, h.Handle, cfg)
+			src := &inboxkit.Pausing{Scripted: newScripted()}
+			r := inboxkit.StartSource(t, in, src, src.Scripted)
 			for i, key := range []string{"a", "a", "b", "", "", ""} {
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(keyed(fmt.Sprint("evt_", i), key), nil)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(keyed(fmt.Sprint("evt_", i), key), nil)))
 			}
-			require.Eventually(t, func() bool { return h.running.Load() == 2 }, deadline, tick)
+			require.Eventually(t, func() bool { return h.Running.Load() == 2 }, deadline, tick)
 			if when == "Before" {
-				p.goesDown()
-				require.Eventually(t, src.paused.Load, deadline, tick)
-				r.stop()
+				p.GoesDown()
+				require.Eventually(t, src.Paused.Load, deadline, tick)
+				r.Stop()
 			} else {
-				r.stop()
+				r.Stop()
 				require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) > 0 }, deadline, tick)
-				p.goesDown()
-				require.Eventually(t, src.paused.Load, deadline, tick)
+				p.GoesDown()
+				require.Eventually(t, src.Paused.Load, deadline, tick)
 			}
 			for i := 3; i < 6; i++ {
-				require.Eventually(t, func() bool { return src.answer(fmt.Sprint("evt_", i)) == inbox.ErrDraining.Error() }, deadline, tick)
+				require.Eventually(t, func() bool { return src.Answer(fmt.Sprint("evt_", i)) == inbox.ErrDraining.Error() }, deadline, tick)
 			}
-			close(h.release)
-			require.NoError(t, r.wait(t))
-			require.Equal(t, "settled", src.answer("evt_0"), "a running message finishes")
-			require.Equal(t, "settled", src.answer("evt_2"))
-			require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"), "the drain would start evt_1 only with an open gate")
-			require.False(t, src.paused.Load(), "the source may be run again")
+			close(h.Release)
+			require.NoError(t, r.Wait(t))
+			require.Equal(t, "settled", src.Answer("evt_0"), "a running message finishes")
+			require.Equal(t, "settled", src.Answer("evt_2"))
+			require.Equal(t, inbox.ErrDraining.Error(), src.Answer("evt_1"), "the drain would start evt_1 only with an open gate")
+			require.False(t, src.Paused.Load(), "the source may be run again")
 			require.False(t, in.Stats().Paused)
 			require.Len(t, b.Events.Kinds(inbox.Paused), 1)
 			require.Empty(t, b.Events.Kinds(inbox.Resumed))
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -436,18 +432,18 @@ func TestGate_OnlyDuplicates(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	in := b.Inbox(t, p.handle, p.gated())
+	p := inboxkit.NewProvider(breaker.Config{})
+	in := b.Inbox(t, p.Handle, p.Gated())
 	queue := memory.NewQueue("payments")
 	publish(t, queue, 0, 50)
 	stop := runs(t, in, memory.NewSource(queue))
 	require.NoError(t, queue.Wait(t.Context()))
-	p.goesDown()
+	p.GoesDown()
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	publish(t, queue, 0, 50)
 	require.NoError(t, queue.Wait(t.Context()))
 	require.EqualValues(t, 50, in.Stats().Duplicates)
-	require.NotEqual(t, breaker.Closed, p.breaker.State())
+	require.NotEqual(t, breaker.Closed, p.Breaker.State())
 	stop()
 	require.False(t, in.Stats().Paused)
 }
@@ -477,14 +473,14 @@ func TestGate_PoisonInLightTraffic(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			p := newProvider(breaker.Config{Failures: tt.failures, OpenFor: 20 * time.Millisecond, OpenMax: 20 * time.Millisecond})
-			p.poison.Store("poison")
+			p := inboxkit.NewProvider(breaker.Config{Failures: tt.failures, OpenFor: 20 * time.Millisecond, OpenMax: 20 * time.Millisecond})
+			p.Poison.Store("poison")
 			cfg := inbox.Config{Retry: inbox.Retry{Attempts: 4, Delay: time.Millisecond, MaxDelay: time.Millisecond}}
 			if !tt.noGate {
-				cfg.Gates = p.gated().Gates
+				cfg.Gates = p.Gated().Gates
 			}
 			in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
-				return p.call(ctx, message("poison"))
+				return p.Call(ctx, message("poison"))
 			}, cfg)
 			queue := memory.NewQueue("payments")
 			runs(t, in, memory.NewSource(queue))
@@ -494,8 +490,8 @@ func TestGate_PoisonInLightTraffic(t *testing.T) {
 
 			require.Eventually(t, func() bool {
 				// Other calls come only while the breaker is open, so they never interrupt the poison's failures.
-				if p.breaker.State() == breaker.Open {
-					_ = p.call(t.Context(), message("healthy"))
+				if p.Breaker.State() == breaker.Open {
+					_ = p.Call(t.Context(), message("healthy"))
 				} else if tt.process && !in.Stats().Paused {
 					_, _ = in.Process(t.Context(), message("evt_0"))
 				}
@@ -515,16 +511,16 @@ func TestGate_SecondOutageUsesNoAttempt(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	p := newProvider(breaker.Config{})
-	in := b.Inbox(t, p.handle, p.gated())
+	p := inboxkit.NewProvider(breaker.Config{})
+	in := b.Inbox(t, p.Handle, p.Gated())
 
 	for range 2 {
-		p.down.Store(true)
+		p.Down.Store(true)
 		_, err := in.Process(t.Context(), message("evt_1"))
 		require.ErrorIs(t, err, inbox.ErrOutage)
-		p.down.Store(false)
-		require.Eventually(t, func() bool { return p.call(t.Context(), message("other")) == nil }, deadline, tick)
+		p.Down.Store(false)
+		require.Eventually(t, func() bool { return p.Call(t.Context(), message("other")) == nil }, deadline, tick)
 	}
 
-	b.requireNothingSpent(t, in)
+	b.RequireNothingSpent(t, in)
 }

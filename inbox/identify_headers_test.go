@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -179,7 +180,7 @@ func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 	t.Parallel()
 
-	for name, accept := range waysToAccept() {
+	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
@@ -191,13 +192,13 @@ func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 			}
 			requireCopiesAreQuiet := func() {
 				for _, msg := range records {
-					require.Equal(t, handler.Duplicate, accept(t, b, in, msg))
+					require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, msg))
 				}
 			}
 
-			accept(t, b, in, records[0])
+			accept(t, b.Bundle, in, records[0])
 			for _, msg := range records[1:] {
-				require.Equal(t, handler.Dead, accept(t, b, in, msg))
+				require.Equal(t, handler.Dead, accept(t, b.Bundle, in, msg))
 			}
 			requireCopiesAreQuiet()
 			b.emptyInbox(t, in)
@@ -212,7 +213,7 @@ func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 			require.Equal(t, 4, b.Effects(t, "/shop order-1"))
 
 			b.Exec(t, `DELETE FROM processed_messages WHERE message_id = $1`, dedup.MessageID("/shop order-1"))
-			require.Equal(t, handler.Duplicate, accept(t, b, in, records[1]), "the purge takes the first line's record first")
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, records[1]), "the purge takes the first line's record first")
 		})
 	}
 }
@@ -258,18 +259,18 @@ func TestRepeatedID_Headers(t *testing.T) {
 func TestDashedEvent_HasOneEffect(t *testing.T) {
 	t.Parallel()
 
-	for name, accept := range waysToAccept() {
+	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
 			in := b.Inbox(t, handler.Mux(map[string]handler.Func{"paid": effect}, handler.Skip), inbox.Config{MaxBatch: 10})
 
-			accept(t, b, in, eventAt(1, "ce-", "a"))
-			require.Equal(t, handler.Duplicate, accept(t, b, in, eventAt(2, "ce-", "a")))
-			require.Equal(t, handler.Duplicate, accept(t, b, in, eventAt(3, "ce_", "a")))
-			require.Equal(t, handler.Duplicate, accept(t, b, in, recordAt(1)))
-			accept(t, b, in, eventAt(1, "ce-", "b")) // a truncated log uses its offsets again
+			accept(t, b.Bundle, in, eventAt(1, "ce-", "a"))
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, eventAt(2, "ce-", "a")))
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, eventAt(3, "ce_", "a")))
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, recordAt(1)))
+			accept(t, b.Bundle, in, eventAt(1, "ce-", "b")) // a truncated log uses its offsets again
 			b.emptyInbox(t, in)
 
 			require.Equal(t, 1, b.Effects(t, "/shop a"))
@@ -336,7 +337,7 @@ func TestDashedEvent_DifferentMessages(t *testing.T) {
 func TestDashedEvent_MismatchIsRecordedByPosition(t *testing.T) {
 	t.Parallel()
 
-	for name, accept := range waysToAccept() {
+	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
@@ -346,7 +347,7 @@ func TestDashedEvent_MismatchIsRecordedByPosition(t *testing.T) {
 			changed.Payload, unread.Payload = []byte(`{"order":2}`), []byte(`{"order":2}`)
 			requireProcessedAs(t, in, eventAt(1, "ce-", "a"), handler.Processed)
 
-			require.Equal(t, handler.Mismatch, accept(t, b, in, changed))
+			require.Equal(t, handler.Mismatch, accept(t, b.Bundle, in, changed))
 
 			requireProcessedAs(t, in, unread, handler.Duplicate)
 			requireReplayedAs(t, in, b.Letters(t)[0], handler.Processed)

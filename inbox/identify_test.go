@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // badIDs returns unusable ids by test name.
@@ -133,14 +134,14 @@ func TestIDs_SameBodyWithoutID(t *testing.T) {
 		return &handler.Message{Type: messageType, Key: []byte(key), Payload: []byte(`{"seat":7}`), Origin: handler.Origin{Transport: "rabbitmq", Topic: "seats"}}
 	}
 	booked, released := seat("seat.booked", "k"), seat("seat.released", "k")
-	for name, accept := range waysToAccept() {
+	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
 			in := b.Inbox(t, effect, inbox.Config{MaxBatch: 10})
 			send := func(msg *handler.Message, want handler.Outcome, why string) {
-				require.Equal(t, want, accept(t, b, in, msg), why)
+				require.Equal(t, want, accept(t, b.Bundle, in, msg), why)
 			}
 
 			send(booked, handler.Dead, "the first")
@@ -154,7 +155,7 @@ func TestIDs_SameBodyWithoutID(t *testing.T) {
 			require.EqualValues(t, dedup.HashID([]byte("surrogate"), []byte("rabbitmq"), []byte("seats"), nil, booked.Payload), letters[0].MessageID, "the released form")
 			require.EqualValues(t, 2, letters[1].Count)
 			for _, l := range letters[:3] {
-				requireReplayed(t, in, l.ID, handler.Processed)
+				inboxkit.RequireReplayed(t, in, l.ID, handler.Processed)
 			}
 			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[3].ID, "ann"))
 			require.Equal(t, 3, b.Effects(t, ""))
@@ -267,7 +268,7 @@ func TestAlias_NeedsNoOptionalRights(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := b.asApplication(t)
+	pool := b.AsApplication(t)
 	role := pool.Config().ConnConfig.User
 	b.Exec(t, `REVOKE DELETE ON processed_messages FROM `+role+`; REVOKE ALL ON calls FROM `+role)
 	in, err := inbox.New(pool, "billing", func(context.Context, pgx.Tx, *handler.Message) error { return nil },

@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 const (
@@ -59,8 +60,8 @@ func TestDe8d662_DashedEvents(t *testing.T) {
 
 	for offset, id := range []string{"process", "store", "fail"} {
 		requireProcessedAs(t, calling, eventAt(offset, "ce-", id), handler.Duplicate)
-		for name, accept := range waysToAccept() {
-			require.Equal(t, handler.Duplicate, accept(t, b, in, eventAt(offset, "ce-", id)), name)
+		for name, accept := range inboxkit.WaysToAccept() {
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, eventAt(offset, "ce-", id)), name)
 		}
 	}
 	b.emptyInbox(t, in)
@@ -76,19 +77,19 @@ func TestDe8d662_DashedEvents(t *testing.T) {
 func TestDe8d662_CallsKeepTheirKeys(t *testing.T) {
 	t.Parallel()
 
-	for name, accept := range waysToAccept() {
+	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			b := openDe8d662(t)
 			in := b.Inbox(t, effect, inbox.Config{Workers: 1, Prepare: b.invoicing(t, map[string]int{"R-": 2}), Retention: -1})
 
-			accept(t, b, in, eventAt(3, "ce-", "call"))
-			accept(t, b, in, recordAt(4))
+			accept(t, b.Bundle, in, eventAt(3, "ce-", "call"))
+			accept(t, b.Bundle, in, recordAt(4))
 			b.emptyInbox(t, in)
 
 			require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM calls WHERE idempotency_key = 'R-' AND state = 2 AND attempts = 1`))
-			require.Equal(t, handler.Duplicate, accept(t, b, in, eventAt(3, "ce-", "call")))
+			require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, eventAt(3, "ce-", "call")))
 			require.Equal(t, []int{1, 1}, []int{b.Effects(t, "/shop call"), b.Effects(t, "")})
 		})
 	}
@@ -127,7 +128,7 @@ func TestDe8d662_SideBySide(t *testing.T) {
 	requireProcessedAs(t, in, eventAt(1, "ce-", "a"), handler.Duplicate)
 	requireProcessedAs(t, in, eventAt(2, "ce-", "b"), handler.Processed)
 	require.Equal(t, "duplicate", old(b, "call", eventAt(2, "ce-", "b")))
-	require.Equal(t, handler.Stored, waysToAccept()["Store"](t, b, in, eventAt(3, "ce-", "c")))
+	require.Equal(t, handler.Stored, inboxkit.WaysToAccept()["Store"](t, b.Bundle, in, eventAt(3, "ce-", "c")))
 	require.Equal(t, "duplicate", old(b, "store", eventAt(3, "ce-", "c")))
 	b.interruptAfterCall(t, eventAt(4, "ce-", "d"), map[string]int{})
 	require.Equal(t, "dead", old(b, "call", eventAt(4, "ce-", "d")))

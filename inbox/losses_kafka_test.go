@@ -2,7 +2,6 @@ package inbox_test
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,36 +12,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
-
-// checkedElsewhere is a source whose messages are meant for a server that no longer answers.
-type checkedElsewhere struct {
-	msgs []*handler.Message
-
-	// results has room for the result of each message.
-	results chan error
-}
-
-// Run implements [handler.Source].
-func (s checkedElsewhere) Run(ctx context.Context, sink handler.Sink) error {
-	tracker := sink.(lostcommits.Sink).Track(lostcommits.Group{Name: "shipping"})
-	defer tracker.Close()
-	for _, msg := range s.msgs {
-		d := &handler.Delivery{
-			Message:  msg,
-			Settled:  func() { s.results <- errors.New("settled") },
-			Returned: func(err error) { s.results <- err },
-		}
-		if err := sink.Deliver(tracker.Bind(ctx, durable.Server{Started: time.Unix(1e9, 0)}), d); err != nil {
-			return err
-		}
-	}
-	<-ctx.Done()
-	return nil
-}
 
 // After a failover, messages in memory ran before anything had looked for lost commits.
 // They overtook the messages of the gap.
@@ -59,8 +31,8 @@ func TestTracker_UncheckedServer(t *testing.T) {
 		{name: "Prepare", prepare: true, msgs: inboxkit.DistinctKeys(1)},
 		{name: "Batch", config: inbox.Config{MaxBatch: 10, Workers: 1}, msgs: inboxkit.DistinctKeys(20)},
 		{name: "StoredInItsKey", config: inbox.Config{Ordering: inbox.ViaInbox}, msgs: inboxkit.DistinctKeys(1)},
-		{name: "StoredWithoutKey", config: inbox.Config{Ordering: inbox.ViaInbox}, msgs: []*handler.Message{message("evt_1")}},
-		{name: "DeadLetter", msgs: []*handler.Message{message("")}},
+		{name: "StoredWithoutKey", config: inbox.Config{Ordering: inbox.ViaInbox}, msgs: []*handler.Message{inboxkit.Message("evt_1")}},
+		{name: "DeadLetter", msgs: []*handler.Message{inboxkit.Message("")}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -72,7 +44,7 @@ func TestTracker_UncheckedServer(t *testing.T) {
 				tt.config.Prepare = func(context.Context, *handler.Message) error { runs.Add(1); return nil }
 			}
 			in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { runs.Add(1); return nil }, tt.config)
-			source := checkedElsewhere{msgs: tt.msgs, results: make(chan error, len(tt.msgs))}
+			source := inboxkit.CheckedElsewhere{Msgs: tt.msgs, Results: make(chan error, len(tt.msgs))}
 			ctx, stop := context.WithCancel(t.Context())
 			ended := make(chan error)
 			go func() { ended <- in.Run(ctx, source) }()
@@ -82,7 +54,7 @@ func TestTracker_UncheckedServer(t *testing.T) {
 			}()
 
 			for range tt.msgs {
-				require.ErrorIs(t, <-source.results, lostcommits.ErrUnchecked)
+				require.ErrorIs(t, <-source.Results, lostcommits.ErrUnchecked)
 			}
 
 			require.Zero(t, runs.Load())
@@ -97,22 +69,22 @@ func TestTracker_PurgeWaitsForAGap(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.due(t)
-	b.insertRecords(t, "shipping", "old-", 3, "15 days")
-	in, losses := b.Inbox(t, effect, inbox.Config{}), lostcommits.NewStore(b.Schema)
+	b.MakePurgeDue(t)
+	b.InsertRecords(t, "shipping", "old-", 3, "15 days")
+	in, losses := b.Inbox(t, inboxkit.Effect, inbox.Config{}), lostcommits.NewStore(b.Schema)
 	lost := lostcommits.Loss{
 		ID: pgtype.UUID{Valid: true}, Consumer: "shipping", Source: "shipping", Since: time.Now(), Until: time.Now(),
 		Gap: &lostcommits.Gap{Partition: lostcommits.Partition{Topic: "payments"}, From: 1, To: 2},
 	}
 	require.NoError(t, losses.Note(t.Context(), b.Pool, lost))
 
-	purged, err := inbox.PurgeOnce(t.Context(), in)
+	purged, err := inboxkit.PurgeOnce(t.Context(), in)
 	require.NoError(t, err)
 	require.Zero(t, purged)
 
 	_, err = losses.Decide(t.Context(), b.Pool, lost.ID, lostcommits.Accept, "ann")
 	require.NoError(t, err)
-	purged, err = inbox.PurgeOnce(t.Context(), in)
+	purged, err = inboxkit.PurgeOnce(t.Context(), in)
 	require.NoError(t, err)
 	require.EqualValues(t, 3, purged)
 }

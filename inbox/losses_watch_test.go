@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -29,13 +30,13 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 	defer unblock()
 	blocks := inbox.Config{Workers: 1, WorkAhead: 1, HandlerTimeout: time.Hour, DrainTimeout: time.Hour}
 	blocks.Prepare = func(context.Context, *handler.Message) error { <-release; return nil }
-	gate := newProvider(breaker.Config{OpenFor: time.Hour, OpenMax: time.Hour})
-	paused, gated := b.watch(t, "shipping", inbox.Config{}), b.watch(t, "gated", gate.gated())
-	full, draining := b.watch(t, "full", blocks), b.watch(t, "draining", blocks)
-	storing := b.watch(t, "storing", inbox.Config{})
+	gate := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour, OpenMax: time.Hour})
+	paused, gated := b.Watch(t, "shipping", inbox.Config{}), b.Watch(t, "gated", gate.Gated())
+	full, draining := b.Watch(t, "full", blocks), b.Watch(t, "draining", blocks)
+	storing := b.Watch(t, "storing", inbox.Config{})
 	require.NoError(t, paused.Ready(t.Context()))
-	b.pause(t)
-	gate.goesDown()
+	b.Pause(t)
+	gate.GoesDown()
 
 	server.Stop()
 	snapshot, err := server.Copy(t.Context())
@@ -46,15 +47,15 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 
 	var working sync.WaitGroup
 	t.Cleanup(working.Wait)
-	for _, w := range []*witnessed{paused, gated, full} {
+	for _, w := range []*inboxkit.Witnessed{paused, gated, full} {
 		working.Go(func() { _ = w.Work(t.Context()) })
 	}
 	ctx, drain := context.WithCancel(t.Context())
 	drained := make(chan error, 1)
 	working.Go(func() { drained <- draining.Work(ctx) })
 	lostAt := time.Now()
-	for _, w := range []*witnessed{paused, gated, full, draining, storing} {
-		_, err := w.Store(t.Context(), fresh())
+	for _, w := range []*inboxkit.Witnessed{paused, gated, full, draining, storing} {
+		_, err := w.Store(t.Context(), inboxkit.Fresh())
 		require.NoError(t, err)
 	}
 	testkit.Await(t, "that no consumer polls", func() bool {
@@ -67,20 +68,20 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 	b.Pool.Reset()
 	require.NoError(t, server.Start(t.Context()))
 
-	for name, w := range map[string]*witnessed{"Paused": paused, "GateClosed": gated, "WorkersFull": full} {
+	for name, w := range map[string]*inboxkit.Witnessed{"Paused": paused, "GateClosed": gated, "WorkersFull": full} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Await(t, "the report", func() bool { return len(w.recorded(t)) > 0 })
-			w.requireSpan(t, lostAt, lostAt)
+			testkit.Await(t, "the report", func() bool { return len(w.Recorded(t)) > 0 })
+			w.RequireSpan(t, lostAt, lostAt)
 		})
 	}
 	t.Run("Shutdown", func(t *testing.T) {
 		unblock()
 		require.NoError(t, <-drained)
-		draining.requireSpan(t, lostAt, lostAt)
+		draining.RequireSpan(t, lostAt, lostAt)
 	})
 	t.Run("OnlyStores", func(t *testing.T) {
 		require.NoError(t, storing.FlushActivity(t.Context()))
-		storing.requireSpan(t, lostAt, lostAt)
+		storing.RequireSpan(t, lostAt, lostAt)
 	})
 }
 
@@ -94,19 +95,19 @@ func TestLossWatch_TableReplaced(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			w := b.watch(t, "shipping", inbox.Config{MaxBatch: 10})
-			accept := func() { waysToAccept()[way](t, b, w.Inbox, fresh()) }
+			w := b.Watch(t, "shipping", inbox.Config{MaxBatch: 10})
+			accept := func() { inboxkit.WaysToAccept()[way](t, b.Bundle, w.Inbox, inboxkit.Fresh()) }
 			accept()
 			b.Exec(t, `CREATE TABLE dump AS TABLE processed_messages`)
 			b.Exec(t, `VACUUM FULL processed_messages`)
 			lostAt := time.Now()
 			accept()
-			w.requireNoLoss(t)
+			w.RequireNoLoss(t)
 
 			b.Exec(t, `TRUNCATE processed_messages; INSERT INTO processed_messages TABLE dump`)
 			accept()
 
-			w.requireSpan(t, lostAt, lostAt)
+			w.RequireSpan(t, lostAt, lostAt)
 		})
 	}
 }

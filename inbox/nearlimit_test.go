@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // A message had to follow a stored one of its key, but a short outage kept it out of the inbox.
@@ -34,36 +35,36 @@ func TestNearLimit_FollowerIsNotBatched(t *testing.T) {
 			b.Exec(t, `CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.ready_at = now() + '1 day'; RETURN NEW; END $$`)
 			b.Exec(t, `CREATE TRIGGER delay BEFORE INSERT ON inbox_messages FOR EACH ROW EXECUTE FUNCTION delay()`)
 			b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$`)
-			busy := &blocking{release: make(chan struct{})}
+			busy := &inboxkit.Blocking{Release: make(chan struct{})}
 			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if msg.ID == "busy" {
-					return busy.handle(ctx, tx, msg)
+					return busy.Handle(ctx, tx, msg)
 				}
 				return effect(ctx, tx, msg)
 			}, inbox.Config{Workers: 1, MaxBatch: 8})
 			r := start(t, in, source)
-			t.Cleanup(func() { require.NoError(t, <-r.done) })
-			t.Cleanup(r.stop)
-			require.NoError(t, r.sink.Deliver(t.Context(), source.delivery(message("busy"), nil)))
+			t.Cleanup(func() { require.NoError(t, <-r.Done) })
+			t.Cleanup(r.Stop)
+			require.NoError(t, r.Sink.Deliver(t.Context(), source.Delivery(message("busy"), nil)))
 			for _, id := range []string{"a1", "b1"} {
-				d := source.delivery(keyed(id, id[:1]), nil)
+				d := source.Delivery(keyed(id, id[:1]), nil)
 				d.NearLimit = true
-				require.NoError(t, r.sink.Deliver(t.Context(), d))
+				require.NoError(t, r.Sink.Deliver(t.Context(), d))
 			}
 			b.Exec(t, `CREATE TRIGGER refuse BEFORE INSERT ON inbox_messages FOR EACH ROW EXECUTE FUNCTION refuse()`)
 			for _, id := range tt.waiting {
-				require.NoError(t, r.sink.Deliver(t.Context(), source.delivery(keyed(id, id[:1]), nil)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), source.Delivery(keyed(id, id[:1]), nil)))
 			}
 			b.Exec(t, `DROP TRIGGER refuse ON inbox_messages`)
 
-			close(busy.release)
+			close(busy.Release)
 
 			for _, id := range tt.waiting {
-				require.Eventually(t, func() bool { return source.answer(id) == "settled" }, deadline, tick)
+				require.Eventually(t, func() bool { return source.Answer(id) == "settled" }, deadline, tick)
 			}
 			require.Zero(t, b.Effects(t, "a2"), "it follows a1 into the inbox")
 			b.Exec(t, `UPDATE inbox_messages SET ready_at = stored_at`)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			for _, id := range append(tt.waiting, "a1", "b1") {
 				require.Equal(t, 1, b.Effects(t, id), id)
 			}
@@ -85,9 +86,9 @@ func TestNearLimit_StoredWithoutAnAnswer(t *testing.T) {
 	t.Cleanup(pool.Close)
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Shadow: true})
 	r := start(t, in, source)
-	t.Cleanup(func() { require.NoError(t, <-r.done) })
-	t.Cleanup(r.stop)
-	d := source.delivery(keyed("a1", "a"), nil)
+	t.Cleanup(func() { require.NoError(t, <-r.Done) })
+	t.Cleanup(r.Stop)
+	d := source.Delivery(keyed("a1", "a"), nil)
 	d.Message.Payload, d.NearLimit = []byte("near the limit"), true
 	cut := proxy.CutReply(func(sent []byte) bool {
 		stores := bytes.Contains(sent, d.Message.Payload)
@@ -97,13 +98,13 @@ func TestNearLimit_StoredWithoutAnAnswer(t *testing.T) {
 		return stores
 	})
 
-	require.NoError(t, r.sink.Deliver(t.Context(), d))
+	require.NoError(t, r.Sink.Deliver(t.Context(), d))
 	<-cut
-	require.Empty(t, source.answer("a1"), "the outage lasts")
+	require.Empty(t, source.Answer("a1"), "the outage lasts")
 	proxy.Refuse(false)
 
 	require.Eventually(t, func() bool {
-		return source.answer("a1") == "settled" && b.Effects(t, "a1") > 0 && b.inboxRows(t) == 0
+		return source.Answer("a1") == "settled" && b.Effects(t, "a1") > 0 && b.InboxRows(t) == 0
 	}, deadline, tick)
 	require.Equal(t, 1, b.Effects(t, "a1"))
 	require.Zero(t, in.Stats().ShadowDuplicates)

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -26,15 +27,15 @@ func TestStore_InvalidDecisions(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{})
 	for _, id := range []string{"resolved", "discarded", "redacted", "open"} {
 		_, err := in.Process(t.Context(), message(id))
 		require.NoError(t, err)
 	}
 	store := inbox.NewStore(b.Schema)
 	letters := b.Letters(t)
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	_, err := in.Replay(t.Context(), letters[0].ID)
 	require.NoError(t, err)
 	for _, l := range letters[1:3] {
@@ -69,7 +70,7 @@ func TestStore_InvalidDecisions(t *testing.T) {
 		states = append(states, l.State)
 	}
 	require.Equal(t, []dlq.State{dlq.Resolved, dlq.Discarded, dlq.Discarded, dlq.Open}, states)
-	require.Zero(t, b.inboxRows(t))
+	require.Zero(t, b.InboxRows(t))
 }
 
 // A release without the stored inbox, or an operator in psql, resolves a dead
@@ -91,7 +92,7 @@ func TestStrict_ParkedForASettledLetter(t *testing.T) {
 	b.Exec(t, `UPDATE dead_letters SET state = 'resolved', resolved_at = now()`)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "a2") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 }
 
 // heads creates n keys, each with a dead message (k000-1) and its successors
@@ -176,7 +177,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 	})
 	wg.Wait()
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	for key, seen := range h.ofKeys(t) {
 		require.Equal(t, []string{key + "-1", key + "-2", key + "-3"}, seen)
 	}
@@ -285,7 +286,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 	close(queue)
 	operators.Wait()
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	seen, wins := h.ofKeys(t), 0
 	for i, l := range b.Letters(t) {
 		key := fmt.Sprintf("k%03d", i)
@@ -350,7 +351,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			failing := b.Inbox(t, new(refusing).handle, inbox.Config{Ordering: inbox.Strict})
+			failing := b.Inbox(t, new(inboxkit.Refusing).Handle, inbox.Config{Ordering: inbox.Strict})
 			msg := keyed("evt_1", b.Schema)
 			msg.Payload = []byte("original")
 			requireOutcome(t, failing, msg, handler.Dead)
@@ -369,21 +370,21 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 				cfg.Prepare = call
 			}
 			if tt.routes {
-				h = preparedForAnyPayload(call, h)
+				h = inboxkit.PreparedForAnyPayload(call, h)
 			}
 
 			// The late worker takes the replay, but has no free slot.
-			slow := &blocking{release: make(chan struct{})}
+			slow := &inboxkit.Blocking{Release: make(chan struct{})}
 			late := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if msg.ID == "slow" {
-					return slow.handle(ctx, tx, msg)
+					return slow.Handle(ctx, tx, msg)
 				}
 				return h(ctx, tx, msg)
 			}, cfg)
 			_, err := late.Store(t.Context(), message("slow"))
 			require.NoError(t, err)
 			works(t, late)
-			require.Eventually(t, func() bool { return slow.running.Load() == 1 }, deadline, tick)
+			require.Eventually(t, func() bool { return slow.Running.Load() == 1 }, deadline, tick)
 			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter, "ann"))
 			require.Eventually(t, func() bool {
 				return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`) == 2
@@ -395,7 +396,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			if tt.edit {
 				require.NoError(t, repair.NewStore(b.Schema).Edit(t.Context(), b.Pool, letter, []byte("edited"), "ann"))
 			}
-			close(slow.release)
+			close(slow.Release)
 
 			// With one slot, a later message runs after the outdated replay.
 			later := message("later")
@@ -418,12 +419,12 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	slow := &blocking{release: make(chan struct{})}
+	slow := &inboxkit.Blocking{Release: make(chan struct{})}
 	var fixed atomic.Bool
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		switch {
 		case msg.ID == "slow":
-			return slow.handle(ctx, tx, msg)
+			return slow.Handle(ctx, tx, msg)
 		case !fixed.Load():
 			return handler.Permanent(errors.New("unknown account"))
 		}
@@ -440,7 +441,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	_, err = in.Store(t.Context(), keyed("slow", "other"))
 	require.NoError(t, err)
 	works(t, in)
-	require.Eventually(t, func() bool { return slow.running.Load() == 1 }, deadline, tick)
+	require.Eventually(t, func() bool { return slow.Running.Load() == 1 }, deadline, tick)
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
 	require.Eventually(t, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`) == 2
@@ -453,12 +454,12 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	defer func() { _ = tx.Rollback(context.Background()) }()
 	_, err = in.StoreTx(t.Context(), tx, keyed("evt_2", b.Schema))
 	require.NoError(t, err)
-	close(slow.release)
+	close(slow.Release)
 	b.awaitKeyLockWaiter(t)
 	require.NoError(t, store.Reopen(t.Context(), withinTx{tx}, letter, "ben"))
 	require.NoError(t, tx.Commit(t.Context()))
 
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 1, b.Effects(t, "evt_2"))
 	require.Equal(t, dlq.Resolved, b.Letters(t)[0].State)
 }
@@ -514,11 +515,11 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 	}
 	setup := func(t *testing.T) testCase {
 		t.Helper()
-		b, h := setup(t), &refusing{}
-		in := b.Inbox(t, h.handle, inbox.Config{})
+		b, h := setup(t), &inboxkit.Refusing{}
+		in := b.Inbox(t, h.Handle, inbox.Config{})
 		id := b.dead(t, in, 1)[0]
 		return testCase{testBundle: b, store: inbox.NewStore(b.Schema), id: id, handle: func() {
-			h.fixed.Store(true)
+			h.Fixed.Store(true)
 			outcome, err := in.Replay(t.Context(), id)
 			require.NoError(t, err)
 			require.Equal(t, handler.Processed, outcome)
@@ -547,7 +548,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 
 		require.ErrorIs(t, err, inbox.ErrNoDeadLetter)
 		require.EqualError(t, err, "replay dead letter 1: no such dead letter to replay: a concurrent replay or decision changed it")
-		require.Zero(t, c.inboxRows(t))
+		require.Zero(t, c.InboxRows(t))
 		require.Equal(t, 1, c.Count(t, `SELECT count(*) FROM decisions`))
 	})
 
@@ -565,7 +566,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 
 		require.ErrorIs(t, err, inbox.ErrNoDeadLetter)
 		require.EqualError(t, err, "reopen dead letter 1: no such dead letter to replay: its message is already handled")
-		require.Zero(t, c.inboxRows(t))
+		require.Zero(t, c.InboxRows(t))
 	})
 
 	t.Run("DiscardByRunningHandler", func(t *testing.T) {
@@ -608,7 +609,7 @@ func TestDiscard_MismatchBehindAnAlias(t *testing.T) {
 			require.NoError(t, store.Discard(t.Context(), b.Pool, id, "ann"))
 
 			require.Equal(t, dlq.Discarded, b.Letters(t)[0].State)
-			require.Zero(t, b.inboxRows(t))
+			require.Zero(t, b.InboxRows(t))
 			require.ErrorContains(t, store.Reopen(t.Context(), b.Pool, id, "ann"), "already handled")
 		})
 	}

@@ -13,14 +13,15 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 func TestReplayAll(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{})
 	ids := b.dead(t, in, 5)
 	store := inbox.NewStore(b.Schema)
 	require.NoError(t, store.Discard(t.Context(), b.Pool, ids[1], "bob"))
@@ -40,9 +41,9 @@ func TestReplayAll(t *testing.T) {
 	}
 	require.Equal(t, "ann", b.Letters(t)[0].DecidedBy)
 
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 	done, err = store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{})
 	require.NoError(t, err)
@@ -55,8 +56,8 @@ func TestReplayAll_DieAgain(t *testing.T) {
 
 	const n = 40
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{})
 	ids := b.dead(t, in, n)
 	works(t, in)
 
@@ -99,9 +100,9 @@ func TestReplayAll_Cancelled(t *testing.T) {
 	require.Less(t, len(done.Begun), n)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	rest, err := store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{Rate: -1})
 	require.NoError(t, err)
 	require.Len(t, rest.Begun, n-len(done.Begun))
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == n && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == n && b.InboxRows(t) == 0 }, deadline, tick)
 }

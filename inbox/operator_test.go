@@ -284,7 +284,7 @@ func TestRunNow_IsHandled(t *testing.T) {
 	results, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)
 	require.True(t, results[0].Changed)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, []string{"a1", "a2", "a3"}, h.seen(t))
 }
 

@@ -56,7 +56,7 @@ func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 			msgs, want := b.ofOneKey(50)
 			store(t, b, b.Inbox(t, s.handle, inbox.Config{}), msgs)
 
-			for b.inboxRows(t) > 0 {
+			for b.InboxRows(t) > 0 {
 				ctx, stop := context.WithTimeout(t.Context(), deadline)
 				var handled atomic.Int64
 				in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -99,7 +99,7 @@ func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	}
 
 	works(t, b.Inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, want, s.seen(t))
 }
 
@@ -119,6 +119,6 @@ func TestPerKey_StoredOrderIgnoresThePlaceOnDisk(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, want, s.seen(t))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,28 +18,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// works runs in.Work until the test ends, or stop is called.
-func works(t *testing.T, in *inbox.Inbox) (stop func()) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- in.Work(ctx) }()
-	stop = sync.OnceFunc(func() {
-		cancel()
-		require.NoError(t, <-done)
-	})
-	t.Cleanup(stop)
-	return stop
-}
-
 // retries is a retry schedule with short delays.
 var retries = inbox.Retry{Attempts: 8, Delay: time.Millisecond, MaxDelay: 20 * time.Millisecond}
-
-// inboxRows returns the number of rows in the inbox.
-func (b *testBundle) inboxRows(t *testing.T) int {
-	t.Helper()
-	return b.Count(t, `SELECT count(*) FROM inbox_messages`)
-}
 
 // sequence records the order in which messages take effect.
 type sequence struct {
@@ -105,7 +84,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			works(t, b.Inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict, Retry: retries}))
 			process("a4", "a", handler.Stored)
 			require.Equal(t, []string{"b1", "b2"}, h.seen(t))
-			require.Equal(t, 4, b.inboxRows(t))
+			require.Equal(t, 4, b.InboxRows(t))
 
 			store, letters := inbox.NewStore(b.Schema), b.Letters(t)
 			want := []string{"b1", "b2", "a2", "a3", "a4"}
@@ -116,7 +95,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			} else {
 				require.NoError(t, store.Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
 			}
-			require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, want, h.seen(t))
 			process("a5", "a", handler.Processed)
 			require.Equal(t, "ann", b.Letters(t)[0].DecidedBy)
@@ -162,7 +141,7 @@ func TestStrict_ManyBehind(t *testing.T) {
 	works(t, in)
 	works(t, b.Inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict}))
 	fixed.Store(true)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline+time.Duration(n)*100*time.Millisecond, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline+time.Duration(n)*100*time.Millisecond, tick)
 	require.Equal(t, want, h.seen(t))
 }
 
@@ -172,7 +151,7 @@ func TestStrict_NeedsReadCommitted(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := b.with(t, map[string]string{"default_transaction_isolation": "repeatable read"})
+	pool := b.PoolWith(t, map[string]string{"default_transaction_isolation": "repeatable read"})
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Ordering: inbox.Strict})
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.ErrorIs(t, err, inbox.ErrIsolation)
@@ -214,8 +193,8 @@ func TestOrdering_ChangedToPerKey(t *testing.T) {
 	}
 
 	works(t, b.Inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick) // the parked row
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 1 }, deadline, tick) // the parked row
 	require.Equal(t, []string{"evt_1", "evt_2", "evt_3", "evt_4"}, s.seen(t))
 	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
-	require.Zero(t, b.inboxRows(t))
+	require.Zero(t, b.InboxRows(t))
 }

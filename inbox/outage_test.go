@@ -287,7 +287,7 @@ func TestProbe_MissingSynchronousStandby(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	b := &testBundle{&inboxkit.Bundle{DB: &pgtest.DB{Schema: schema.Default, URL: ownServer(t)}, Events: &recorder{}}}
+	b := &testBundle{&inboxkit.Bundle{Adjust: withoutTimers, DB: &pgtest.DB{Schema: schema.Default, URL: ownServer(t)}, Events: &recorder{}}}
 	b.Pool = b.NewPool(t, 10)
 	_, err := schema.Up(t.Context(), b.Pool, b.Schema, 0)
 	require.NoError(t, err)
@@ -555,7 +555,7 @@ func TestFault_WaitingCallersShareAnOutage(t *testing.T) {
 
 			b := setup(t)
 			tt.cfg.Workers = 2
-			in := b.InboxOn(t, b.with(t, map[string]string{"lock_timeout": "300ms"}), b.Schema, effect, tt.cfg)
+			in := b.InboxOn(t, b.PoolWith(t, map[string]string{"lock_timeout": "300ms"}), b.Schema, effect, tt.cfg)
 			processAll(t, in, message("start"))
 			migration, err := b.Pool.Begin(t.Context())
 			require.NoError(t, err)

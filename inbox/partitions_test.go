@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // partitionByHash replaces processed_messages with an empty table of four partitions.
@@ -31,7 +32,7 @@ func TestPartitions_Purge(t *testing.T) {
 
 	b := setup(t)
 	b.partitionByHash(t)
-	b.due(t)
+	b.MakePurgeDue(t)
 	b.Exec(t, `INSERT INTO processed_messages (consumer_id, message_id, outcome, processed_at)
 		SELECT consumer_id(CASE n % 4 WHEN 1 THEN 'billing' ELSE 'shipping' END), message_id('m' || n),
 			CASE n % 4 WHEN 2 THEN 4 ELSE 1 END, now() - make_interval(days => CASE n % 4 WHEN 3 THEN 1 ELSE 20 END)
@@ -62,23 +63,23 @@ func TestPartitions_Claims(t *testing.T) {
 
 	b := setup(t)
 	b.partitionByHash(t)
-	w := b.watch(t, "shipping", inbox.Config{MaxBatch: 10})
-	for way, accept := range waysToAccept() {
-		require.NotEqual(t, handler.Duplicate, accept(t, b, w.Inbox, message(way)), way)
-		require.Equal(t, handler.Duplicate, accept(t, b, w.Inbox, message(way)), way)
+	w := b.Watch(t, "shipping", inbox.Config{MaxBatch: 10})
+	for way, accept := range inboxkit.WaysToAccept() {
+		require.NotEqual(t, handler.Duplicate, accept(t, b.Bundle, w.Inbox, message(way)), way)
+		require.Equal(t, handler.Duplicate, accept(t, b.Bundle, w.Inbox, message(way)), way)
 	}
 	require.NoError(t, b.setTimer(t, inbox.Timer{ID: "later", After: time.Hour}))
 	require.True(t, b.cancelTimer(t, "later"))
 	b.Exec(t, `CREATE TABLE dump AS TABLE processed_messages`)
 	lostAt := time.Now()
-	w.process(t, fresh())
-	w.requireNoLoss(t)
+	w.ProcessEach(t, inboxkit.Fresh())
+	w.RequireNoLoss(t)
 
 	b.partitionByHash(t)
 	b.Exec(t, `INSERT INTO processed_messages TABLE dump`)
-	w.process(t, fresh())
+	w.ProcessEach(t, inboxkit.Fresh())
 
-	w.requireSpan(t, lostAt, lostAt)
+	w.RequireSpan(t, lostAt, lostAt)
 }
 
 // The records were partitioned by time, so their key had to include the time.

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // pauseDeadlines is a tracer for one goroutine. It notes the deadlines of the last read of the pause.
@@ -47,10 +48,10 @@ func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Activity: inbox.ActivityOff})
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Activity: inbox.ActivityOff})
 	control.Of(in).ReadPauseEvery(0)
 
-	requireOutcome(t, in, &handler.Message{ID: "evt_1"}, handler.Processed)
+	inboxkit.RequireOutcome(t, in, &handler.Message{ID: "evt_1"}, handler.Processed)
 
 	require.True(t, deadlines.read.After(deadlines.wait), "%+v", deadlines)
 }

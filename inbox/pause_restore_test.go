@@ -10,8 +10,10 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 const losePause = `UPDATE consumers SET paused_at = NULL, paused_by = NULL, pause_reason = NULL`
@@ -43,22 +45,22 @@ func TestPause_SurvivesARestore(t *testing.T) {
 			t.Parallel()
 
 			b, log := setup(t), &testkit.Log{}
-			pool := b.asApplication(t)
+			pool := b.AsApplication(t)
 			if tt.lacksGrant {
 				b.Exec(t, `REVOKE UPDATE (paused_at, resumed_at, paused_by, pause_reason) ON consumers FROM `+pool.Config().ConnConfig.User)
 			}
-			in := b.pausable(t, pool, effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
-			b.pause(t)
-			b.resume(t)
-			b.pause(t)
-			works(t, in)
-			awaitPausedBy(t, in, "operator")
+			in := b.Pausable(t, pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
+			b.Pause(t)
+			b.Resume(t)
+			b.Pause(t)
+			inboxkit.Works(t, in)
+			inboxkit.AwaitPausedBy(t, in, "operator")
 			before := b.storedPause(t)
 
 			b.Exec(t, tt.restore)
 
 			testkit.Await(t, "a reaction", func() bool { return log.Has("operator's pause lost") || log.Has("resumed by an operator") })
-			_, err := in.Process(t.Context(), message("evt_1"))
+			_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 			require.ErrorIs(t, err, inbox.ErrOutage)
 			if tt.lacksGrant {
 				require.True(t, log.Has("only this process stays paused"))
@@ -68,7 +70,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 
 			_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
 			require.NoError(t, err)
-			awaitPausedBy(t, in)
+			inboxkit.AwaitPausedBy(t, in)
 		})
 	}
 }
@@ -82,10 +84,10 @@ func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			b.pausable(t, b.Pool, effect, inbox.Config{})
-			b.pause(t)
-			in := b.pausable(t, b.Pool, effect, inbox.Config{})
-			inbox.ReadPauseEvery(in, time.Hour)
+			b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
+			b.Pause(t)
+			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
+			control.Of(in).ReadPauseEvery(time.Hour)
 
 			if name == "Run" {
 				ctx, cancel := context.WithCancel(t.Context())

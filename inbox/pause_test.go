@@ -18,53 +18,17 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/story"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-// pausable returns a started inbox that notices a pause at once.
-func (b *testBundle) pausable(t *testing.T, pool *pgxpool.Pool, h handler.Func, cfg inbox.Config) *inbox.Inbox {
-	t.Helper()
-	in := b.InboxOn(t, pool, "shipping", h, cfg)
-	inbox.ReadPauseEvery(in, 10*time.Millisecond)
-	require.NoError(t, in.Ready(t.Context()))
-	return in
-}
-
-func (b *testBundle) pause(t *testing.T) {
-	t.Helper()
-	changed, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shipping", "ann", "bad deploy")
-	require.NoError(t, err)
-	require.True(t, changed)
-}
-
-func (b *testBundle) resume(t *testing.T) {
-	t.Helper()
-	changed, err := inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
-	require.NoError(t, err)
-	require.True(t, changed)
-}
-
-func awaitPausedBy(t *testing.T, in *inbox.Inbox, causes ...string) {
-	t.Helper()
-	testkit.Await(t, fmt.Sprint("the pauses ", causes), func() bool { return slices.Equal(in.Stats().PausedBy, causes) })
-}
-
-// awaitHeld waits until n messages are in the process, and none of them runs.
-func awaitHeld(t *testing.T, in *inbox.Inbox, n int) {
-	t.Helper()
-	testkit.Await(t, fmt.Sprint(n, " held messages"), func() bool {
-		stats := in.Stats()
-		return stats.Waiting == n && stats.Running == 0
-	})
-}
-
 // awaitRefusal calls Process with a message that was handled before, until the pause refuses it.
 func awaitRefusal(t *testing.T, in *inbox.Inbox) {
 	t.Helper()
 	testkit.Await(t, "a refusal", func() bool {
-		_, err := in.Process(t.Context(), message("before"))
+		_, err := in.Process(t.Context(), inboxkit.Message("before"))
 		return errors.Is(err, inbox.ErrOutage)
 	})
 }
@@ -103,49 +67,49 @@ func TestPause_Run(t *testing.T) {
 			t.Parallel()
 
 			b, cfg := setup(t), tt.cfg
-			running := &blocking{release: make(chan struct{})}
+			running := &inboxkit.Blocking{Release: make(chan struct{})}
 			var calls atomic.Int32
 			call := func(context.Context, *handler.Message) error { calls.Add(1); return nil }
-			h := running.handle
+			h := running.Handle
 			if tt.prepare {
 				cfg.Prepare = call
 			}
 			if tt.prepared {
-				h = preparedForAnyPayload(call, h)
+				h = inboxkit.PreparedForAnyPayload(call, h)
 			}
 			cfg.HandlerTimeout, cfg.Lease = time.Minute, 5*time.Minute
-			in := b.pausable(t, b.Pool, h, cfg)
-			src := &pausing{scripted: newScripted()}
-			r := startSource(t, in, src, src.scripted)
-			require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("running"), nil)))
-			testkit.Await(t, "a running handler", func() bool { return running.running.Load() == 1 })
+			in := b.Pausable(t, b.Pool, h, cfg)
+			src := &inboxkit.Pausing{Scripted: inboxkit.NewScripted()}
+			r := inboxkit.StartSource(t, in, src, src.Scripted)
+			require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("running"), nil)))
+			testkit.Await(t, "a running handler", func() bool { return running.Running.Load() == 1 })
 			callsBefore := calls.Load()
 
-			b.pause(t)
-			awaitPausedBy(t, in, "operator")
-			require.True(t, src.paused.Load())
+			b.Pause(t)
+			inboxkit.AwaitPausedBy(t, in, "operator")
+			require.True(t, src.Paused.Load())
 			for i := range 10 {
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), nil)))
-				_, err := in.Store(t.Context(), message(fmt.Sprint("stored_", i)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message(fmt.Sprint("evt_", i)), nil)))
+				_, err := in.Store(t.Context(), inboxkit.Message(fmt.Sprint("stored_", i)))
 				require.NoError(t, err)
 			}
-			close(running.release)
+			close(running.Release)
 			testkit.Await(t, "the running handler's effect", func() bool { return b.Effects(t, "running") == 1 })
-			_, err := b.InboxOn(t, b.Pool, "billing", handler.Skip, inbox.Config{}).Process(t.Context(), message("other"))
+			_, err := b.InboxOn(t, b.Pool, "billing", handler.Skip, inbox.Config{}).Process(t.Context(), inboxkit.Message("other"))
 			require.NoError(t, err)
 			require.NoError(t, in.Ready(t.Context()))
-			require.EqualValues(t, 1, running.running.Load())
+			require.EqualValues(t, 1, running.Running.Load())
 			require.Equal(t, callsBefore, calls.Load())
 
-			b.resume(t)
-			src.out.Wait()
-			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
-			awaitPausedBy(t, in)
-			require.False(t, src.paused.Load())
-			r.stop()
-			require.NoError(t, r.wait(t))
+			b.Resume(t)
+			src.Out.Wait()
+			testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
+			inboxkit.AwaitPausedBy(t, in)
+			require.False(t, src.Paused.Load())
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 			require.Equal(t, 21, b.Count(t, `SELECT count(*) FROM effects`))
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -155,12 +119,12 @@ func TestPause_IsReported(t *testing.T) {
 	t.Parallel()
 
 	b, log := setup(t), &testkit.Log{}
-	in := b.pausable(t, b.Pool, effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
-	stop := runs(t, in, memory.NewSource(memory.NewQueue("payments")))
+	in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
+	stop := inboxkit.Runs(t, in, memory.NewSource(memory.NewQueue("payments")))
 
-	b.pause(t)
+	b.Pause(t)
 	testkit.Await(t, "the event Paused", func() bool { return len(b.Events.Kinds(inbox.Paused)) > 0 })
-	b.resume(t)
+	b.Resume(t)
 	testkit.Await(t, "the event Resumed", func() bool { return len(b.Events.Kinds(inbox.Resumed)) > 0 })
 	stop()
 
@@ -186,25 +150,25 @@ func TestPause_StartAndShutdown(t *testing.T) {
 			t.Parallel()
 
 			b, cfg := setup(t), inbox.Config{DrainTimeout: time.Hour}
-			in := b.Inbox(t, effect, cfg)
-			_, err := in.Store(t.Context(), message("stored"))
+			in := b.Inbox(t, inboxkit.Effect, cfg)
+			_, err := in.Store(t.Context(), inboxkit.Message("stored"))
 			require.NoError(t, err)
-			b.pause(t)
+			b.Pause(t)
 			if name == "NewInbox" {
-				in = b.Inbox(t, effect, cfg)
-				_, err = in.Process(t.Context(), message("called"))
+				in = b.Inbox(t, inboxkit.Effect, cfg)
+				_, err = in.Process(t.Context(), inboxkit.Message("called"))
 				require.ErrorIs(t, err, inbox.ErrOutage)
 			}
 
-			src := &pausing{scripted: newScripted()}
-			r := startSource(t, in, src, src.scripted)
-			require.True(t, src.paused.Load())
-			require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
-			awaitHeld(t, in, 1)
-			r.stop()
+			src := &inboxkit.Pausing{Scripted: inboxkit.NewScripted()}
+			r := inboxkit.StartSource(t, in, src, src.Scripted)
+			require.True(t, src.Paused.Load())
+			require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("evt_1"), nil)))
+			inboxkit.AwaitHeld(t, in, 1)
+			r.Stop()
 
-			require.NoError(t, r.wait(t))
-			require.Equal(t, inbox.ErrDraining.Error(), src.answer("evt_1"))
+			require.NoError(t, r.Wait(t))
+			require.Equal(t, inbox.ErrDraining.Error(), src.Answer("evt_1"))
 			require.Zero(t, b.Count(t, `SELECT count(*) FROM effects`))
 			require.NotEmpty(t, b.Events.Kinds(inbox.Paused))
 		})
@@ -219,7 +183,7 @@ type failsOnce struct {
 
 func (h *failsOnce) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	if msg.ID != "retried" || h.runs.Add(1) > 1 {
-		return effect(ctx, tx, msg)
+		return inboxkit.Effect(ctx, tx, msg)
 	}
 	select {
 	case <-h.fail:
@@ -233,20 +197,20 @@ func TestPause_HoldsQuickRetry(t *testing.T) {
 	t.Parallel()
 
 	b, h := setup(t), &failsOnce{fail: make(chan struct{})}
-	in := b.pausable(t, b.Pool, h.handle, inbox.Config{HandlerTimeout: time.Minute, Lease: 5 * time.Minute, DrainTimeout: time.Hour})
-	src := newScripted()
-	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("retried"), nil)))
+	in := b.Pausable(t, b.Pool, h.handle, inbox.Config{HandlerTimeout: time.Minute, Lease: 5 * time.Minute, DrainTimeout: time.Hour})
+	src := inboxkit.NewScripted()
+	r := inboxkit.Start(t, in, src)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("retried"), nil)))
 	testkit.Await(t, "a running handler", func() bool { return h.runs.Load() == 1 })
-	b.pause(t)
-	awaitPausedBy(t, in, "operator")
+	b.Pause(t)
+	inboxkit.AwaitPausedBy(t, in, "operator")
 
 	close(h.fail)
-	awaitHeld(t, in, 1)
-	r.stop()
+	inboxkit.AwaitHeld(t, in, 1)
+	r.Stop()
 
-	require.NoError(t, r.wait(t))
-	require.Equal(t, inbox.ErrDraining.Error(), src.answer("retried"))
+	require.NoError(t, r.Wait(t))
+	require.Equal(t, inbox.ErrDraining.Error(), src.Answer("retried"))
 	require.EqualValues(t, 1, h.runs.Load())
 }
 
@@ -258,11 +222,11 @@ func TestPause_Callers(t *testing.T) {
 		"OneConnection": func(t *testing.T, b *testBundle) *pgxpool.Pool { t.Helper(); return b.NewPool(t, 1) },
 		"PgBouncer": func(t *testing.T, b *testBundle) *pgxpool.Pool {
 			t.Helper()
-			return through(t, b.PgBouncer(t), "&default_query_exec_mode=exec")
+			return inboxkit.PoolThrough(t, b.PgBouncer(t), "&default_query_exec_mode=exec")
 		},
 		"ReleasedGrants": func(t *testing.T, b *testBundle) *pgxpool.Pool {
 			t.Helper()
-			pool := b.asApplication(t)
+			pool := b.AsApplication(t)
 			b.Exec(t, `REVOKE UPDATE (paused_at, resumed_at, paused_by, pause_reason) ON consumers FROM `+pool.Config().ConnConfig.User)
 			return pool
 		},
@@ -272,26 +236,26 @@ func TestPause_Callers(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.pausable(t, pool(t, b), effect, inbox.Config{})
-			processAll(t, in, message("before"))
+			in := b.Pausable(t, pool(t, b), inboxkit.Effect, inbox.Config{})
+			inboxkit.ProcessAll(t, in, inboxkit.Message("before"))
 
-			b.pause(t)
+			b.Pause(t)
 			awaitRefusal(t, in)
-			_, err := in.Process(t.Context(), message("evt_1"))
+			_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 			require.EqualError(t, err, `handle message "evt_1" for consumer "shipping": paused by an operator`)
-			results, err := in.ProcessBatch(t.Context(), distinctKeys(2))
+			results, err := in.ProcessBatch(t.Context(), inboxkit.DistinctKeys(2))
 			require.ErrorIs(t, err, inbox.ErrOutage)
 			require.ErrorIs(t, results[1].Err, inbox.ErrOutage)
 			require.True(t, in.Stats().Paused)
 			require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM processed_messages`))
 
-			b.resume(t)
+			b.Resume(t)
 			testkit.Await(t, "a handled message", func() bool {
-				_, err := in.Process(t.Context(), message("evt_1"))
+				_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 				return err == nil
 			})
 			require.False(t, in.Stats().Paused)
-			b.requireNothingSpent(t, in)
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -301,16 +265,16 @@ func TestPause_EndsACallInProgress(t *testing.T) {
 	t.Parallel()
 
 	b, h := setup(t), &failsOnce{fail: make(chan struct{})}
-	in := b.pausable(t, b.Pool, h.handle, inbox.Config{Workers: 1, MaxBatch: 1, HandlerTimeout: time.Minute, Lease: 5 * time.Minute})
-	works(t, in)
+	in := b.Pausable(t, b.Pool, h.handle, inbox.Config{Workers: 1, MaxBatch: 1, HandlerTimeout: time.Minute, Lease: 5 * time.Minute})
+	inboxkit.Works(t, in)
 	answered := make(chan []inbox.Result, 1)
 	go func() {
-		results, _ := in.ProcessBatch(t.Context(), []*handler.Message{message("retried"), message("next")})
+		results, _ := in.ProcessBatch(t.Context(), []*handler.Message{inboxkit.Message("retried"), inboxkit.Message("next")})
 		answered <- results
 	}()
 	testkit.Await(t, "a running handler", func() bool { return h.runs.Load() == 1 })
-	b.pause(t)
-	awaitPausedBy(t, in, "operator")
+	b.Pause(t)
+	inboxkit.AwaitPausedBy(t, in, "operator")
 
 	close(h.fail)
 
@@ -325,24 +289,24 @@ func TestPause_WebhooksAndReplaysWait(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.pausable(t, b.Pool, r.handle, inbox.Config{})
-	processAll(t, in, message("before"))
-	r.fixed.Store(true)
-	b.pause(t)
+	var r inboxkit.Refusing
+	in := b.Pausable(t, b.Pool, r.Handle, inbox.Config{})
+	inboxkit.ProcessAll(t, in, inboxkit.Message("before"))
+	r.Fixed.Store(true)
+	b.Pause(t)
 	awaitRefusal(t, in)
 
-	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{Endpoint: "stored"})
-	receive(t, nil, webhook.Stripe(providerSecret), webhook.Config{Endpoint: "at-once", Accept: in.Process})
+	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{Endpoint: "stored"})
+	inboxkit.Receive(t, nil, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{Endpoint: "at-once", Accept: in.Process})
 	outcome, err := in.Replay(t.Context(), b.Letters(t)[0].ID)
 	require.NoError(t, err)
 	require.Equal(t, handler.Stored, outcome)
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND attempts = 0`))
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM effects`))
 
-	works(t, in)
-	b.resume(t)
-	testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+	inboxkit.Works(t, in)
+	b.Resume(t)
+	testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
@@ -355,27 +319,27 @@ func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.pausable(t, b.Pool, effect, inbox.Config{Ordering: ordering})
+			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Ordering: ordering})
 			send := func(endpoint, key string) {
 				keyOf := func(*handler.Message) []byte { return []byte(key) }
-				receive(t, nil, webhook.Stripe(providerSecret), webhook.Config{Endpoint: endpoint, Key: keyOf, Accept: in.Process})
+				inboxkit.Receive(t, nil, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{Endpoint: endpoint, Key: keyOf, Accept: in.Process})
 			}
-			processAll(t, in, message("before"))
-			b.pause(t)
+			inboxkit.ProcessAll(t, in, inboxkit.Message("before"))
+			b.Pause(t)
 			awaitRefusal(t, in)
 			send("paid", "order-1")
-			b.resume(t)
+			b.Resume(t)
 			testkit.Await(t, "the resume", func() bool {
-				_, err := in.Process(t.Context(), message("before"))
+				_, err := in.Process(t.Context(), inboxkit.Message("before"))
 				return err == nil
 			})
 
 			send("refunded", "order-1")
 			send("other", "order-2")
 
-			require.Equal(t, 2, b.inboxRows(t), "only the webhooks of the first order wait")
-			works(t, in)
-			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			require.Equal(t, 2, b.InboxRows(t), "only the webhooks of the first order wait")
+			inboxkit.Works(t, in)
+			testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 			send("closed", "order-1")
 			require.Equal(t, 5, b.Count(t, `SELECT count(*) FROM effects`))
 		})
@@ -386,20 +350,20 @@ func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
 func TestPause_HoldsThePurge(t *testing.T) {
 	t.Parallel()
 
-	b, cfg := setup(t), inbox.Config{Retention: 2 * day}
+	b, cfg := setup(t), inbox.Config{Retention: 2 * inboxkit.Day}
 	purge := func() int64 {
-		purged, err := inbox.PurgeOnce(t.Context(), b.pausable(t, b.Pool, effect, cfg))
+		purged, err := inboxkit.PurgeOnce(t.Context(), b.Pausable(t, b.Pool, inboxkit.Effect, cfg))
 		require.NoError(t, err)
 		return purged
 	}
-	require.NoError(t, b.Inbox(t, effect, cfg).Ready(t.Context()))
-	b.insertRecords(t, "shipping", "old-", 1, "4 days")
+	require.NoError(t, b.Inbox(t, inboxkit.Effect, cfg).Ready(t.Context()))
+	b.InsertRecords(t, "shipping", "old-", 1, "4 days")
 
-	b.pause(t)
+	b.Pause(t)
 	require.Zero(t, purge())
-	b.resume(t)
+	b.Resume(t)
 	require.Zero(t, purge())
-	outcome, err := b.Inbox(t, effect, cfg).Process(t.Context(), old("waited", 3*day))
+	outcome, err := b.Inbox(t, inboxkit.Effect, cfg).Process(t.Context(), inboxkit.Old("waited", 3*inboxkit.Day))
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
 
@@ -415,38 +379,38 @@ func TestPause_BesideAGate(t *testing.T) {
 		t.Run(first, func(t *testing.T) {
 			t.Parallel()
 
-			b, p := setup(t), newProvider(breaker.Config{})
-			in := b.pausable(t, b.Pool, p.handle, p.gated())
-			b.pause(t)
-			src := &pausing{scripted: newScripted()}
-			r := startSource(t, in, src, src.scripted)
-			p.goesDown()
-			awaitPausedBy(t, in, "dependency", "operator")
-			calls := p.calls.Load()
-			require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
-			testkit.Await(t, "a due trial", func() bool { return p.breaker.RetryIn() == 0 })
+			b, p := setup(t), inboxkit.NewProvider(breaker.Config{})
+			in := b.Pausable(t, b.Pool, p.Handle, p.Gated())
+			b.Pause(t)
+			src := &inboxkit.Pausing{Scripted: inboxkit.NewScripted()}
+			r := inboxkit.StartSource(t, in, src, src.Scripted)
+			p.GoesDown()
+			inboxkit.AwaitPausedBy(t, in, "dependency", "operator")
+			calls := p.Calls.Load()
+			require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("evt_1"), nil)))
+			testkit.Await(t, "a due trial", func() bool { return p.Breaker.RetryIn() == 0 })
 
 			if first == "PauseEndsFirst" {
-				b.resume(t)
-				awaitPausedBy(t, in, "dependency")
-				testkit.Await(t, "a trial", func() bool { return p.calls.Load() > calls })
-				p.down.Store(false)
+				b.Resume(t)
+				inboxkit.AwaitPausedBy(t, in, "dependency")
+				testkit.Await(t, "a trial", func() bool { return p.Calls.Load() > calls })
+				p.Down.Store(false)
 			} else {
-				p.down.Store(false)
+				p.Down.Store(false)
 				testkit.Await(t, "another user of the breaker", func() bool {
-					_ = p.breaker.Do(t.Context(), func(context.Context) error { return nil })
-					return p.breaker.State() == breaker.Closed
+					_ = p.Breaker.Do(t.Context(), func(context.Context) error { return nil })
+					return p.Breaker.State() == breaker.Closed
 				})
-				awaitPausedBy(t, in, "operator")
-				require.True(t, src.paused.Load())
-				require.Equal(t, calls, p.calls.Load())
-				b.resume(t)
+				inboxkit.AwaitPausedBy(t, in, "operator")
+				require.True(t, src.Paused.Load())
+				require.Equal(t, calls, p.Calls.Load())
+				b.Resume(t)
 			}
 
-			testkit.Await(t, "a settled message", func() bool { return src.answer("evt_1") == "settled" })
-			r.stop()
-			require.NoError(t, r.wait(t))
-			b.requireNothingSpent(t, in)
+			testkit.Await(t, "a settled message", func() bool { return src.Answer("evt_1") == "settled" })
+			r.Stop()
+			require.NoError(t, r.Wait(t))
+			b.RequireNothingSpent(t, in)
 		})
 	}
 }
@@ -460,17 +424,17 @@ func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 			t.Parallel()
 
 			b, log := setup(t), &testkit.Log{}
-			in := b.pausable(t, b.Pool, effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
-			works(t, in)
+			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
+			inboxkit.Works(t, in)
 			if wantErr != nil {
-				b.pause(t)
-				awaitPausedBy(t, in, "operator")
+				b.Pause(t)
+				inboxkit.AwaitPausedBy(t, in, "operator")
 			}
 
 			b.Exec(t, `ALTER TABLE consumers RENAME paused_at TO unreadable`)
 			testkit.Await(t, "a warning", func() bool { return log.Has("operator's pause not read") })
 
-			_, err := in.Process(t.Context(), message("evt_1"))
+			_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 			require.ErrorIs(t, err, wantErr)
 		})
 	}
@@ -485,26 +449,26 @@ func TestPause_OnlyTheLastCauseLogsTheResume(t *testing.T) {
 		t.Run(first, func(t *testing.T) {
 			t.Parallel()
 
-			b, log, p := setup(t), &testkit.Log{}, newProvider(breaker.Config{})
-			cfg := p.gated()
+			b, log, p := setup(t), &testkit.Log{}, inboxkit.NewProvider(breaker.Config{})
+			cfg := p.Gated()
 			cfg.Logger = log.Logger(slog.LevelInfo)
-			in := b.pausable(t, b.Pool, p.handle, cfg)
-			defer runs(t, in, memory.NewSource(memory.NewQueue("payments")))()
+			in := b.Pausable(t, b.Pool, p.Handle, cfg)
+			defer inboxkit.Runs(t, in, memory.NewSource(memory.NewQueue("payments")))()
 			awaitLog := func(text string) { testkit.Await(t, text, func() bool { return log.Has(text) }) }
 			ends := []func(){
 				func() {
-					p.down.Store(false)
+					p.Down.Store(false)
 					testkit.Await(t, "a closed breaker", func() bool {
-						return p.breaker.Do(t.Context(), func(context.Context) error { return nil }) == nil && p.breaker.State() == breaker.Closed
+						return p.Breaker.Do(t.Context(), func(context.Context) error { return nil }) == nil && p.Breaker.State() == breaker.Closed
 					})
 				},
-				func() { b.resume(t) },
+				func() { b.Resume(t) },
 			}
 			if first == "resumed by an operator" {
 				slices.Reverse(ends)
 			}
-			p.goesDown()
-			b.pause(t)
+			p.GoesDown()
+			b.Pause(t)
 			awaitLog("dependency unavailable: intake paused")
 			awaitLog("paused by an operator: intake paused")
 

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // bill is the payload of a message that makes a call.
@@ -74,20 +75,6 @@ func (v *invoicer) route() handler.Func {
 	})
 }
 
-// preparedForAnyPayload runs prepare and h as a Prepared handler, also if the payload is no JSON.
-func preparedForAnyPayload(prepare func(context.Context, *handler.Message) error, h handler.Func) handler.Func {
-	route := handler.Prepared(func(ctx context.Context, _ bill, msg *handler.Message) (bool, error) {
-		return true, prepare(ctx, msg.Envelope)
-	}, func(ctx context.Context, tx pgx.Tx, _ bill, _ bool, msg *handler.Message) error {
-		return h(ctx, tx, msg.Envelope)
-	})
-	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		converted := billed(msg.ID, 1)
-		converted.Envelope = msg
-		return route(ctx, tx, converted)
-	}
-}
-
 // around returns a middleware whose function gets the rest of the chain.
 func around(f func(ctx context.Context, tx pgx.Tx, msg *handler.Message, next handler.Func) error) handler.Middleware {
 	return func(next handler.Func) handler.Func {
@@ -114,11 +101,11 @@ func TestPrepared_OnlyHandledMessagesMakeRequests(t *testing.T) {
 		source := newScripted()
 		run := start(t, in, source)
 		for _, msg := range msgs {
-			require.NoError(t, run.sink.Deliver(t.Context(), source.delivery(msg, nil)))
+			require.NoError(t, run.Sink.Deliver(t.Context(), source.Delivery(msg, nil)))
 		}
-		source.out.Wait()
-		run.stop()
-		require.NoError(t, run.wait(t))
+		source.Out.Wait()
+		run.Stop()
+		require.NoError(t, run.Wait(t))
 	}
 	tests := []struct {
 		name string
@@ -168,7 +155,7 @@ func TestPrepared_OnlyHandledMessagesMakeRequests(t *testing.T) {
 				inKey("newer", 1, 2), inKey("newer", 5, 2), // a duplicate and a mismatch
 			})
 			works(t, in)
-			testkit.Await(t, "an empty inbox", func() bool { return b.inboxRows(t) == 0 })
+			testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 
 			require.Equal(t, []string{"keyless", "newer"}, provider.requests())
 			require.Equal(t, []int{1, 1, 1}, []int{b.Effects(t, "keyless"), b.Effects(t, "newer"), b.Effects(t, "order.seen")})
@@ -178,7 +165,7 @@ func TestPrepared_OnlyHandledMessagesMakeRequests(t *testing.T) {
 
 			for _, letter := range b.Letters(t) {
 				if letter.Reason != dlq.Mismatch { // its replay is a new message
-					requireReplayed(t, in, letter.ID, handler.Dead)
+					inboxkit.RequireReplayed(t, in, letter.ID, handler.Dead)
 				}
 			}
 			require.Equal(t, []string{"keyless", "newer"}, provider.requests(), "the replays are refused again")

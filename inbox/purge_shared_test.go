@@ -11,20 +11,21 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // purger starts a consumer that has had a turn to purge, with records of 3, 10 and 30 days.
 // It returns the consumer's next turn, which returns the number of deleted rows.
 func (b *testBundle) purger(t *testing.T, consumer string, retention time.Duration) (turn func() int64) {
 	t.Helper()
-	in := b.InboxOn(t, b.Pool, consumer, effect, inbox.Config{Retention: retention})
+	in := b.InboxOn(t, b.Pool, consumer, inboxkit.Effect, inbox.Config{Retention: retention})
 	require.NoError(t, in.Ready(t.Context()))
 	b.Exec(t, `UPDATE consumers SET purging_at = now() WHERE name = $1`, consumer)
 	for _, age := range []string{"3 days", "10 days", "30 days"} {
-		b.insertRecords(t, consumer, age, 1, age)
+		b.InsertRecords(t, consumer, age, 1, age)
 	}
 	return func() int64 {
-		purged, err := inbox.PurgeOnce(t.Context(), in)
+		purged, err := inboxkit.PurgeOnce(t.Context(), in)
 		require.NoError(t, err)
 		return purged
 	}
@@ -50,7 +51,7 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 	b := setup(t)
 	turns := make(map[string]func() int64)
 	for consumer, days := range map[string]time.Duration{"scans": 7, "short": 2, "long": 20, "paused": 2, "gap": 2, "stopped": 2, "older": 7} {
-		turns[consumer] = b.purger(t, consumer, days*day)
+		turns[consumer] = b.purger(t, consumer, days*inboxkit.Day)
 	}
 	b.Exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state, updated_at)
 		SELECT id, message_id('no record'), 'pay', name, 2, now() - interval '10 days' FROM consumers WHERE name IN ('short', 'long')`)
@@ -65,14 +66,14 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 		ID: pgtype.UUID{Valid: true}, Consumer: "gap", Source: "gap", Since: time.Now(), Until: time.Now(),
 		Gap: &lostcommits.Gap{Partition: lostcommits.Partition{Topic: "payments"}, From: 1, To: 2},
 	}))
-	_, err = dedup.NewStore(b.Schema).Purge(t.Context(), b.Pool, 2*day, dedup.PurgeConfig{Consumer: "older"}) // as an earlier release does
+	_, err = dedup.NewStore(b.Schema).Purge(t.Context(), b.Pool, 2*inboxkit.Day, dedup.PurgeConfig{Consumer: "older"}) // as an earlier release does
 	require.NoError(t, err)
 
 	require.EqualValues(t, 6+1, turns["scans"](), "records and a call")
 
 	require.Equal(t, []string{"gap 3", "long 2 30", "older 0 3", "paused 3", "scans 1 10", "short 0 3", "stopped 3"}, b.purgeStates(t))
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE consumer_id = consumer_id('long')`))
-	b.insertRecords(t, "short", "late", 1, "3 days")
+	b.InsertRecords(t, "short", "late", 1, "3 days")
 	require.Zero(t, turns["short"](), "a consumer that was served does not scan at its next turn")
 }
 
@@ -82,9 +83,9 @@ func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	scans, long := b.purger(t, "scans", 7*day), b.purger(t, "long", 20*day)
+	scans, long := b.purger(t, "scans", 7*inboxkit.Day), b.purger(t, "long", 20*inboxkit.Day)
 	require.Zero(t, scans()+long())
-	require.NoError(t, b.InboxOn(t, b.Pool, "long", effect, inbox.Config{Retention: 2 * day}).Ready(t.Context()))
+	require.NoError(t, b.InboxOn(t, b.Pool, "long", inboxkit.Effect, inbox.Config{Retention: 2 * inboxkit.Day}).Ready(t.Context()))
 
 	scans()
 
@@ -99,14 +100,14 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 	b := setup(t)
 	turns := make(map[string]func() int64)
 	for _, consumer := range []string{"scans", "raised", "forever", "provider"} {
-		turns[consumer] = b.purger(t, consumer, 7*day)
+		turns[consumer] = b.purger(t, consumer, 7*inboxkit.Day)
 	}
 	for consumer, turn := range turns {
 		require.Zero(t, turn(), "%s only leaves a request", consumer)
 	}
-	raised := b.InboxOn(t, b.Pool, "raised", effect, inbox.Config{Retention: 20 * day})
+	raised := b.InboxOn(t, b.Pool, "raised", inboxkit.Effect, inbox.Config{Retention: 20 * inboxkit.Day})
 	require.NoError(t, raised.Ready(t.Context()))
-	require.NoError(t, b.InboxOn(t, b.Pool, "forever", effect, inbox.Config{Retention: inbox.KeepForever}).Ready(t.Context()))
+	require.NoError(t, b.InboxOn(t, b.Pool, "forever", inboxkit.Effect, inbox.Config{Retention: inbox.KeepForever}).Ready(t.Context()))
 	b.Exec(t, `UPDATE consumers SET provider_retention = '32 days' WHERE name = 'provider'`)
 
 	turns["scans"]()
@@ -114,7 +115,7 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 	require.Equal(t, []string{"forever 3", "provider 3", "raised 3", "scans 1 10"}, b.purgeStates(t))
 
 	// Each of them now scans at its own turn, by the retention of the process that purges.
-	_, err := inbox.PurgeOnce(t.Context(), raised)
+	_, err := inboxkit.PurgeOnce(t.Context(), raised)
 	require.NoError(t, err)
 	turns["provider"]()
 	require.Equal(t, []string{"forever 3", "provider 1 10", "raised 2 30", "scans 1 10"}, b.purgeStates(t))
@@ -126,14 +127,14 @@ func TestPurge_AloneWithoutTheGrant(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.purger(t, "billing", 7*day)
-	b.insertRecords(t, "shipping", "old-", 2, "15 days")
-	pool := b.asApplication(t)
+	b.purger(t, "billing", 7*inboxkit.Day)
+	b.InsertRecords(t, "shipping", "old-", 2, "15 days")
+	pool := b.AsApplication(t)
 	b.Exec(t, `REVOKE UPDATE (purge_cutoff) ON consumers FROM `+pool.Config().ConnConfig.User)
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{})
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})
 	require.NoError(t, in.Ready(t.Context()))
 
-	purged, err := inbox.PurgeOnce(t.Context(), in)
+	purged, err := inboxkit.PurgeOnce(t.Context(), in)
 
 	require.NoError(t, err)
 	require.EqualValues(t, 2, purged)

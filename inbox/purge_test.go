@@ -10,25 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
-
-// insertRecords writes n records of handled messages with the given age.
-func (b *testBundle) insertRecords(t *testing.T, consumer, prefix string, n int, age string) {
-	t.Helper()
-	b.Exec(t, `INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome, processed_at)
-		SELECT consumer_id($1), message_id($2 || n), $2 || n, 1, clock_timestamp() - $4::text::interval FROM generate_series(1, $3::int) AS n`, consumer, prefix, n, age)
-}
-
-// due makes a purge due for the consumer shipping.
-func (b *testBundle) due(t *testing.T) {
-	t.Helper()
-	b.Exec(t, `INSERT INTO consumers (id, name, purging_at) VALUES (consumer_id('shipping'), 'shipping', clock_timestamp() - interval '7 h')
-		ON CONFLICT (id) DO UPDATE SET purging_at = excluded.purging_at`)
-}
 
 // leasedAt returns the time of the latest purge lease of the consumer shipping.
 func (b *testBundle) leasedAt(t *testing.T) (at time.Time) {
@@ -41,8 +28,8 @@ func (b *testBundle) leasedAt(t *testing.T) (at time.Time) {
 func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Duration, log *testkit.Log, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
-	in := b.InboxOn(t, pool, "shipping", effect, cfg)
-	inbox.PurgeEvery(in, every, 20*time.Millisecond)
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, cfg)
+	control.Of(in).PurgeEvery(every, 20*time.Millisecond)
 	return in
 }
 
@@ -53,33 +40,33 @@ func TestRun_Purges(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.due(t)
+	b.MakePurgeDue(t)
 	const old = 3000
-	b.insertRecords(t, "shipping", "old-", old, "15 days")
-	b.insertRecords(t, "shipping", "young-", 10, "13 days")
-	b.insertRecords(t, "billing", "old-", 10, "15 days")
+	b.InsertRecords(t, "shipping", "old-", old, "15 days")
+	b.InsertRecords(t, "shipping", "young-", 10, "13 days")
+	b.InsertRecords(t, "billing", "old-", 10, "15 days")
 	log := &testkit.Log{}
 	run := func(round int) {
-		sources, runs := make([]*scripted, 2), make([]*started, 2)
+		sources, runs := make([]*inboxkit.Scripted, 2), make([]*inboxkit.Started, 2)
 		for i := range runs {
-			sources[i] = newScripted()
-			runs[i] = start(t, b.purging(t, b.NewPool(t, 2), 6*time.Hour, log, inbox.Config{}), sources[i])
+			sources[i] = inboxkit.NewScripted()
+			runs[i] = inboxkit.Start(t, b.purging(t, b.NewPool(t, 2), 6*time.Hour, log, inbox.Config{}), sources[i])
 		}
 		for n := range 50 {
 			for i, r := range runs { // the same messages, as after a rebalance
 				id := fmt.Sprintf("round-%d-%d", round, n)
-				require.NoError(t, r.sink.Deliver(t.Context(), sources[i].delivery(message(id), nil)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), sources[i].Delivery(inboxkit.Message(id), nil)))
 			}
 		}
-		require.Eventually(t, func() bool { return log.Has("purged old rows", fmt.Sprintf("deleted=%d", old)) }, deadline, tick)
+		require.Eventually(t, func() bool { return log.Has("purged old rows", fmt.Sprintf("deleted=%d", old)) }, inboxkit.Deadline, inboxkit.Tick)
 		for n := range 50 {
 			id := fmt.Sprintf("round-%d-%d", round, n)
-			require.Eventually(t, func() bool { return sources[0].answer(id) == "settled" && sources[1].answer(id) == "settled" }, deadline, tick)
+			require.Eventually(t, func() bool { return sources[0].Answer(id) == "settled" && sources[1].Answer(id) == "settled" }, inboxkit.Deadline, inboxkit.Tick)
 			require.Equal(t, 1, b.Effects(t, id))
 		}
 		for _, r := range runs {
-			r.stop()
-			require.NoError(t, r.wait(t))
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 		}
 	}
 
@@ -104,25 +91,25 @@ func TestRun_MayNotPurge(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			b.due(t)
-			b.insertRecords(t, "shipping", "old-", 10, "15 days")
-			pool := b.asApplication(t)
+			b.MakePurgeDue(t)
+			b.InsertRecords(t, "shipping", "old-", 10, "15 days")
+			pool := b.AsApplication(t)
 			role := pool.Config().ConnConfig.User
 			b.Exec(t, `REVOKE `+right+` FROM `+role)
 			log := &testkit.Log{}
-			src := newScripted()
-			r := start(t, b.purging(t, pool, time.Millisecond, log, inbox.Config{}), src)
+			src := inboxkit.NewScripted()
+			r := inboxkit.Start(t, b.purging(t, pool, time.Millisecond, log, inbox.Config{}), src)
 
 			require.Eventually(t, func() bool {
 				return log.Has("level=WARN", "purge not permitted", "42501", "consumer=shipping")
-			}, deadline, tick)
-			require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
-			require.Eventually(t, func() bool { return src.answer("evt_1") == "settled" }, deadline, tick)
+			}, inboxkit.Deadline, inboxkit.Tick)
+			require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("evt_1"), nil)))
+			require.Eventually(t, func() bool { return src.Answer("evt_1") == "settled" }, inboxkit.Deadline, inboxkit.Tick)
 			require.Equal(t, 11, b.Count(t, `SELECT count(*) FROM processed_messages`))
 			b.Exec(t, `GRANT `+right+` TO `+role)
-			require.Eventually(t, func() bool { return log.Has("purged old rows", "deleted=10") }, deadline, tick)
-			r.stop()
-			require.NoError(t, r.wait(t))
+			require.Eventually(t, func() bool { return log.Has("purged old rows", "deleted=10") }, inboxkit.Deadline, inboxkit.Tick)
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 			require.Len(t, log.Lines("level=WARN"), 1)
 		})
 	}
@@ -133,62 +120,47 @@ func TestRun_CancelsPurge(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.due(t)
-	b.insertRecords(t, "shipping", "old-", 10, "15 days")
+	b.MakePurgeDue(t)
+	b.InsertRecords(t, "shipping", "old-", 10, "15 days")
 	tx, err := b.Pool.Begin(t.Context()) // locks the rows to be purged
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tx.Rollback(context.WithoutCancel(t.Context()))) }()
 	_, err = tx.Exec(t.Context(), `SELECT FROM processed_messages FOR UPDATE`)
 	require.NoError(t, err)
-	r := start(t, b.purging(t, b.NewPool(t, 5), 6*time.Hour, &testkit.Log{}, inbox.Config{}), newScripted())
+	r := inboxkit.Start(t, b.purging(t, b.NewPool(t, 5), 6*time.Hour, &testkit.Log{}, inbox.Config{}), inboxkit.NewScripted())
 	require.Eventually(t, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.Schema) > 0
-	}, deadline, tick, "the purge waits")
+	}, inboxkit.Deadline, inboxkit.Tick, "the purge waits")
 
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 func TestRun_PurgesDecisions(t *testing.T) {
 	t.Parallel()
 
 	b, log := setup(t), &testkit.Log{}
-	b.due(t)
+	b.MakePurgeDue(t)
 	b.Exec(t, `INSERT INTO decisions (action, decided_at) VALUES ('replay', now() - interval '2 days'), ('look', now())`)
 
-	r := start(t, b.purging(t, b.asApplication(t), 6*time.Hour, log, inbox.Config{Retention: inbox.KeepForever, DecisionRetention: 24 * time.Hour}), newScripted())
+	r := inboxkit.Start(t, b.purging(t, b.AsApplication(t), 6*time.Hour, log, inbox.Config{Retention: inbox.KeepForever, DecisionRetention: 24 * time.Hour}), inboxkit.NewScripted())
 
-	require.Eventually(t, func() bool { return log.Has("purged old rows", "deleted=1") }, deadline, tick)
+	require.Eventually(t, func() bool { return log.Has("purged old rows", "deleted=1") }, inboxkit.Deadline, inboxkit.Tick)
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'look'`))
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 func TestRun_KeepsForever(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	ctx, cancel := context.WithTimeout(t.Context(), inboxkit.Deadline)
 	defer cancel()
 
-	inbox.Purges(ctx, b.purging(t, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever}))
+	control.Of(b.purging(t, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever})).Purge(ctx)
 
 	require.NoError(t, ctx.Err(), "the purge loop returns immediately")
-}
-
-// pass moves all records and dead letters so many days into the past.
-func (b *testBundle) pass(t *testing.T, days int) {
-	t.Helper()
-	b.Exec(t, `UPDATE processed_messages SET processed_at = processed_at - make_interval(days => $1)`, days)
-	b.Exec(t, `UPDATE dead_letters SET resolved_at = resolved_at - make_interval(days => $1)`, days)
-}
-
-// purgeRecords purges with the default retention, and returns the number of remaining records.
-func (b *testBundle) purgeRecords(t *testing.T) int {
-	t.Helper()
-	_, err := dedup.NewStore(b.Schema).Purge(t.Context(), b.Pool, 14*day, dedup.PurgeConfig{})
-	require.NoError(t, err)
-	return b.Count(t, `SELECT count(*) FROM processed_messages`)
 }
 
 // A mismatch was replayed on day 13, and the record of its reused id was purged on
@@ -198,7 +170,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 
 	replay := func(t *testing.T, _ *testBundle, in *inbox.Inbox, id int64) {
 		t.Helper()
-		requireReplayed(t, in, id, handler.Processed)
+		inboxkit.RequireReplayed(t, in, id, handler.Processed)
 	}
 	discard := func(t *testing.T, b *testBundle, _ *inbox.Inbox, id int64) {
 		t.Helper()
@@ -207,8 +179,8 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 	reopenLater := func(t *testing.T, b *testBundle, in *inbox.Inbox, id int64) {
 		t.Helper()
 		discard(t, b, in, id)
-		b.pass(t, 15)
-		require.Zero(t, b.purgeRecords(t))
+		b.PassDays(t, 15)
+		require.Zero(t, b.PurgeRecords(t))
 		require.NoError(t, inbox.NewStore(b.Schema).Reopen(t.Context(), b.Pool, id, "ann"))
 		replay(t, b, in, id)
 	}
@@ -233,26 +205,26 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.Inbox(t, effect, inbox.Config{})
+			in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 			other := &handler.Message{ID: "evt_1", Payload: []byte("other")}
-			requireOutcome(t, in, message("evt_1"), handler.Processed)
-			requireOutcome(t, in, other, handler.Mismatch)
-			b.pass(t, 13)
+			inboxkit.RequireOutcome(t, in, inboxkit.Message("evt_1"), handler.Processed)
+			inboxkit.RequireOutcome(t, in, other, handler.Mismatch)
+			b.PassDays(t, 13)
 			tt.decide(t, b, in, b.Letters(t)[0].ID)
 			if tt.then != "" {
 				b.Exec(t, tt.then)
 			}
-			b.pass(t, 2)
-			b.purgeRecords(t)
+			b.PassDays(t, 2)
+			b.PurgeRecords(t)
 
-			for way, accept := range waysToAccept() {
-				require.Equal(t, handler.Duplicate, accept(t, b, in, other), way)
+			for way, accept := range inboxkit.WaysToAccept() {
+				require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, other), way)
 			}
 
 			require.Equal(t, tt.effects, b.Effects(t, "evt_1"))
 			require.Zero(t, b.Count(t, `SELECT count(*) FROM dead_letters WHERE state = 'open'`))
-			b.pass(t, 13)
-			b.purgeRecords(t)
+			b.PassDays(t, 13)
+			b.PurgeRecords(t)
 			require.Zero(t, b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_text = 'evt_1'`), "the retention still ends")
 		})
 	}
@@ -264,13 +236,13 @@ func TestPurge_KeepsTheCallsOfAFailedMismatch(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), message("evt_1"), handler.Processed)
-	in := b.Inbox(t, failPermanently, inbox.Config{})
-	requireOutcome(t, in, &handler.Message{ID: "evt_1", Payload: []byte("other")}, handler.Mismatch)
-	requireReplayed(t, in, b.Letters(t)[0].ID, handler.Dead)
-	b.pass(t, 15)
+	inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), inboxkit.Message("evt_1"), handler.Processed)
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{})
+	inboxkit.RequireOutcome(t, in, &handler.Message{ID: "evt_1", Payload: []byte("other")}, handler.Mismatch)
+	inboxkit.RequireReplayed(t, in, b.Letters(t)[0].ID, handler.Dead)
+	b.PassDays(t, 15)
 
-	require.Equal(t, 2, b.purgeRecords(t), "calls stay as long as their record")
+	require.Equal(t, 2, b.PurgeRecords(t), "calls stay as long as their record")
 }
 
 // A message with two ids was replayed on day 13, and its alias was purged on day 15.
@@ -292,18 +264,18 @@ func TestPurge_KeepsTheAliasOfAReplay(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.Inbox(t, effect, tt.cfg)
-			requireOutcome(t, b.Inbox(t, failPermanently, tt.cfg), &handler.Message{ID: tt.id, AliasID: "a0"}, handler.Dead)
-			b.pass(t, 15)
-			require.Equal(t, 3, b.purgeRecords(t), "while the letter is open")
-			requireReplayed(t, in, b.Letters(t)[0].ID, handler.Processed)
-			b.pass(t, 2)
-			require.Equal(t, 3, b.purgeRecords(t), "after the replay")
+			in := b.Inbox(t, inboxkit.Effect, tt.cfg)
+			inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.FailPermanently, tt.cfg), &handler.Message{ID: tt.id, AliasID: "a0"}, handler.Dead)
+			b.PassDays(t, 15)
+			require.Equal(t, 3, b.PurgeRecords(t), "while the letter is open")
+			inboxkit.RequireReplayed(t, in, b.Letters(t)[0].ID, handler.Processed)
+			b.PassDays(t, 2)
+			require.Equal(t, 3, b.PurgeRecords(t), "after the replay")
 
-			requireOutcome(t, in, &handler.Message{ID: "a2", AliasID: "a0"}, handler.Dead)
+			inboxkit.RequireOutcome(t, in, &handler.Message{ID: "a2", AliasID: "a0"}, handler.Dead)
 
-			b.pass(t, 13)
-			require.Equal(t, 1, b.purgeRecords(t), "only the new letter's record stays")
+			b.PassDays(t, 13)
+			require.Equal(t, 1, b.PurgeRecords(t), "only the new letter's record stays")
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -84,7 +85,7 @@ func (tt queuedCase) handler() handler.Func {
 func (tt queuedCase) run(t *testing.T, mode string) {
 	t.Helper()
 	b := setup(t)
-	pool := through(t, b.URL, "&default_query_exec_mode="+mode)
+	pool := inboxkit.PoolThrough(t, b.URL, "&default_query_exec_mode="+mode)
 	for _, maxBatch := range []int{1, 10} {
 		consumer := "batch" + strconv.Itoa(maxBatch)
 		b.Exec(t, `DELETE FROM effects`)
@@ -200,7 +201,7 @@ func TestQueued_CallbackGetsOnlyItsOwnResult(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			pool := through(t, b.URL, "&default_query_exec_mode="+mode)
+			pool := inboxkit.PoolThrough(t, b.URL, "&default_query_exec_mode="+mode)
 			got, want := map[string][]handler.Outcome{}, map[string][]handler.Outcome{}
 			for name, tt := range tests {
 				msgs := distinctKeys(2)
@@ -369,7 +370,7 @@ func TestQueued_QueryModesAndDuplicates(t *testing.T) {
 				outbox.QueueLock(batch, b.Schema, msg.ID)
 				return errors.Join(writer.Queue(ctx, batch, event), writer.Queue(ctx, batch, event, event))
 			})
-			in := b.InboxOn(t, through(t, url, "&default_query_exec_mode="+mode), "shipping", h, inbox.Config{MaxBatch: 100})
+			in := b.InboxOn(t, inboxkit.PoolThrough(t, url, "&default_query_exec_mode="+mode), "shipping", h, inbox.Config{MaxBatch: 100})
 			processAll(t, in, msgs[1])
 
 			outcomes := processAll(t, in, append(msgs, msgs[0])...)
@@ -507,7 +508,7 @@ func TestQueued_StoredAndStrict(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM (SELECT FROM effects GROUP BY left(message_id, 1)
 		HAVING string_agg(right(message_id, 1), '' ORDER BY n) = '012') AS ordered`))
 }

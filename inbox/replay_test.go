@@ -17,27 +17,15 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
-
-// refusing is a handler that fails permanently until fixed is set.
-type refusing struct{ fixed atomic.Bool }
-
-func (r *refusing) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	if err := effect(ctx, tx, msg); err != nil {
-		return err
-	}
-	if !r.fixed.Load() {
-		return handler.Permanent(errors.New("unknown product"))
-	}
-	return nil
-}
 
 func TestReplay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{})
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.Letters(t)[0].ID
@@ -51,7 +39,7 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, 2, letters[0].Attempts)
 	require.Zero(t, b.Effects(t, "evt_1"))
 
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	outcome, err = in.Replay(t.Context(), id)
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
@@ -71,13 +59,13 @@ func TestReplay_Twice(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	one := b.Inbox(t, r.handle, inbox.Config{})
-	two := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	one := b.Inbox(t, r.Handle, inbox.Config{})
+	two := b.Inbox(t, r.Handle, inbox.Config{})
 	_, err := one.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.Letters(t)[0].ID
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 
 	outcomes := make(chan handler.Outcome, 20)
 	var wg sync.WaitGroup
@@ -153,8 +141,8 @@ func TestReplay_Refused(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{})
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.Letters(t)[0].ID
@@ -182,10 +170,10 @@ func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
+	var r inboxkit.Refusing
 	inFlight, release := make(chan struct{}), make(chan struct{})
 	var once atomic.Bool
-	in := b.Inbox(t, r.handle, inbox.Config{
+	in := b.Inbox(t, r.Handle, inbox.Config{
 		ID: func(msg *handler.Message) (string, error) { return msg.ID, nil },
 		Observer: inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
 			if e.Kind == inbox.Settled && e.Outcome == handler.Duplicate && !once.Swap(true) {
@@ -197,7 +185,7 @@ func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	id := b.Letters(t)[0].ID
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -227,8 +215,8 @@ func TestReplay_DuringOutage(t *testing.T) {
 
 			b := setup(t)
 			proxy, pool := b.through(t, "")
-			var r refusing
-			in := b.InboxOn(t, pool, "shipping", r.handle, inbox.Config{StatementTimeout: 2 * time.Second})
+			var r inboxkit.Refusing
+			in := b.InboxOn(t, pool, "shipping", r.Handle, inbox.Config{StatementTimeout: 2 * time.Second})
 			_, err := in.Process(t.Context(), message("evt_1"))
 			require.NoError(t, err)
 			id := b.Letters(t)[0].ID
@@ -249,7 +237,7 @@ func TestReplay_DuringOutage(t *testing.T) {
 			proxy.BlackHole(false)
 			proxy.Cut()
 			proxy.Resume()
-			r.fixed.Store(true)
+			r.Fixed.Store(true)
 			require.Eventually(t, func() bool {
 				outcome, err := in.Replay(t.Context(), id)
 				return err == nil && outcome == handler.Processed
@@ -310,16 +298,16 @@ func TestReplay_AfterTheIDChanged(t *testing.T) {
 				in := b.InboxOn(t, b.Pool, consumer, effect, tt.after)
 
 				if replayFirst {
-					requireReplayed(t, in, b.Letters(t)[i].ID, handler.Processed)
+					inboxkit.RequireReplayed(t, in, b.Letters(t)[i].ID, handler.Processed)
 					requireOutcome(t, in, tt.msg, handler.Duplicate)
 				} else {
 					requireOutcome(t, in, tt.msg, handler.Processed)
-					requireReplayed(t, in, b.Letters(t)[i].ID, handler.Duplicate)
+					inboxkit.RequireReplayed(t, in, b.Letters(t)[i].ID, handler.Duplicate)
 				}
 
 				require.Equal(t, i+1, b.Effects(t, tt.msg.ID))
 				require.Equal(t, dlq.Resolved, b.Letters(t)[i].State)
-				require.Zero(t, b.inboxRows(t))
+				require.Zero(t, b.InboxRows(t))
 			}
 		})
 	}
@@ -335,7 +323,7 @@ func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), msg, handler.Dead)
 	id := b.Letters(t)[0].ID
 	refuse := func(context.Context, *handler.Message) error { return handler.Permanent(errors.New("refused")) }
-	requireReplayed(t, b.Inbox(t, effect, inbox.Config{ID: orderID, Prepare: refuse}), id, handler.Dead)
+	inboxkit.RequireReplayed(t, b.Inbox(t, effect, inbox.Config{ID: orderID, Prepare: refuse}), id, handler.Dead)
 	in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 
 	requireOutcome(t, in, msg, handler.Duplicate)
@@ -359,10 +347,10 @@ func TestReplay_NewIDHasOtherContent(t *testing.T) {
 	requireOutcome(t, in, paid, handler.Mismatch)
 	letters := b.Letters(t)
 
-	requireReplayed(t, in, letters[0].ID, handler.Dead)
+	inboxkit.RequireReplayed(t, in, letters[0].ID, handler.Dead)
 	require.Equal(t, dlq.AmbiguousID, b.Letters(t)[0].Reason)
-	requireReplayed(t, in, letters[0].ID, handler.Processed)
-	requireReplayed(t, in, letters[1].ID, handler.Duplicate)
+	inboxkit.RequireReplayed(t, in, letters[0].ID, handler.Processed)
+	inboxkit.RequireReplayed(t, in, letters[1].ID, handler.Duplicate)
 
 	require.Equal(t, 2, b.Effects(t, ""))
 }
@@ -377,11 +365,11 @@ func TestReplay_KeepsTheRecordOfATakenNewID(t *testing.T) {
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), paid, handler.Dead)
 	in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 	requireOutcome(t, in, shipped, handler.Processed)
-	b.pass(t, 13)
-	requireReplayed(t, in, b.Letters(t)[0].ID, handler.Dead)
-	requireReplayed(t, in, b.Letters(t)[0].ID, handler.Processed)
-	b.pass(t, 2)
-	b.purgeRecords(t)
+	b.PassDays(t, 13)
+	inboxkit.RequireReplayed(t, in, b.Letters(t)[0].ID, handler.Dead)
+	inboxkit.RequireReplayed(t, in, b.Letters(t)[0].ID, handler.Processed)
+	b.PassDays(t, 2)
+	b.PurgeRecords(t)
 
 	requireOutcome(t, in, paid, handler.Duplicate)
 
@@ -411,7 +399,7 @@ func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 				require.NoError(t, repair.NewStore(b.Schema).Edit(t.Context(), b.Pool, id, []byte(tt.edit), "ann"))
 			}
 			in := b.Inbox(t, effect, inbox.Config{ID: orderID})
-			requireReplayed(t, in, id, handler.Processed)
+			inboxkit.RequireReplayed(t, in, id, handler.Processed)
 
 			requireOutcome(t, in, tt.msg, handler.Duplicate)
 			requireOutcome(t, in, &handler.Message{Payload: []byte("A-1/shipped")}, handler.Mismatch)
@@ -429,28 +417,21 @@ func TestReplay_NewIDOfADiscardedCopy(t *testing.T) {
 	for _, resentWithID := range []bool{true, false} {
 		b := setup(t)
 		msg := &handler.Message{Payload: []byte("A-1/paid")}
-		withoutID, failing := b.Inbox(t, effect, inbox.Config{}), b.Inbox(t, failPermanently, inbox.Config{ID: orderID})
+		withoutID, failing := b.Inbox(t, effect, inbox.Config{}), b.Inbox(t, inboxkit.FailPermanently, inbox.Config{ID: orderID})
 		requireOutcome(t, withoutID, msg, handler.Dead)
 		if resentWithID {
 			requireOutcome(t, failing, msg, handler.Dead)
 		} else {
 			requireOutcome(t, withoutID, msg, handler.Dead)
-			requireReplayed(t, failing, b.Letters(t)[1].ID, handler.Dead)
+			inboxkit.RequireReplayed(t, failing, b.Letters(t)[1].ID, handler.Dead)
 		}
 		letters := b.Letters(t)
 		require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[1].ID, "ann"))
 		in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 
-		requireReplayed(t, in, letters[0].ID, handler.Processed)
+		inboxkit.RequireReplayed(t, in, letters[0].ID, handler.Processed)
 
 		requireOutcome(t, in, msg, handler.Duplicate)
 		require.Equal(t, 1, b.Effects(t, ""))
 	}
-}
-
-func requireReplayed(t *testing.T, in *inbox.Inbox, letterID int64, want handler.Outcome) {
-	t.Helper()
-	outcome, err := in.Replay(t.Context(), letterID)
-	require.NoError(t, err)
-	require.Equal(t, want, outcome)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -14,14 +15,14 @@ import (
 func TestProviderRetention_ResendAfter89Days(t *testing.T) {
 	t.Parallel()
 
-	b, preset := setup(t), webhook.CheckoutCom(providerSecret)
-	in := b.Inbox(t, effect, inbox.Config{})
-	receive(t, in, preset, webhook.Config{Accept: in.Process})
+	b, preset := setup(t), webhook.CheckoutCom(inboxkit.ProviderSecret)
+	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
+	inboxkit.Receive(t, in, preset, webhook.Config{Accept: in.Process})
 	b.Exec(t, `UPDATE processed_messages SET processed_at = processed_at - interval '89 days'`)
-	_, err := inbox.PurgeOnce(t.Context(), in)
+	_, err := inboxkit.PurgeOnce(t.Context(), in)
 	require.NoError(t, err)
 
-	receive(t, in, preset, webhook.Config{Accept: in.Process})
+	inboxkit.Receive(t, in, preset, webhook.Config{Accept: in.Process})
 
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM effects`))
 }

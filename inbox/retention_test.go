@@ -3,9 +3,6 @@ package inbox_test
 import (
 	"context"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,24 +14,9 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
-
-const providerSecret = "whsec_example_not_a_real_secret"
-
-// receive sends one signed event through a new handler, and requires status 200.
-func receive(t *testing.T, in webhook.Storer, preset webhook.Preset, cfg webhook.Config) {
-	t.Helper()
-	cfg.Timeout = time.Minute
-	hook, err := webhook.NewHandler(in, preset, cfg)
-	require.NoError(t, err)
-	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"id":"evt_1","event_id":"evt_1"}`))
-	r.Header.Set("Content-Type", "application/json")
-	require.NoError(t, preset.Sign(r, time.Now()))
-	w := httptest.NewRecorder()
-	hook.ServeHTTP(w, r)
-	require.Equal(t, http.StatusOK, w.Code)
-}
 
 // keptAges purges records that are 10, 20, 40 and 100 days old, and returns the ages that remain.
 func (b *testBundle) keptAges(t *testing.T, in *inbox.Inbox) (kept []string) {
@@ -42,9 +24,9 @@ func (b *testBundle) keptAges(t *testing.T, in *inbox.Inbox) (kept []string) {
 	b.Exec(t, `DELETE FROM processed_messages WHERE message_text LIKE 'aged-%'`)
 	ages := []string{"10", "20", "40", "100"}
 	for _, age := range ages {
-		b.insertRecords(t, "shipping", "aged-"+age+"-", 1, age+" days")
+		b.InsertRecords(t, "shipping", "aged-"+age+"-", 1, age+" days")
 	}
-	_, err := inbox.PurgeOnce(t.Context(), in)
+	_, err := inboxkit.PurgeOnce(t.Context(), in)
 	require.NoError(t, err)
 	for _, age := range ages {
 		if b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_text = $1`, "aged-"+age+"-1") == 1 {
@@ -65,30 +47,30 @@ func (w wrappedInbox) Store(ctx context.Context, msg *handler.Message) (handler.
 func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 	t.Parallel()
 
-	stripe, paddle := webhook.Stripe(providerSecret), webhook.Paddle(providerSecret)
+	stripe, paddle := webhook.Stripe(inboxkit.ProviderSecret), webhook.Paddle(inboxkit.ProviderSecret)
 	tests := []struct {
 		name    string
 		receive func(t *testing.T, in *inbox.Inbox)
 		want    []string
 	}{
 		{name: "Stripe", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
-			receive(t, in, stripe, webhook.Config{})
+			inboxkit.Receive(t, in, stripe, webhook.Config{})
 		}},
 		{name: "OnlyRises", want: []string{"10", "20", "40"}, receive: func(t *testing.T, in *inbox.Inbox) {
-			receive(t, in, stripe, webhook.Config{})
-			receive(t, in, paddle, webhook.Config{})
-			receive(t, in, stripe, webhook.Config{})
+			inboxkit.Receive(t, in, stripe, webhook.Config{})
+			inboxkit.Receive(t, in, paddle, webhook.Config{})
+			inboxkit.Receive(t, in, stripe, webhook.Config{})
 		}},
 		{name: "Wrapped", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
-			receive(t, wrappedInbox{in}, stripe, webhook.Config{})
+			inboxkit.Receive(t, wrappedInbox{in}, stripe, webhook.Config{})
 		}},
 		{name: "Accept", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
-			receive(t, nil, stripe, webhook.Config{Accept: in.Process})
+			inboxkit.Receive(t, nil, stripe, webhook.Config{Accept: in.Process})
 		}},
 		{name: "BeforeAnyRequest", want: []string{"10", "20"}, receive: func(t *testing.T, in *inbox.Inbox) {
 			_, err := webhook.NewHandler(in, stripe, webhook.Config{})
 			require.NoError(t, err)
-			_, err = in.Process(t.Context(), message("started"))
+			_, err = in.Process(t.Context(), inboxkit.Message("started"))
 			require.NoError(t, err)
 		}},
 	}
@@ -97,12 +79,12 @@ func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			worker := b.Inbox(t, effect, inbox.Config{})
-			_, err := worker.Process(t.Context(), message("first"))
+			worker := b.Inbox(t, inboxkit.Effect, inbox.Config{})
+			_, err := worker.Process(t.Context(), inboxkit.Message("first"))
 			require.NoError(t, err)
 			require.Equal(t, []string{"10"}, b.keptAges(t, worker))
 
-			tt.receive(t, b.Inbox(t, effect, inbox.Config{}))
+			tt.receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}))
 
 			require.Equal(t, tt.want, b.keptAges(t, worker))
 		})
@@ -114,19 +96,19 @@ func TestProviderRetention_AllAgree(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	receive(t, b.Inbox(t, effect, inbox.Config{}), webhook.Paddle(providerSecret), webhook.Config{})
-	in := b.Inbox(t, effect, inbox.Config{})
-	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+	inboxkit.Receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), webhook.Paddle(inboxkit.ProviderSecret), webhook.Config{})
+	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
+	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
 	require.Equal(t, []string{"10", "20", "40"}, b.keptAges(t, in))
-	for age, want := range map[time.Duration]handler.Outcome{50 * day: handler.Processed, 110 * day: handler.Dead} {
+	for age, want := range map[time.Duration]handler.Outcome{50 * inboxkit.Day: handler.Processed, 110 * inboxkit.Day: handler.Dead} {
 		outcome, err := in.Process(t.Context(), &handler.Message{ID: age.String(), Origin: handler.Origin{Time: time.Now().Add(-age)}})
 		require.NoError(t, err)
 		require.Equal(t, want, outcome)
 	}
 	recorded, err := dedup.NewStore(b.Schema).LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
-	require.Equal(t, 92*day, recorded[0].Settings.Retention)
+	require.Equal(t, 92*inboxkit.Day, recorded[0].Settings.Retention)
 }
 
 func TestProviderRetention_Explicit(t *testing.T) {
@@ -138,8 +120,8 @@ func TestProviderRetention_Explicit(t *testing.T) {
 		want      []string
 		warnings  int
 	}{
-		{name: "Shorter", retention: 14 * day, want: []string{"10"}, warnings: 1},
-		{name: "Longer", retention: 50 * day, want: []string{"10", "20", "40"}},
+		{name: "Shorter", retention: 14 * inboxkit.Day, want: []string{"10"}, warnings: 1},
+		{name: "Longer", retention: 50 * inboxkit.Day, want: []string{"10", "20", "40"}},
 		{name: "Forever", retention: inbox.KeepForever, want: []string{"10", "20", "40", "100"}},
 	}
 	for _, tt := range tests {
@@ -147,9 +129,9 @@ func TestProviderRetention_Explicit(t *testing.T) {
 			t.Parallel()
 
 			b, log := setup(t), &testkit.Log{}
-			in := b.Inbox(t, effect, inbox.Config{Retention: tt.retention, Logger: log.Logger(slog.LevelWarn)})
+			in := b.Inbox(t, inboxkit.Effect, inbox.Config{Retention: tt.retention, Logger: log.Logger(slog.LevelWarn)})
 
-			receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+			inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
 			require.Equal(t, tt.want, b.keptAges(t, in))
 			require.Len(t, log.Lines("retention is shorter than a webhook provider needs"), tt.warnings)
@@ -162,11 +144,11 @@ func TestProviderRetention_MayNotStore(t *testing.T) {
 	t.Parallel()
 
 	b, log := setup(t), &testkit.Log{}
-	pool := b.asApplication(t)
+	pool := b.AsApplication(t)
 	b.Exec(t, `REVOKE UPDATE (provider_retention) ON consumers FROM `+pool.Config().ConnConfig.User)
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
 
-	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
 	require.Equal(t, []string{"10", "20"}, b.keptAges(t, in))
 	require.Len(t, log.Lines("retention of a webhook provider not stored"), 1)
@@ -177,22 +159,22 @@ func TestProviderRetention_StoredOnceAndFirst(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, effect, inbox.Config{})
-	_, err := in.Process(t.Context(), message("started"))
+	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
+	_, err := in.Process(t.Context(), inboxkit.Message("started"))
 	require.NoError(t, err)
-	_, err = webhook.NewHandler(in, webhook.Stripe(providerSecret), webhook.Config{})
+	_, err = webhook.NewHandler(in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 	require.NoError(t, err)
 
 	b.Exec(t, `ALTER TABLE consumers ADD CONSTRAINT unwritable CHECK (provider_retention IS NULL)`)
-	_, err = in.Store(t.Context(), message("refused"))
+	_, err = in.Store(t.Context(), inboxkit.Message("refused"))
 	require.ErrorContains(t, err, "store the retention of webhook providers")
 
 	b.Exec(t, `ALTER TABLE consumers DROP CONSTRAINT unwritable`)
-	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM consumers WHERE provider_retention = '32 days'`))
 
 	b.Exec(t, `ALTER TABLE consumers DROP COLUMN provider_retention`)
-	receive(t, in, webhook.Stripe(providerSecret), webhook.Config{})
+	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 }
 
 // A pool for a pooler in transaction mode prepares no statement, so the server names no parameter's type.
@@ -206,16 +188,16 @@ func TestProviderRetention_Unprepared(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 
-	receive(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{}), webhook.Stripe(providerSecret), webhook.Config{})
+	inboxkit.Receive(t, b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{}), webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
-	require.Equal(t, []string{"10", "20"}, b.keptAges(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{})))
+	require.Equal(t, []string{"10", "20"}, b.keptAges(t, b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})))
 }
 
 // A program may set the inbox of its wrapper after it has made the handler.
 func TestProviderRetention_InboxSetLater(t *testing.T) {
 	t.Parallel()
 
-	_, err := webhook.NewHandler(&struct{ *inbox.Inbox }{}, webhook.Stripe(providerSecret), webhook.Config{})
+	_, err := webhook.NewHandler(&struct{ *inbox.Inbox }{}, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
 	require.NoError(t, err)
 }

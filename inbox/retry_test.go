@@ -109,7 +109,7 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 			require.Eventually(t, func() bool { return b.Effects(t, "evt_2") == 1 }, deadline, tick, "other messages are handled")
 			require.EqualValues(t, 2, h.attempts.Load(), "evt_1 is not retried early")
 			b.age(t, asked)
-			require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 			require.EqualValues(t, 3, h.attempts.Load())
 			require.Empty(t, b.Letters(t))
 		})
@@ -131,7 +131,7 @@ func TestRetry_FirstAttemptLate(t *testing.T) {
 	b.age(t, 3*24*time.Hour)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.EqualValues(t, 5, h.attempts.Load())
 	require.Empty(t, b.Letters(t))
 }
@@ -157,7 +157,7 @@ func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 
 			works(t, in)
 			if fixed {
-				require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+				require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 				require.Empty(t, b.Letters(t))
 				return
 			}
@@ -484,7 +484,7 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	pool := b.with(t, map[string]string{"default_transaction_isolation": "repeatable read"})
+	pool := b.PoolWith(t, map[string]string{"default_transaction_isolation": "repeatable read"})
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Ordering: inbox.Strict, TxOptions: pgx.TxOptions{IsoLevel: pgx.ReadCommitted}})
 	for _, id := range []string{"evt_1", "evt_2"} {
 		_, err := in.Store(t.Context(), keyed(id, b.Schema))
@@ -553,7 +553,7 @@ func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 	require.Equal(t, 3, b.Count(t, `SELECT attempts FROM inbox_messages`))
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.EqualValues(t, 6, attempts.Load())
 	require.Empty(t, b.Letters(t))
 }
@@ -576,5 +576,5 @@ func TestWork_Exhausted(t *testing.T) {
 	require.Equal(t, 8, letters[0].Attempts)
 	require.EqualValues(t, 1, letters[0].Count)
 	require.Equal(t, letters[0].ID, called.Load().ID)
-	require.Zero(t, b.inboxRows(t), "PerKey parks no row")
+	require.Zero(t, b.InboxRows(t), "PerKey parks no row")
 }

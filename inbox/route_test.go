@@ -18,14 +18,10 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
-
-// failPermanently is a handler that always returns a permanent error.
-func failPermanently(context.Context, pgx.Tx, *handler.Message) error {
-	return handler.Permanent(errors.New("no such warehouse"))
-}
 
 // routedEvents returns the events of dead letters, oldest first.
 func (b *testBundle) routedEvents(t *testing.T) []outbox.Record {
@@ -59,7 +55,7 @@ func TestRoute(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	happened := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	msg := &handler.Message{
 		ID: "evt_1", Type: "invoice", Key: []byte("customer-7"), Version: 3, CorrelationID: "corr-1", CausationID: "cause-1",
@@ -105,7 +101,7 @@ func TestRoute_Off(t *testing.T) {
 
 	b := setup(t)
 	b.Exec(t, `ALTER TABLE outbox RENAME TO elsewhere`)
-	outcome, err := b.Inbox(t, failPermanently, inbox.Config{}).Process(t.Context(), message("evt_1"))
+	outcome, err := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{}).Process(t.Context(), message("evt_1"))
 
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
@@ -126,7 +122,7 @@ func TestRoute_EachReason(t *testing.T) {
 		reason dlq.Reason
 		text   string
 	}{
-		{name: "Permanent", h: failPermanently, msgs: []*handler.Message{message("evt_1")}, reason: dlq.Permanent, text: "no such warehouse"},
+		{name: "Permanent", h: inboxkit.FailPermanently, msgs: []*handler.Message{message("evt_1")}, reason: dlq.Permanent, text: "no such warehouse"},
 		{
 			name: "Exhausted", h: func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("no stock") },
 			msgs: []*handler.Message{message("evt_1")}, reason: dlq.Exhausted, text: "no stock",
@@ -134,7 +130,7 @@ func TestRoute_EachReason(t *testing.T) {
 		{name: "BadID", h: effect, msgs: []*handler.Message{message("")}, reason: dlq.BadID, text: "identify message: unusable message id: it is empty"},
 		{name: "TooLarge", h: effect, cfg: inbox.Config{MaxPayload: 3}, msgs: []*handler.Message{message("evt_1")}, reason: dlq.TooLarge, text: "limit 3"},
 		{name: "UnknownType", h: handler.Mux(map[string]handler.Func{}, nil), msgs: []*handler.Message{message("evt_1")}, reason: dlq.UnknownType, text: "order.paid"},
-		{name: "TooOld", h: effect, msgs: []*handler.Message{old("evt_1", 20*day)}, reason: dlq.TooOld, text: inbox.ErrTooOld.Error()},
+		{name: "TooOld", h: effect, msgs: []*handler.Message{inboxkit.Old("evt_1", 20*day)}, reason: dlq.TooOld, text: inbox.ErrTooOld.Error()},
 		{name: "Mismatch", h: effect, msgs: []*handler.Message{message("evt_1"), other}, reason: dlq.Mismatch, text: "another payload"},
 	}
 	for _, tt := range tests {
@@ -167,16 +163,16 @@ func TestRoute_FailedReplay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, r.handle, inbox.Config{DeadLetterRoute: route})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, r.Handle, inbox.Config{DeadLetterRoute: route})
 	other := message("evt_0")
 	other.Payload = []byte("another")
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	for _, msg := range []*handler.Message{message("evt_0"), other} {
 		_, err := in.Process(t.Context(), msg)
 		require.NoError(t, err)
 	}
-	r.fixed.Store(false)
+	r.Fixed.Store(false)
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	letters := b.Letters(t)
@@ -187,7 +183,7 @@ func TestRoute_FailedReplay(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, handler.Dead, outcome)
 	}
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	for _, letter := range letters {
 		outcome, err := in.Replay(t.Context(), letter.ID)
 		require.NoError(t, err)
@@ -218,24 +214,24 @@ func TestRoute_BothOrNone(t *testing.T) {
 
 	b := setup(t)
 	logged := &testkit.Log{}
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route, Logger: slog.New(slog.NewTextHandler(logged, nil))})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route, Logger: slog.New(slog.NewTextHandler(logged, nil))})
 	src := newScripted()
 	r := start(t, in, src)
 	b.Exec(t, `ALTER TABLE outbox RENAME TO elsewhere`)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("evt_1"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool {
 		return logged.Has("engine statement failed", "outbox", "42P01")
 	}, deadline, tick)
-	require.Empty(t, src.answer("evt_1"))
+	require.Empty(t, src.Answer("evt_1"))
 	require.Empty(t, b.Letters(t))
 	b.Exec(t, `ALTER TABLE elsewhere RENAME TO outbox`)
 
-	require.Eventually(t, func() bool { return src.answer("evt_1") == "settled" }, deadline, tick)
+	require.Eventually(t, func() bool { return src.Answer("evt_1") == "settled" }, deadline, tick)
 	require.Len(t, b.Letters(t), 1)
 	require.Len(t, b.routedEvents(t), 1)
 	require.EqualValues(t, 1, in.Stats().FailedAttempts)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // The events of one key are in commit order across processes: the second writer
@@ -244,7 +240,7 @@ func TestRoute_OneKeyInTwoProcesses(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	tx, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer tx.Rollback(context.WithoutCancel(t.Context())) //nolint:errcheck // it is committed below
@@ -284,15 +280,15 @@ func TestRoute_StartChecks(t *testing.T) {
 		{"NoInsert", `REVOKE INSERT ON ` + outboxTable + ` FROM `, `GRANT INSERT ON ` + outboxTable + ` TO `},
 		{"NoFunction", `REVOKE EXECUTE ON ` + shard + ` FROM `, `GRANT EXECUTE ON ` + shard + ` TO `},
 	}
-	pool := b.asApplication(t)
+	pool := b.AsApplication(t)
 	role := pool.Config().ConnConfig.User
 	for _, tt := range tests {
 		b.Exec(t, tt.before+role)
-		in := b.InboxOn(t, pool, tt.name, failPermanently, inbox.Config{DeadLetterRoute: route})
+		in := b.InboxOn(t, pool, tt.name, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 		_, err := in.Process(t.Context(), message("evt_1"))
 		require.ErrorIs(t, err, schema.ErrForbidden, tt.name)
 		require.ErrorContains(t, err, "semel migrate grants")
-		without := b.InboxOn(t, pool, tt.name, failPermanently, inbox.Config{})
+		without := b.InboxOn(t, pool, tt.name, inboxkit.FailPermanently, inbox.Config{})
 		_, err = without.Process(t.Context(), message("evt_0"))
 		require.NoError(t, err, "without a route the privilege is not needed")
 
@@ -303,7 +299,7 @@ func TestRoute_StartChecks(t *testing.T) {
 	}
 
 	b.Exec(t, `ALTER TABLE outbox RENAME TO elsewhere`)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	_, err := in.Process(t.Context(), message("evt_2"))
 	require.ErrorContains(t, err, "semel migrate up")
 	b.Exec(t, `ALTER TABLE elsewhere RENAME TO outbox`)
@@ -358,7 +354,7 @@ func TestRoute_InvalidEventFields(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+			in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 			msg := message("evt_1")
 			tt.change(msg)
 
@@ -394,7 +390,7 @@ func TestRoute_BinaryKeyIsOneAggregate(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	for id, key := range map[string]string{"evt_1": "\xff", "evt_2": "\xff", "evt_3": "\xfe"} {
 		msg := message(id)
 		msg.Key = []byte(key)
@@ -418,7 +414,7 @@ func TestRoute_RefusedInPart(t *testing.T) {
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF 'odd' = ANY (NEW.header_names) THEN RAISE 'odd' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)
 	b.Exec(t, `CREATE TRIGGER refuse BEFORE INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION refuse()`)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	msg := message("evt_1")
 	msg.Headers = handler.Headers{{Name: "odd", Value: []byte("x")}}
 
@@ -451,7 +447,7 @@ func TestRoute_LetterRefusedInPart(t *testing.T) {
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF 'odd' = ANY (NEW.header_names) THEN RAISE 'odd' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)
 	b.Exec(t, `CREATE TRIGGER refuse BEFORE INSERT ON dead_letters FOR EACH ROW EXECUTE FUNCTION refuse()`)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	msg := message("evt_1")
 	msg.Headers = handler.Headers{{Name: "odd", Value: []byte("x")}}
 
@@ -472,7 +468,7 @@ func TestRoute_CalledInAHandler(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	outer := &handler.Message{ID: "outer", Headers: handler.Headers{{Name: handler.HeaderTraceparent, Value: []byte("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")}}}
 	ctx := handler.WithCause(t.Context(), &handler.Cause{Consumer: "outer", Message: outer})
 
@@ -490,7 +486,7 @@ func TestRoute_OversizedHeaders(t *testing.T) {
 
 	const parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	b := setup(t)
-	in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 	filler := bytes.Repeat([]byte("x"), 100_000)
 	msg := message("evt_1")
 	msg.Headers = handler.Headers{
@@ -532,7 +528,7 @@ func TestRoute_RoutedLetterDies(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.Inbox(t, failPermanently, inbox.Config{DeadLetterRoute: route})
+			in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
 			msg := message("evt_1")
 			msg.Headers = handler.Headers{{Name: tt.header, Value: []byte(dlq.Exhausted)}}
 			if tt.refused {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -23,25 +24,25 @@ func TestRun_Revoked(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	h := &blocking{release: make(chan struct{})}
-	in := b.Inbox(t, h.handle, inbox.Config{Workers: 1})
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	in := b.Inbox(t, h.Handle, inbox.Config{Workers: 1})
 	src := newScripted()
 	r := start(t, in, src)
 	revoked := make(chan struct{})
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("running"), revoked)))
-	require.Eventually(t, func() bool { return h.running.Load() == 1 }, deadline, tick)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("waiting"), revoked)))
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("other"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("running"), revoked)))
+	require.Eventually(t, func() bool { return h.Running.Load() == 1 }, deadline, tick)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("waiting"), revoked)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("other"), nil)))
 
 	close(revoked)
-	require.Eventually(t, func() bool { return src.answer("waiting") == inbox.ErrRevoked.Error() }, deadline, tick)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("late"), revoked)))
-	require.Eventually(t, func() bool { return src.answer("late") == inbox.ErrRevoked.Error() }, deadline, tick)
-	close(h.release)
-	require.Eventually(t, func() bool { return src.answer("other") == "settled" }, deadline, tick)
-	require.Equal(t, "settled", src.answer("running"))
-	r.stop()
-	require.NoError(t, r.wait(t))
+	require.Eventually(t, func() bool { return src.Answer("waiting") == inbox.ErrRevoked.Error() }, deadline, tick)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("late"), revoked)))
+	require.Eventually(t, func() bool { return src.Answer("late") == inbox.ErrRevoked.Error() }, deadline, tick)
+	close(h.Release)
+	require.Eventually(t, func() bool { return src.Answer("other") == "settled" }, deadline, tick)
+	require.Equal(t, "settled", src.Answer("running"))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // Deliver blocks at the limit of messages or bytes. An empty engine admits one
@@ -61,16 +62,16 @@ func TestRun_Full(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			h := &blocking{release: make(chan struct{})}
-			in := b.Inbox(t, h.handle, tt.cfg)
+			h := &inboxkit.Blocking{Release: make(chan struct{})}
+			in := b.Inbox(t, h.Handle, tt.cfg)
 			src := newScripted()
 			r := start(t, in, src)
 			for _, id := range []string{"evt_1", "evt_2"} { // 8 bytes each
-				require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(id), nil)))
+				require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(id), nil)))
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			blocked := make(chan error, 1)
-			go func() { blocked <- r.sink.Deliver(ctx, &handler.Delivery{Message: message("evt_3")}) }()
+			go func() { blocked <- r.Sink.Deliver(ctx, &handler.Delivery{Message: message("evt_3")}) }()
 			select {
 			case err := <-blocked:
 				t.Fatalf("Deliver did not block: %v", err)
@@ -79,12 +80,12 @@ func TestRun_Full(t *testing.T) {
 			cancel()
 			require.ErrorIs(t, <-blocked, context.Canceled, "the delivery is not accepted")
 
-			go func() { blocked <- r.sink.Deliver(t.Context(), src.delivery(message("evt_4"), nil)) }()
-			close(h.release)
+			go func() { blocked <- r.Sink.Deliver(t.Context(), src.Delivery(message("evt_4"), nil)) }()
+			close(h.Release)
 			require.NoError(t, <-blocked, "there is room again")
-			require.Eventually(t, func() bool { return src.answer("evt_4") == "settled" }, deadline, tick)
-			r.stop()
-			require.NoError(t, r.wait(t))
+			require.Eventually(t, func() bool { return src.Answer("evt_4") == "settled" }, deadline, tick)
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 		})
 	}
 }
@@ -99,14 +100,14 @@ func TestRun_SourceFails(t *testing.T) {
 	broken := errors.New("topic is forbidden")
 	src := newScripted()
 	err := in.Run(t.Context(), sourceFunc(func(ctx context.Context, sink handler.Sink) error {
-		if err := sink.Deliver(ctx, src.delivery(message("evt_1"), nil)); err != nil {
+		if err := sink.Deliver(ctx, src.Delivery(message("evt_1"), nil)); err != nil {
 			return err
 		}
 		return broken
 	}))
 
 	require.ErrorIs(t, err, broken)
-	require.NotEmpty(t, src.answer("evt_1"))
+	require.NotEmpty(t, src.Answer("evt_1"))
 }
 
 type sourceFunc func(ctx context.Context, sink handler.Sink) error
@@ -160,7 +161,7 @@ func TestRun_PayloadDroppedByHandler(t *testing.T) {
 	src := newScripted()
 	r := start(t, in, src)
 	for i := range 4 { // 8 bytes each
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message(fmt.Sprint("evt_", i)), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(fmt.Sprint("evt_", i)), nil)))
 	}
 	require.Eventually(t, func() bool { return in.Stats().Processed == 4 && in.Stats().Running == 0 }, deadline, tick)
 
@@ -171,11 +172,11 @@ func TestRun_PayloadDroppedByHandler(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
 	for _, id := range []string{"evt_4", "evt_5"} {
-		require.NoError(t, r.sink.Deliver(ctx, src.delivery(message(id), nil)), "there is room for two")
+		require.NoError(t, r.Sink.Deliver(ctx, src.Delivery(message(id), nil)), "there is room for two")
 	}
 	require.NoError(t, lock.Rollback(t.Context()))
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // A delivery accepted during a revocation was returned only once a worker was
@@ -184,31 +185,31 @@ func TestRun_RevokedDuringDeliver(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	h := &blocking{release: make(chan struct{})}
-	in := b.Inbox(t, h.handle, inbox.Config{Workers: 1})
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	in := b.Inbox(t, h.Handle, inbox.Config{Workers: 1})
 	src := newScripted()
 	r := start(t, in, src)
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("running"), nil)))
-	require.Eventually(t, func() bool { return h.running.Load() == 1 }, deadline, tick)
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("running"), nil)))
+	require.Eventually(t, func() bool { return h.Running.Load() == 1 }, deadline, tick)
 
 	revoked := make(chan struct{})
-	first := src.delivery(message("first"), revoked)
+	first := src.Delivery(message("first"), revoked)
 	returned, goingBack, proceed := first.Returned, make(chan struct{}), make(chan struct{})
 	first.Returned = func(err error) {
 		close(goingBack)
 		<-proceed
 		returned(err)
 	}
-	require.NoError(t, r.sink.Deliver(t.Context(), first))
+	require.NoError(t, r.Sink.Deliver(t.Context(), first))
 	close(revoked)
 	<-goingBack
-	require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(message("second"), revoked)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("second"), revoked)))
 	close(proceed)
-	require.Eventually(t, func() bool { return src.answer("second") == inbox.ErrRevoked.Error() }, deadline, tick)
+	require.Eventually(t, func() bool { return src.Answer("second") == inbox.ErrRevoked.Error() }, deadline, tick)
 
-	close(h.release)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	close(h.Release)
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // In an outage, a started message was returned after its successors. A RabbitMQ
@@ -235,7 +236,7 @@ func TestRun_ReturnsInOrder(t *testing.T) {
 			for i := range 50 {
 				msg := message(fmt.Sprintf("evt_%d", i))
 				msg.Key = []byte("k")
-				d := src.delivery(msg, revoked)
+				d := src.Delivery(msg, revoked)
 				returned := d.Returned
 				d.Returned = func(err error) {
 					mu.Lock()
@@ -244,16 +245,16 @@ func TestRun_ReturnsInOrder(t *testing.T) {
 					returned(err)
 				}
 				want = append(want, msg.ID)
-				require.NoError(t, r.sink.Deliver(t.Context(), d))
+				require.NoError(t, r.Sink.Deliver(t.Context(), d))
 			}
 			require.Eventually(t, func() bool { return in.Stats().Paused && in.Stats().Running == 0 }, deadline, tick)
 
 			if ends == "Revoked" {
 				close(revoked)
-				src.out.Wait()
+				src.Out.Wait()
 			}
-			r.stop()
-			require.NoError(t, r.wait(t))
+			r.Stop()
+			require.NoError(t, r.Wait(t))
 
 			require.Equal(t, want, order)
 		})

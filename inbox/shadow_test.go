@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 func TestShadow(t *testing.T) {
@@ -57,7 +58,7 @@ func TestShadow(t *testing.T) {
 			require.Equal(t, 3, strings.Count(logged.String(), "would_be=duplicate"))
 			require.Equal(t, []int64{3, 2}, []int64{in.Stats().ShadowDuplicates, in.Stats().ShadowRejected})
 			works(t, in)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, []int{4, 2, 1}, []int{b.Effects(t, "a"), b.Effects(t, "b"), b.Effects(t, "")})
 			require.Empty(t, b.Letters(t))
 			require.Equal(t, []handler.Outcome{handler.Duplicate}, processAll(t, b.Inbox(t, effect, inbox.Config{}), message("a")), "after the switch")
@@ -79,7 +80,7 @@ func TestShadow_RedeliveryAfterTheMode(t *testing.T) {
 		"Mismatch":   {earlier: message("a0"), msg: &handler.Message{ID: "a0", Payload: []byte("changed")}},
 		"UnusableID": {earlier: message("a0"), msg: blank},
 	}
-	for way, accept := range waysToAccept() {
+	for way, accept := range inboxkit.WaysToAccept() {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 
@@ -94,20 +95,20 @@ func TestShadow_RedeliveryAfterTheMode(t *testing.T) {
 				}
 				shadow := b.InboxOn(t, b.Pool, name, count, inbox.Config{Shadow: true, MaxBatch: 10})
 				requireOutcome(t, shadow, tt.earlier, handler.Processed)
-				b.pass(t, 13)
+				b.PassDays(t, 13)
 
 				for range 2 {
-					require.Contains(t, []handler.Outcome{handler.Processed, handler.Stored}, accept(t, b, shadow, tt.msg), name)
+					require.Contains(t, []handler.Outcome{handler.Processed, handler.Stored}, accept(t, b.Bundle, shadow, tt.msg), name)
 				}
 				stop := works(t, shadow)
-				require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+				require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 				stop()
 				require.GreaterOrEqual(t, runs.Load(), int64(2), "%s: shadow mode skips nothing", name)
 				require.EqualValues(t, 2, shadow.Stats().ShadowDuplicates+shadow.Stats().ShadowRejected, "%s: once for each delivery", name)
-				b.pass(t, 2)
-				b.purgeRecords(t)
+				b.PassDays(t, 2)
+				b.PurgeRecords(t)
 
-				require.Equal(t, handler.Duplicate, accept(t, b, b.InboxOn(t, b.Pool, name, count, inbox.Config{}), asRedelivery(tt.msg)), name)
+				require.Equal(t, handler.Duplicate, accept(t, b.Bundle, b.InboxOn(t, b.Pool, name, count, inbox.Config{}), asRedelivery(tt.msg)), name)
 			}
 			require.Empty(t, b.Letters(t))
 		})

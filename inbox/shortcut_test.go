@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
 // expectingDuplicates makes the inbox read before each claim.
@@ -77,7 +78,7 @@ func TestShortcut_SameResults(t *testing.T) {
 		{name: "RepeatedHeader", first: messages{eventAt(1, "ce_", "7", "8")}, again: messages{eventAt(2, "ce_", "7", "9"), eventAt(1, "ce_", "7", "8")}, wantShortcuts: 1},
 		{name: "WithoutID", first: messages{message("")}, between: settleRecords, again: messages{asRedelivery(message(""))}},
 		{name: "Shadow", cfg: inbox.Config{Shadow: true}, first: messages{plain}, again: messages{plain, asRedelivery(plain), other}},
-		{name: "TooOld", first: messages{old("evt_1", 20*day)}, between: purge, again: messages{old("evt_1", 20*day), old("evt_2", 20*day)}, wantShortcuts: 1},
+		{name: "TooOld", first: messages{inboxkit.Old("evt_1", 20*day)}, between: purge, again: messages{inboxkit.Old("evt_1", 20*day), inboxkit.Old("evt_2", 20*day)}, wantShortcuts: 1},
 		{name: "Stored", cfg: inbox.Config{Retry: retries}, h: returning(handler.RetryAfter(time.Hour, errors.New("no stock"))), first: messages{plain}, again: messages{plain}},
 		{name: "Dead", h: refuse, first: messages{plain}, again: messages{plain}},
 		{name: "Scheduled", first: messages{message("evt_0")}, between: setTimer, again: messages{{ID: "evt_1", Payload: []byte("evt_1")}}},
@@ -205,7 +206,7 @@ func TestShortcut_PgBouncer(t *testing.T) {
 			t.Parallel()
 
 			b, msgs := setup(t), distinctKeys(30)
-			pool := through(t, b.pgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
+			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&default_query_exec_mode="+mode)
 			in := expectingDuplicates(b.InboxOn(t, pool, "shipping", effect, inbox.Config{}))
 			processAll(t, in, msgs[:20]...)
 
@@ -221,8 +222,8 @@ func TestShortcut_PgBouncer(t *testing.T) {
 type backlogBundle struct {
 	*testBundle
 	in      *inbox.Inbox
-	source  *scripted
-	run     *started
+	source  *inboxkit.Scripted
+	run     *inboxkit.Started
 	reads   *recordReads
 	release func()
 }
@@ -238,25 +239,25 @@ func setupBacklog(t *testing.T, handled ...*handler.Message) *backlogBundle {
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	h := &blocking{release: make(chan struct{})}
-	b.in, b.release = expectingDuplicates(b.pausable(t, pool, h.handle, inbox.Config{})), func() { close(h.release) }
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	b.in, b.release = expectingDuplicates(b.Pausable(t, pool, h.Handle, inbox.Config{})), func() { close(h.Release) }
 	b.run = start(t, b.in, b.source)
-	t.Cleanup(func() { require.NoError(t, b.run.wait(t)) })
+	t.Cleanup(func() { require.NoError(t, b.run.Wait(t)) })
 	b.deliver(t, keyed("blocks", "k"))
-	testkit.Await(t, "the handler", func() bool { return h.running.Load() == 1 })
+	testkit.Await(t, "the handler", func() bool { return h.Running.Load() == 1 })
 	return b
 }
 
 func (b *backlogBundle) deliver(t *testing.T, msgs ...*handler.Message) {
 	t.Helper()
 	for _, msg := range msgs {
-		require.NoError(t, b.run.sink.Deliver(t.Context(), b.source.delivery(msg, nil)))
+		require.NoError(t, b.run.Sink.Deliver(t.Context(), b.source.Delivery(msg, nil)))
 	}
 }
 
 func (b *backlogBundle) awaitSettled(t *testing.T, id string) {
 	t.Helper()
-	testkit.Await(t, "the acknowledgement of "+id, func() bool { return b.source.answer(id) == "settled" })
+	testkit.Await(t, "the acknowledgement of "+id, func() bool { return b.source.Answer(id) == "settled" })
 }
 
 // recordReads is a tracer that counts the shared reads.
@@ -317,15 +318,15 @@ func TestShortcut_Pause(t *testing.T) {
 	b.deliver(t, waits, reads)
 	b.awaitSettled(t, "evt_2")
 
-	b.pause(t)
-	awaitPausedBy(t, b.in, "operator")
+	b.Pause(t)
+	inboxkit.AwaitPausedBy(t, b.in, "operator")
 	b.release()
 
-	awaitHeld(t, b.in, 1)
+	inboxkit.AwaitHeld(t, b.in, 1)
 	_, err := b.in.Process(t.Context(), reads)
 	require.ErrorIs(t, err, inbox.ErrOutage)
 	require.Equal(t, 1, shortcuts(b.in))
-	b.resume(t)
+	b.Resume(t)
 	b.awaitSettled(t, "evt_1")
 	require.Equal(t, 2, shortcuts(b.in))
 }
@@ -363,12 +364,12 @@ func TestShortcut_WrongServer(t *testing.T) {
 	})
 	t.Run("Unchecked", func(t *testing.T) {
 		in := expectingDuplicates(b.Inbox(t, effect, inbox.Config{}))
-		source := checkedElsewhere{msgs: []*handler.Message{message("evt_1")}, results: make(chan error, 1)}
+		source := inboxkit.CheckedElsewhere{Msgs: []*handler.Message{message("evt_1")}, Results: make(chan error, 1)}
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- in.Run(ctx, source) }()
 
-		<-source.results
+		<-source.Results
 
 		stop()
 		require.NoError(t, <-ended)
@@ -381,9 +382,9 @@ func TestShortcut_NoticesLostCommits(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	w := b.watch(t, "shipping", inbox.Config{})
+	w := b.Watch(t, "shipping", inbox.Config{})
 	expectingDuplicates(w.Inbox)
-	w.process(t, message("kept"), message("lost"))
+	w.ProcessEach(t, message("kept"), message("lost"))
 	b.Exec(t, `CREATE TABLE backup AS SELECT * FROM processed_messages WHERE message_text = 'kept';
 		TRUNCATE processed_messages; INSERT INTO processed_messages SELECT * FROM backup`)
 

@@ -36,7 +36,7 @@ func setupStandby(t *testing.T, params string) *standbyBundle {
 	pair := pgserver.StartPair(t, pgserver.PairConfig{Asynchronous: true})
 	db := &pgtest.DB{Schema: schema.Default, URL: pair.URL() + "&search_path=" + schema.Default + params}
 	db.Pool = db.NewPool(t, 10)
-	b := &standbyBundle{testBundle: &testBundle{&inboxkit.Bundle{DB: db}}, pair: pair}
+	b := &standbyBundle{testBundle: &testBundle{&inboxkit.Bundle{Adjust: withoutTimers, DB: db}}, pair: pair}
 	_, err := schema.Up(t.Context(), b.Pool, b.Schema, 0)
 	require.NoError(t, err)
 	b.Exec(t, `CREATE TABLE effects (message_id text)`)
@@ -215,7 +215,7 @@ func (b *standbyBundle) testCancelledCommit(t *testing.T) {
 		{name: "StoreAll", h: effect, accept: viaStoreAll, msg: plain},
 		{name: "DeadLetter", h: refuse, accept: viaProcess, msg: plain},
 		{name: "WithoutID", h: effect, accept: viaStore, msg: message("")},
-		{name: "TooOld", h: effect, accept: viaProcess, msg: old("evt_1", 20*day)},
+		{name: "TooOld", h: effect, accept: viaProcess, msg: inboxkit.Old("evt_1", 20*day)},
 	}
 	b.purged(t, "14 days")
 	for _, tt := range tests {
@@ -259,20 +259,20 @@ func (b *standbyBundle) testSource(t *testing.T) {
 				requireOutcome(t, in, message("evt_1"), handler.Processed)
 			}
 			r := start(t, in, source)
-			t.Cleanup(func() { require.NoError(t, <-r.done) })
-			t.Cleanup(r.stop)
+			t.Cleanup(func() { require.NoError(t, <-r.Done) })
+			t.Cleanup(r.Stop)
 			giveUp := b.requireStandby(t)
-			d := source.delivery(message("evt_1"), nil)
+			d := source.Delivery(message("evt_1"), nil)
 			d.NearLimit = tt.nearLimit
 			delivered := make(chan error, 1)
 
-			go func() { delivered <- r.sink.Deliver(t.Context(), d) }()
-			b.cancelWaits(t, func() bool { return in.Stats().Paused || source.answer("evt_1") != "" })
+			go func() { delivered <- r.Sink.Deliver(t.Context(), d) }()
+			b.cancelWaits(t, func() bool { return in.Stats().Paused || source.Answer("evt_1") != "" })
 
 			require.NoError(t, <-delivered)
-			require.Empty(t, source.answer("evt_1"))
+			require.Empty(t, source.Answer("evt_1"))
 			giveUp()
-			require.Eventually(t, func() bool { return source.answer("evt_1") == "settled" && b.Effects(t, "evt_1") == 1 }, deadline, tick)
+			require.Eventually(t, func() bool { return source.Answer("evt_1") == "settled" && b.Effects(t, "evt_1") == 1 }, deadline, tick)
 			if tt.recorded {
 				require.Zero(t, in.Stats().FailedAttempts)
 			}
@@ -432,15 +432,15 @@ func TestFailover_CancelledCommit(t *testing.T) {
 	b := setupStandby(t, "")
 	in, source := b.freshInbox(t, effect, inbox.Config{}), newScripted()
 	r := start(t, in, source)
-	t.Cleanup(func() { require.NoError(t, <-r.done) })
-	t.Cleanup(r.stop)
+	t.Cleanup(func() { require.NoError(t, <-r.Done) })
+	t.Cleanup(r.Stop)
 	b.pair.SetSynchronous(t, true)
-	require.NoError(t, r.sink.Deliver(t.Context(), source.delivery(message("evt_1"), nil)))
+	require.NoError(t, r.Sink.Deliver(t.Context(), source.Delivery(message("evt_1"), nil)))
 
-	b.cancelWaits(t, func() bool { return in.Stats().Paused || source.answer("evt_1") != "" })
+	b.cancelWaits(t, func() bool { return in.Stats().Paused || source.Answer("evt_1") != "" })
 	b.pair.Failover(t)
 
-	require.Eventually(t, func() bool { return source.answer("evt_1") == "settled" }, deadline, tick)
+	require.Eventually(t, func() bool { return source.Answer("evt_1") == "settled" }, deadline, tick)
 	effects := pgserver.Query[int](t, b.pair.Primary, `SELECT count(*) FROM semel.effects`)
 	require.Equal(t, 1, effects, "the acknowledged message has one effect on the new primary")
 }
@@ -521,17 +521,17 @@ func TestFailover_ReleaseFails(t *testing.T) {
 		END $$;
 		CREATE TRIGGER fail_once BEFORE UPDATE ON inbox_messages FOR EACH ROW
 			WHEN (OLD.lease_owner IS NOT NULL AND NEW.lease_owner IS NULL) EXECUTE FUNCTION fail_once()`)
-	h := &blocking{release: make(chan struct{})}
-	in := b.freshInbox(t, h.handle, inbox.Config{Lease: time.Hour, MaxBatch: 1})
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
+	in := b.freshInbox(t, h.Handle, inbox.Config{Lease: time.Hour, MaxBatch: 1})
 	_, err := in.Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	runWith(t, in)
-	require.Eventually(t, func() bool { return h.running.Load() > 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return h.Running.Load() > 0 }, deadline, tick)
 	b.pair.StartStandby(t)
 	b.pair.AwaitReplay(t)
 
 	b.pair.Failover(t)
-	close(h.release)
+	close(h.Release)
 
 	b.pair.Primary.Await(t, `SELECT count(*) = 1 FROM semel.effects`)
 	require.Greater(t, pgserver.Query[int](t, b.pair.Primary, `SELECT last_value FROM semel.releases`), 1, "a release has failed")

@@ -46,7 +46,7 @@ func TestStore(t *testing.T) {
 	require.Equal(t, handler.Dead, outcome)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	outcome, err = in.Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	require.Equal(t, handler.Duplicate, outcome)
@@ -114,7 +114,7 @@ func TestStoreAll(t *testing.T) {
 	}, outcomes)
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at IS NOT NULL`))
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, []string{"a1", "a2", "a3", "a5"}, slices.DeleteFunc(h.seen(t), func(id string) bool { return id == "b1" }))
 	require.Len(t, h.seen(t), 5)
 }
@@ -136,7 +136,7 @@ func TestStoreTx(t *testing.T) {
 		require.ErrorIs(t, err, result)
 	}
 	store(message("evt_1"), handler.Stored, errCaller)
-	require.Zero(t, b.inboxRows(t), "it was rolled back with the caller's transaction")
+	require.Zero(t, b.InboxRows(t), "it was rolled back with the caller's transaction")
 	store(message("evt_1"), handler.Stored, nil)
 	store(message("evt_1"), handler.Duplicate, nil)
 	other := message("evt_1")
@@ -144,7 +144,7 @@ func TestStoreTx(t *testing.T) {
 	store(other, handler.Mismatch, nil)
 	store(message(""), handler.Dead, nil)
 	store(asRedelivery(message("")), handler.Duplicate, nil)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 	require.Len(t, b.Letters(t), 2)
 }
 
@@ -313,7 +313,7 @@ func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 			require.Equal(t, handler.Duplicate, outcome)
 
 			release()
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, 1, b.Effects(t, "evt_1"))
 		})
 	}
@@ -344,20 +344,6 @@ func TestStore_WaitingCopiesShareAConnection(t *testing.T) {
 	require.Equal(t, map[handler.Outcome]int{handler.Stored: 1, handler.Duplicate: 199}, counts())
 }
 
-// runs runs in.Run until the test ends, or stop is called.
-func runs(t *testing.T, in *inbox.Inbox, src handler.Source) (stop func()) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- in.Run(ctx, src) }()
-	stop = sync.OnceFunc(func() {
-		cancel()
-		require.NoError(t, <-done)
-	})
-	t.Cleanup(stop)
-	return stop
-}
-
 // When a key reaches MaxStoredPerKey, Store returns ErrFull and deliveries of
 // that key wait for room. Other keys continue. No message is lost or reordered.
 func TestRoom_MaxStoredPerKey(t *testing.T) {
@@ -385,7 +371,7 @@ func TestRoom_MaxStoredPerKey(t *testing.T) {
 		require.ErrorIs(t, err, inbox.ErrFull)
 		require.ErrorContains(t, err, "MaxStoredPerKey")
 	}
-	require.Equal(t, 3, b.inboxRows(t))
+	require.Equal(t, 3, b.InboxRows(t))
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_text = 'a4'`), "a4 is not settled")
 
 	q := memory.NewQueue("q")
@@ -395,12 +381,12 @@ func TestRoom_MaxStoredPerKey(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return len(h.seen(t)) == 2 }, deadline, tick)
 	require.Equal(t, []string{"b1", "b2"}, h.seen(t))
-	require.Equal(t, 3, b.inboxRows(t), "messages over the limit are not stored")
+	require.Equal(t, 3, b.InboxRows(t), "messages over the limit are not stored")
 
 	fixed.Store(true)
 	b.age(t, time.Hour)
 	want := []string{"b1", "b2", "a1", "a2", "a3", "a4", "a5", "a6"}
-	require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, want, h.seen(t))
 	require.NoError(t, q.Wait(t.Context()))
 	stop()
@@ -449,11 +435,11 @@ func TestRoom_MaxStored(t *testing.T) {
 			}
 			require.Eventually(t, func() bool { return in.Stats().FailedAttempts == tt.failing }, deadline, tick)
 			fixed.Store(true)
-			require.Never(t, func() bool { return in.Stats().FailedAttempts > tt.failing || b.inboxRows(t) > most }, 100*time.Millisecond, 10*time.Millisecond)
+			require.Never(t, func() bool { return in.Stats().FailedAttempts > tt.failing || b.InboxRows(t) > most }, 100*time.Millisecond, 10*time.Millisecond)
 
 			b.age(t, time.Hour)
 			require.NoError(t, q.Wait(t.Context()))
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			stop()
 			b.requireEffectsOnce(t, n+most)
 			require.Empty(t, b.Letters(t))

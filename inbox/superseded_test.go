@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -121,7 +122,7 @@ func TestEnd_LeavesTheInbox(t *testing.T) {
 
 			works(t, in)
 
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 && in.Stats().Processed+in.Stats().Superseded == 3 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && in.Stats().Processed+in.Stats().Superseded == 3 }, deadline, tick)
 			stats := in.Stats()
 			if ordering != inbox.PerKey { // PerKey may start with the last message
 				require.Equal(t, handler.Superseded, b.outcomeOf(t, "evt_1"))
@@ -180,13 +181,13 @@ func TestReplay_Superseded(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
-	in := b.Inbox(t, b.guarded(r.handle, dedup.GuardConfig{}), inbox.Config{})
+	var r inboxkit.Refusing
+	in := b.Inbox(t, b.guarded(r.Handle, dedup.GuardConfig{}), inbox.Config{})
 	for i := range 4 {
 		_, err := in.Process(t.Context(), version(fmt.Sprint("old_", i), fmt.Sprint(i), 1))
 		require.NoError(t, err)
 	}
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	for i := range 3 {
 		_, err := in.Process(t.Context(), version(fmt.Sprint("new_", i), fmt.Sprint(i), 2))
 		require.NoError(t, err)
@@ -213,7 +214,7 @@ func TestReplay_Superseded(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, done.Begun, 4)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	var outcomes []handler.Outcome
 	for _, l := range b.Letters(t) {
 		require.Equal(t, dlq.Resolved, l.State)
@@ -285,7 +286,7 @@ func TestVersionGuard_HeldUntilGapCloses(t *testing.T) {
 	outcome, err := in.Process(t.Context(), version("evt_1", "1", 1))
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Zero(t, in.Stats().Superseded)
 }

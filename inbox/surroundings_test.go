@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -42,7 +43,7 @@ func TestStart_ConsumersRowIsLocked(t *testing.T) {
 			require.NoError(t, err)
 			in := b.Inbox(t, effect, inbox.Config{Workers: 3, StatementTimeout: time.Second, Logger: log.Logger(slog.LevelWarn)})
 			if tt.hasPreset {
-				_, err := webhook.NewHandler(in, webhook.Stripe(providerSecret), webhook.Config{})
+				_, err := webhook.NewHandler(in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 				require.NoError(t, err)
 			}
 

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -360,11 +361,11 @@ func TestTimers_NeverWaitForTheHandler(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	h := &blocking{release: make(chan struct{})}
+	h := &inboxkit.Blocking{Release: make(chan struct{})}
 	require.NoError(t, b.setTimer(t, inbox.Timer{ID: "a"}))
-	works(t, b.Inbox(t, h.handle, inbox.Config{}))
-	defer close(h.release)
-	testkit.Await(t, "the handler", func() bool { return h.running.Load() > 0 })
+	works(t, b.Inbox(t, h.Handle, inbox.Config{}))
+	defer close(h.Release)
+	testkit.Await(t, "the handler", func() bool { return h.Running.Load() > 0 })
 	tx := b.begin(t)
 	_, err := tx.Exec(t.Context(), `SET LOCAL lock_timeout = 1`)
 	require.NoError(t, err)

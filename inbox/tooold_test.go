@@ -16,17 +16,9 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/memory"
 )
-
-const day = 24 * time.Hour
-
-// old returns a message whose broker timestamp has the given age.
-func old(id string, age time.Duration) *handler.Message {
-	msg := message(id)
-	msg.Origin.Time = time.Now().Add(-age)
-	return msg
-}
 
 // purged marks the consumer's records older than age as purged.
 func (b *testBundle) purged(t *testing.T, age string) {
@@ -47,17 +39,17 @@ func TestTooOld(t *testing.T) {
 		cfg    inbox.Config
 		want   handler.Outcome
 	}{
-		{name: "BeforeThePurge", msg: old("evt_1", 20*day), purged: "14 days", want: handler.Dead},
-		{name: "Before", msg: old("evt_1", 2*day+time.Minute), purged: "2 days", want: handler.Dead},
-		{name: "After", msg: old("evt_1", 2*day-time.Hour), purged: "2 days", want: handler.Processed},
-		{name: "AfterThePurge", msg: old("evt_1", 13*day), purged: "14 days", want: handler.Processed},
-		{name: "NothingWasPurged", msg: old("evt_1", 1000*day), want: handler.Processed},
-		{name: "Young", msg: old("evt_1", time.Hour), purged: "14 days", want: handler.Processed},
+		{name: "BeforeThePurge", msg: inboxkit.Old("evt_1", 20*day), purged: "14 days", want: handler.Dead},
+		{name: "Before", msg: inboxkit.Old("evt_1", 2*day+time.Minute), purged: "2 days", want: handler.Dead},
+		{name: "After", msg: inboxkit.Old("evt_1", 2*day-time.Hour), purged: "2 days", want: handler.Processed},
+		{name: "AfterThePurge", msg: inboxkit.Old("evt_1", 13*day), purged: "14 days", want: handler.Processed},
+		{name: "NothingWasPurged", msg: inboxkit.Old("evt_1", 1000*day), want: handler.Processed},
+		{name: "Young", msg: inboxkit.Old("evt_1", time.Hour), purged: "14 days", want: handler.Processed},
 		{name: "NoTime", msg: message("evt_1"), purged: "14 days", want: handler.Processed},
-		{name: "TooOldRun", msg: old("evt_1", 20*day), purged: "14 days", cfg: inbox.Config{TooOld: inbox.TooOldRun}, want: handler.Processed},
-		{name: "StillRecorded", msg: old("known", 20*day), purged: "14 days", want: handler.Duplicate},
+		{name: "TooOldRun", msg: inboxkit.Old("evt_1", 20*day), purged: "14 days", cfg: inbox.Config{TooOld: inbox.TooOldRun}, want: handler.Processed},
+		{name: "StillRecorded", msg: inboxkit.Old("known", 20*day), purged: "14 days", want: handler.Duplicate},
 		{name: "RecordedWithOtherPayload", msg: &handler.Message{ID: "known", Origin: handler.Origin{Time: time.Now().Add(-20 * day)}}, purged: "14 days", want: handler.Mismatch},
-		{name: "NoUsableID", msg: old("", 20*day), purged: "14 days", want: handler.Dead},
+		{name: "NoUsableID", msg: inboxkit.Old("", 20*day), purged: "14 days", want: handler.Dead},
 	}
 	for _, tt := range tests {
 		for _, prepared := range []bool{false, true} {
@@ -134,7 +126,7 @@ func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 
 			b := setup(t)
 			in := b.InboxOn(t, b.Pool, "shipping", effect, inbox.Config{TxOptions: pgx.TxOptions{IsoLevel: level}, LockTimeout: deadline})
-			msg := old("evt_1", 20*day)
+			msg := inboxkit.Old("evt_1", 20*day)
 			_, err := in.Process(t.Context(), msg)
 			require.NoError(t, err)
 			b.Exec(t, `UPDATE processed_messages SET processed_at = processed_at - interval '19 days'`)
@@ -176,14 +168,14 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	b.purged(t, "14 days")
 	log := &testkit.Log{}
 	in := b.Inbox(t, effect, inbox.Config{Workers: 4, Logger: slog.New(slog.NewTextHandler(log, nil))})
-	src := &pausing{scripted: newScripted()}
-	r := startSource(t, in, src, src.scripted)
+	src := &inboxkit.Pausing{Scripted: newScripted()}
+	r := inboxkit.StartSource(t, in, src, src.Scripted)
 	const all = 250
 	for n := range all {
-		require.NoError(t, r.sink.Deliver(t.Context(), src.delivery(old(fmt.Sprintf("evt_%d", n), 20*day), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Old(fmt.Sprintf("evt_%d", n), 20*day), nil)))
 	}
 
-	require.Eventually(t, src.paused.Load, deadline, tick)
+	require.Eventually(t, src.Paused.Load, deadline, tick)
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM dead_letters`) == 100 }, deadline, tick)
 	require.Eventually(t, func() bool { return log.Has("level=ERROR", "intake paused until restart", "TooOldRun") }, deadline, tick)
 	require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Paused)) == 1 }, deadline, tick)
@@ -191,13 +183,13 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	require.True(t, in.Stats().Paused)
 	require.Zero(t, in.Stats().Outages)
 
-	r.stop()
-	require.NoError(t, r.wait(t), "the drain does not wait for an operator")
-	require.False(t, src.paused.Load(), "the source may be run again")
+	r.Stop()
+	require.NoError(t, r.Wait(t), "the drain does not wait for an operator")
+	require.False(t, src.Paused.Load(), "the source may be run again")
 	require.False(t, in.Stats().Paused)
 	settled := 0
 	for n := range all {
-		switch answer := src.answer(fmt.Sprintf("evt_%d", n)); answer {
+		switch answer := src.Answer(fmt.Sprintf("evt_%d", n)); answer {
 		case "settled":
 			settled++
 		default:
@@ -214,11 +206,11 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	again := newScripted()
 	r = start(t, in, again)
 	for n := range all {
-		require.NoError(t, r.sink.Deliver(t.Context(), again.delivery(old(fmt.Sprintf("evt_%d", n), 20*day), nil)))
+		require.NoError(t, r.Sink.Deliver(t.Context(), again.Delivery(inboxkit.Old(fmt.Sprintf("evt_%d", n), 20*day), nil)))
 	}
 	require.Eventually(t, func() bool { return in.Stats().Processed == all-100 && in.Stats().Duplicates == 100 }, deadline, tick)
-	r.stop()
-	require.NoError(t, r.wait(t))
+	r.Stop()
+	require.NoError(t, r.Wait(t))
 }
 
 // A handled message resets the count of consecutive expired messages.
@@ -231,7 +223,7 @@ func TestTooOld_NotInARow(t *testing.T) {
 	queue := memory.NewQueue("payments")
 	var msgs []*handler.Message
 	for n := range 160 {
-		msgs = append(msgs, old(fmt.Sprintf("old_%d", n), 20*day))
+		msgs = append(msgs, inboxkit.Old(fmt.Sprintf("old_%d", n), 20*day))
 		if n%80 == 79 {
 			msgs = append(msgs, message(fmt.Sprintf("young_%d", n)))
 		}
@@ -261,12 +253,12 @@ func TestTooOld_ManyThroughProcess(t *testing.T) {
 	b.purged(t, "14 days")
 	in := b.Inbox(t, effect, inbox.Config{})
 	for n := range 100 {
-		outcome, err := in.Process(t.Context(), old(fmt.Sprintf("evt_%d", n), 20*day))
+		outcome, err := in.Process(t.Context(), inboxkit.Old(fmt.Sprintf("evt_%d", n), 20*day))
 		require.NoError(t, err)
 		require.Equal(t, handler.Dead, outcome)
 	}
 	for range 2 {
-		_, err := in.Process(t.Context(), old("evt_100", 20*day))
+		_, err := in.Process(t.Context(), inboxkit.Old("evt_100", 20*day))
 		require.ErrorIs(t, err, inbox.ErrTooOld)
 		require.ErrorContains(t, err, "after 100 in a row")
 	}
@@ -274,7 +266,7 @@ func TestTooOld_ManyThroughProcess(t *testing.T) {
 
 	_, err := in.Process(t.Context(), message("young"))
 	require.NoError(t, err)
-	outcome, err := in.Process(t.Context(), old("evt_100", 20*day))
+	outcome, err := in.Process(t.Context(), inboxkit.Old("evt_100", 20*day))
 	require.NoError(t, err)
 	require.Equal(t, handler.Dead, outcome)
 }
@@ -293,5 +285,5 @@ func TestTooOld_ImplausibleTime(t *testing.T) {
 		msg.Origin.Time = time.UnixMilli(millis)
 		requireProcessedAs(t, in, msg, handler.Processed)
 	}
-	requireProcessedAs(t, in, old("historic", 40*365*day), handler.Dead)
+	requireProcessedAs(t, in, inboxkit.Old("historic", 40*365*day), handler.Dead)
 }

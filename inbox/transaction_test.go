@@ -166,13 +166,6 @@ func (b *testBundle) onlyLetter(t *testing.T, want string) dlq.Letter {
 	return letters[0]
 }
 
-func requireOutcome(t *testing.T, in *inbox.Inbox, msg *handler.Message, want handler.Outcome) {
-	t.Helper()
-	outcome, err := in.Process(t.Context(), msg)
-	require.NoError(t, err)
-	require.Equal(t, want, outcome)
-}
-
 // A handler's script ended the transaction and began another one, and the
 // engine committed that one. A rollback fails the attempt, and a commit makes a
 // dead letter at once.
@@ -227,7 +220,7 @@ func TestSameTx_HandlerEndsTheTransaction(t *testing.T) {
 			outcome, err = b.Inbox(t, effect, cfg).Replay(t.Context(), letter.ID)
 			require.NoError(t, err)
 			require.Equal(t, handler.Processed, outcome)
-			require.Zero(t, b.inboxRows(t))
+			require.Zero(t, b.InboxRows(t))
 		})
 	}
 }
@@ -324,7 +317,7 @@ func TestConclude_HandlerChangesSettings(t *testing.T) {
 
 			require.Eventually(t, func() bool { return in.Stats().Processed == 3 }, deadline, tick)
 			require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
-			require.Zero(t, b.inboxRows(t))
+			require.Zero(t, b.InboxRows(t))
 			require.Zero(t, in.Stats().FailedAttempts)
 		})
 	}

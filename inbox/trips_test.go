@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -58,8 +59,8 @@ func TestTrips(t *testing.T) {
 			name: "DeadLetterWithRouteAndKey", h: refused, cfg: inbox.Config{DeadLetterRoute: route},
 			msg: &handler.Message{ID: "evt_1", Key: []byte("k")}, want: 2 + 5, // also locks the aggregate
 		},
-		{name: "Old", h: oneStatement, before: []*handler.Message{old("evt_1", 20*day)}, msg: old("evt_2", 20*day), want: 3},
-		{name: "OldWithPrepare", h: oneStatement, cfg: inbox.Config{Prepare: prepare}, before: []*handler.Message{old("evt_1", 20*day)}, msg: old("evt_2", 20*day), want: 4},
+		{name: "Old", h: oneStatement, before: []*handler.Message{inboxkit.Old("evt_1", 20*day)}, msg: inboxkit.Old("evt_2", 20*day), want: 3},
+		{name: "OldWithPrepare", h: oneStatement, cfg: inbox.Config{Prepare: prepare}, before: []*handler.Message{inboxkit.Old("evt_1", 20*day)}, msg: inboxkit.Old("evt_2", 20*day), want: 4},
 		{name: "NoUsableID", h: oneStatement, msg: message(""), want: 3},
 		{name: "NoUsableIDAgain", h: oneStatement, before: []*handler.Message{message("")}, msg: asRedelivery(message("")), want: 1 + 5}, // a redelivery reads its record first
 		{
@@ -104,7 +105,7 @@ func TestTrips_TooOld(t *testing.T) {
 	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{})
 	for _, want := range []handler.Outcome{handler.Dead, handler.Dead} { // the first prepares the statements
 		trips.Store(0)
-		outcome, err := in.Process(t.Context(), old(rand.Text(), 20*day))
+		outcome, err := in.Process(t.Context(), inboxkit.Old(rand.Text(), 20*day))
 		require.NoError(t, err)
 		require.Equal(t, want, outcome)
 	}
@@ -117,15 +118,15 @@ func TestTrips_Replay(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	var r refusing
+	var r inboxkit.Refusing
 	pool, trips := b.countingPool(t)
-	in := b.InboxOn(t, pool, "shipping", r.handle, inbox.Config{})
+	in := b.InboxOn(t, pool, "shipping", r.Handle, inbox.Config{})
 	for _, id := range []string{"evt_1", "evt_2"} {
 		_, err := in.Process(t.Context(), message(id))
 		require.NoError(t, err)
 	}
 	letters := b.Letters(t)
-	r.fixed.Store(true)
+	r.Fixed.Store(true)
 	_, err := in.Replay(t.Context(), letters[0].ID) // prepares the statements
 	require.NoError(t, err)
 
@@ -165,7 +166,7 @@ func TestTrips_Worker(t *testing.T) {
 				require.NoError(t, err)
 			}
 			stop := works(t, in)
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			stop()
 
 			trips := make([]int64, n)
@@ -330,7 +331,7 @@ func TestStatements_NoneAboutTheJournal(t *testing.T) {
 			}
 			_, err = in.Process(t.Context(), message("failing"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 && b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 && b.InboxRows(t) == 0 }, deadline, tick)
 			stop()
 			require.Equal(t, 20, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Greater(t, sent.all.Load(), int64(60))

@@ -59,6 +59,6 @@ func TestWork_AtRestOnlyGlances(t *testing.T) {
 	_, err = b.InboxOn(t, b.Pool, "shipping", effect, inbox.Config{}).Store(t.Context(), &handler.Message{ID: "of another process"})
 	require.NoError(t, err)
 	stored := counter.glances.Load()
-	testkit.Await(t, "the message", func() bool { return b.inboxRows(t) == 0 })
+	testkit.Await(t, "the message", func() bool { return b.InboxRows(t) == 0 })
 	require.Less(t, counter.glances.Load()-stored, int32(20), "a glance found it, and not the end of the rest")
 }

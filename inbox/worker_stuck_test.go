@@ -64,7 +64,7 @@ func TestOrdering_RollingDeploy(t *testing.T) {
 				stopPerKey()
 			}
 
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 			require.Equal(t, tt.want, s.seen(t))
 		})
 	}
@@ -89,7 +89,7 @@ func TestWork_FindsStuckKeysAmongMany(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 3000 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 3000 }, deadline, tick)
 	require.ElementsMatch(t, []string{"first", "last"}, s.seen(t))
 }
 
@@ -110,7 +110,7 @@ func TestOrdering_ChangedToPerKeyKeepsTheStoredOrder(t *testing.T) {
 
 	works(t, perKey)
 
-	require.Eventually(t, func() bool { return b.inboxRows(t) == 0 }, deadline, tick)
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	require.Equal(t, []string{"m1", "m2", "m3", "m4"}, s.seen(t))
 }
 

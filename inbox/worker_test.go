@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -35,10 +36,10 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 				t.Parallel()
 
 				b := setup(t)
-				slow := &blocking{release: make(chan struct{})}
+				slow := &inboxkit.Blocking{Release: make(chan struct{})}
 				frozen := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 					if msg.ID == "slow" {
-						return slow.handle(ctx, tx, msg)
+						return slow.Handle(ctx, tx, msg)
 					}
 					return effect(ctx, tx, msg)
 				}, inbox.Config{Ordering: ordering, Workers: 1, WorkAhead: 2})
@@ -48,7 +49,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 				}
 				works(t, frozen)
 				require.Eventually(t, func() bool {
-					return slow.running.Load() == 1 && b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL`) == 0
+					return slow.Running.Load() == 1 && b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL`) == 0
 				}, deadline, tick)
 
 				// The lease expires, and another worker's handler rejects the message.
@@ -62,7 +63,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 				if replayed {
 					require.NoError(t, store.Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 				}
-				close(slow.release)
+				close(slow.Release)
 				if replayed {
 					require.Eventually(t, func() bool { return b.Letters(t)[0].State == dlq.Resolved }, deadline, tick)
 					require.Equal(t, 1, b.Effects(t, "evt_1"))
@@ -82,11 +83,11 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	slow := &blocking{release: make(chan struct{})}
+	slow := &inboxkit.Blocking{Release: make(chan struct{})}
 	var runs atomic.Int64
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if msg.ID != "failing" {
-			return slow.handle(ctx, tx, msg)
+			return slow.Handle(ctx, tx, msg)
 		}
 		runs.Add(1)
 		return errors.New("not yet")
@@ -111,7 +112,7 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = now() WHERE message_text = 'failing'`)
 	awaitLease()
 	store("last")
-	close(slow.release)
+	close(slow.Release)
 
 	require.Eventually(t, func() bool { return b.Effects(t, "last") == 1 }, deadline, tick)
 	require.EqualValues(t, 1, runs.Load())
@@ -269,7 +270,7 @@ func TestWork_ClockSkew(t *testing.T) {
 			_, err = in.Process(t.Context(), message("twice"))
 			require.NoError(t, err)
 
-			require.Eventually(t, func() bool { return b.inboxRows(t) == 1 }, deadline, tick, "only the delayed message remains")
+			require.Eventually(t, func() bool { return b.InboxRows(t) == 1 }, deadline, tick, "only the delayed message remains")
 			require.Equal(t, n+1, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Zero(t, b.Effects(t, "later"))
 			var until, failing time.Duration // by the database's clock
@@ -296,7 +297,7 @@ func (b *testBundle) runDelayedNow(t *testing.T) bool {
 		_, err := store.RunNow(t.Context(), b.Pool, r.Consumer, r.Message.ID)
 		require.NoError(t, err)
 	}
-	return b.inboxRows(t) == 0
+	return b.InboxRows(t) == 0
 }
 
 // In a rolling deploy, the old program has no handler for a new type. It
@@ -389,7 +390,7 @@ func TestWork_TypeWithoutHandler(t *testing.T) {
 	works(t, in)
 	require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
 	require.Equal(t, dlq.UnknownType, b.Letters(t)[0].Reason)
-	require.Zero(t, b.inboxRows(t))
+	require.Zero(t, b.InboxRows(t))
 }
 
 // Two consumers share the table. Neither takes the other's messages, and a

@@ -53,6 +53,14 @@ type Inbox struct {
 	// tests that count statements. Call it before the inbox is used.
 	ReadPauseEvery func(time.Duration)
 
+	// PurgeEvery sets how often the inbox purges, and how often it checks whether a purge is due.
+	// It is for tests. Call it before the inbox is used.
+	PurgeEvery func(every, check time.Duration)
+
+	// Purge runs only the loop of purges, and PurgeOnce one purge, due or not. They are for tests.
+	Purge     func(context.Context)
+	PurgeOnce func(ctx context.Context, progress func(int64, float64)) (int64, error)
+
 	// ExpectDuplicates makes the inbox read before it claims, as if all recent messages were
 	// duplicates. It is for tests. Call it before the inbox is used.
 	ExpectDuplicates func()

@@ -24,13 +24,18 @@ func (k *Keeper) Purge(ctx context.Context) {
 		return
 	}
 	purgeloop.Loop{
-		Rhythm: k.Rhythm,
+		Rhythm: k.rhythm,
 		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {
 			return k.cfg.Records.TakePurgeTurn(ctx, k.cfg.Pool, k.cfg.Consumer, every)
 		},
 		Purge:  k.PurgeOnce,
 		Logger: k.cfg.Logger,
 	}.Run(ctx)
+}
+
+// PurgeEvery lets a test set the periods of [Keeper.Purge]. Call it before the first use.
+func (k *Keeper) PurgeEvery(every, check time.Duration) {
+	k.rhythm = purgeloop.Rhythm{Every: every, Look: check}
 }
 
 // PurgeOnce returns the number of rows that it has changed, even with an error.
@@ -100,7 +105,7 @@ func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 // The request holds the cutoff of this moment. So a scan deletes only records that this process
 // would have deleted. The recorded settings would not be safe: any process that starts overwrites them.
 func (k *Keeper) requestPurge(ctx context.Context, retention time.Duration) (requested bool, err error) {
-	tag, err := k.cfg.Pool.Exec(ctx, k.sql("request_purge"), dedup.ConsumerID(k.cfg.Consumer), retention, k.Rhythm.Every)
+	tag, err := k.cfg.Pool.Exec(ctx, k.sql("request_purge"), dedup.ConsumerID(k.cfg.Consumer), retention, k.rhythm.Every)
 	if err != nil && !purgesAlone(err) {
 		return false, fmt.Errorf("request a purge: %w", err)
 	}

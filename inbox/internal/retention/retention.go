@@ -67,11 +67,9 @@ type Config struct {
 
 // Keeper holds the retention of one consumer, and purges by it. It is safe for concurrent use.
 type Keeper struct {
-	// Rhythm is that of the purge. A test may change it before the first use.
-	Rhythm purgeloop.Rhythm
-
-	cfg Config
-	sql sqlfiles.Set
+	cfg    Config
+	sql    sqlfiles.Set
+	rhythm purgeloop.Rhythm
 
 	// longest is the longest time that a webhook handler of this process has asked for.
 	longest atomic.Int64
@@ -87,7 +85,7 @@ type Keeper struct {
 
 // New returns a keeper. It does no I/O.
 func New(cfg Config) *Keeper {
-	return &Keeper{Rhythm: purgeloop.Usual(), cfg: cfg, sql: sqlfiles.Load(queries, cfg.Schema)}
+	return &Keeper{rhythm: purgeloop.Usual(), cfg: cfg, sql: sqlfiles.Load(queries, cfg.Schema)}
 }
 
 // Ask raises the time that this process needs.

@@ -1,5 +1,5 @@
-// Package inboxkit has the database, handler and messages that the tests of package inbox
-// share with its model test.
+// Package inboxkit has the database, handlers, sources and messages that the tests of package inbox
+// share with those of its parts, and with its model test.
 package inboxkit
 
 import (
@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -28,6 +29,9 @@ import (
 type Bundle struct {
 	*pgtest.DB
 	Events *Recorder
+
+	// Adjust, if set, is called with each new inbox.
+	Adjust func(*inbox.Inbox)
 }
 
 // Setup returns a bundle in a schema of its own, which ends with the test.
@@ -38,6 +42,24 @@ func Setup(t *testing.T) *Bundle {
 	b.Exec(t, `CREATE TABLE balances (id int PRIMARY KEY, amount bigint NOT NULL)`)
 	b.Exec(t, `INSERT INTO balances VALUES (1, 0)`)
 	return b
+}
+
+// SetupQuiet is [Setup] with [Quiet] inboxes.
+func SetupQuiet(t *testing.T) *Bundle {
+	t.Helper()
+	b := Setup(t)
+	b.Adjust = Quiet
+	return b
+}
+
+// Century is a time that no test reaches.
+const Century = 100 * 365 * Day
+
+// Quiet postpones the first purge and the next read of the operator's pause. Now and
+// then they would fall into a test that counts statements or keeps old records.
+func Quiet(in *inbox.Inbox) {
+	control.Of(in).PurgeEvery(Century, Century)
+	control.Of(in).ReadPauseEvery(Century)
 }
 
 // Inbox returns an inbox whose unset Config fields default to short delays.
@@ -67,6 +89,9 @@ func (b *Bundle) InboxOn(t *testing.T, pool *pgxpool.Pool, consumer string, h ha
 	}
 	in, err := inbox.New(pool, consumer, h, cfg)
 	require.NoError(t, err)
+	if b.Adjust != nil {
+		b.Adjust(in)
+	}
 	return in
 }
 
