@@ -260,3 +260,9 @@ func TestRun_ReturnsInOrder(t *testing.T) {
 		})
 	}
 }
+
+func TestRun_NoSource(t *testing.T) {
+	t.Parallel()
+
+	require.ErrorContains(t, setup(t).Inbox(t, effect, inbox.Config{}).Run(t.Context(), nil), "source is nil")
+}

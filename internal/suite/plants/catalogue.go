@@ -140,10 +140,10 @@ func catalogue() []plant {
 			unit("./inbox", "TestShadow_RedeliveryAfterTheMode"),
 		}},
 		{"purge-forgets-mismatch", []proof{ // a reused id expires before the replay of its mismatch
-			unit("./inbox", "TestPurge_AfterADecisionOnAMismatch"),
+			unit("./inbox/internal/retention", "TestPurge_AfterADecisionOnAMismatch"),
 		}},
 		{"missing-pause-resumes", []proof{ // a restore to before a pause counts as a resume
-			unit("./inbox", "TestPause_SurvivesARestore"),
+			unit("./inbox/internal/pause", "TestPause_SurvivesARestore"),
 			unit("./internal/suite/inboxmodel", "TestMixed_Restore/BeforeAPause"),
 		}},
 		{"blind-while-paused", []proof{ // a paused consumer does not look for lost commits

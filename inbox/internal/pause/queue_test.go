@@ -1,4 +1,4 @@
-package inbox_test
+package pause_test
 
 import (
 	"context"
@@ -41,7 +41,7 @@ func (*pauseDeadlines) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryE
 func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	var deadlines pauseDeadlines
 	config := b.Pool.Config()
 	config.ConnConfig.Tracer = &deadlines

@@ -1,4 +1,4 @@
-package inbox_test
+package losses_test
 
 import (
 	"context"
@@ -94,9 +94,9 @@ func TestLossWatch_TableReplaced(t *testing.T) {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			w := b.Watch(t, "shipping", inbox.Config{MaxBatch: 10})
-			accept := func() { inboxkit.WaysToAccept()[way](t, b.Bundle, w.Inbox, inboxkit.Fresh()) }
+			accept := func() { inboxkit.WaysToAccept()[way](t, b, w.Inbox, inboxkit.Fresh()) }
 			accept()
 			b.Exec(t, `CREATE TABLE dump AS TABLE processed_messages`)
 			b.Exec(t, `VACUUM FULL processed_messages`)

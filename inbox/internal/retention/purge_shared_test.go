@@ -1,4 +1,4 @@
-package inbox_test
+package retention_test
 
 import (
 	"testing"
@@ -16,7 +16,7 @@ import (
 
 // purger starts a consumer that has had a turn to purge, with records of 3, 10 and 30 days.
 // It returns the consumer's next turn, which returns the number of deleted rows.
-func (b *testBundle) purger(t *testing.T, consumer string, retention time.Duration) (turn func() int64) {
+func purger(t *testing.T, b *inboxkit.Bundle, consumer string, retention time.Duration) (turn func() int64) {
 	t.Helper()
 	in := b.InboxOn(t, b.Pool, consumer, inboxkit.Effect, inbox.Config{Retention: retention})
 	require.NoError(t, in.Ready(t.Context()))
@@ -32,7 +32,7 @@ func (b *testBundle) purger(t *testing.T, consumer string, retention time.Durati
 }
 
 // purgeStates returns the number of each consumer's records, and the age of its watermark in days.
-func (b *testBundle) purgeStates(t *testing.T) []string {
+func purgeStates(t *testing.T, b *inboxkit.Bundle) []string {
 	t.Helper()
 	rows, err := b.Pool.Query(t.Context(), `
 		SELECT concat_ws(' ', name, (SELECT count(*) FROM processed_messages WHERE consumer_id = c.id), round(extract(epoch FROM now() - purged_before) / 86400))
@@ -48,10 +48,10 @@ func (b *testBundle) purgeStates(t *testing.T) []string {
 func TestPurge_OneScanServesAll(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	turns := make(map[string]func() int64)
 	for consumer, days := range map[string]time.Duration{"scans": 7, "short": 2, "long": 20, "paused": 2, "gap": 2, "stopped": 2, "older": 7} {
-		turns[consumer] = b.purger(t, consumer, days*inboxkit.Day)
+		turns[consumer] = purger(t, b, consumer, days*inboxkit.Day)
 	}
 	b.Exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state, updated_at)
 		SELECT id, message_id('no record'), 'pay', name, 2, now() - interval '10 days' FROM consumers WHERE name IN ('short', 'long')`)
@@ -71,7 +71,7 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 
 	require.EqualValues(t, 6+1, turns["scans"](), "records and a call")
 
-	require.Equal(t, []string{"gap 3", "long 2 30", "older 0 3", "paused 3", "scans 1 10", "short 0 3", "stopped 3"}, b.purgeStates(t))
+	require.Equal(t, []string{"gap 3", "long 2 30", "older 0 3", "paused 3", "scans 1 10", "short 0 3", "stopped 3"}, purgeStates(t, b))
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE consumer_id = consumer_id('long')`))
 	b.InsertRecords(t, "short", "late", 1, "3 days")
 	require.Zero(t, turns["short"](), "a consumer that was served does not scan at its next turn")
@@ -82,14 +82,14 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
-	scans, long := b.purger(t, "scans", 7*inboxkit.Day), b.purger(t, "long", 20*inboxkit.Day)
+	b := inboxkit.SetupQuiet(t)
+	scans, long := purger(t, b, "scans", 7*inboxkit.Day), purger(t, b, "long", 20*inboxkit.Day)
 	require.Zero(t, scans()+long())
 	require.NoError(t, b.InboxOn(t, b.Pool, "long", inboxkit.Effect, inbox.Config{Retention: 2 * inboxkit.Day}).Ready(t.Context()))
 
 	scans()
 
-	require.Equal(t, []string{"long 2 30", "scans 1 10"}, b.purgeStates(t))
+	require.Equal(t, []string{"long 2 30", "scans 1 10"}, purgeStates(t, b))
 }
 
 // A consumer left a request, and its retention was then raised. The scan of another
@@ -97,10 +97,10 @@ func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	turns := make(map[string]func() int64)
 	for _, consumer := range []string{"scans", "raised", "forever", "provider"} {
-		turns[consumer] = b.purger(t, consumer, 7*inboxkit.Day)
+		turns[consumer] = purger(t, b, consumer, 7*inboxkit.Day)
 	}
 	for consumer, turn := range turns {
 		require.Zero(t, turn(), "%s only leaves a request", consumer)
@@ -112,13 +112,13 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 
 	turns["scans"]()
 
-	require.Equal(t, []string{"forever 3", "provider 3", "raised 3", "scans 1 10"}, b.purgeStates(t))
+	require.Equal(t, []string{"forever 3", "provider 3", "raised 3", "scans 1 10"}, purgeStates(t, b))
 
 	// Each of them now scans at its own turn, by the retention of the process that purges.
 	_, err := inboxkit.PurgeOnce(t.Context(), raised)
 	require.NoError(t, err)
 	turns["provider"]()
-	require.Equal(t, []string{"forever 3", "provider 1 10", "raised 2 30", "scans 1 10"}, b.purgeStates(t))
+	require.Equal(t, []string{"forever 3", "provider 1 10", "raised 2 30", "scans 1 10"}, purgeStates(t, b))
 	require.Equal(t, 1, b.Count(t, `SELECT count(purge_cutoff) FROM consumers`), "a scan ends the consumer's own request")
 }
 
@@ -126,8 +126,8 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 func TestPurge_AloneWithoutTheGrant(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
-	b.purger(t, "billing", 7*inboxkit.Day)
+	b := inboxkit.SetupQuiet(t)
+	purger(t, b, "billing", 7*inboxkit.Day)
 	b.InsertRecords(t, "shipping", "old-", 2, "15 days")
 	pool := b.AsApplication(t)
 	b.Exec(t, `REVOKE UPDATE (purge_cutoff) ON consumers FROM `+pool.Config().ConnConfig.User)

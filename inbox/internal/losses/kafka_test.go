@@ -1,4 +1,4 @@
-package inbox_test
+package losses_test
 
 import (
 	"context"
@@ -38,7 +38,7 @@ func TestTracker_UncheckedServer(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			var runs atomic.Int64
 			if tt.prepare {
 				tt.config.Prepare = func(context.Context, *handler.Message) error { runs.Add(1); return nil }
@@ -68,7 +68,7 @@ func TestTracker_UncheckedServer(t *testing.T) {
 func TestTracker_PurgeWaitsForAGap(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.MakePurgeDue(t)
 	b.InsertRecords(t, "shipping", "old-", 3, "15 days")
 	in, losses := b.Inbox(t, inboxkit.Effect, inbox.Config{}), lostcommits.NewStore(b.Schema)

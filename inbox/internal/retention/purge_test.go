@@ -1,4 +1,4 @@
-package inbox_test
+package retention_test
 
 import (
 	"context"
@@ -18,14 +18,14 @@ import (
 )
 
 // leasedAt returns the time of the latest purge lease of the consumer shipping.
-func (b *testBundle) leasedAt(t *testing.T) (at time.Time) {
+func leasedAt(t *testing.T, b *inboxkit.Bundle) (at time.Time) {
 	t.Helper()
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT purging_at FROM consumers WHERE name = 'shipping'`).Scan(&at))
 	return at
 }
 
 // purging returns an inbox that frequently checks whether a purge is due.
-func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Duration, log *testkit.Log, cfg inbox.Config) *inbox.Inbox {
+func purging(t *testing.T, b *inboxkit.Bundle, pool *pgxpool.Pool, every time.Duration, log *testkit.Log, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, cfg)
@@ -39,7 +39,7 @@ func (b *testBundle) purging(t *testing.T, pool *pgxpool.Pool, every time.Durati
 func TestRun_Purges(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.MakePurgeDue(t)
 	const old = 3000
 	b.InsertRecords(t, "shipping", "old-", old, "15 days")
@@ -50,7 +50,7 @@ func TestRun_Purges(t *testing.T) {
 		sources, runs := make([]*inboxkit.Scripted, 2), make([]*inboxkit.Started, 2)
 		for i := range runs {
 			sources[i] = inboxkit.NewScripted()
-			runs[i] = inboxkit.Start(t, b.purging(t, b.NewPool(t, 2), 6*time.Hour, log, inbox.Config{}), sources[i])
+			runs[i] = inboxkit.Start(t, purging(t, b, b.NewPool(t, 2), 6*time.Hour, log, inbox.Config{}), sources[i])
 		}
 		for n := range 50 {
 			for i, r := range runs { // the same messages, as after a rebalance
@@ -71,9 +71,9 @@ func TestRun_Purges(t *testing.T) {
 	}
 
 	run(1)
-	leased := b.leasedAt(t)
+	leased := leasedAt(t, b)
 	run(2)
-	require.Equal(t, leased, b.leasedAt(t), "a restart does not purge again")
+	require.Equal(t, leased, leasedAt(t, b), "a restart does not purge again")
 	require.Len(t, log.Lines("purged old rows"), 1, "only one process purges")
 	require.Empty(t, log.Lines("level=WARN"))
 	require.Equal(t, 10, b.Count(t, `SELECT count(*) FROM processed WHERE consumer = 'shipping' AND message LIKE 'young-%'`))
@@ -90,7 +90,7 @@ func TestRun_MayNotPurge(t *testing.T) {
 		t.Run(right, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			b.MakePurgeDue(t)
 			b.InsertRecords(t, "shipping", "old-", 10, "15 days")
 			pool := b.AsApplication(t)
@@ -98,7 +98,7 @@ func TestRun_MayNotPurge(t *testing.T) {
 			b.Exec(t, `REVOKE `+right+` FROM `+role)
 			log := &testkit.Log{}
 			src := inboxkit.NewScripted()
-			r := inboxkit.Start(t, b.purging(t, pool, time.Millisecond, log, inbox.Config{}), src)
+			r := inboxkit.Start(t, purging(t, b, pool, time.Millisecond, log, inbox.Config{}), src)
 
 			require.Eventually(t, func() bool {
 				return log.Has("level=WARN", "purge not permitted", "42501", "consumer=shipping")
@@ -119,7 +119,7 @@ func TestRun_MayNotPurge(t *testing.T) {
 func TestRun_CancelsPurge(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.MakePurgeDue(t)
 	b.InsertRecords(t, "shipping", "old-", 10, "15 days")
 	tx, err := b.Pool.Begin(t.Context()) // locks the rows to be purged
@@ -127,7 +127,7 @@ func TestRun_CancelsPurge(t *testing.T) {
 	defer func() { require.NoError(t, tx.Rollback(context.WithoutCancel(t.Context()))) }()
 	_, err = tx.Exec(t.Context(), `SELECT FROM processed_messages FOR UPDATE`)
 	require.NoError(t, err)
-	r := inboxkit.Start(t, b.purging(t, b.NewPool(t, 5), 6*time.Hour, &testkit.Log{}, inbox.Config{}), inboxkit.NewScripted())
+	r := inboxkit.Start(t, purging(t, b, b.NewPool(t, 5), 6*time.Hour, &testkit.Log{}, inbox.Config{}), inboxkit.NewScripted())
 	require.Eventually(t, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.Schema) > 0
 	}, inboxkit.Deadline, inboxkit.Tick, "the purge waits")
@@ -139,11 +139,11 @@ func TestRun_CancelsPurge(t *testing.T) {
 func TestRun_PurgesDecisions(t *testing.T) {
 	t.Parallel()
 
-	b, log := setup(t), &testkit.Log{}
+	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	b.MakePurgeDue(t)
 	b.Exec(t, `INSERT INTO decisions (action, decided_at) VALUES ('replay', now() - interval '2 days'), ('look', now())`)
 
-	r := inboxkit.Start(t, b.purging(t, b.AsApplication(t), 6*time.Hour, log, inbox.Config{Retention: inbox.KeepForever, DecisionRetention: 24 * time.Hour}), inboxkit.NewScripted())
+	r := inboxkit.Start(t, purging(t, b, b.AsApplication(t), 6*time.Hour, log, inbox.Config{Retention: inbox.KeepForever, DecisionRetention: 24 * time.Hour}), inboxkit.NewScripted())
 
 	require.Eventually(t, func() bool { return log.Has("purged old rows", "deleted=1") }, inboxkit.Deadline, inboxkit.Tick)
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'look'`))
@@ -154,11 +154,11 @@ func TestRun_PurgesDecisions(t *testing.T) {
 func TestRun_KeepsForever(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	ctx, cancel := context.WithTimeout(t.Context(), inboxkit.Deadline)
 	defer cancel()
 
-	control.Of(b.purging(t, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever})).Purge(ctx)
+	control.Of(purging(t, b, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever})).Purge(ctx)
 
 	require.NoError(t, ctx.Err(), "the purge loop returns immediately")
 }
@@ -168,15 +168,15 @@ func TestRun_KeepsForever(t *testing.T) {
 func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 	t.Parallel()
 
-	replay := func(t *testing.T, _ *testBundle, in *inbox.Inbox, id int64) {
+	replay := func(t *testing.T, _ *inboxkit.Bundle, in *inbox.Inbox, id int64) {
 		t.Helper()
 		inboxkit.RequireReplayed(t, in, id, handler.Processed)
 	}
-	discard := func(t *testing.T, b *testBundle, _ *inbox.Inbox, id int64) {
+	discard := func(t *testing.T, b *inboxkit.Bundle, _ *inbox.Inbox, id int64) {
 		t.Helper()
 		require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, id, "ann"))
 	}
-	reopenLater := func(t *testing.T, b *testBundle, in *inbox.Inbox, id int64) {
+	reopenLater := func(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox, id int64) {
 		t.Helper()
 		discard(t, b, in, id)
 		b.PassDays(t, 15)
@@ -189,7 +189,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 		asReleased   = `UPDATE processed_messages SET processed_at = now() - interval '13 days' WHERE message_id = message_id('evt_1')`
 	)
 	tests := map[string]struct {
-		decide  func(*testing.T, *testBundle, *inbox.Inbox, int64)
+		decide  func(*testing.T, *inboxkit.Bundle, *inbox.Inbox, int64)
 		then    string
 		effects int
 	}{
@@ -204,7 +204,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 			other := &handler.Message{ID: "evt_1", Payload: []byte("other")}
 			inboxkit.RequireOutcome(t, in, inboxkit.Message("evt_1"), handler.Processed)
@@ -218,7 +218,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 			b.PurgeRecords(t)
 
 			for way, accept := range inboxkit.WaysToAccept() {
-				require.Equal(t, handler.Duplicate, accept(t, b.Bundle, in, other), way)
+				require.Equal(t, handler.Duplicate, accept(t, b, in, other), way)
 			}
 
 			require.Equal(t, tt.effects, b.Effects(t, "evt_1"))
@@ -235,7 +235,7 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 func TestPurge_KeepsTheCallsOfAFailedMismatch(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), inboxkit.Message("evt_1"), handler.Processed)
 	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{})
 	inboxkit.RequireOutcome(t, in, &handler.Message{ID: "evt_1", Payload: []byte("other")}, handler.Mismatch)
@@ -263,7 +263,7 @@ func TestPurge_KeepsTheAliasOfAReplay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			in := b.Inbox(t, inboxkit.Effect, tt.cfg)
 			inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.FailPermanently, tt.cfg), &handler.Message{ID: tt.id, AliasID: "a0"}, handler.Dead)
 			b.PassDays(t, 15)

@@ -1,4 +1,4 @@
-package inbox_test
+package pause_test
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 
 const losePause = `UPDATE consumers SET paused_at = NULL, paused_by = NULL, pause_reason = NULL`
 
-func (b *testBundle) storedPause(t *testing.T) consumerpause.State {
+func storedPause(t *testing.T, b *inboxkit.Bundle) consumerpause.State {
 	t.Helper()
 	state, err := consumerpause.NewStore(b.Schema).Load(t.Context(), b.Pool, "shipping")
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b, log := setup(t), &testkit.Log{}
+			b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 			pool := b.AsApplication(t)
 			if tt.lacksGrant {
 				b.Exec(t, `REVOKE UPDATE (paused_at, resumed_at, paused_by, pause_reason) ON consumers FROM `+pool.Config().ConnConfig.User)
@@ -55,7 +55,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 			b.Pause(t)
 			inboxkit.Works(t, in)
 			inboxkit.AwaitPausedBy(t, in, "operator")
-			before := b.storedPause(t)
+			before := storedPause(t, b)
 
 			b.Exec(t, tt.restore)
 
@@ -65,7 +65,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 			if tt.lacksGrant {
 				require.True(t, log.Has("only this process stays paused"))
 			} else {
-				testkit.Await(t, "the same pause", func() bool { return b.storedPause(t) == before })
+				testkit.Await(t, "the same pause", func() bool { return storedPause(t, b) == before })
 			}
 
 			_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
@@ -83,7 +83,7 @@ func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
 			b.Pause(t)
 			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
@@ -98,7 +98,7 @@ func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 				require.NoError(t, in.FlushActivity(t.Context()))
 			}
 
-			require.True(t, b.storedPause(t).Paused())
+			require.True(t, storedPause(t, b).Paused())
 		})
 	}
 }

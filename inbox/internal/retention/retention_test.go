@@ -1,4 +1,4 @@
-package inbox_test
+package retention_test
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 )
 
 // keptAges purges records that are 10, 20, 40 and 100 days old, and returns the ages that remain.
-func (b *testBundle) keptAges(t *testing.T, in *inbox.Inbox) (kept []string) {
+func keptAges(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox) (kept []string) {
 	t.Helper()
 	b.Exec(t, `DELETE FROM processed_messages WHERE message_text LIKE 'aged-%'`)
 	ages := []string{"10", "20", "40", "100"}
@@ -78,15 +78,15 @@ func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			worker := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 			_, err := worker.Process(t.Context(), inboxkit.Message("first"))
 			require.NoError(t, err)
-			require.Equal(t, []string{"10"}, b.keptAges(t, worker))
+			require.Equal(t, []string{"10"}, keptAges(t, b, worker))
 
 			tt.receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}))
 
-			require.Equal(t, tt.want, b.keptAges(t, worker))
+			require.Equal(t, tt.want, keptAges(t, b, worker))
 		})
 	}
 }
@@ -95,12 +95,12 @@ func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 func TestProviderRetention_AllAgree(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	inboxkit.Receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), webhook.Paddle(inboxkit.ProviderSecret), webhook.Config{})
 	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
-	require.Equal(t, []string{"10", "20", "40"}, b.keptAges(t, in))
+	require.Equal(t, []string{"10", "20", "40"}, keptAges(t, b, in))
 	for age, want := range map[time.Duration]handler.Outcome{50 * inboxkit.Day: handler.Processed, 110 * inboxkit.Day: handler.Dead} {
 		outcome, err := in.Process(t.Context(), &handler.Message{ID: age.String(), Origin: handler.Origin{Time: time.Now().Add(-age)}})
 		require.NoError(t, err)
@@ -128,12 +128,12 @@ func TestProviderRetention_Explicit(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b, log := setup(t), &testkit.Log{}
+			b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 			in := b.Inbox(t, inboxkit.Effect, inbox.Config{Retention: tt.retention, Logger: log.Logger(slog.LevelWarn)})
 
 			inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
-			require.Equal(t, tt.want, b.keptAges(t, in))
+			require.Equal(t, tt.want, keptAges(t, b, in))
 			require.Len(t, log.Lines("retention is shorter than a webhook provider needs"), tt.warnings)
 		})
 	}
@@ -143,14 +143,14 @@ func TestProviderRetention_Explicit(t *testing.T) {
 func TestProviderRetention_MayNotStore(t *testing.T) {
 	t.Parallel()
 
-	b, log := setup(t), &testkit.Log{}
+	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	pool := b.AsApplication(t)
 	b.Exec(t, `REVOKE UPDATE (provider_retention) ON consumers FROM `+pool.Config().ConnConfig.User)
 	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
 
 	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
-	require.Equal(t, []string{"10", "20"}, b.keptAges(t, in))
+	require.Equal(t, []string{"10", "20"}, keptAges(t, b, in))
 	require.Len(t, log.Lines("retention of a webhook provider not stored"), 1)
 }
 
@@ -158,7 +158,7 @@ func TestProviderRetention_MayNotStore(t *testing.T) {
 func TestProviderRetention_StoredOnceAndFirst(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 	_, err := in.Process(t.Context(), inboxkit.Message("started"))
 	require.NoError(t, err)
@@ -181,7 +181,7 @@ func TestProviderRetention_StoredOnceAndFirst(t *testing.T) {
 func TestProviderRetention_Unprepared(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	cfg := b.Pool.Config()
 	cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
@@ -190,7 +190,7 @@ func TestProviderRetention_Unprepared(t *testing.T) {
 
 	inboxkit.Receive(t, b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{}), webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
-	require.Equal(t, []string{"10", "20"}, b.keptAges(t, b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})))
+	require.Equal(t, []string{"10", "20"}, keptAges(t, b, b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})))
 }
 
 // A program may set the inbox of its wrapper after it has made the handler.

@@ -1,4 +1,4 @@
-package inbox_test
+package losses_test
 
 import (
 	"crypto/rand"
@@ -23,7 +23,7 @@ import (
 )
 
 // migratedAt returns the bundle of a private server.
-func migratedAt(t *testing.T, url string) *testBundle {
+func migratedAt(t *testing.T, url string) *inboxkit.Bundle {
 	t.Helper()
 	pool, err := pgxpool.New(t.Context(), url+"&pool_max_conns=10&search_path=semel")
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ func migratedAt(t *testing.T, url string) *testBundle {
 	_, err = schema.Up(t.Context(), pool, schema.Default, schema.Version)
 	require.NoError(t, err)
 	db := &pgtest.DB{Schema: schema.Default, Pool: pool}
-	return &testBundle{&inboxkit.Bundle{Adjust: withoutTimers, DB: db, Events: &inboxkit.Recorder{}}}
+	return &inboxkit.Bundle{Adjust: inboxkit.Quiet, DB: db, Events: &inboxkit.Recorder{}}
 }
 
 func deadMessage() *handler.Message { return &handler.Message{ID: rand.Text(), Type: "dead"} }

@@ -1,4 +1,4 @@
-package inbox_test
+package retention_test
 
 import (
 	"testing"
@@ -15,7 +15,7 @@ import (
 func TestProviderRetention_ResendAfter89Days(t *testing.T) {
 	t.Parallel()
 
-	b, preset := setup(t), webhook.CheckoutCom(inboxkit.ProviderSecret)
+	b, preset := inboxkit.SetupQuiet(t), webhook.CheckoutCom(inboxkit.ProviderSecret)
 	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
 	inboxkit.Receive(t, in, preset, webhook.Config{Accept: in.Process})
 	b.Exec(t, `UPDATE processed_messages SET processed_at = processed_at - interval '89 days'`)

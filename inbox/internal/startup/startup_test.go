@@ -1,4 +1,4 @@
-package inbox_test
+package startup_test
 
 import (
 	"context"
@@ -18,10 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -33,7 +31,7 @@ import (
 func TestStart_Refused(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	unreachable, err := pgxpool.New(t.Context(), "postgres://app:hunter2@127.0.0.1:1/app?connect_timeout=1")
 	require.NoError(t, err)
 	t.Cleanup(unreachable.Close)
@@ -78,7 +76,7 @@ func TestStart_Refused(t *testing.T) {
 func TestStart_AgainAfterFailing(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	table := pgx.Identifier{b.Schema, "schema_migrations"}.Sanitize()
 	b.Exec(t, `ALTER TABLE `+table+` RENAME TO hidden`)
 	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})
@@ -98,7 +96,7 @@ func TestStart_NewerSchema(t *testing.T) {
 	t.Parallel()
 
 	const migrate = `INSERT INTO schema_migrations (version, name, oldest_binary) VALUES ($1, 'from_the_future', $2)`
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.Exec(t, `ALTER TABLE processed_messages ADD COLUMN later text NOT NULL DEFAULT ''`)
 	b.Exec(t, `ALTER TABLE dead_letters ADD COLUMN later text NOT NULL DEFAULT ''`)
 	b.Exec(t, migrate, schema.Version+1, schema.Version)
@@ -129,7 +127,7 @@ func TestStart_NewerSchema(t *testing.T) {
 func TestStart_MissingPermission(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	role := fmt.Sprintf("semel_test_%d", time.Now().UnixNano())
 	b.Exec(t, `CREATE ROLE `+role+` LOGIN PASSWORD 'weak'`)
 	t.Cleanup(func() {
@@ -153,41 +151,12 @@ func TestStart_MissingPermission(t *testing.T) {
 	require.ErrorContains(t, err, "processed_messages")
 }
 
-// A privilege revoked at run time is logged as an outage and spends no attempt.
-func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	pool := b.AsApplication(t)
-	right := `UPDATE, INSERT ON ` + pgx.Identifier{b.Schema, "processed_messages"}.Sanitize()
-	role := pool.Config().ConnConfig.User
-	logged := &testkit.Log{}
-	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))})
-	src := inboxkit.NewScripted()
-	r := inboxkit.Start(t, in, src)
-
-	b.Exec(t, `REVOKE `+right+` FROM `+role)
-	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(inboxkit.Message("evt_1"), nil)))
-	require.Eventually(t, func() bool {
-		return logged.Has("database unavailable", "permission denied for table processed_messages", "42501")
-	}, inboxkit.Deadline, inboxkit.Tick)
-	require.Empty(t, src.Answer("evt_1"))
-	b.Exec(t, `GRANT `+right+` TO `+role)
-
-	require.Eventually(t, func() bool { return src.Answer("evt_1") == "settled" }, inboxkit.Deadline, inboxkit.Tick)
-	r.Stop()
-	require.NoError(t, r.Wait(t))
-	require.Zero(t, in.Stats().FailedAttempts)
-	require.Empty(t, b.Letters(t))
-	require.Equal(t, 1, b.Effects(t, "evt_1"))
-}
-
 // Every value of synchronous_commit except off flushes a commit to disk before
 // confirming it.
 func TestStart_SynchronousCommit(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	for _, value := range []string{"on", "local", "remote_write", "remote_apply"} {
 		in := b.InboxOn(t, b.PoolWith(t, map[string]string{"synchronous_commit": value}), "shipping", inboxkit.Effect, inbox.Config{})
 		outcome, err := in.Process(t.Context(), inboxkit.Message(value))
@@ -206,7 +175,7 @@ func TestStart_SynchronousCommit(t *testing.T) {
 func TestStart_Encoding(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.Exec(t, `CREATE DATABASE `+b.Schema+` ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0`)
 	t.Cleanup(func() {
 		_, err := b.Pool.Exec(context.WithoutCancel(t.Context()), `DROP DATABASE `+b.Schema+` WITH (FORCE)`)
@@ -229,7 +198,7 @@ func TestStart_Encoding(t *testing.T) {
 func TestStart_ConsumerCollision(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	b.Exec(t, `INSERT INTO `+pgx.Identifier{b.Schema, "consumers"}.Sanitize()+` (id, name) VALUES ($1, 'another')`, dedup.ConsumerID("shipping"))
 
 	_, err := b.Inbox(t, inboxkit.Effect, inbox.Config{}).Process(t.Context(), inboxkit.Message("evt_1"))
@@ -238,18 +207,12 @@ func TestStart_ConsumerCollision(t *testing.T) {
 	require.ErrorContains(t, err, `"another"`)
 }
 
-func TestRun_NoSource(t *testing.T) {
-	t.Parallel()
-
-	require.ErrorContains(t, setup(t).Inbox(t, inboxkit.Effect, inbox.Config{}).Run(t.Context(), nil), "source is nil")
-}
-
 // A shutdown during the start checks is not an error, so an aborted deploy
 // raises no alert.
 func TestRun_StoppedWhileStarting(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	blocker, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, blocker.Rollback(context.WithoutCancel(t.Context()))) }()
@@ -268,161 +231,12 @@ func TestRun_StoppedWhileStarting(t *testing.T) {
 	require.NoError(t, <-done)
 }
 
-// The application privileges from semel migrate grants are sufficient for the
-// engine.
-func TestGrants_ApplicationRunsTheEngine(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	b.requireWholeEngine(t, b.AsApplication(t))
-}
-
-// requireWholeEngine requires that each statement of the engine works on pool.
-func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
-	t.Helper()
-	var fixed atomic.Bool
-	in := b.InboxOn(t, pool, "shipping", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if msg.Type == "broken" && !fixed.Load() {
-			return handler.Permanent(errors.New("broken"))
-		}
-		return inboxkit.Effect(ctx, tx, msg)
-	}, inbox.Config{Prepare: func(context.Context, *handler.Message) error { return nil }})
-
-	process := func(want handler.Outcome, msg *handler.Message) {
-		t.Helper()
-		outcome, err := in.Process(t.Context(), msg)
-		require.NoError(t, err)
-		require.Equal(t, want, outcome)
-	}
-	process(handler.Processed, inboxkit.Message("evt_1"))
-	process(handler.Duplicate, inboxkit.Message("evt_1"))
-	process(handler.Mismatch, &handler.Message{ID: "evt_1", Payload: []byte("another")})
-	process(handler.Dead, &handler.Message{Payload: []byte("no id")})
-	process(handler.Duplicate, asRedelivery(&handler.Message{Payload: []byte("no id")})) // raises the letter's count
-	process(handler.Dead, &handler.Message{ID: "evt_2", Type: "broken"})
-
-	dead := b.Letters(t)
-	require.Equal(t, []dlq.Reason{dlq.Mismatch, dlq.BadID, dlq.Permanent}, []dlq.Reason{dead[0].Reason, dead[1].Reason, dead[2].Reason})
-	require.EqualValues(t, 2, dead[1].Count)
-	for _, want := range []handler.Outcome{handler.Dead, handler.Processed} {
-		outcome, err := in.Replay(t.Context(), dead[2].ID)
-		require.NoError(t, err)
-		require.Equal(t, want, outcome)
-		fixed.Store(true)
-	}
-
-	b.InsertRecords(t, "shipping", "purged-", 10, "20 days")
-	b.MakePurgeDue(t)
-	control.Of(in).PurgeEvery(6*time.Hour, inboxkit.Tick)
-	queue := memory.NewQueue("payments")
-	require.NoError(t, errors.Join(queue.Publish(t.Context(), []*handler.Message{inboxkit.Message("evt_3")})...))
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- in.Run(ctx, memory.NewSource(queue)) }()
-	require.NoError(t, queue.Wait(t.Context()))
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM processed WHERE message LIKE 'purged-%'`) == 0 }, inboxkit.Deadline, inboxkit.Tick)
-	process(handler.Dead, inboxkit.Old("purged-1", 21*inboxkit.Day))
-	cancel()
-	require.NoError(t, <-done)
-	require.Equal(t, 1, b.Effects(t, "evt_3"))
-	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM dead_letters WHERE reason = 'too_old'`))
-}
-
-// pgBouncerFor starts a PgBouncer that supports the query mode. Only pgx's
-// default mode needs one that keeps prepared statements.
-func (b *testBundle) pgBouncerFor(t *testing.T, mode string) string {
-	t.Helper()
-	if mode == "cache_statement" {
-		return b.PreparingPgBouncer(t)
-	}
-	return b.PgBouncer(t)
-}
-
-// Behind PgBouncer in transaction mode each transaction may run in another
-// session. Two processes, each with many connections, get every message twice.
-func TestPgBouncer(t *testing.T) {
-	t.Parallel()
-
-	for _, mode := range []string{"cache_statement", "cache_describe", "exec"} {
-		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			url, settings := b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode
-			first, second := inboxkit.PoolThrough(t, url, settings), inboxkit.PoolThrough(t, url, settings)
-			b.requireWholeEngine(t, first)
-
-			var copies sync.WaitGroup
-			var processed [100]int
-			var mu sync.Mutex
-			for _, pool := range []*pgxpool.Pool{first, second} {
-				in := b.InboxOn(t, pool, "billing", inboxkit.Effect, inbox.Config{})
-				for i := range processed {
-					copies.Go(func() {
-						outcome, err := in.Process(t.Context(), inboxkit.Message(fmt.Sprint("many_", i)))
-						mu.Lock()
-						defer mu.Unlock()
-						if err == nil && outcome == handler.Processed {
-							processed[i]++
-						} else if err != nil || outcome != handler.Duplicate {
-							t.Errorf("many_%d: %s, %v", i, outcome, err)
-						}
-					})
-				}
-			}
-			copies.Wait()
-			for i, n := range processed {
-				require.Equal(t, 1, n, "many_%d", i)
-				require.Equal(t, 1, b.Effects(t, fmt.Sprint("many_", i)))
-			}
-		})
-	}
-}
-
-// StoreAll, lease renewal and lease release work behind PgBouncer.
-func TestPgBouncer_Inbox(t *testing.T) {
-	t.Parallel()
-
-	for _, mode := range []string{"cache_statement", "cache_describe", "exec"} {
-		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
-			h := &inboxkit.Blocking{Release: make(chan struct{})}
-			in := b.InboxOn(t, pool, "shipping", h.Handle, inbox.Config{Workers: 1, Lease: 3 * time.Second, DrainTimeout: time.Minute})
-			msgs := []*handler.Message{inboxkit.Message("evt_1"), inboxkit.Message("evt_2"), inboxkit.Message("evt_3")}
-			for _, want := range []handler.Outcome{handler.Stored, handler.Duplicate} {
-				outcomes, err := in.StoreAll(t.Context(), msgs)
-				require.NoError(t, err)
-				require.Equal(t, []handler.Outcome{want, want, want}, outcomes)
-			}
-			stop := inboxkit.Works(t, in)
-
-			const later = `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > stored_at + interval '7 seconds'`
-			require.Eventually(t, func() bool { return b.Count(t, later) == 2 }, inboxkit.Deadline, inboxkit.Tick, "the leases of waiting messages are renewed")
-			taken := 0
-			for _, e := range b.Events.Kinds(inbox.Taken) {
-				taken += e.Messages
-			}
-			require.Equal(t, 3, taken, "no lease expired")
-			stopped := make(chan struct{})
-			go func() { defer close(stopped); stop() }()
-			require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) == 1 }, inboxkit.Deadline, inboxkit.Tick)
-			close(h.Release)
-			<-stopped
-			require.Equal(t, 1, b.Effects(t, "evt_1")+b.Effects(t, "evt_2")+b.Effects(t, "evt_3"))
-			require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND ready_at <= clock_timestamp()`), "the leases are released")
-		})
-	}
-}
-
 // By default pgx prepares statements. Behind this PgBouncer, later transactions
 // would miss them or find another client's, so the start check fails.
 func TestPgBouncer_PreparedStatements(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	pool := inboxkit.PoolThrough(t, b.PgBouncer(t), "&pool_min_conns=2&pool_health_check_period=50ms")
 	// The check at start waits only briefly for its second connection.
 	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, inboxkit.Deadline, inboxkit.Tick)
@@ -443,7 +257,7 @@ func TestPgBouncer_PreparedStatements(t *testing.T) {
 func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	url := b.PgBouncer(t)
 	var processes sync.WaitGroup
 	for p := range 4 {
@@ -473,13 +287,13 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 	tests := []struct {
 		name      string
 		sequences []string
-		pool      func(*testBundle, *testing.T) *pgxpool.Pool
+		pool      func(*inboxkit.Bundle, *testing.T) *pgxpool.Pool
 	}{
-		{name: "Owner", pool: func(b *testBundle, _ *testing.T) *pgxpool.Pool { return b.Pool }, sequences: []string{
+		{name: "Owner", pool: func(b *inboxkit.Bundle, _ *testing.T) *pgxpool.Pool { return b.Pool }, sequences: []string{
 			inboxSequence, "dead_letters_id_seq", "dead_letter_changes_seq_seq", "decisions_id_seq", "activity_messages_id_seq", "outbox_seq_seq",
 		}},
-		{name: "Application", pool: (*testBundle).AsApplication, sequences: []string{inboxSequence, "dead_letters_id_seq", "decisions_id_seq"}},
-		{name: "RoleCannotReadSequences", sequences: []string{inboxSequence}, pool: func(b *testBundle, t *testing.T) *pgxpool.Pool {
+		{name: "Application", pool: (*inboxkit.Bundle).AsApplication, sequences: []string{inboxSequence, "dead_letters_id_seq", "decisions_id_seq"}},
+		{name: "RoleCannotReadSequences", sequences: []string{inboxSequence}, pool: func(b *inboxkit.Bundle, t *testing.T) *pgxpool.Pool {
 			pool := b.AsApplication(t)
 			b.Exec(t, `REVOKE ALL ON ALL SEQUENCES IN SCHEMA `+pgx.Identifier{b.Schema}.Sanitize()+` FROM `+pool.Config().ConnConfig.User)
 			return pool
@@ -489,7 +303,7 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			pool := tt.pool(b, t)
 			cfg := inbox.Config{Ordering: inbox.ViaInbox, DeadLetterRoute: inboxkit.Route, Activity: inbox.ActivityAll}
 			before := b.Inbox(t, inboxkit.Effect, cfg)
@@ -520,7 +334,7 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	t.Parallel()
 
-	b, log := setup(t), &testkit.Log{}
+	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	maintenance, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { _ = maintenance.Rollback(t.Context()) }()

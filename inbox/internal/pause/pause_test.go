@@ -1,4 +1,4 @@
-package inbox_test
+package pause_test
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func awaitRefusal(t *testing.T, in *inbox.Inbox) {
 func TestPause_UnknownConsumer(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shipment", "ann", "")
 	require.ErrorIs(t, err, inbox.ErrNoConsumer)
 	_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipment", "ann")
@@ -66,7 +66,7 @@ func TestPause_Run(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			b, cfg := setup(t), tt.cfg
+			b, cfg := inboxkit.SetupQuiet(t), tt.cfg
 			running := &inboxkit.Blocking{Release: make(chan struct{})}
 			var calls atomic.Int32
 			call := func(context.Context, *handler.Message) error { calls.Add(1); return nil }
@@ -118,7 +118,7 @@ func TestPause_Run(t *testing.T) {
 func TestPause_IsReported(t *testing.T) {
 	t.Parallel()
 
-	b, log := setup(t), &testkit.Log{}
+	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
 	stop := inboxkit.Runs(t, in, memory.NewSource(memory.NewQueue("payments")))
 
@@ -149,7 +149,7 @@ func TestPause_StartAndShutdown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b, cfg := setup(t), inbox.Config{DrainTimeout: time.Hour}
+			b, cfg := inboxkit.SetupQuiet(t), inbox.Config{DrainTimeout: time.Hour}
 			in := b.Inbox(t, inboxkit.Effect, cfg)
 			_, err := in.Store(t.Context(), inboxkit.Message("stored"))
 			require.NoError(t, err)
@@ -196,7 +196,7 @@ func (h *failsOnce) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message)
 func TestPause_HoldsQuickRetry(t *testing.T) {
 	t.Parallel()
 
-	b, h := setup(t), &failsOnce{fail: make(chan struct{})}
+	b, h := inboxkit.SetupQuiet(t), &failsOnce{fail: make(chan struct{})}
 	in := b.Pausable(t, b.Pool, h.handle, inbox.Config{HandlerTimeout: time.Minute, Lease: 5 * time.Minute, DrainTimeout: time.Hour})
 	src := inboxkit.NewScripted()
 	r := inboxkit.Start(t, in, src)
@@ -218,13 +218,13 @@ func TestPause_HoldsQuickRetry(t *testing.T) {
 func TestPause_Callers(t *testing.T) {
 	t.Parallel()
 
-	pools := map[string]func(*testing.T, *testBundle) *pgxpool.Pool{
-		"OneConnection": func(t *testing.T, b *testBundle) *pgxpool.Pool { t.Helper(); return b.NewPool(t, 1) },
-		"PgBouncer": func(t *testing.T, b *testBundle) *pgxpool.Pool {
+	pools := map[string]func(*testing.T, *inboxkit.Bundle) *pgxpool.Pool{
+		"OneConnection": func(t *testing.T, b *inboxkit.Bundle) *pgxpool.Pool { t.Helper(); return b.NewPool(t, 1) },
+		"PgBouncer": func(t *testing.T, b *inboxkit.Bundle) *pgxpool.Pool {
 			t.Helper()
 			return inboxkit.PoolThrough(t, b.PgBouncer(t), "&default_query_exec_mode=exec")
 		},
-		"ReleasedGrants": func(t *testing.T, b *testBundle) *pgxpool.Pool {
+		"ReleasedGrants": func(t *testing.T, b *inboxkit.Bundle) *pgxpool.Pool {
 			t.Helper()
 			pool := b.AsApplication(t)
 			b.Exec(t, `REVOKE UPDATE (paused_at, resumed_at, paused_by, pause_reason) ON consumers FROM `+pool.Config().ConnConfig.User)
@@ -235,7 +235,7 @@ func TestPause_Callers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			in := b.Pausable(t, pool(t, b), inboxkit.Effect, inbox.Config{})
 			inboxkit.ProcessAll(t, in, inboxkit.Message("before"))
 
@@ -264,7 +264,7 @@ func TestPause_Callers(t *testing.T) {
 func TestPause_EndsACallInProgress(t *testing.T) {
 	t.Parallel()
 
-	b, h := setup(t), &failsOnce{fail: make(chan struct{})}
+	b, h := inboxkit.SetupQuiet(t), &failsOnce{fail: make(chan struct{})}
 	in := b.Pausable(t, b.Pool, h.handle, inbox.Config{Workers: 1, MaxBatch: 1, HandlerTimeout: time.Minute, Lease: 5 * time.Minute})
 	inboxkit.Works(t, in)
 	answered := make(chan []inbox.Result, 1)
@@ -288,7 +288,7 @@ func TestPause_EndsACallInProgress(t *testing.T) {
 func TestPause_WebhooksAndReplaysWait(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
+	b := inboxkit.SetupQuiet(t)
 	var r inboxkit.Refusing
 	in := b.Pausable(t, b.Pool, r.Handle, inbox.Config{})
 	inboxkit.ProcessAll(t, in, inboxkit.Message("before"))
@@ -318,7 +318,7 @@ func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t)
+			b := inboxkit.SetupQuiet(t)
 			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Ordering: ordering})
 			send := func(endpoint, key string) {
 				keyOf := func(*handler.Message) []byte { return []byte(key) }
@@ -350,7 +350,7 @@ func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
 func TestPause_HoldsThePurge(t *testing.T) {
 	t.Parallel()
 
-	b, cfg := setup(t), inbox.Config{Retention: 2 * inboxkit.Day}
+	b, cfg := inboxkit.SetupQuiet(t), inbox.Config{Retention: 2 * inboxkit.Day}
 	purge := func() int64 {
 		purged, err := inboxkit.PurgeOnce(t.Context(), b.Pausable(t, b.Pool, inboxkit.Effect, cfg))
 		require.NoError(t, err)
@@ -379,7 +379,7 @@ func TestPause_BesideAGate(t *testing.T) {
 		t.Run(first, func(t *testing.T) {
 			t.Parallel()
 
-			b, p := setup(t), inboxkit.NewProvider(breaker.Config{})
+			b, p := inboxkit.SetupQuiet(t), inboxkit.NewProvider(breaker.Config{})
 			in := b.Pausable(t, b.Pool, p.Handle, p.Gated())
 			b.Pause(t)
 			src := &inboxkit.Pausing{Scripted: inboxkit.NewScripted()}
@@ -423,7 +423,7 @@ func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b, log := setup(t), &testkit.Log{}
+			b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelWarn)})
 			inboxkit.Works(t, in)
 			if wantErr != nil {
@@ -449,7 +449,7 @@ func TestPause_OnlyTheLastCauseLogsTheResume(t *testing.T) {
 		t.Run(first, func(t *testing.T) {
 			t.Parallel()
 
-			b, log, p := setup(t), &testkit.Log{}, inboxkit.NewProvider(breaker.Config{})
+			b, log, p := inboxkit.SetupQuiet(t), &testkit.Log{}, inboxkit.NewProvider(breaker.Config{})
 			cfg := p.Gated()
 			cfg.Logger = log.Logger(slog.LevelInfo)
 			in := b.Pausable(t, b.Pool, p.Handle, cfg)
