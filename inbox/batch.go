@@ -215,7 +215,7 @@ func (t *task) joinBatch() bool {
 func (t *task) proceed(ctx context.Context, res result.Result) {
 	needsDatabase := res.Err != nil || t.Unconfirmed(res) // for a probe, or for the barrier
 	if needsDatabase {
-		t.crew().do(func() { t.pursueForOwner(ctx, t.decide(ctx, res)) })
+		t.goroutines().do(func() { t.pursueForOwner(ctx, t.decide(ctx, res)) })
 		return
 	}
 	action := attemptAtOnce()
@@ -226,7 +226,7 @@ func (t *task) proceed(ctx context.Context, res result.Result) {
 		t.pursueForOwner(ctx, action)
 		return
 	}
-	t.crew().do(func() { t.pursueForOwner(ctx, action) })
+	t.goroutines().do(func() { t.pursueForOwner(ctx, action) })
 }
 
 func (t *task) pursueForOwner(ctx context.Context, action policy.Action) {

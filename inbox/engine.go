@@ -86,7 +86,7 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 // start gives a goroutine to a message that has its first slot, or to all that share it.
 func start(e *schedule.Entry) {
 	t := taskOf(e)
-	t.crew().do(func() {
+	t.goroutines().do(func() {
 		if group := e.Group(); group != nil { // see Config.MaxBatch
 			t.in.handleGroup(group)
 		} else {

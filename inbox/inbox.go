@@ -67,8 +67,8 @@ type Inbox struct {
 	// calls holds idle values of *call for reuse.
 	calls sync.Pool
 
-	// crew runs the goroutines of tasks that belong to no run.
-	crew *crew
+	// goroutines runs the tasks that belong to no run.
+	goroutines *goroutinePool
 
 	// drainEnded is closed when a semel.Service has no more time for running handlers.
 	drainEnded chan struct{}
@@ -96,17 +96,17 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		return nil, fmt.Errorf("make inbox of consumer %.64q: %w", consumer, err)
 	}
 	in := &Inbox{
-		pool:     pool,
-		watched:  primary.Watch(pool),
-		consumer: consumer,
-		cfg:      cfg,
-		schedule: schedule.New(cfg.Workers),
-		policy:   cfg.forPolicy(defaultAttempts),
-		journal:  journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
-		store:    Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
-		shortcut: shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
-		crew:     newCrew(nil),
-		worker:   workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
+		pool:       pool,
+		watched:    primary.Watch(pool),
+		consumer:   consumer,
+		cfg:        cfg,
+		schedule:   schedule.New(cfg.Workers),
+		policy:     cfg.forPolicy(defaultAttempts),
+		journal:    journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
+		store:      Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
+		shortcut:   shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
+		goroutines: newGoroutinePool(nil),
+		worker:     workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.schedule.SetGroupSize(cfg.MaxBatch)

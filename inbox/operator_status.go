@@ -23,8 +23,8 @@ const (
 	// maxCounted bounds the index entries that a status counts.
 	maxCounted = 1_000_000
 
-	// maxLooked bounds the table rows that a status reads.
-	maxLooked = 10_000
+	// maxScanned bounds the table rows that a status reads.
+	maxScanned = 10_000
 )
 
 // Status is a snapshot of the inbox.
@@ -100,7 +100,7 @@ func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bo
 	var next pgtype.Timestamptz
 	columns := []any{&stored, &c.Ready, &due, &c.Taken, &c.Parked, &oldestReady, &oldest, pgscan.Time(&next), &c.Scheduled}
 	limit := control.CountLimit(ctx, maxCounted)
-	if err := pgscan.Into(ctx, q, columns, s.tables().sql("status"), c.ConsumerID, limit, min(limit, maxLooked), min(limit, control.MaxScheduled)); err != nil {
+	if err := pgscan.Into(ctx, q, columns, s.tables().sql("status"), c.ConsumerID, limit, min(limit, maxScanned), min(limit, control.MaxScheduled)); err != nil {
 		return false, err
 	}
 	c.Delayed = max(due-c.Taken, 0)

@@ -73,14 +73,14 @@ func (in *Inbox) newRecorder(database *availability.Database) *activity.Recorder
 func (in *Inbox) newIntake(database *availability.Database) *intake {
 	i := &intake{database: database, gates: in.cfg.Gates, activity: in.activity, log: in.log(), observe: in.observe}
 	i.monitor = availability.New(availability.Config{
-		Schedule:    in.schedule,
-		Gates:       in.cfg.Gates,
-		Probe:       database.Check,
-		Report:      i.reportOutage,
-		ReportPause: i.reportPause,
-		Delay:       in.cfg.QuickDelay,
-		MaxDelay:    in.cfg.OutageMaxDelay,
-		Patience:    in.cfg.QuickMaxDelay,
+		Schedule:     in.schedule,
+		Gates:        in.cfg.Gates,
+		Probe:        database.Check,
+		Report:       i.reportOutage,
+		ReportPause:  i.reportPause,
+		Delay:        in.cfg.QuickDelay,
+		MaxDelay:     in.cfg.OutageMaxDelay,
+		RetrialDelay: in.cfg.QuickMaxDelay,
 	})
 	i.pause = pause.New(pause.Config{
 		Pool:      in.watched,

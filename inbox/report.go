@@ -173,7 +173,7 @@ func (in *Inbox) FlushActivity(ctx context.Context) error {
 		return nil
 	}
 	in.intake.pause.Leave(ctx)
-	in.losses.LastLook(ctx)
+	in.losses.LastCheck(ctx)
 	if err := in.activity.Flush(ctx); err != nil {
 		return fmt.Errorf("consumer %q: %w", in.consumer, err)
 	}

@@ -22,7 +22,7 @@ type run struct {
 
 	intake        *schedule.Intake
 	source        availability.Source
-	crew          *crew
+	goroutines    *goroutinePool
 	budget        *budget
 	interruptions interruptions
 	drain         drain
@@ -129,7 +129,7 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 		drain:    newDrain(),
 		watched:  make(map[<-chan struct{}]bool),
 	}
-	r.crew = newCrew(r.drain.ended)
+	r.goroutines = newGoroutinePool(r.drain.ended)
 	r.source = availability.Source{Pauser: pauser, Blocked: r.giveUp}
 	in.intake.pause.ReadNow(ctx) // the start checks may have passed long ago
 	in.intake.monitor.Add(ctx, &r.source)

@@ -20,7 +20,7 @@ import (
 )
 
 // This file shields the engine from user code. A call survives a panic or a handler that
-// never returns, a crew supplies its goroutine, and readable disarms its error.
+// never returns, a pool supplies its goroutine, and readable disarms its error.
 
 // errNoReturn ends the span of a batch's handler that called runtime.Goexit or was abandoned.
 var errNoReturn = errors.New("handler did not return")
@@ -98,7 +98,7 @@ func (t *task) newCall(ctx context.Context) *call {
 func (c *call) guard() (res result.Result) {
 	ctx, in := c.ctx, c.task.in
 	c.mu.Lock()
-	c.task.crew().do(c.start)
+	c.task.goroutines().do(c.start)
 	res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace)
 	if res.Abandoned {
 		in.counters.stuck.Add(1)
@@ -227,46 +227,46 @@ func describe(err error) []string {
 	return dlq.Chain(err)
 }
 
-// crewIdle is short, so that a check for leaked goroutines outlasts it.
-const crewIdle = 50 * time.Millisecond
+// goroutineIdleTimeout is short, so that a check for leaked goroutines outlasts it.
+const goroutineIdleTimeout = 50 * time.Millisecond
 
-// crew reuses goroutines, because growing a new stack for the database client is
-// expensive. A goroutine exits after crewIdle without work, or when ended is closed.
-type crew struct {
+// goroutinePool reuses goroutines, because growing a new stack for the database client is
+// expensive. A goroutine exits after goroutineIdleTimeout without work, or when ended is closed.
+type goroutinePool struct {
 	work  chan func()
 	ended <-chan struct{}
 }
 
-func newCrew(ended <-chan struct{}) *crew {
-	return &crew{work: make(chan func()), ended: ended}
+func newGoroutinePool(ended <-chan struct{}) *goroutinePool {
+	return &goroutinePool{work: make(chan func()), ended: ended}
 }
 
-func (t *task) crew() *crew {
+func (t *task) goroutines() *goroutinePool {
 	if t.run != nil {
-		return t.run.crew
+		return t.run.goroutines
 	}
-	return t.in.crew
+	return t.in.goroutines
 }
 
 // do runs f in another goroutine. It does not block.
-func (c *crew) do(f func()) {
+func (p *goroutinePool) do(f func()) {
 	select {
-	case c.work <- f:
+	case p.work <- f:
 	default:
-		go c.serve(f)
+		go p.serve(f)
 	}
 }
 
-func (c *crew) serve(f func()) {
-	idle := time.NewTimer(crewIdle)
+func (p *goroutinePool) serve(f func()) {
+	idle := time.NewTimer(goroutineIdleTimeout)
 	for {
 		f()
-		idle.Reset(crewIdle)
+		idle.Reset(goroutineIdleTimeout)
 		select {
-		case f = <-c.work:
+		case f = <-p.work:
 		case <-idle.C:
 			return
-		case <-c.ended:
+		case <-p.ended:
 			return
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An idle goroutine runs the next function. The crew of Process has no end, so
+// An idle goroutine runs the next function. The pool of Process has no end, so
 // its goroutines must exit by themselves.
-func TestCrew_WaitsForWorkOnlyBriefly(t *testing.T) {
+func TestGoroutinePool_WaitsForWorkOnlyBriefly(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrew(nil)
+		c := newGoroutinePool(nil)
 		hasIdleGoroutine := func() bool {
 			synctest.Wait()
 			select {
@@ -28,23 +28,23 @@ func TestCrew_WaitsForWorkOnlyBriefly(t *testing.T) {
 		}
 		c.do(func() { time.Sleep(time.Second) })
 
-		time.Sleep(time.Second + crewIdle/2)
+		time.Sleep(time.Second + goroutineIdleTimeout/2)
 		for range 100 {
 			require.True(t, hasIdleGoroutine())
 		}
-		time.Sleep(crewIdle)
+		time.Sleep(goroutineIdleTimeout)
 		require.False(t, hasIdleGoroutine())
 	})
 }
 
 // A function that exits its goroutine or never returns blocks no other
 // function.
-func TestCrew_LosesGoroutines(t *testing.T) {
+func TestGoroutinePool_LosesGoroutines(t *testing.T) {
 	t.Parallel()
 
 	ended := make(chan struct{})
 	defer close(ended)
-	c := newCrew(ended)
+	c := newGoroutinePool(ended)
 	stuck := make(chan struct{})
 	defer close(stuck)
 	var done sync.WaitGroup

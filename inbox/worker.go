@@ -30,7 +30,7 @@ const (
 	// pollAtRest is the delay after a poll that finds no row due sooner.
 	pollAtRest = time.Second
 
-	// longestRest is how long glances may replace the polls of an idle worker. Only a poll notices
+	// longestRest is how long idle checks may replace the polls of an idle worker. Only a poll notices
 	// that the reads from the start have become expensive, and only then does the sweep run.
 	longestRest = 30 * time.Second
 
@@ -78,10 +78,10 @@ type worker struct {
 	paused atomic.Bool
 	logged pace.Throttle
 
-	// nextTimers is the earliest time at which a poll looks at the timers. Only the polls use it.
+	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
 	nextTimers time.Time
 
-	// restUntil is the time until which a glance precedes each poll. Only the polls use it.
+	// restUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	restUntil time.Time
 
 	mu sync.Mutex // guards the fields below
@@ -238,7 +238,7 @@ func (w *worker) take(ctx context.Context, n int) (rows []*stored.Row, due time.
 	return rows, min(due, time.Until(w.nextTimers)), err
 }
 
-// admitTimers moves at most n due timers into the inbox. It looks when a known timer is due,
+// admitTimers moves at most n due timers into the inbox. It checks when a known timer is due,
 // and otherwise once a second. So the polls of a busy inbox pay nothing for timers.
 func (w *worker) admitTimers(ctx context.Context, n int) error {
 	if time.Now().Before(w.nextTimers) {

@@ -15,15 +15,15 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 )
 
-// pollCounter is a tracer that counts a worker's polls and glances.
-type pollCounter struct{ polls, glances atomic.Int32 }
+// pollCounter is a tracer that counts a worker's polls and idle checks.
+type pollCounter struct{ polls, idleChecks atomic.Int32 }
 
 func (c *pollCounter) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
 	switch {
 	case strings.Contains(data.SQL, "Leases the longest ready messages"):
 		c.polls.Add(1)
 	case strings.Contains(data.SQL, "no message and no timer is due"):
-		c.glances.Add(1)
+		c.idleChecks.Add(1)
 	}
 }
 
@@ -41,7 +41,7 @@ func (*pollCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndD
 
 // Each idle consumer polled for messages and timers every second. With 200 tenants,
 // planning those statements took a whole core of the database.
-func TestWork_AtRestOnlyGlances(t *testing.T) {
+func TestWork_AtRestOnlyChecks(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -53,12 +53,12 @@ func TestWork_AtRestOnlyGlances(t *testing.T) {
 	t.Cleanup(pool.Close)
 	works(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{}))
 
-	testkit.Await(t, "two glances", func() bool { return counter.glances.Load() >= 2 })
+	testkit.Await(t, "two idle checks", func() bool { return counter.idleChecks.Load() >= 2 })
 	require.EqualValues(t, 1, counter.polls.Load())
 
 	_, err = b.InboxOn(t, b.Pool, "shipping", effect, inbox.Config{}).Store(t.Context(), &handler.Message{ID: "of another process"})
 	require.NoError(t, err)
-	stored := counter.glances.Load()
+	stored := counter.idleChecks.Load()
 	testkit.Await(t, "the message", func() bool { return b.InboxRows(t) == 0 })
-	require.Less(t, counter.glances.Load()-stored, int32(20), "a glance found it, and not the end of the rest")
+	require.Less(t, counter.idleChecks.Load()-stored, int32(20), "an idle check found it, and not the end of the rest")
 }

@@ -23,8 +23,8 @@ func (s Store) WithMaxObject(n int64) Store {
 
 // PurgeEvery sets a relay's purge interval and how often it checks for its
 // lease.
-func PurgeEvery(r *Relay, every, look time.Duration) {
-	r.purges = purgeloop.Rhythm{Every: every, Look: look}
+func PurgeEvery(r *Relay, every, check time.Duration) {
+	r.purges = purgeloop.Rhythm{Every: every, Check: check}
 }
 
 // Purges runs only the relay's purge loop.

@@ -20,7 +20,7 @@ func (r *Relay) purge(ctx context.Context) {
 	store := NewStore(r.cfg.Schema)
 	rhythm := r.purges
 	rhythm.Every = min(rhythm.Every, r.cfg.Retention)
-	rhythm.Look = min(rhythm.Look, rhythm.Every)
+	rhythm.Check = min(rhythm.Check, rhythm.Every)
 	purgeloop.Loop{
 		Rhythm: rhythm,
 		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {

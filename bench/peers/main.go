@@ -36,7 +36,7 @@ func main() {
 }
 
 func run(ctx context.Context, url string, args []string, stdout, stderr io.Writer) error {
-	b := bench{url: url, patience: time.Minute}
+	b := bench{url: url, stallTimeout: time.Minute}
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	pattern := flags.String("run", "", "measure only the sides that this regular expression matches, and Semel beside those peers")

@@ -26,10 +26,10 @@ const (
 )
 
 type bench struct {
-	url      string
-	rounds   int
-	duration time.Duration
-	patience time.Duration // after this time without progress, missing effects count as lost
+	url          string
+	rounds       int
+	duration     time.Duration
+	stallTimeout time.Duration // after this time without progress, missing effects count as lost
 }
 
 // result is the outcome of one round. The counts include the warm-up.
@@ -69,7 +69,7 @@ func (b bench) round(ctx context.Context, s side, over link) (_ result, err erro
 		return result{}, err
 	}
 	defer func() { err = errors.Join(err, db.close(ctx)) }()
-	l := &load{side: s, db: db, patience: b.patience}
+	l := &load{side: s, db: db, stallTimeout: b.stallTimeout}
 	l.deliver, err = s.start(ctx, db)
 	if err != nil {
 		return result{}, fmt.Errorf("start: %w", err)
@@ -105,10 +105,10 @@ func (b bench) round(ctx context.Context, s side, over link) (_ result, err erro
 
 // load sends the messages of one round and checks their effects.
 type load struct {
-	side     side
-	db       *database
-	deliver  deliverFunc
-	patience time.Duration
+	side         side
+	db           *database
+	deliver      deliverFunc
+	stallTimeout time.Duration
 
 	sent atomic.Int64
 	// expected holds the balance of each account. A partition writes only those of its own accounts.
@@ -153,7 +153,7 @@ func (l *load) handleBacklog(ctx context.Context, n int) (result, error) {
 	if err := l.db.work(ctx); err != nil {
 		return result{}, fmt.Errorf("start the workers: %w", err)
 	}
-	for deadline := time.Now().Add(l.patience); l.db.handled.Load() < l.sent.Load()/10 && time.Now().Before(deadline) && ctx.Err() == nil; {
+	for deadline := time.Now().Add(l.stallTimeout); l.db.handled.Load() < l.sent.Load()/10 && time.Now().Before(deadline) && ctx.Err() == nil; {
 		time.Sleep(time.Millisecond)
 	}
 	began, waiting := time.Now(), l.queued()
@@ -211,7 +211,7 @@ func (l *load) awaitEffects(ctx context.Context) (result, time.Time, error) {
 		if n := l.queued(); n != queued {
 			queued, progressed = n, now
 		}
-		stalled := now.Sub(progressed) > l.patience
+		stalled := now.Sub(progressed) > l.stallTimeout
 		if queued > 0 && !stalled {
 			continue
 		}

@@ -134,11 +134,11 @@ func (l *rateLimit) wait(ctx context.Context) (left time.Duration) {
 	if left <= 0 {
 		return 0
 	}
-	patience := maxSleep
+	timeout := maxSleep
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/4)
+		timeout = min(timeout, time.Until(deadline)/4)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for left > 0 && ctx.Err() == nil {
 		select {

@@ -58,7 +58,7 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 }
 
 // changedNothing reports whether this attempt certainly had no effect at the provider.
-func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.turnedAway(err) }
+func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.rejectedByRateLimit(err) }
 
 // sentNothing reports whether no request of this attempt reached the provider.
 // err describes only the last one.
@@ -69,8 +69,8 @@ func (t *try) sentNothing(err error) bool {
 	return isNotSent(err) && t.requests.keyed.Load() == 0 && !t.followed.Load()
 }
 
-// turnedAway reports whether [Options.RateLimitMeansNotDone] applies to err.
-func (t *try) turnedAway(err error) bool {
+// rejectedByRateLimit reports whether [Options.RateLimitMeansNotDone] applies to err.
+func (t *try) rejectedByRateLimit(err error) bool {
 	limited := storedreply.Status(err) == statusTooManyRequests || ratelimit.IsRefusal(err)
 	onlyRequest := t.requests.all.Load() <= 1 && !t.followed.Load()
 	contradicted := storedreply.Marked(err) || errors.Is(err, handler.ErrCallUnknown)

@@ -21,7 +21,7 @@ const (
 	// stepsPerSecond divides the rate into steps.
 	stepsPerSecond = 10
 
-	// checkEvery is the shortest interval between two looks at the results.
+	// checkEvery is the shortest interval between two checks of the results.
 	checkEvery = 200 * time.Millisecond
 
 	// maxConflicts is the number of rolled-back steps in a row that ends [Store.Drive].

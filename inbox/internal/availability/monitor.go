@@ -38,8 +38,8 @@ type Config struct {
 	// Delay and MaxDelay shape the delays between two tests.
 	Delay, MaxDelay time.Duration
 
-	// Patience is the time until the same message may test a gate again.
-	Patience time.Duration
+	// RetrialDelay is the time until the same message may test a gate again.
+	RetrialDelay time.Duration
 }
 
 // Outage describes an unavailable resource.

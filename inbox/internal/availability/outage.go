@@ -109,7 +109,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 // nextTrial starts a trial, or returns nil. A gate prefers another message than the
 // last one, which may be the cause of the failures, and resumes the sources to get it.
 func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
-	patience := time.After(m.cfg.Patience)
+	retrial := time.After(m.cfg.RetrialDelay)
 	for again := !o.AffectsAll; ; {
 		trial, arrival := m.cfg.Schedule.Try(o.hold, again)
 		if trial != nil || !o.AffectsAll {
@@ -118,7 +118,7 @@ func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struc
 		m.needMessage(o, true)
 		select {
 		case <-arrival:
-		case <-patience:
+		case <-retrial:
 			again = true
 		case <-changed:
 			return nil

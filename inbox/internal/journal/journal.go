@@ -20,9 +20,9 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// patience is how long End retries. After a shorter outage the mark is gone before
+// endTimeout is how long End retries. After a shorter outage the mark is gone before
 // another process can receive the message.
-const patience = 2 * time.Second
+const endTimeout = 2 * time.Second
 
 // Journal holds the crash marks of one consumer. It is safe for concurrent use.
 type Journal struct {
@@ -73,12 +73,12 @@ func (j *Journal) Begin(ctx context.Context, id dedup.ID) error {
 
 // End removes a crash mark. After an error [Journal.CatchUp] removes it.
 func (j *Journal) End(ctx context.Context, id dedup.ID) error {
-	for began := time.Now(); ; time.Sleep(patience / 20) {
+	for began := time.Now(); ; time.Sleep(endTimeout / 20) {
 		err := j.remove(ctx, id)
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() != nil || time.Since(began) >= patience {
+		if ctx.Err() != nil || time.Since(began) >= endTimeout {
 			j.removeLater(id)
 			return err
 		}

@@ -81,7 +81,7 @@ func (k *Tracker) passUnwatched(ctx context.Context, partitions []lostcommits.Pr
 	return verdicts
 }
 
-// reportUnproven raises an alarm for the rest of the run, because no later look can decide the case.
+// reportUnproven raises an alarm for the rest of the run, because no later check can decide the case.
 func (k *Tracker) reportUnproven(ctx context.Context, p lostcommits.Progress) {
 	k.cfg.Logger.WarnContext(ctx, "the group has marks of another database: earlier effects may be missing", slog.String("group", k.Group.Name),
 		slog.String("topic", p.Topic), slog.Int("partition", int(p.Number)), slog.Int64("to_offset", p.Foreign))

@@ -39,7 +39,7 @@ type Config struct {
 }
 
 // Watch finds the spans of time that must be sent again, and reports them until an operator
-// closes them. It looks by the clock, so a pause or a full worker does not stop it. It also looks
+// closes them. It checks by the clock, so a pause or a full worker does not stop it. It also checks
 // when a message meets another server, and at shutdown. It is safe for concurrent use.
 type Watch struct {
 	cfg       Config
@@ -47,19 +47,19 @@ type Watch struct {
 	witnesses *witness.Book
 	logged    pace.Throttle
 
-	// againAt is when a message must look again, because a span is open or the last look has
+	// againAt is when a message must check again, because a span is open or the last check has
 	// failed. Otherwise it is nil. A process without Run or Work has no other clock.
 	againAt atomic.Pointer[time.Time]
 
-	// looking has capacity 1. It guards the fields below.
-	looking chan struct{}
-	open    []lostcommits.Loss
-	blind   blindSpot
+	// checking has capacity 1. It guards the fields below.
+	checking chan struct{}
+	open     []lostcommits.Loss
+	blind    blindSpot
 }
 
 // New returns a watch without witnesses. It does no I/O.
 func New(cfg Config) *Watch {
-	return &Watch{cfg: cfg, witnesses: witness.NewBook(cfg.Schema, cfg.Consumer), looking: make(chan struct{}, 1)}
+	return &Watch{cfg: cfg, witnesses: witness.NewBook(cfg.Schema, cfg.Consumer), checking: make(chan struct{}, 1)}
 }
 
 // Open returns the open losses of the watch and of its trackers. A loss repeats if two trackers know it.

@@ -22,32 +22,32 @@ import (
 // sent again, so pausing the source would gain nothing. Kafka's losses are in kafka.go.
 
 const (
-	// lookEvery is the time between two looks at the database.
-	lookEvery = time.Second
+	// checkEvery is the time between two checks of the database.
+	checkEvery = time.Second
 
-	// lastLookTimeout is short, because an unavailable database must not block a shutdown.
-	lastLookTimeout = 3 * time.Second
+	// lastCheckTimeout is short, because an unavailable database must not block a shutdown.
+	lastCheckTimeout = 3 * time.Second
 )
 
-// errRecord marks a look that has found a loss, but could not write its row.
+// errRecord marks a check that has found a loss, but could not write its row.
 var errRecord = errors.New("record a span")
 
 // Witness remembers an acknowledged message whose record can reveal a loss.
 func (w *Watch) Witness(of witness.Witness) { w.witnesses.Add(of) }
 
-// Run looks until ctx ends, and once more when drained is closed.
+// Run checks until ctx ends, and once more when drained is closed.
 func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
-	w.looking <- struct{}{}
+	w.checking <- struct{}{}
 	w.blind.clear() // an alarm of an earlier run has ended with it
-	<-w.looking
-	for pace.Sleep(lookEvery, ctx.Done()) {
-		w.warn(ctx, w.look(ctx))
+	<-w.checking
+	for pace.Sleep(checkEvery, ctx.Done()) {
+		w.warn(ctx, w.check(ctx))
 	}
 	<-drained
-	w.LastLook(context.WithoutCancel(ctx))
+	w.LastCheck(context.WithoutCancel(ctx))
 }
 
-// Meet looks if a message has met a server that was not searched for the witnesses. Otherwise it
+// Meet runs a check if a message has met a server that was not searched for the witnesses. Otherwise it
 // costs no round trip. The caller must hold no connection of the pool.
 func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 	if server.Started.IsZero() { // no server has answered
@@ -59,35 +59,35 @@ func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 		return
 	}
 	select {
-	case w.looking <- struct{}{}:
-		defer func() { <-w.looking }()
+	case w.checking <- struct{}{}:
+		defer func() { <-w.checking }()
 		recording := context.WithoutCancel(ctx) // a webhook's short deadline must not drop the row
 		err := errors.Join(w.search(ctx), w.record(recording))
 		w.conclude(ctx, err)
 		w.warn(ctx, err)
-	default: // no message waits for another's look
+	default: // no message waits for another's check
 	}
 }
 
-// LastLook is the look of a process whose witnesses are about to be forgotten. It tries once for
+// LastCheck is the check of a process whose witnesses are about to be forgotten. It tries once for
 // each connection of the pool, because after a restore all of them may be broken.
-func (w *Watch) LastLook(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, min(lastLookTimeout, w.cfg.Timeout))
+func (w *Watch) LastCheck(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, min(lastCheckTimeout, w.cfg.Timeout))
 	defer cancel()
-	err := w.look(ctx)
+	err := w.check(ctx)
 	for tries := w.cfg.Pool.Stat().TotalConns() + 1; err != nil && ctx.Err() == nil && tries > 0; tries-- {
-		err = w.look(ctx)
+		err = w.check(ctx)
 	}
 	if err != nil {
 		w.cfg.Logger.WarnContext(ctx, "last check for lost commits failed: a loss may go unnoticed", slog.Any("error", err))
 	}
 }
 
-// look waits for a look in progress, and then makes its own.
-func (w *Watch) look(ctx context.Context) error {
+// check waits for a check in progress, and then makes its own.
+func (w *Watch) check(ctx context.Context) error {
 	select {
-	case w.looking <- struct{}{}:
-		defer func() { <-w.looking }()
+	case w.checking <- struct{}{}:
+		defer func() { <-w.checking }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -96,14 +96,14 @@ func (w *Watch) look(ctx context.Context) error {
 	return err
 }
 
-// conclude notes the result of a look.
+// conclude notes the result of a check.
 func (w *Watch) conclude(ctx context.Context, err error) {
 	if err == nil || ctx.Err() == nil {
 		w.blind.set(&w.cfg, "", err)
 	}
 	var again *time.Time
 	if err != nil || len(w.open) > 0 {
-		again = new(time.Now().Add(2 * lookEvery)) // Run comes first, if there is one
+		again = new(time.Now().Add(2 * checkEvery)) // Run comes first, if there is one
 	}
 	w.againAt.Store(again)
 }

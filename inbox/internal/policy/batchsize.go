@@ -10,9 +10,9 @@ const (
 	slowHandlers, longestHandlers = 250 * time.Millisecond, 500 * time.Millisecond
 	slowShare                     = 10
 
-	// The size grows after patience successful transactions. While even pairs fail, the next
+	// The size grows after growAfter successful transactions. While even pairs fail, the next
 	// pair waits for twice as many single messages each time, up to longestRest.
-	patience, longestRest = 10, 12_800
+	growAfter, longestRest = 10, 12_800
 
 	// Each step of growth adds one message, and one more for every stepsToHurry steps without a halving.
 	stepsToHurry = 8
@@ -122,7 +122,7 @@ func (b BatchSize) sizeAfterFailure(t *Transaction) int {
 func (b BatchSize) shrink(size int, now time.Time) BatchSize {
 	next := BatchSize{Size: max(size, 1), Max: b.Max, halved: now, usual: b.usual / 2, rest: b.rest}
 	if next.Size == 1 {
-		next.rest = min(2*max(b.rest, patience), longestRest)
+		next.rest = min(2*max(b.rest, growAfter), longestRest)
 	}
 	return next
 }
@@ -133,7 +133,7 @@ func (b BatchSize) grow(t *Transaction) BatchSize {
 		return b
 	}
 	b.successes++
-	if b.successes < patience || b.Size == 1 && b.successes < b.rest {
+	if b.successes < growAfter || b.Size == 1 && b.successes < b.rest {
 		return b
 	}
 	if b.Size > 1 {

@@ -46,8 +46,8 @@ const (
 	// othersDelay is the shortest delay for a message that is left to other processes.
 	othersDelay = 5 * time.Second
 
-	// replayPatience is how long a replay is left to other processes. That gives it three attempts.
-	replayPatience = 2 * othersDelay
+	// replayTimeout is how long a replay is left to other processes. That gives it three attempts.
+	replayTimeout = 2 * othersDelay
 
 	// roomDelay is the longest delay between two attempts to store in a full inbox.
 	roomDelay = 5 * time.Second
@@ -207,7 +207,7 @@ func (d *decider) inFlight(cause error) Action {
 // operator awaits its result.
 func (d *decider) mayLeaveToOthers() bool {
 	if d.s.Replay {
-		return d.Failures.Attempts == 0 || d.s.Now.Sub(d.Failures.First) < replayPatience
+		return d.Failures.Attempts == 0 || d.s.Now.Sub(d.Failures.First) < replayTimeout
 	}
 	return d.s.Stored && d.s.StoredFor <= d.c.Retry.MaxAge
 }

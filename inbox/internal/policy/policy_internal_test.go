@@ -193,7 +193,7 @@ func TestDecide(t *testing.T) {
 		{name: "NoHandler/AtMaxAge", r: ofHandler(handler.Permanent(handler.ErrUnknownType)), s: Situation{Stored: true, StoredFor: time.Hour}, want: verdict{kind: Write, work: result.Store, note: LeftToOthers}},
 		{name: "NoHandler/OverMaxAge", r: ofHandler(handler.Permanent(handler.ErrUnknownType)), s: Situation{Stored: true, StoredFor: time.Hour + 1}, want: spent(dlq.UnknownType)},
 		{name: "NoHandler/Replay", r: ofHandler(handler.Permanent(handler.ErrUnknownType)), s: Situation{Stored: true, Replay: true}, want: verdict{kind: Write, work: result.Store, note: LeftToOthers, failed: true}},
-		{name: "NoHandler/ReplayAgain", h: History{Failures: result.Failures{Attempts: 2, First: now.Add(-replayPatience)}}, r: ofHandler(handler.Permanent(handler.ErrUnknownType)), s: Situation{Stored: true, Replay: true}, want: spent(dlq.UnknownType)},
+		{name: "NoHandler/ReplayAgain", h: History{Failures: result.Failures{Attempts: 2, First: now.Add(-replayTimeout)}}, r: ofHandler(handler.Permanent(handler.ErrUnknownType)), s: Situation{Stored: true, Replay: true}, want: spent(dlq.UnknownType)},
 		{name: "Attempts/QuickSpent", h: History{Failures: result.Failures{Attempts: 2, First: now}}, r: ofHandler(plain), want: verdict{kind: Write, work: result.Store, note: AttemptFailed, failed: true}},
 		{name: "Attempts/AllSpent", h: History{Failures: result.Failures{Attempts: 4, First: now}}, r: ofHandler(plain), want: spent(dlq.Exhausted)},
 		{name: "Attempts/MaxAge", h: History{Failures: result.Failures{Attempts: 1, First: now.Add(-time.Hour)}}, r: ofHandler(plain), want: spent(dlq.Exhausted)},

@@ -35,7 +35,7 @@ func (k *Keeper) Purge(ctx context.Context) {
 
 // PurgeEvery lets a test set the periods of [Keeper.Purge]. Call it before the first use.
 func (k *Keeper) PurgeEvery(every, check time.Duration) {
-	k.rhythm = purgeloop.Rhythm{Every: every, Look: check}
+	k.rhythm = purgeloop.Rhythm{Every: every, Check: check}
 }
 
 // PurgeOnce returns the number of rows that it has changed, even with an error.
@@ -99,7 +99,7 @@ func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 }
 
 // requestPurge leaves the consumer's records to the next scan of any consumer, because each
-// scan reads the whole table. It returns false if the caller must scan. That includes the turn
+// scan reads the whole table. It returns false if the caller must scan. That includes the purge
 // after a request that was not served, so no consumer depends on another.
 //
 // The request holds the cutoff of this moment. So a scan deletes only records that this process
@@ -164,7 +164,7 @@ func (k *Keeper) takePurgeRequests(ctx context.Context) (map[string]time.Duratio
 	return ages, nil
 }
 
-// purgesAlone reports whether err only keeps this turn from sharing a scan. The role may
+// purgesAlone reports whether err only keeps this purge from sharing a scan. The role may
 // lack a privilege, or have met another writer above READ COMMITTED.
 func purgesAlone(err error) bool {
 	return sqlstate.Is(err, sqlstate.Forbidden) || sqlstate.Is(err, sqlstate.Serialization)

@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
 
-// purger starts a consumer that has had a turn to purge, with records of 3, 10 and 30 days.
-// It returns the consumer's next turn, which returns the number of deleted rows.
-func purger(t *testing.T, b *inboxkit.Bundle, consumer string, retention time.Duration) (turn func() int64) {
+// purger starts a consumer that has had a round of purging, with records of 3, 10 and 30 days.
+// It returns the consumer's next round, which returns the number of deleted rows.
+func purger(t *testing.T, b *inboxkit.Bundle, consumer string, retention time.Duration) (round func() int64) {
 	t.Helper()
 	in := b.InboxOn(t, b.Pool, consumer, inboxkit.Effect, inbox.Config{Retention: retention})
 	require.NoError(t, in.Ready(t.Context()))
@@ -43,21 +43,21 @@ func purgeStates(t *testing.T, b *inboxkit.Bundle) []string {
 	return states
 }
 
-// The purge of each consumer read the whole table. Now a consumer's turn leaves
+// The purge of each consumer read the whole table. Now a consumer's round leaves
 // a request, and one scan serves all requests, each with its own retention.
 func TestPurge_OneScanServesAll(t *testing.T) {
 	t.Parallel()
 
 	b := inboxkit.SetupQuiet(t)
-	turns := make(map[string]func() int64)
+	rounds := make(map[string]func() int64)
 	for consumer, days := range map[string]time.Duration{"scans": 7, "short": 2, "long": 20, "paused": 2, "gap": 2, "stopped": 2, "older": 7} {
-		turns[consumer] = purger(t, b, consumer, days*inboxkit.Day)
+		rounds[consumer] = purger(t, b, consumer, days*inboxkit.Day)
 	}
 	b.Exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state, updated_at)
 		SELECT id, message_id('no record'), 'pay', name, 2, now() - interval '10 days' FROM consumers WHERE name IN ('short', 'long')`)
-	for consumer, turn := range turns {
+	for consumer, round := range rounds {
 		if consumer != "stopped" {
-			require.Zero(t, turn(), "%s only leaves a request", consumer)
+			require.Zero(t, round(), "%s only leaves a request", consumer)
 		}
 	}
 	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "paused", "ann", "")
@@ -69,12 +69,12 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 	_, err = dedup.NewStore(b.Schema).Purge(t.Context(), b.Pool, 2*inboxkit.Day, dedup.PurgeConfig{Consumer: "older"}) // as an earlier release does
 	require.NoError(t, err)
 
-	require.EqualValues(t, 6+1, turns["scans"](), "records and a call")
+	require.EqualValues(t, 6+1, rounds["scans"](), "records and a call")
 
 	require.Equal(t, []string{"gap 3", "long 2 30", "older 0 3", "paused 3", "scans 1 10", "short 0 3", "stopped 3"}, purgeStates(t, b))
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE consumer_id = consumer_id('long')`))
 	b.InsertRecords(t, "short", "late", 1, "3 days")
-	require.Zero(t, turns["short"](), "a consumer that was served does not scan at its next turn")
+	require.Zero(t, rounds["short"](), "a consumer that was served does not scan in its next round")
 }
 
 // A request holds the cutoff of the process that purges. Another process of that
@@ -98,31 +98,31 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 	t.Parallel()
 
 	b := inboxkit.SetupQuiet(t)
-	turns := make(map[string]func() int64)
+	rounds := make(map[string]func() int64)
 	for _, consumer := range []string{"scans", "raised", "forever", "provider"} {
-		turns[consumer] = purger(t, b, consumer, 7*inboxkit.Day)
+		rounds[consumer] = purger(t, b, consumer, 7*inboxkit.Day)
 	}
-	for consumer, turn := range turns {
-		require.Zero(t, turn(), "%s only leaves a request", consumer)
+	for consumer, round := range rounds {
+		require.Zero(t, round(), "%s only leaves a request", consumer)
 	}
 	raised := b.InboxOn(t, b.Pool, "raised", inboxkit.Effect, inbox.Config{Retention: 20 * inboxkit.Day})
 	require.NoError(t, raised.Ready(t.Context()))
 	require.NoError(t, b.InboxOn(t, b.Pool, "forever", inboxkit.Effect, inbox.Config{Retention: inbox.KeepForever}).Ready(t.Context()))
 	b.Exec(t, `UPDATE consumers SET provider_retention = '32 days' WHERE name = 'provider'`)
 
-	turns["scans"]()
+	rounds["scans"]()
 
 	require.Equal(t, []string{"forever 3", "provider 3", "raised 3", "scans 1 10"}, purgeStates(t, b))
 
-	// Each of them now scans at its own turn, by the retention of the process that purges.
+	// Each of them now scans in its own round, by the retention of the process that purges.
 	_, err := inboxkit.PurgeOnce(t.Context(), raised)
 	require.NoError(t, err)
-	turns["provider"]()
+	rounds["provider"]()
 	require.Equal(t, []string{"forever 3", "provider 1 10", "raised 2 30", "scans 1 10"}, purgeStates(t, b))
 	require.Equal(t, 1, b.Count(t, `SELECT count(purge_cutoff) FROM consumers`), "a scan ends the consumer's own request")
 }
 
-// A role that may not leave a request purges its own records at each turn.
+// A role that may not leave a request purges its own records in each round.
 func TestPurge_AloneWithoutTheGrant(t *testing.T) {
 	t.Parallel()
 

@@ -104,9 +104,9 @@ func (c *Checks) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
 	if !between || cfg.MaxConns < 2 { // one connection may always get the same session
 		return err
 	}
-	patience, cancel := context.WithTimeout(ctx, time.Second)
+	waiting, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	second, err := c.cfg.Pool.Acquire(patience)
+	second, err := c.cfg.Pool.Acquire(waiting)
 	if err != nil {
 		return nil // the pool is busy; Explain names a later failure
 	}

@@ -10,59 +10,59 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// poolPatience is how long the start checks wait for a connection of the pool.
-const poolPatience = 500 * time.Millisecond
+// acquireTimeout is how long the start checks wait for a connection of the pool.
+const acquireTimeout = 500 * time.Millisecond
 
 // outsidePool limits the temporary connections of the start checks of all inboxes on one pool.
 // Hundreds may start at once, and the pool is then busy with their own checks.
 type outsidePool struct {
-	// turns has an element for each such connection. It has room for two, so that one locked
+	// permits has an element for each such connection. It has room for two, so that one locked
 	// schema does not hold up the others.
-	turns chan struct{}
+	permits chan struct{}
 }
 
 var outsidePools perpool.Shared[outsidePool]
 
 func outsideOf(pool *pgxpool.Pool) *outsidePool {
-	return outsidePools.Of(pool, func() *outsidePool { return &outsidePool{turns: make(chan struct{}, 2)} })
+	return outsidePools.Of(pool, func() *outsidePool { return &outsidePool{permits: make(chan struct{}, 2)} })
 }
 
 // connect opens a temporary connection if the pool has none to spare. Callers of
 // StoreTx may hold the whole pool while they wait for the checks.
 func (c *Checks) connect(ctx context.Context) (conn *pgxpool.Conn, release func(), err error) {
-	turns := c.outside.turns
+	permits := c.outside.permits
 	for {
-		patience, cancel := context.WithTimeout(ctx, poolPatience)
-		conn, err = c.cfg.Pool.Acquire(patience)
-		isBusy := err != nil && patience.Err() != nil && ctx.Err() == nil
+		waiting, cancel := context.WithTimeout(ctx, acquireTimeout)
+		conn, err = c.cfg.Pool.Acquire(waiting)
+		isBusy := err != nil && waiting.Err() != nil && ctx.Err() == nil
 		cancel()
 		if !isBusy {
 			return conn, conn.Release, err
 		}
 		select {
-		case turns <- struct{}{}:
-			return c.connectOutsidePool(ctx, func() { <-turns })
+		case permits <- struct{}{}:
+			return c.connectOutsidePool(ctx, func() { <-permits })
 		default:
 		}
 	}
 }
 
-// connectOutsidePool calls endTurn once it has no temporary connection any more.
-func (c *Checks) connectOutsidePool(ctx context.Context, endTurn func()) (conn *pgxpool.Conn, release func(), err error) {
+// connectOutsidePool calls releasePermit once it has no temporary connection any more.
+func (c *Checks) connectOutsidePool(ctx context.Context, releasePermit func()) (conn *pgxpool.Conn, release func(), err error) {
 	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
 	config := c.cfg.Pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
 	temporary, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
-		endTurn()
+		releasePermit()
 		return nil, nil, err
 	}
 	conn, err = temporary.Acquire(ctx)
 	if err == nil {
-		return conn, func() { conn.Release(); temporary.Close(); endTurn() }, nil
+		return conn, func() { conn.Release(); temporary.Close(); releasePermit() }, nil
 	}
 	temporary.Close()
-	endTurn()
+	releasePermit()
 	if sqlstate.Is(err, sqlstate.TooManyConnections) { // the pool may still free one
 		conn, err = c.cfg.Pool.Acquire(ctx)
 	}

@@ -51,7 +51,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 	}{
 		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000, '-infinity', NULL, 0`, []string{byTime, "Tid Scan"}},
 		{"NextDue", q.sql("next_due"), `0, '-infinity', NULL`, []string{byTime}},
-		{"Glance", q.sql("glance"), `0, '1 s'`, []string{byTime, behind}},
+		{"IdleCheck", q.sql("idle_check"), `0, '1 s'`, []string{byTime, behind}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
 		{"GoOn", q.sql("ready_next"), `0, 1`, []string{byKey, byID}},
 		{"PutBehind", q.sql("put_behind"), `0, ` + id + `, ` + owner, []string{byKey, byID}},

@@ -64,9 +64,9 @@ func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duratio
 }
 
 // IsIdle reports whether no row and no timer is due within ahead, and no row waits behind its key.
-// It asks with one small read, the glance, which costs a fraction of the polls that it replaces.
+// It asks with one small read, the idle check, which costs a fraction of the polls that it replaces.
 //
-// A glance reads from the start, and moves no cursor. So IsIdle returns false without one while
+// An idle check reads from the start, and moves no cursor. So IsIdle returns false without one while
 // polls need a floor. It must not overlap with a poll.
 func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
 	if t.cursors.rows.pause > 0 || t.cursors.timers.pause > 0 {
@@ -76,8 +76,8 @@ func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, e
 	defer cancel()
 	var writable, idle bool
 	b := &pgx.Batch{}
-	b.Queue(t.sql("glance_begin")).QueryRow(func(row pgx.Row) error { return row.Scan(&writable, nil, nil) })
-	b.Queue(t.sql("glance"), t.consumer, Interval(ahead)).QueryRow(func(row pgx.Row) error { return row.Scan(&idle) })
+	b.Queue(t.sql("idle_check_begin")).QueryRow(func(row pgx.Row) error { return row.Scan(&writable, nil, nil) })
+	b.Queue(t.sql("idle_check"), t.consumer, Interval(ahead)).QueryRow(func(row pgx.Row) error { return row.Scan(&idle) })
 	err := db.SendBatch(ctx, b).Close()
 	return err == nil && writable && idle, err
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// patience is how long a connection may be held before its server is tested.
-	patience = time.Second
+	// checkAfter is how long a connection may be held before its server is tested.
+	checkAfter = time.Second
 
 	// rest is the delay after a test. Each test opens a connection, and a slow handler causes tests too.
 	rest = 3 * time.Second
@@ -36,13 +36,13 @@ func (p *Pool) watch(c *Conn, socket net.Conn) {
 	p.held[c] = hold{since: time.Now(), address: p.latest, socket: socket}
 	if !p.scheduled {
 		p.scheduled = true
-		time.AfterFunc(patience, p.check)
+		time.AfterFunc(checkAfter, p.check)
 	}
 }
 
 // check tests the servers of the overdue connections. It repeats while any connection is held.
 func (p *Pool) check() {
-	delay := patience
+	delay := checkAfter
 	if addresses := p.overdue(); len(addresses) > 0 {
 		delay = rest
 		var tests sync.WaitGroup
@@ -65,7 +65,7 @@ func (p *Pool) overdue() (addresses []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, h := range p.held {
-		if h.address != "" && time.Since(h.since) >= patience && !slices.Contains(addresses, h.address) {
+		if h.address != "" && time.Since(h.since) >= checkAfter && !slices.Contains(addresses, h.address) {
 			addresses = append(addresses, h.address)
 		}
 	}

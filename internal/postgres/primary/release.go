@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// farewell is how long a server may take to end a broken connection.
-const farewell = 250 * time.Millisecond
+// closeTimeout is how long a server may take to end a broken connection.
+const closeTimeout = 250 * time.Millisecond
 
 // Release returns a connection to its pool.
 //
@@ -18,7 +18,7 @@ func Release(conn *pgxpool.Conn) {
 	if pg := conn.Conn().PgConn(); pg.IsClosed() {
 		select {
 		case <-pg.CleanupDone():
-		case <-time.After(farewell):
+		case <-time.After(closeTimeout):
 			conn.Hijack() // pgx still closes it
 		}
 	}

@@ -15,12 +15,12 @@ import (
 // Rhythm is a purge schedule.
 type Rhythm struct {
 	Every time.Duration // Every is the interval between purges.
-	Look  time.Duration // Look is the longest delay before each check whether a purge is due.
+	Check time.Duration // Check is the longest delay before each check whether a purge is due.
 }
 
 // Usual returns the production schedule. A purge reads a whole table, while a
 // delay of a few hours costs little space.
-func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Look: 20 * time.Minute} }
+func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Check: 20 * time.Minute} }
 
 // A lease expires after Rhythm.Every, so a running purge renews it more often.
 const renewalsPerLease = 4
@@ -43,7 +43,7 @@ type Loop struct {
 // Run purges periodically until ctx ends. It retries after errors, and logs
 // only the first of consecutive failures.
 func (l Loop) Run(ctx context.Context) {
-	delays := jitter.New(l.Look, l.Look)
+	delays := jitter.New(l.Check, l.Check)
 	timer := time.NewTimer(delays.NextBackOff())
 	defer timer.Stop()
 	failing := false

@@ -27,8 +27,8 @@ var errPoolBusy = errors.New("the pool has no spare connection")
 // connections is the access of recorders to one pool. Parts that start together also write
 // together. Without a limit they would fill the pool, and each open a temporary connection.
 type connections struct {
-	pool  *pgxpool.Pool
-	turns chan struct{} // turns has an element for each write in progress.
+	pool    *pgxpool.Pool
+	permits chan struct{} // permits has an element for each write in progress.
 
 	mu sync.Mutex // guards the fields below
 
@@ -42,10 +42,10 @@ type connections struct {
 var sharedConnections perpool.Shared[connections]
 
 func connectionsOf(pool *pgxpool.Pool) *connections {
-	return sharedConnections.Of(pool, func() *connections { return &connections{pool: pool, turns: make(chan struct{}, writesAtOnce)} })
+	return sharedConnections.Of(pool, func() *connections { return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce)} })
 }
 
-// use waits for the caller's turn, and then is [connections.withConnection]. Each of the two may
+// use waits for a permit, and then is [connections.withConnection]. Each of the two may
 // take writeTimeout. With one limit, a long queue would cut off every write.
 func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	waiting, stopWaiting := context.WithTimeout(ctx, writeTimeout)
@@ -53,8 +53,8 @@ func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn
 	c.enter()
 	defer c.leave()
 	select {
-	case c.turns <- struct{}{}:
-		defer func() { <-c.turns }()
+	case c.permits <- struct{}{}:
+		defer func() { <-c.permits }()
 	case <-waiting.Done():
 		return waiting.Err()
 	}

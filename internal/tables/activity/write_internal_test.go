@@ -177,7 +177,7 @@ func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
 	b := setup(t)
 	others := b.recorder(time.Hour).writer.connections
 	for range writesAtOnce {
-		others.turns <- struct{}{}
+		others.permits <- struct{}{}
 	}
 	r := b.recorder(time.Hour)
 	before := b.cfg.Pool.Stat().AcquireCount()
@@ -187,7 +187,7 @@ func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
 	require.ErrorIs(t, r.Flush(impatient), context.DeadlineExceeded)
 	require.Equal(t, before, b.cfg.Pool.Stat().AcquireCount())
 
-	<-others.turns
+	<-others.permits
 	require.NoError(t, r.Flush(t.Context()))
 	require.NoError(t, r.Flush(t.Context()), "a write ends its turn")
 }
@@ -198,7 +198,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 	t.Helper()
 	shared := connectionsOf(b.cfg.Pool)
 	for range writesAtOnce {
-		shared.turns <- struct{}{}
+		shared.permits <- struct{}{}
 	}
 	var writes errgroup.Group
 	for range n {
@@ -210,7 +210,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 		return shared.users == n
 	})
 	return func() {
-		<-shared.turns
+		<-shared.permits
 		require.NoError(t, writes.Wait())
 	}
 }

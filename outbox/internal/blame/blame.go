@@ -67,8 +67,8 @@ func (h *History) NeedsOwnBatch() bool { return h != nil && h.symptom != 0 }
 // Due returns the earliest retry of a suspect. It is zero if any time will do.
 func (h *History) Due() time.Time { return h.due }
 
-// ByTurn orders suspects so that the one that has waited longest comes first.
-func ByTurn(a, b *History) int { return cmp.Compare(a.last, b.last) }
+// ByLongestWait orders suspects so that the one that has waited longest comes first.
+func ByLongestWait(a, b *History) int { return cmp.Compare(a.last, b.last) }
 
 // Ticket numbers the next attempt.
 func (j *Judge) Ticket() int64 {

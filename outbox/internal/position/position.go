@@ -118,16 +118,16 @@ func (p *Position) Offer(c Cursor, kind string, seq int64, room bool) bool {
 	if p.invalid || c.Own && c.Kind != kind {
 		return false
 	}
-	if room && p.inTurn(c, kind, seq) {
+	if room && p.inOrder(c, kind, seq) {
 		return true
 	}
 	p.Skip(kind, seq)
 	return false
 }
 
-// inTurn reports whether the cursor has skipped no earlier event of this type. The
+// inOrder reports whether the cursor has skipped no earlier event of this type. The
 // shared cursor skips all events of a detached type.
-func (p *Position) inTurn(c Cursor, kind string, seq int64) bool {
+func (p *Position) inOrder(c Cursor, kind string, seq int64) bool {
 	d := p.detached[kind]
 	return d == nil || c.Own && seq < d.next
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A commit is in the log before it is visible, at length if it waits for a
-// synchronous standby. The reader looks again after at least minUnseen, and leaves
+// synchronous standby. The reader checks again after at least minUnseen, and leaves
 // the log after maxUnseen.
 const (
 	minUnseen = 200 * time.Microsecond

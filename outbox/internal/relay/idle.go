@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// isStillIdle replaces the four round trips of a poll with one, the glance, while the reader is
+// isStillIdle replaces the four round trips of a poll with one, the idle check, while the reader is
 // at rest. It reports whether the outbox has no unfinished event, and has assigned no new seq.
 //
 // A poll would then find nothing. Skipping it changes none of the reader's state, so the next
@@ -19,7 +19,7 @@ func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	var last int64
 	var unfinished bool
 	b := &pgx.Batch{}
-	b.Queue(r.sql("glance")).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &unfinished) })
+	b.Queue(r.sql("idle_check")).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &unfinished) })
 	_, err := r.table.query(ctx, b)
 	return err == nil && !unfinished && last == r.horizon.Last(), err
 }

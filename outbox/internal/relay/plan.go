@@ -81,11 +81,11 @@ func (r *reader) chooseSuspects(stream *stream, suspects []blocked.Suspect, tria
 	if s.memory.bytes >= maxBytes {
 		return nil
 	}
-	byTurn := func(a, b blocked.Suspect) int { return blame.ByTurn(a.History, b.History) }
-	longestWaiting := slices.MinFunc(suspects, byTurn)
+	byLongestWait := func(a, b blocked.Suspect) int { return blame.ByLongestWait(a.History, b.History) }
+	longestWaiting := slices.MinFunc(suspects, byLongestWait)
 	worthRetrying := slices.DeleteFunc(suspects, func(c blocked.Suspect) bool { return !stream.judge.WorthRetrying(c.History) })
 	if len(worthRetrying) > 0 {
-		slices.SortFunc(worthRetrying, byTurn)
+		slices.SortFunc(worthRetrying, byLongestWait)
 		room := max(0, r.cfg.Batch-trials)
 		for _, c := range worthRetrying[:min(len(worthRetrying), room)] {
 			chosen = append(chosen, c.Head)

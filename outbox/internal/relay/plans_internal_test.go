@@ -47,7 +47,7 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 		{"Scan", sql("scan"), `0, 0, 255, 1000, 1000000000`, "outbox_ready_idx"},
 		{"Load", sql("load"), ids, "outbox_pkey"},
 		{"Blocked", sql("blocked"), `0, 255, 1001, true, -1, 0`, "outbox_blocked_idx"},
-		{"Glance", sql("glance"), ``, "outbox_blocked_idx"},
+		{"IdleCheck", sql("idle_check"), ``, "outbox_blocked_idx"},
 		{"Mark", sql("mark_published"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
 		{"Remove", sql("remove"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
 		{"Free", sql("free"), ids, "outbox_pkey"},

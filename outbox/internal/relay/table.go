@@ -64,12 +64,12 @@ func openTable(ctx context.Context, env *env) (*table, error) {
 // sequences. The reader would miss events beyond the sequence, and new events
 // would overtake them.
 func (t *table) checkSequence(ctx context.Context) error {
-	looking, cancel := context.WithTimeout(ctx, t.cfg.StatementTimeout)
+	reading, cancel := context.WithTimeout(ctx, t.cfg.StatementTimeout)
 	defer cancel()
 	var drawn, highest int64
-	err := t.db.pool.QueryRow(looking, t.sql("sequence")).Scan(&drawn, &highest)
+	err := t.db.pool.QueryRow(reading, t.sql("sequence")).Scan(&drawn, &highest)
 	switch {
-	case err != nil && looking.Err() != nil && ctx.Err() == nil: // Many published rows await vacuum.
+	case err != nil && reading.Err() != nil && ctx.Err() == nil: // Many published rows await vacuum.
 		t.log.WarnContext(ctx, "relay skips the check of the outbox sequence: timed out")
 		return nil
 	case err != nil:

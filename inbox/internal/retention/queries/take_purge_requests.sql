@@ -1,6 +1,6 @@
 -- Removes the open requests to purge. Returns each with the database's time.
 -- The request of another consumer than $1 stays open while its recorded retention, or that of its
--- provider, would keep more. It may have been raised since. That consumer then scans at its next turn.
+-- provider, would keep more. It may have been raised since. That consumer then scans in its next purge.
 -- A role that cannot serve them leaves them to the others.
 -- Locks: the rows of those consumers, without waiting. Reads the whole table: a row for each consumer.
 WITH requests AS MATERIALIZED (
