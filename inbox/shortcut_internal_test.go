@@ -7,13 +7,19 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+func taskWithoutDatabase() *task {
+	in := &Inbox{intake: &intake{database: &availability.Database{}}}
+	return in.newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+}
+
 // If one message in a hundred is a duplicate, none joins a read, and the shortcut allocates nothing.
 func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // AllocsPerRun forbids it
-	task := (&Inbox{}).newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+	task := taskWithoutDatabase()
 
 	allocs := testing.AllocsPerRun(1, func() {
 		for i := range 1000 {
@@ -33,7 +39,7 @@ func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // 
 func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
 	t.Parallel()
 
-	task := (&Inbox{}).newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+	task := taskWithoutDatabase()
 	task.in.shortcut.share.Store(allDuplicates)
 	task.place.missed = true
 
