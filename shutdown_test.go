@@ -131,7 +131,6 @@ func TestShutdown_WithASynchronousStandby(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	services.Postgres(t) // skips the test where database tests are skipped
 	db := &pgtest.DB{Schema: schema.Default, URL: pgserver.StartPair(t, pgserver.PairConfig{}).URL()}
 	b, ids := setupOn(t, db), numbered("m", 20)
 	b.cfg.Migrate, b.cfg.Consumers[0].Handler = true, b.writeEventAtShutdown

@@ -6,13 +6,11 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childURL) != "" {
 		child.Main(serveUntilKilled)
 	}
-	services.SkipExamples()
 	testkit.VerifyTestMain(m)
 }

@@ -8,14 +8,12 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) != "" {
 		child.Main(childMain)
 	}
-	services.SkipExamples()
 	testkit.VerifyTestMain(m)
 }
 

@@ -4,10 +4,6 @@ import (
 	"testing"
 
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestMain(m *testing.M) {
-	services.SkipExamples()
-	testkit.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }

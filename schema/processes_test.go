@@ -32,8 +32,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	services.SkipExamples()
-	os.Exit(m.Run())
+	os.Exit(services.Run(m))
 }
 
 // migrateChild connects, prints "ready" and waits for EOF on stdin. It then

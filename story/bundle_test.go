@@ -14,14 +14,10 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/story"
 )
 
-func TestMain(m *testing.M) {
-	services.SkipExamples()
-	testkit.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 type testBundle struct {
 	*pgtest.DB

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var update = flag.Bool("update", false, "write the golden files instead of comparing with them")
@@ -40,7 +41,7 @@ func TestMain(m *testing.M) {
 	if err := os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0 log_path="+races); err != nil {
 		panic(err)
 	}
-	code := m.Run()
+	code := services.Run(m)
 	reports, _ := filepath.Glob(races + ".*")
 	for _, path := range reports {
 		report, _ := os.ReadFile(path)

@@ -7,7 +7,4 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestMain(m *testing.M) {
-	services.SkipExamples()
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { os.Exit(services.Run(m)) }

@@ -4,19 +4,21 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // leakPatience is how long goroutines may take to end after the last test.
 const leakPatience = 20 * time.Second
 
 // VerifyTestMain is [goleak.VerifyTestMain] for a busy machine. That function waits only half
-// a second, which a connection that is still closing can exceed.
+// a second, which a connection that is still closing can exceed. It runs the tests with [services.Run].
 func VerifyTestMain(m goleak.TestingM) { goleak.VerifyTestMain(patient{m}) }
 
 type patient struct{ goleak.TestingM }
 
 func (m patient) Run() int {
-	status := m.TestingM.Run()
+	status := services.Run(m.TestingM)
 	for end := time.Now().Add(leakPatience); status == 0 && time.Now().Before(end); {
 		if goleak.Find() == nil { // each call waits for a while
 			break

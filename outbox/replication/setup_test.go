@@ -41,7 +41,6 @@ func setup(t *testing.T, settings string) *testBundle {
 // stoppedServer returns a migrated server, unless its programs are missing.
 func stoppedServer(t *testing.T, bin string, missing error) *pgserver.Server {
 	t.Helper()
-	services.Postgres(t) // skips the test where database tests are skipped
 	if missing != nil {
 		services.NotInstalled(t, missing.Error())
 	}

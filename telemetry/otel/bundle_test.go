@@ -19,7 +19,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	semelotel "github.com/semel-go/semel/telemetry/otel"
 )
@@ -28,11 +27,6 @@ const (
 	deadline = time.Minute
 	tick     = 10 * time.Millisecond
 )
-
-func TestMain(m *testing.M) {
-	services.SkipExamples()
-	m.Run()
-}
 
 type testBundle struct {
 	*pgtest.DB

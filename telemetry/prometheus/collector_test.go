@@ -19,7 +19,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 	semelprom "github.com/semel-go/semel/telemetry/prometheus"
 )
 
@@ -27,11 +26,6 @@ const (
 	deadline = 90 * time.Second
 	tick     = 50 * time.Millisecond
 )
-
-func TestMain(m *testing.M) {
-	services.SkipExamples()
-	m.Run()
-}
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 

@@ -68,9 +68,9 @@ func TestStart_ServerEndsWithAKilledProcess(t *testing.T) {
 	_, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
 	require.NoError(t, errors.Join(inErr, outErr, cmd.Start()))
-	url, err := bufio.NewReader(stdout).ReadString('\n')
+	line, err := bufio.NewReader(stdout).ReadString('\n')
 	require.NoError(t, err)
-	conn, err := pgx.Connect(t.Context(), strings.TrimSpace(url))
+	conn, err := pgx.Connect(t.Context(), strings.TrimPrefix(strings.TrimSpace(line), "DATABASE_URL="))
 	require.NoError(t, err)
 	var data string
 	require.NoError(t, conn.QueryRow(t.Context(), `SHOW data_directory`).Scan(&data))

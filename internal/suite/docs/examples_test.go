@@ -4,16 +4,12 @@ import (
 	"go/doc"
 	"go/parser"
 	"go/token"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Every example has an output, except those that need a RabbitMQ server or a testing.T.
@@ -43,42 +39,6 @@ func TestExamples_HaveOutput(t *testing.T) {
 		"transports/rabbitmq ExampleNewSource",
 		"transports/rabbitmq ExamplePublisherConfig_exchangeOf",
 	}, compiled)
-}
-
-// An example cannot skip itself, so TestMain must skip it if no database is set.
-func TestExamples_SkippedWithoutDatabase(t *testing.T) {
-	t.Parallel()
-	services.Long(t)
-
-	main := map[string]bool{}
-	for _, file := range goFiles(t, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {
-		if strings.Contains(read(t, file), "\tservices.SkipExamples()\n") {
-			main[filepath.Dir(file)] = true
-		}
-	}
-	for _, file := range goFiles(t, isExample) {
-		if source := read(t, file); strings.Contains(source, "exampledb.Open()") && strings.Contains(source, "\nfunc Example") {
-			require.True(t, main[filepath.Dir(file)], "%s opens a database: call services.SkipExamples in TestMain of its package", file)
-		}
-	}
-
-	output := func(required string, args ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-v", "-count=1", "-run", "^Example", "./dlq"}, args...)...)
-		cmd.Dir = root
-		cmd.Env = append(os.Environ(), "DATABASE_URL=", "CI=", "SEMEL_SERVICES="+required)
-		out, err := cmd.CombinedOutput()
-		return string(out), err
-	}
-	for _, args := range [][]string{nil, {"-skip", "^TestNone"}} {
-		out, err := output("", args...)
-		require.NoError(t, err, out)
-		require.Contains(t, out, "SKIPPED, PROVES NOTHING: all examples")
-		require.Contains(t, out, "DATABASE_URL is not set")
-		require.NotContains(t, out, "=== RUN")
-	}
-	out, err := output("required")
-	require.Error(t, err, out)
-	require.Contains(t, out, "DATABASE_URL is not set")
 }
 
 var (

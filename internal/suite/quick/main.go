@@ -1,4 +1,4 @@
-// Command quick is "make test". It starts PostgreSQL and an in-process Kafka, runs the
+// Command quick is "make test". It starts PostgreSQL and a Kafka in memory, runs the
 // tests that tests.txt lists, and stops the servers again. It needs only Go.
 //
 //	go run ./internal/suite/quick [-pkg './inbox ./dlq'] [-run PATTERN] [-plant NAME] [-cover]
@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func main() {
@@ -54,12 +56,11 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	servers, err := startServers(ctx, stdout)
-	if err != nil {
+	defer services.StopServers()
+	if err := startServers(ctx, stdout); err != nil {
 		return err
 	}
-	defer servers.stop()
-	r, err := newRunner(ctx, servers.env, *plant, *cover)
+	r, err := newRunner(ctx, *plant, *cover)
 	if err != nil {
 		return err
 	}

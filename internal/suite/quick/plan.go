@@ -9,11 +9,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/semel-go/semel/internal/testkit/quicklist"
 	"github.com/semel-go/semel/internal/testkit/runpattern"
 )
 
@@ -21,8 +20,7 @@ import (
 var listText string
 
 const (
-	listPath = "internal/suite/quick/tests.txt"
-	module   = "github.com/semel-go/semel"
+	module = "github.com/semel-go/semel"
 
 	// promisePackage is the only listed package that is not shipped.
 	promisePackage = "./internal/suite/promise"
@@ -50,23 +48,22 @@ type plan struct {
 }
 
 // choose returns the listed tests of the packages that match a -run pattern.
-func choose(list string, packages []testPackage, pattern string) (plan, error) {
-	entries, order := parseList(list)
+func choose(text string, packages []testPackage, pattern string) (plan, error) {
+	list := quicklist.Parse(text)
 	matches, err := runpattern.TopLevel(pattern)
 	if err != nil {
 		return plan{}, err
 	}
 	p := plan{pattern: pattern}
 	for _, pkg := range packages {
-		listed, err := listedTests(pkg, entries[pkg.path])
-		if err != nil {
+		if err := list.Check(pkg.path, pkg.tests); err != nil {
 			return plan{}, err
 		}
 		chosen := testPackage{path: pkg.path}
 		for _, name := range pkg.tests {
 			switch {
 			case !matches(name):
-			case slices.Contains(listed, name):
+			case list.Has(pkg.path, name):
 				chosen.tests = append(chosen.tests, name)
 			default:
 				p.unlisted++
@@ -82,49 +79,10 @@ func choose(list string, packages []testPackage, pattern string) (plan, error) {
 	case len(p.packages) == 0:
 		return plan{}, fmt.Errorf("'make test' skips every test of this selection: %w", errOnlyInFull)
 	}
-	slices.SortFunc(p.packages, func(a, b testPackage) int { return slices.Index(order, a.path) - slices.Index(order, b.path) })
+	slices.SortFunc(p.packages, func(a, b testPackage) int {
+		return slices.Index(list.Packages, a.path) - slices.Index(list.Packages, b.path)
+	})
 	return p, nil
-}
-
-// parseList returns the entries of each package, and the packages in their order.
-// The head of tests.txt describes the format.
-func parseList(list string) (entries map[string][]string, order []string) {
-	entries = map[string][]string{}
-	var path string
-	for line := range strings.Lines(list) {
-		line, _, _ = strings.Cut(line, "#")
-		for word := range strings.FieldsSeq(line) {
-			if strings.HasPrefix(word, ".") {
-				path, order = word, append(order, word)
-			} else {
-				entries[path] = append(entries[path], word)
-			}
-		}
-	}
-	return entries, order
-}
-
-// listedTests resolves the entries of a package. It refuses an unknown name, so that a
-// renamed test does not drop out unnoticed.
-func listedTests(pkg testPackage, entries []string) (listed []string, err error) {
-	for _, entry := range entries {
-		name, excluded := strings.CutPrefix(entry, "-")
-		switch {
-		case entry == "*":
-			listed = slices.Clone(pkg.tests)
-		case !slices.Contains(pkg.tests, name):
-			return nil, fmt.Errorf("%s lists %s, but %s has no such test: correct the list", listPath, name, pkg.path)
-		case excluded:
-			listed = slices.DeleteFunc(listed, func(other string) bool { return other == name })
-		default:
-			listed = append(listed, name)
-		}
-	}
-	return listed, nil
-}
-
-func isShipped(path string) bool {
-	return !strings.HasPrefix(path, "./internal/suite") && !strings.HasPrefix(path, "./internal/testkit")
 }
 
 // findPackages returns the packages that match the patterns. Without patterns, it returns
@@ -132,9 +90,10 @@ func isShipped(path string) bool {
 func findPackages(ctx context.Context, patterns []string) ([]testPackage, error) {
 	if len(patterns) == 0 {
 		all, err := findPackages(ctx, []string{module + "/..."})
-		return slices.DeleteFunc(all, func(p testPackage) bool { return !isShipped(p.path) && p.path != promisePackage }), err
+		return slices.DeleteFunc(all, func(p testPackage) bool { return !quicklist.IsShipped(p.path) && p.path != promisePackage }), err
 	}
 	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-find", "-json=ImportPath,Dir,TestGoFiles,XTestGoFiles", "--"}, patterns...)...)
+	cmd.Env = append(os.Environ(), "GOWORK=off") // in the workspace, the module's pattern also matches examples and bench
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -149,26 +108,11 @@ func findPackages(ctx context.Context, patterns []string) ([]testPackage, error)
 		if err := decoder.Decode(&found); err != nil {
 			return nil, fmt.Errorf("read the output of go list: %w", err)
 		}
-		tests, err := testsIn(found.Dir, slices.Concat(found.TestGoFiles, found.XTestGoFiles))
+		tests, err := quicklist.TestsIn(found.Dir, slices.Concat(found.TestGoFiles, found.XTestGoFiles))
 		if err != nil {
 			return nil, err
 		}
 		packages = append(packages, testPackage{path: "." + strings.TrimPrefix(found.ImportPath, module), tests: tests})
 	}
 	return packages, nil
-}
-
-var testFunc = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\((?:\w+ \*testing\.[TF])?\)`)
-
-func testsIn(dir string, files []string) (names []string, err error) {
-	for _, file := range files {
-		text, err := os.ReadFile(filepath.Join(dir, file))
-		if err != nil {
-			return nil, err
-		}
-		for _, match := range testFunc.FindAllSubmatch(text, -1) {
-			names = append(names, string(match[1]))
-		}
-	}
-	return names, nil
 }

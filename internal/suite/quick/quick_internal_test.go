@@ -1,11 +1,19 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/quicklist"
 )
+
+const root = "../../.."
 
 // Each shipped package that has tests has some in the list, and each listed test exists.
 func TestList(t *testing.T) {
@@ -25,9 +33,33 @@ func TestList(t *testing.T) {
 	for _, pkg := range p.packages {
 		chosen = append(chosen, pkg.path)
 	}
-	_, listed := parseList(listText)
-	require.ElementsMatch(t, withTests, chosen, "add the quick tests of a new package to %s", listPath)
-	require.ElementsMatch(t, withTests, listed, "remove a package that is gone from %s", listPath)
+	listed := quicklist.Parse(listText).Packages
+	require.ElementsMatch(t, withTests, chosen, "add the quick tests of a new package to %s", quicklist.Path)
+	require.ElementsMatch(t, withTests, listed, "remove a package that is gone from %s", quicklist.Path)
+}
+
+// Only TestMain can keep a plain "go test" from running the tests that are not listed.
+func TestList_PackagesWithOtherTestsHaveTestMain(t *testing.T) {
+	t.Parallel()
+
+	packages, err := findPackages(t.Context(), nil)
+	require.NoError(t, err)
+	list := quicklist.Parse(listText)
+	call := regexp.MustCompile(`services\.Run\(|testkit\.VerifyTestMain\(`)
+	hasCall := func(file string) bool {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		return call.Match(text)
+	}
+
+	for _, pkg := range packages {
+		files, err := filepath.Glob(filepath.Join(root, pkg.path, "*_test.go"))
+		require.NoError(t, err)
+		i := slices.IndexFunc(pkg.tests, func(name string) bool { return !list.Has(pkg.path, name) })
+		if i >= 0 && !slices.ContainsFunc(files, hasCall) {
+			t.Errorf("%s: list %s in %s, or add: func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }", pkg.path, pkg.tests[i], quicklist.Path)
+		}
+	}
 }
 
 func TestChoose(t *testing.T) {

@@ -11,21 +11,20 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/internal/suite/plants/overlay"
+	"github.com/semel-go/semel/internal/testkit/quicklist"
 	"github.com/semel-go/semel/internal/testkit/runpattern"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The packages and tests that run at once must share the server's 300 connections.
-const (
-	maxPackages   = 4
-	parallelTests = "4"
-)
+const maxPackages = 4
 
 var errInterrupted = errors.New("interrupted")
 
@@ -38,7 +37,7 @@ type runner struct {
 	coverDir string
 }
 
-func newRunner(ctx context.Context, serverEnv []string, plant string, cover bool) (*runner, error) {
+func newRunner(ctx context.Context, plant string, cover bool) (*runner, error) {
 	goFlags, err := exec.CommandContext(ctx, "go", "env", "GOFLAGS").Output()
 	if err != nil {
 		return nil, fmt.Errorf("read GOFLAGS: %w", err)
@@ -62,7 +61,7 @@ func newRunner(ctx context.Context, serverEnv []string, plant string, cover bool
 		r.coverDir, flags = dir, append(flags, "-coverpkg="+module+"/...")
 	}
 	// A missing RabbitMQ skips its tests, also in CI. The long sizes belong to "make test-all".
-	r.env = slices.Concat(serverEnv, []string{
+	r.env = slices.Concat(os.Environ(), []string{
 		"GOFLAGS=" + strings.Join(flags, " "), "CI=false", "SEMEL_SERVICES=", services.AllVariable + "=",
 	})
 	return r, nil
@@ -106,7 +105,7 @@ func (r *runner) compile(ctx context.Context, packages []testPackage) {
 
 func (r *runner) test(ctx context.Context, pkg testPackage, pattern string) result {
 	args := []string{
-		"test", pkg.path, "-json", "-count=1", "-vet=off", "-timeout=10m", "-parallel=" + parallelTests,
+		"test", pkg.path, "-json", "-count=1", "-vet=off", "-timeout=10m", "-parallel=" + strconv.Itoa(quicklist.Parallel),
 		"-run=" + runpattern.Within(pkg.tests, pattern),
 	}
 	if r.coverDir != "" { // GOCOVERDIR is for the programs that a test starts
@@ -147,7 +146,7 @@ func (r *runner) printCoverage(ctx context.Context, out io.Writer) error {
 	for line := range strings.Lines(string(profile)) {
 		var block string
 		var statements, runs int
-		if _, err := fmt.Sscan(line, &block, &statements, &runs); err != nil || !isShipped("."+strings.TrimPrefix(block, module)) {
+		if _, err := fmt.Sscan(line, &block, &statements, &runs); err != nil || !quicklist.IsShipped("."+strings.TrimPrefix(block, module)) {
 			continue // the first line names the mode
 		}
 		all += statements

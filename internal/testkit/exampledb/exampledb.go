@@ -1,8 +1,6 @@
 // Package exampledb gives an Example its own database. Examples use the default
 // schema, which is shared in the test database. They cannot use package pgtest,
 // because they have no testing.TB.
-//
-// A package with such examples calls services.SkipExamples in its TestMain.
 package exampledb
 
 import (
@@ -10,7 +8,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log"
-	"os"
 	"strings"
 	"time"
 
@@ -24,16 +21,14 @@ import (
 // timeout bounds each operation, with a margin for busy machines.
 const timeout = 3 * time.Minute
 
-// Open creates a database on the server that DATABASE_URL names, and returns a
+// Open creates a database on the server of [services.PostgresURL], and returns a
 // pool for it. The database has Semel's tables and a table orders, in which
 // order 42 is NEW. done closes the pool and drops the database.
 //
 // An Example cannot return an error, so errors terminate the program.
 func Open() (pool *pgxpool.Pool, done func()) {
-	base := strings.TrimSpace(os.Getenv(services.PostgresVariable))
-	if base == "" {
-		log.Fatalf("open example database: services are required, but %s is not set", services.PostgresVariable)
-	}
+	base, err := services.PostgresURL()
+	must(err)
 	name := pgx.Identifier{"semel_example_" + strings.ToLower(rand.Text()[:16])}
 	must(execAdmin(base, "CREATE DATABASE "+name.Sanitize()+" ENCODING 'UTF8' TEMPLATE template0"))
 	done = func() {
@@ -42,7 +37,7 @@ func Open() (pool *pgxpool.Pool, done func()) {
 		}
 		must(execAdmin(base, "DROP DATABASE "+name.Sanitize()+" WITH (FORCE)"))
 	}
-	pool, err := connect(base, name[0])
+	pool, err = connect(base, name[0])
 	if err != nil {
 		done()
 		must(err)

@@ -34,8 +34,8 @@ const maxConns = 10
 // timeout bounds the setup and the cleanup of a test.
 const timeout = 2 * time.Minute
 
-// New makes a schema for tb and migrates it. Without a database the test is
-// skipped, or fails (see [services.Postgres]).
+// New makes a schema for tb and migrates it. [services.Postgres] finds or starts
+// the server.
 //
 // When the test ends, every connection must be back in its pool and hold no
 // advisory locks. Otherwise the test fails.

@@ -3,7 +3,6 @@ package pgtest_test
 import (
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"testing"
 
@@ -44,7 +43,7 @@ func TestNew(t *testing.T) {
 
 func TestNew_DropsItsSchema(t *testing.T) {
 	// Not parallel: the last running test drops the schemas.
-	t.Setenv(pgtest.ShelfVariable, "")
+	t.Setenv(services.ShelfVariable, "")
 	var name string
 
 	tb := run(t, func(tb testing.TB) {
@@ -66,7 +65,7 @@ func TestNew_DropsItsSchema(t *testing.T) {
 func TestNew_TakesASchemaFromTheShelf(t *testing.T) {
 	// Not parallel: it changes the environment. Its server is private, because other packages use the shelf too.
 	t.Setenv(services.PostgresVariable, pgserver.New(t, "").URL())
-	t.Setenv(pgtest.ShelfVariable, "1")
+	t.Setenv(services.ShelfVariable, "1")
 	use := func(sql string) (name string) {
 		require.Empty(t, run(t, func(tb testing.TB) {
 			db := pgtest.New(tb)
@@ -92,7 +91,7 @@ func TestNew_TakesASchemaFromTheShelf(t *testing.T) {
 
 func TestNew_ReusesOnlyUnchangedSchemas(t *testing.T) {
 	// Not parallel: another test would take the spare schema.
-	t.Setenv(pgtest.ShelfVariable, "")
+	t.Setenv(services.ShelfVariable, "")
 	pgtest.New(t) // spares are kept while a test runs
 	for sql, reused := range map[string]bool{
 		`CREATE TABLE effects (n serial); INSERT INTO consumers VALUES (1, 'c'); DELETE FROM relay_leases`: true,
@@ -142,7 +141,7 @@ func TestNew_LeakedConnection(t *testing.T) {
 
 func TestNew_KeyValueString(t *testing.T) { // changes the environment: not parallel
 	pgtest.New(t) // skips without a database
-	config, err := pgx.ParseConfig(os.Getenv("DATABASE_URL"))
+	config, err := pgx.ParseConfig(services.Postgres(t))
 	require.NoError(t, err)
 	t.Setenv("DATABASE_URL", fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=%s sslmode=disable",
 		config.Host, config.Port, config.User, config.Password, config.Database))
@@ -170,7 +169,7 @@ type fakeTB struct {
 // run runs f and then its cleanups, as the testing package does.
 func run(t *testing.T, f func(tb testing.TB)) *fakeTB {
 	t.Helper()
-	services.Postgres(t) // without a database, skip the enclosing test
+	services.Postgres(t) // in a plain run, skip the enclosing test
 	tb := &fakeTB{TB: t}
 	inGoroutine(func() { f(tb) })
 	for i := len(tb.cleanups) - 1; i >= 0; i-- {

@@ -11,14 +11,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
-// ShelfVariable is "1" if the database was started only for tests. Emptied schemas then stay
-// in it, and serve the tests of later processes. A contributor's own database is left clean.
-const ShelfVariable = "SEMEL_TEST_SHELF"
-
-// createShelf makes the list of those schemas. IF NOT EXISTS alone fails if two processes create it.
+// createShelf makes the list of the emptied schemas (see [services.ShelfVariable]).
+// IF NOT EXISTS alone fails if two processes create it.
 const createShelf = `
 SELECT pg_advisory_xact_lock(hashtext('pgtest shelf'));
 CREATE SCHEMA IF NOT EXISTS pgtest;
@@ -40,7 +38,7 @@ var migrationsHash = sync.OnceValue(func() string {
 	return fmt.Sprintf("%d files, %x", len(names), hash.Sum(nil))
 })
 
-func usesShelf() bool { return os.Getenv(ShelfVariable) == "1" }
+func usesShelf() bool { return os.Getenv(services.ShelfVariable) == "1" }
 
 // adoptOrMigrate makes s a schema from the shelf, or else creates it.
 func (s *testSchema) adoptOrMigrate(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/runpattern"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCheck(t *testing.T) {
@@ -76,6 +77,7 @@ func TestCheck_InvalidPattern(t *testing.T) {
 // The Makefile starts every test run through scripts/gotest.sh.
 func TestScript(t *testing.T) {
 	t.Parallel()
+	services.SkipPlainSuite(t) // the script installs gotestsum
 
 	script, err := filepath.Abs("../../../scripts/gotest.sh")
 	require.NoError(t, err)

@@ -1,13 +1,19 @@
-// Package services locates PostgreSQL, Kafka and RabbitMQ for tests, through
-// DATABASE_URL, KAFKA_BROKERS and AMQP_URL. "make services-up" starts the
-// services and writes these variables to .services/env.
+// Package services gives tests PostgreSQL, Kafka and RabbitMQ. DATABASE_URL,
+// KAFKA_BROKERS and AMQP_URL name running servers. "make services-up" starts all
+// three, and writes these variables to .services/env.
 //
-// If its variable is unset, a test is skipped. It fails instead when CI or
-// SEMEL_SERVICES=required is set. scripts/gotest.sh lists the reasons of such
-// skips after a run.
+// Without its variable, PostgreSQL is started for this process when a test first asks
+// for it. A quick test gets a Kafka in memory in the same way. Other tests that lack a
+// broker are skipped, and scripts/gotest.sh lists the reasons after a run. If CI or
+// SEMEL_SERVICES=required is set, nothing is started and such tests fail.
+//
+// A plain run is "go test" without any of these variables, SEMEL_TEST_ALL or -run. It
+// must have one outcome, so it keeps to the tests of "make test". See [Run].
 package services
 
 import (
+	"errors"
+	"io"
 	"net"
 	"net/url"
 	"os"
@@ -28,15 +34,62 @@ const (
 // "make services-up" then writes it to .services/env.
 const GivenVariable = "SEMEL_SERVICES_GIVEN"
 
-// Postgres returns the connection string of the test database.
+// ShelfVariable is "1" if the database was started only for tests. Package pgtest then leaves emptied
+// schemas in it, for the tests of later processes. A contributor's own database is left clean.
+const ShelfVariable = "SEMEL_TEST_SHELF"
+
+// The variables that turn a missing service into a failure.
+const (
+	requiredVariable = "SEMEL_SERVICES"
+	ciVariable       = "CI"
+)
+
+// IsGiven reports whether a variable names a server.
+func IsGiven(variable string) bool { return strings.TrimSpace(os.Getenv(variable)) != "" }
+
+// Postgres returns the connection string of the test database. It fails the test if it can
+// get none. It calls [SkipPlainSuite] first.
 func Postgres(tb testing.TB) string {
 	tb.Helper()
-	return requireVariable(tb, PostgresVariable)
+	SkipPlainSuite(tb)
+	address, err := PostgresURL()
+	if err != nil {
+		tb.Fatalf("%v", err)
+	}
+	return address
 }
 
-// Kafka returns the addresses of the test brokers, after one of them answered.
+// PostgresURL is [Postgres] for an Example, which has no testing.TB.
+func PostgresURL() (string, error) {
+	switch {
+	case IsGiven(PostgresVariable):
+		return strings.TrimSpace(os.Getenv(PostgresVariable)), nil
+	case required():
+		return "", errors.New("services are required, but " + notSet(PostgresVariable))
+	}
+	return StartPostgres(io.Discard)
+}
+
+// SkipPlainSuite skips a test of a suite or a test kit in a plain run. Every kit that
+// starts a server calls it. So a suite without [Run], such as that of the docs, runs only its other tests.
+func SkipPlainSuite(tb testing.TB) {
+	tb.Helper()
+	if isPlain() && requirePackage(tb).isSuite() {
+		tb.Skipf("SKIPPED, PROVES NOTHING: name this test with -run, or use 'make test-suites'")
+	}
+}
+
+// Kafka returns the addresses of the test brokers, after one of them answered. Only the
+// quick tests are known to work on the Kafka in memory, so the others need KAFKA_BROKERS.
 func Kafka(tb testing.TB) []string {
 	tb.Helper()
+	if !IsGiven(KafkaVariable) && !required() && requirePackage(tb).isQuick(tb.Name()) {
+		address, err := StartKafka(io.Discard)
+		if err != nil {
+			tb.Fatalf("%v", err)
+		}
+		return SplitBrokers(address)
+	}
 	brokers := SplitBrokers(requireVariable(tb, KafkaVariable))
 	requireReachable(tb, KafkaVariable, brokers)
 	return brokers
@@ -74,12 +127,14 @@ func SplitBrokers(list string) []string {
 
 func requireVariable(tb testing.TB, variable string) string {
 	tb.Helper()
-	value := os.Getenv(variable)
-	if strings.TrimSpace(value) != "" {
-		return value
+	if !IsGiven(variable) {
+		Missing(tb, notSet(variable))
 	}
-	Missing(tb, variable+" is not set: use 'make test-full', which starts that service")
-	return ""
+	return os.Getenv(variable)
+}
+
+func notSet(variable string) string {
+	return variable + " is not set: use 'make test-full', which starts that service"
 }
 
 // Missing skips a test that lacks a prerequisite, or fails it if services are
@@ -121,11 +176,11 @@ func Linux(tb testing.TB, purpose string) {
 }
 
 // required reports whether a missing service is a failure.
-func required() bool { return os.Getenv("SEMEL_SERVICES") == "required" || inCI() }
+func required() bool { return os.Getenv(requiredVariable) == "required" || inCI() }
 
 // inCI reports whether the variable CI has a value other than "false".
 func inCI() bool {
-	ci := os.Getenv("CI")
+	ci := os.Getenv(ciVariable)
 	return ci != "" && ci != "false"
 }
 

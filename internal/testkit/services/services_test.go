@@ -41,7 +41,7 @@ func run(f func(tb testing.TB)) *fakeTB {
 	return tb
 }
 
-func TestPostgres_Unset(t *testing.T) { // changes the environment: not parallel
+func TestRabbitMQ_Unset(t *testing.T) { // changes the environment: not parallel
 	tests := []struct {
 		name, ci, required string
 		wantFailed         bool
@@ -53,17 +53,17 @@ func TestPostgres_Unset(t *testing.T) { // changes the environment: not parallel
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Setenv(services.PostgresVariable, "")
+			t.Setenv(services.RabbitMQVariable, "")
 			t.Setenv("CI", tt.ci)
 			t.Setenv("SEMEL_SERVICES", tt.required)
 
-			tb := run(func(tb testing.TB) { services.Postgres(tb) })
+			tb := run(func(tb testing.TB) { services.RabbitMQ(tb) })
 
 			if tt.wantFailed {
-				require.Contains(t, tb.failed, services.PostgresVariable)
+				require.Contains(t, tb.failed, services.RabbitMQVariable)
 				require.Empty(t, tb.skipped)
 			} else {
-				require.Contains(t, tb.skipped, services.PostgresVariable)
+				require.Contains(t, tb.skipped, services.RabbitMQVariable)
 				require.Empty(t, tb.failed)
 			}
 		})

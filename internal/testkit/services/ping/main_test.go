@@ -10,7 +10,7 @@ import (
 )
 
 func TestRun_Answers(t *testing.T) { // changes the environment: not parallel
-	services.Postgres(t) // skips without a database
+	services.Postgres(t) // sets the variable
 	var out bytes.Buffer
 
 	require.NoError(t, run(t.Context(), []string{services.PostgresVariable}, &out))

@@ -1,5 +1,5 @@
-// Command serve starts PostgreSQL, prints its connection string, and stops it when
-// standard input ends. "make test" runs it, because the library's module must not
+// Command serve starts PostgreSQL, prints DATABASE_URL with its value, and stops the server
+// when standard input ends. The library's tests run it, because their module must not
 // depend on this one.
 package main
 
@@ -19,6 +19,6 @@ func main() {
 		os.Exit(1)
 	}
 	defer stop()
-	fmt.Println(url)
+	fmt.Println("DATABASE_URL=" + url)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
