@@ -113,9 +113,18 @@ check_in = $(call lint_in,$(1)) && $(call tidy_in,$(1))
 
 RACE_FLAGS = -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARALLEL)
 
+# make help shows these first.
+DAILY := test|test-full|test-suites|lint|fmt
+
+# list_targets prints the described targets whose name meets a condition of awk.
+list_targets = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / && $$1 $(1) { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@echo 'Every day:'
+	@$(call list_targets,~ /^($(DAILY))$$/)
+	@printf '\nFor particular changes (see docs/contributing/tests.md):\n'
+	@$(call list_targets,!~ /^($(DAILY))$$/)
 
 # Without cgo, a C compiler that lacks its headers does no harm.
 .PHONY: test
