@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the working tree as a user does, into empty modules outside the checkout,
 # and runs the programs of README.md and docs/guides/service.md. It installs twice: from a git
-# repository, and from zips. CONTRIBUTING.md explains the versions of the modules.
+# repository, and from zips. RELEASING.md explains the versions of the modules.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -154,7 +154,7 @@ check_installation() {
 	echo "RELEASE installation ok"
 }
 
-# check_afterwards checks that development can go on: with the recipe of CONTRIBUTING.md, and with make test-install.
+# check_afterwards checks that development can go on: with the recipe of RELEASING.md, and with make test-install.
 check_afterwards() {
 	local module ours theirs
 	for module in "${telemetry[@]}"; do
