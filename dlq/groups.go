@@ -94,7 +94,7 @@ type Groups struct {
 // Groups returns the groups of the open dead letters that match f, at most
 // [Filter.Limit]. Its cost grows with the number of groups, not of letters.
 func (s Store) Groups(ctx context.Context, q Querier, f Filter) (Groups, error) {
-	args, err := f.values()
+	args, err := f.args()
 	if err == nil && f.Limit < 0 {
 		err = fmt.Errorf("limit %d must not be negative", f.Limit)
 	}
@@ -105,7 +105,8 @@ func (s Store) Groups(ctx context.Context, q Querier, f Filter) (Groups, error) 
 	}
 	if err == nil {
 		all.Incomplete = left > 0
-		all.List, err = pgscan.All(ctx, q, all.decode, s.withFilter(s.queries().sql("groups")), append(args, cmp.Or(f.Limit, defaultLimit))...)
+		args["limit"] = cmp.Or(f.Limit, defaultLimit)
+		all.List, err = pgscan.All(ctx, q, all.decode, s.withFilter(s.queries().sql("groups")), args)
 	}
 	if err == nil {
 		err = s.includeTaken(ctx, q, all.List)

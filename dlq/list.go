@@ -49,8 +49,8 @@ type Filter struct {
 	After       int64
 }
 
-// values returns the parameters that all statements with a filter share.
-func (f *Filter) values() ([]any, error) {
+// args returns the arguments that all statements with a filter share.
+func (f *Filter) args() (pgx.StrictNamedArgs, error) {
 	if f.Unowned && f.Owner != "" {
 		return nil, fmt.Errorf("owner %.64q and unowned exclude each other", f.Owner)
 	}
@@ -59,7 +59,15 @@ func (f *Filter) values() ([]any, error) {
 	if group.Valid {
 		group.Int64, err = parseGroup(f.Group)
 	}
-	return []any{f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned, group}, err
+	return pgx.StrictNamedArgs{
+		"consumer": f.Consumer,
+		"state":    string(f.State),
+		"reason":   string(f.Reason),
+		"type":     f.Type,
+		"owner":    f.Owner,
+		"unowned":  f.Unowned,
+		"group":    group,
+	}, err
 }
 
 // List returns a page of dead letters, newest first, without payloads and
@@ -69,7 +77,7 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Letter, error) 
 	var letters []Letter
 	if err == nil { // one statement, so that no letter changes between the filter and the result
 		sql := strings.Replace(s.queries().sql("list"), "unnest($1::bigint[])", "unnest(ARRAY(\n"+ids+"))", 1)
-		letters, err = pgscan.All(ctx, q, decode, sql, args...)
+		letters, err = pgscan.All(ctx, q, decode, sql, args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list dead letters: %w", err)
@@ -83,7 +91,7 @@ func (s Store) IDs(ctx context.Context, q Querier, f Filter) ([]int64, error) {
 	sql, args, err := s.page(ctx, q, &f)
 	var ids []int64
 	if err == nil {
-		ids, err = pgscan.All(ctx, q, pgx.RowTo[int64], sql, args...)
+		ids, err = pgscan.All(ctx, q, pgx.RowTo[int64], sql, args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list dead letters: %w", err)
@@ -92,17 +100,24 @@ func (s Store) IDs(ctx context.Context, q Querier, f Filter) ([]int64, error) {
 }
 
 // page returns the statement that selects the ids of a page.
-func (s Store) page(ctx context.Context, q Querier, f *Filter) (sql string, args []any, err error) {
+func (s Store) page(ctx context.Context, q Querier, f *Filter) (sql string, args pgx.StrictNamedArgs, err error) {
 	if f.Limit < 0 || f.Before < 0 {
 		return "", nil, fmt.Errorf("limit %d and before %d must not be negative", f.Limit, f.Before)
 	}
 	sql, args, err = s.filtered(ctx, q, f, s.queries().sql("ids"), s.queries().sql("ids_scan"))
-	return sql, append(args, f.After, cmp.Or(f.Before, math.MaxInt64), cmp.Or(f.Limit, defaultLimit), f.OldestFirst), err
+	if err != nil {
+		return "", nil, err
+	}
+	args["after"] = f.After
+	args["before"] = cmp.Or(f.Before, math.MaxInt64)
+	args["limit"] = cmp.Or(f.Limit, defaultLimit)
+	args["oldest_first"] = f.OldestFirst
+	return sql, args, nil
 }
 
 // filtered chooses the statement scan while the index is incomplete. Only the index knows groups.
-func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan string) (sql string, args []any, err error) {
-	args, err = f.values()
+func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan string) (sql string, args pgx.StrictNamedArgs, err error) {
+	args, err = f.args()
 	if err != nil || f.Group != "" {
 		return s.withFilter(indexed), args, err
 	}
@@ -112,7 +127,7 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	return s.withFilter(indexed), args, nil
 }
 
-// withFilter completes a statement with the conditions for [Filter.values].
+// withFilter completes a statement with the conditions for [Filter.args].
 func (s Store) withFilter(sql string) string {
 	return strings.Replace(sql, "/* filter.sql */", s.queries().sql("filter"), 1)
 }
@@ -136,7 +151,7 @@ func (s Store) Totals(ctx context.Context, q Querier, f Filter) ([]Total, error)
 	sql, args, err := s.filtered(ctx, q, &f, s.queries().sql("totals"), s.queries().sql("totals_scan"))
 	var totals []Total
 	if err == nil {
-		totals, err = pgscan.All(ctx, q, pgx.RowToStructByPos[Total], sql, args...)
+		totals, err = pgscan.All(ctx, q, pgx.RowToStructByPos[Total], sql, args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)

@@ -156,6 +156,12 @@ func TestStore_WorksInEveryExecMode(t *testing.T) {
 			id := one.add(t, &dlq.Letter{ConsumerID: 1, MessageID: messageID, Reason: dlq.BadID, Message: &message})
 			l := one.load(t, id)
 			require.Equal(t, &message, l.Message)
+			groups, err := one.store.Groups(t.Context(), pool, dlq.Filter{Reason: dlq.BadID})
+			require.NoError(t, err)
+			require.Len(t, groups.List, 1)
+			ids, err := one.store.IDs(t.Context(), pool, dlq.Filter{Group: groups.List[0].ID, OldestFirst: true})
+			require.NoError(t, err)
+			require.Equal(t, []int64{id}, ids)
 			one.inTx(t, func(tx pgx.Tx) {
 				again, err := one.store.Again(t.Context(), tx, 1, messageID)
 				require.NoError(t, err)

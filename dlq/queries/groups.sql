@@ -1,4 +1,4 @@
--- The first $8 groups of matching dead letters: those with recent failures, then large ones. $7 is a group, or NULL.
+-- The first @limit groups of matching dead letters: those with recent failures, then large ones. @group may be NULL.
 -- Each row repeats the number of all groups and letters. Locks nothing. Reads one row for each group.
 -- IS TRUE forces a hash of the kinds, where a generic plan would compare each group with each kind.
 -- BETWEEN keeps the planner from walking the primary key of the entries.
@@ -32,7 +32,7 @@ WITH deltas AS MATERIALIZED (
         FROM deltas
         WHERE group_id IS NOT NULL
     ) AS g
-    WHERE $7::bigint IS NULL OR g.group_id = $7
+    WHERE @group::bigint IS NULL OR g.group_id = @group
     GROUP BY g.group_id
     HAVING sum(g.letters) > 0
 ), changed AS MATERIALIZED (
@@ -64,7 +64,7 @@ WITH deltas AS MATERIALIZED (
             WHERE group_id = s.group_id AND died_at >= date_trunc('minute', now(), 'UTC') - interval '5 minutes' AND id NOT IN (SELECT id FROM deltas)
             ORDER BY died_at LIMIT 1
         )) AS recent_since
-    FROM (SELECT * FROM sums ORDER BY recent > 0 DESC, letters DESC, group_id LIMIT $8::bigint) AS s
+    FROM (SELECT * FROM sums ORDER BY recent > 0 DESC, letters DESC, group_id LIMIT @limit::bigint) AS s
     LEFT JOIN changed AS c ON c.group_id = s.group_id
     LEFT JOIN LATERAL (
         SELECT died_at, id FROM semel.dead_letter_entries

@@ -4,9 +4,9 @@ WITH matching AS NOT MATERIALIZED (
     SELECT k.id
     FROM semel.dead_letters AS k
     WHERE true /* filter.sql */
-        AND $7::bigint IS NULL
-        AND k.id > $8::bigint AND k.id < $9::bigint
+        AND @group::bigint IS NULL
+        AND k.id > @after::bigint AND k.id < @before::bigint
 )
-(SELECT id FROM matching WHERE $11::bool ORDER BY id LIMIT $10::bigint)
+(SELECT id FROM matching WHERE @oldest_first::bool ORDER BY id LIMIT @limit::bigint)
 UNION ALL
-(SELECT id FROM matching WHERE NOT $11 ORDER BY id DESC LIMIT $10)
+(SELECT id FROM matching WHERE NOT @oldest_first ORDER BY id DESC LIMIT @limit)

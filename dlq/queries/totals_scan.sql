@@ -5,6 +5,6 @@ SELECT
     k.consumer_id, k.reason, coalesce(k.message_type, ''), k.state, coalesce(k.owner, ''), count(*)
 FROM semel.dead_letters AS k
 WHERE true /* filter.sql */
-    AND $7::bigint IS NULL
+    AND @group::bigint IS NULL
 GROUP BY 2, 3, 4, 5, 6
 ORDER BY 1, 2, 3, 4, 5, 6
