@@ -148,79 +148,36 @@ func newManagement(url string) (*brokers.Management, error) {
 // examineDatabase runs all checks that need no broker. It returns an error only
 // if none of them can run.
 func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.Finding, consumers []doctor.Consumer, err error) {
-	add := func(more ...doctor.Finding) { findings = append(findings, more...) }
 	pooler, found, err := d.examinePooler(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	add(found)
 	config, _, err := d.config()
 	if err != nil {
 		return nil, nil, err
 	}
-	add(doctor.Connection(config)...)
+	cmd := doctor.Command{Config: config, Pooled: pooler.Present, Consumer: d.consumer, Retention: time.Duration(d.retention)}
+	switch {
+	case d.cluster != nil && d.topics == "" && d.group == "":
+		cmd.SourcesFor = "group"
+	case d.queues != "":
+		cmd.SourcesFor = "queue"
+	}
 	err = d.withDatabase(ctx, func(conn *pgx.Conn) error {
-		tables, usable := doctor.Schema(ctx, conn, d.schema)
-		add(tables)
-		add(doctor.Session(conn.PgConn().ParameterStatus)...)
-		var recorded []dedup.ConsumerSettings
-		var loadErr error
-		if usable {
-			add(doctor.Rights(ctx, conn, d.schema))
-			add(doctor.SharedSchema(ctx, conn, d.schema)...)
-			add(doctor.Layout(ctx, conn, d.schema)...)
-			recorded, loadErr = dedup.NewStore(d.schema).LoadSettings(ctx, conn)
-		}
-		consumers = doctor.Consumers(recorded, d.consumer, time.Duration(d.retention))
-		if server, err := doctor.ReadServer(ctx, conn, d.schema); err != nil {
-			add(doctor.QueryFailed("server", "", err))
-		} else {
-			add(server.Durability()...)
-			add(server.Vacuum()...)
-			add(server.Pools(consumers, pooler.Present)...)
-		}
-		if replication, err := doctor.ReadReplication(ctx, conn, d.schema); err != nil {
-			add(doctor.QueryFailed("failover", "", err))
-		} else {
-			add(replication.Failover(doctor.ExpectsFailover(config))...)
-		}
-		if loadErr != nil {
-			add(doctor.QueryFailed("settings", "", loadErr))
-		} else {
-			add(doctor.Settings(consumers)...)
-		}
-		needsGroups := d.cluster != nil && d.topics == "" && d.group == ""
-		if (needsGroups || d.queues != "") && len(recorded) > 0 {
-			if err := doctor.ReadSources(ctx, conn, d.schema, consumers); err != nil {
-				check := "queue"
-				if needsGroups {
-					check = "group"
-				}
-				add(doctor.QueryFailed(check, "", err))
-			}
-		}
-		add(doctor.Retries(consumers)...)
-		add(doctor.DeadLetters(consumers)...)
-		if usable {
-			add(doctor.Losses(ctx, conn, d.schema, d.consumer)...)
-			add(d.examineBuckets(ctx, conn)...)
-			if o, err := readOverview(ctx, d.invocation); err != nil {
-				add(doctor.QueryFailed("concern", "", err))
-			} else {
-				add(doctor.Concerns(o.Concerns, d.consumer)...)
-			}
-			add(doctor.BlockedKeys(ctx, conn, d.schema, consumers)...)
-			add(doctor.InboxBacklogs(ctx, conn, d.schema, consumers)...)
-			add(doctor.ProviderRetentions(ctx, conn, d.schema, consumers)...)
-			add(doctor.Purges(ctx, conn, d.schema, consumers)...)
-			add(doctor.Sequences(ctx, conn, d.schema)...)
-			add(doctor.Relays(ctx, conn, d.schema)...)
-			add(doctor.Archive(ctx, conn, d.schema)...)
-			add(doctor.Slots(ctx, conn, d.schema)...)
-		}
+		cmd.Buckets = func() []doctor.Finding { return d.examineBuckets(ctx, conn) }
+		cmd.Concerns = func() []doctor.Finding { return d.examineConcerns(ctx) }
+		findings, consumers = doctor.ForCommand(ctx, conn, d.schema, cmd)
 		return nil
 	})
-	return findings, consumers, err
+	return append([]doctor.Finding{found}, findings...), consumers, err
+}
+
+func (d *doctorCommand) examineConcerns(ctx context.Context) []doctor.Finding {
+	o, err := readOverview(ctx, d.invocation)
+	if err != nil {
+		return []doctor.Finding{doctor.QueryFailed("concern", "", err)}
+	}
+	return doctor.Concerns(o.Concerns, d.consumer)
 }
 
 // examineBuckets judges only if all databases answer, because a silent one would look like a missing owner.

@@ -4,7 +4,8 @@
 // subpackage brokers.
 //
 // Each check has its own file, reads through a small interface and returns
-// [Finding] values. A check that cannot run returns a finding too.
+// [Finding] values. A check that cannot run returns a finding too. The list in
+// checks.go says which checks the command and the console run.
 //
 // # Standbys
 //
