@@ -46,5 +46,5 @@
 // An application needs [Claim] or [ClaimSQL], [VersionGuard], [Register] and
 // the Purge methods of [Store]. Many other names are exported only for the
 // engine of package inbox, or for the command semel. Their documentation says
-// so at its start.
+// "Not for applications".
 package dedup

@@ -10,8 +10,10 @@ import (
 )
 
 // End records the outcome that the handler chose for a message claimed by tx:
-// [handler.Superseded] or [handler.Skipped]. It serves the engine of package
-// inbox: a handler calls [handler.Cause.End].
+// [handler.Superseded] or [handler.Skipped].
+//
+// Not for applications: it serves the engine of package inbox. A handler calls
+// [handler.Cause.End].
 func (s Store) End(ctx context.Context, tx pgx.Tx, consumerID int32, id ID, outcome handler.Outcome) error {
 	tag, err := tx.Exec(ctx, s.queries().sql("end"), consumerID, id, int16(outcome))
 	if err == nil && tag.RowsAffected() != 1 {

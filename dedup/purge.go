@@ -165,11 +165,12 @@ func (c PurgeConfig) retentions(retention time.Duration) (byID map[int32]time.Du
 	return byID, shortest, nil
 }
 
-// TakePurgeTurn reports whether the caller gets the lease to purge the records of
-// consumer. It serves the engine of package inbox. The database grants one lease
-// per interval every, so concurrent or restarting processes do not purge more
-// often. If every is 0, the lease is always granted; a long purge renews its
-// lease this way.
+// TakePurgeTurn reports whether the caller gets the lease to purge the records of consumer.
+// The database grants one lease per interval every, so concurrent or restarting processes
+// do not purge more often. If every is 0, the lease is always granted; a long purge renews
+// its lease this way.
+//
+// Not for applications: it serves the engine of package inbox.
 //
 // [Store.Purge] does not check the lease.
 func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
@@ -180,10 +181,11 @@ func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every 
 	return tag.RowsAffected() == 1, nil
 }
 
-// QueueWatermark queues on b a query for the time of the consumer's newest
-// purged record. It serves the engine of package inbox. Closing b calls report
-// with that time, or with the zero time if nothing was purged. The query must
-// follow the claim in the same transaction.
+// QueueWatermark queues on b a query for the time of the consumer's newest purged record.
+// Closing b calls report with that time, or with the zero time if nothing was purged. The
+// query must follow the claim in the same transaction.
+//
+// Not for applications: it serves the engine of package inbox.
 //
 // Above READ COMMITTED, the transaction cannot see a purge that committed after
 // it began. QueueWatermark therefore registers the consumer again. That

@@ -7,8 +7,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Reopen changes the outcome of a message from skipped to stored. It serves the
-// engine of package inbox: an application calls Store.Reopen of that package.
+// Reopen changes the outcome of a message from skipped to stored.
+//
+// Not for applications: it serves the engine of package inbox. Call Store.Reopen of that
+// package.
 //
 // It reports false if the message has another outcome. If the record was
 // purged, Reopen recreates it with the fingerprint and text of e. It ignores

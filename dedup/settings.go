@@ -15,10 +15,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// Settings is the part of a consumer's configuration that `semel doctor`
-// compares with the database and the broker. The engine records it, so an
-// application need not. Zero means unknown, and a negative duration means
-// unlimited.
+// Settings is the part of a consumer's configuration that `semel doctor` compares with the
+// database and the broker. Zero means unknown, and a negative duration means unlimited.
+//
+// Not for applications: it serves the engine of package inbox.
 type Settings struct {
 	Workers  int // concurrent handlers
 	PoolSize int // maximum connections of the pool
@@ -44,8 +44,9 @@ type Settings struct {
 	DeadLetterRetention time.Duration // of resolved and discarded dead letters
 }
 
-// ConsumerSettings are the recorded settings of one consumer. They serve the
-// command semel and the console.
+// ConsumerSettings are the recorded settings of one consumer.
+//
+// Not for applications: it serves the command semel and the console.
 type ConsumerSettings struct {
 	Consumer string
 
@@ -110,9 +111,10 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// NoteSettings records a consumer's settings if they have changed or are over a
-// day old. It serves the engine of package inbox. It does nothing for an
-// unregistered consumer.
+// NoteSettings records a consumer's settings if they have changed or are over a day old. It
+// does nothing for an unregistered consumer.
+//
+// Not for applications: it serves the engine of package inbox.
 //
 // It ignores a permission error, because only `semel doctor` needs the
 // settings. That error would abort a transaction, so db must be a pool or a
@@ -147,9 +149,10 @@ type Querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// LoadSettings returns the settings of all registered consumers, ordered by
-// name. It serves the command semel and the console. It reports unreadable
-// settings in [ConsumerSettings.Err].
+// LoadSettings returns the settings of all registered consumers, ordered by name. It
+// reports unreadable settings in [ConsumerSettings.Err].
+//
+// Not for applications: it serves the command semel and the console.
 func (s Store) LoadSettings(ctx context.Context, db Querier) ([]ConsumerSettings, error) {
 	all, err := pgscan.All(ctx, db, decodeSettings, s.queries().sql("settings_load"))
 	if err != nil {

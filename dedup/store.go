@@ -65,15 +65,18 @@ type Entry struct {
 	Variant     pgtype.Text // [handler.Message.Variant]; NULL: unknown
 }
 
-// Limits are the transaction-local timeouts that [Store.QueueClaim] sets. They
-// serve the engine of package inbox. Create them once with [NewLimits].
+// Limits are the transaction-local timeouts that [Store.QueueClaim] sets. Create them once
+// with [NewLimits].
+//
+// Not for applications: it serves the engine of package inbox.
 type Limits struct {
 	// lock and idle hold strings. They are boxed once, to avoid an allocation per message.
 	lock, idle any
 }
 
 // NewLimits returns limits of at least 1 ms each, so neither can be disabled.
-// It serves the engine of package inbox.
+//
+// Not for applications: it serves the engine of package inbox.
 //
 // Lock bounds a claim's wait for a copy in flight elsewhere; the claim then
 // fails with SQLSTATE 55P03. The session's own lock_timeout is restored
@@ -83,12 +86,14 @@ func NewLimits(lock, idle time.Duration) Limits {
 	return Limits{lock: milliseconds(lock), idle: milliseconds(idle)}
 }
 
-// Lock returns the lock limit as a value for lock_timeout. It serves the engine of package inbox.
+// Lock returns the lock limit as a value for lock_timeout.
+//
+// Not for applications: it serves the engine of package inbox.
 func (l Limits) Lock() any { return l.lock }
 
-// QueueClaim queues the claims of entries on b, directly after
-// [pgx.Batch.BeginTx]. It serves the engine of package inbox: an application
-// calls [Store.Claim].
+// QueueClaim queues the claims of entries on b, directly after [pgx.Batch.BeginTx].
+//
+// Not for applications: it serves the engine of package inbox. Call [Store.Claim].
 //
 // Set again if the caller already holds these messages, as in a replay. The
 // claim then takes over rows with outcome stored or dead.
@@ -107,9 +112,10 @@ func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limi
 	}
 }
 
-// ReadClaim reads and closes the results of a batch of BEGIN and claims. It
-// serves the engine of package inbox. It sets claimed[i] if the transaction
-// owns entry i of [Store.QueueClaim].
+// ReadClaim reads and closes the results of a batch of BEGIN and claims. It sets claimed[i]
+// if the transaction owns entry i of [Store.QueueClaim].
+//
+// Not for applications: it serves the engine of package inbox.
 func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	_, err := results.Exec() // BEGIN
 	for i := 0; i < len(claimed) && err == nil; i++ {
@@ -145,9 +151,10 @@ func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 	return s.Fingerprint.Valid && fingerprint.Valid && s.Fingerprint.Int64 != fingerprint.Int64
 }
 
-// QueueSeen queues on b a query for the record of a message. It serves the
-// engine of package inbox. Closing b fills seen. The query must follow the
-// claim.
+// QueueSeen queues on b a query for the record of a message. Closing b fills seen. The
+// query must follow the claim.
+//
+// Not for applications: it serves the engine of package inbox.
 func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
 	b.Queue(s.queries().sql("seen"), consumerID, id).Query(func(rows pgx.Rows) error {
 		for rows.Next() {

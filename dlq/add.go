@@ -14,9 +14,11 @@ import (
 // errIncomplete reports a letter that lacks a required field.
 var errIncomplete = errors.New("incomplete dead letter")
 
-// Add stores a dead letter. It serves the engine of package inbox: a handler
-// returns a [handler.Permanent] error instead. It returns the letter's id and
-// the number of copies of the message so far.
+// Add stores a dead letter. It returns the letter's id and the number of copies of the
+// message so far.
+//
+// Not for applications: it serves the engine of package inbox. A handler returns a
+// [handler.Permanent] error instead.
 //
 // If the consumer already has a letter for the message, Add reopens it with
 // this copy and sums copies and attempts. A [Mismatch] has one row per
@@ -54,9 +56,10 @@ func (l *Letter) check() error {
 	return nil
 }
 
-// Again counts a further copy of a message that is dead and has no usable id.
-// It serves the engine of package inbox. It reports false if there is no such
-// dead letter.
+// Again counts a further copy of a message that is dead and has no usable id. It reports
+// false if there is no such dead letter.
+//
+// Not for applications: it serves the engine of package inbox.
 func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID [16]byte) (bool, error) {
 	tag, err := tx.Exec(ctx, s.queries().sql("again"), consumerID, pgtype.UUID{Bytes: messageID, Valid: true})
 	if err != nil {
@@ -79,10 +82,14 @@ func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
 	return tag.RowsAffected() > 0, nil
 }
 
-// QueueResolve queues the statement of [Store.Resolve] on b. It serves the engine of package inbox.
+// QueueResolve queues the statement of [Store.Resolve] on b.
+//
+// Not for applications: it serves the engine of package inbox.
 func (s Store) QueueResolve(b *pgx.Batch, id int64) { b.Queue(s.queries().sql("resolve"), id) }
 
-// Failure describes a failed replay to [Store.Fail]. It serves the engine of package inbox.
+// Failure describes a failed replay to [Store.Fail].
+//
+// Not for applications: it serves the engine of package inbox.
 type Failure struct {
 	// Reason is the letter's new reason. A mismatch keeps its reason.
 	Reason Reason
@@ -94,8 +101,10 @@ type Failure struct {
 	Errors []string
 }
 
-// Fail records a failed replay and reopens the letter. It serves the engine of
-// package inbox. It reports false if the letter is neither open nor replaying.
+// Fail records a failed replay and reopens the letter. It reports false if the letter is
+// neither open nor replaying.
+//
+// Not for applications: it serves the engine of package inbox.
 func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, error) {
 	if f.Reason == "" || f.Reason == Mismatch {
 		return false, fmt.Errorf("record a failed replay of dead letter %d: %w: the reason cannot be %q", id, errIncomplete, f.Reason)

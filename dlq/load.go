@@ -37,9 +37,11 @@ func (s Store) Load(ctx context.Context, q Querier, id int64) (*Letter, error) {
 	return &l, nil
 }
 
-// LoadReplaying returns many letters in one round trip, by their id. It serves
-// the engine of package inbox. It omits a letter that is not replaying, is
-// encoded, or has a payload above maxBytes. Read those with [Store.Load].
+// LoadReplaying returns many letters in one round trip, by their id. It omits a letter that
+// is not replaying, is encoded, or has a payload above maxBytes. Read those with
+// [Store.Load].
+//
+// Not for applications: it serves the engine of package inbox.
 func (s Store) LoadReplaying(ctx context.Context, q Querier, maxBytes int, ids ...int64) (map[int64]*Letter, error) {
 	letters, err := pgscan.All(ctx, q, decode, s.queries().sql("load_small"), ids, maxBytes)
 	if err != nil {

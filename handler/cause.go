@@ -58,7 +58,8 @@ func (c *Cause) End(outcome Outcome) {
 }
 
 // Outcome returns the outcome that the message gets if the handler returns nil.
-// It serves the engine of package inbox.
+//
+// Not for applications: it serves the engine of package inbox, and unit tests of handlers.
 func (c *Cause) Outcome() Outcome {
 	if c.outcome == 0 {
 		return Processed
@@ -76,8 +77,9 @@ func (c *Cause) Outcome() Outcome {
 // savepoint has succeeded.
 func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
 
-// Committed runs the functions registered with [Cause.AfterCommit]. It serves
-// the engine of package inbox: a handler must not call it.
+// Committed runs the functions registered with [Cause.AfterCommit].
+//
+// Not for applications: it serves the engine of package inbox. A handler must not call it.
 func (c *Cause) Committed() {
 	for _, f := range c.afterCommit {
 		f()

@@ -80,8 +80,10 @@ func IsInFlight(err error) bool {
 	return errors.As(err, &f)
 }
 
-// Outage marks err as the failure of a statement on Semel's own tables. It serves
-// Semel's own packages: for a failed call to another service, use [Unavailable].
+// Outage marks err as the failure of a statement on Semel's own tables.
+//
+// Not for applications: it serves Semel's own packages. For a failed call to another
+// service, use [Unavailable].
 //
 // If a probe finds the database unavailable, the message waits and spends no
 // attempt. It also waits after a failover, or if a table or a privilege is missing,
@@ -95,7 +97,8 @@ func Outage(err error) error {
 }
 
 // IsOutage reports whether err, or an error it wraps, was marked by [Outage].
-// It serves the engine of package inbox.
+//
+// Not for applications: it serves the engine of package inbox.
 func IsOutage(err error) bool {
 	var o *outageError
 	return errors.As(err, &o)

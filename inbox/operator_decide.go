@@ -58,9 +58,11 @@ func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed 
 	return claimed, err
 }
 
-// IsReplaying reports whether the message of a dead letter is queued in the inbox. It
-// serves the command semel. A letter in the state [dlq.Replaying] may have no queued
-// message, if its row was deleted manually. [Store.Replay] restores such a row.
+// IsReplaying reports whether the message of a dead letter is queued in the inbox. A letter
+// in the state [dlq.Replaying] may have no queued message, if its row was deleted manually.
+// [Store.Replay] restores such a row.
+//
+// Not for applications: it serves the command semel.
 func (s Store) IsReplaying(ctx context.Context, db DB, letter *dlq.Letter) (bool, error) {
 	if letter.State != dlq.Replaying {
 		return false, nil
