@@ -46,9 +46,9 @@ type cached[T any] struct {
 // this many times as long as the read took.
 const restPerRead = 3
 
-// get returns the current value, or after patience the last one.
-func (c *cache[T]) get(ctx context.Context, patience time.Duration) cached[T] {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// get returns the current value, or after the timeout the last one.
+func (c *cache[T]) get(ctx context.Context, timeout time.Duration) cached[T] {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
 	defer c.mu.Unlock()

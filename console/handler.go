@@ -75,9 +75,9 @@ type Handler struct {
 	snapshots  snapshotCaches
 	checkups   cache[checkup]
 
-	// patience is how long a page waits for a count before it shows a
+	// countTimeout is how long a page waits for a count before it shows a
 	// placeholder.
-	patience time.Duration
+	countTimeout time.Duration
 
 	// searchTime is how long a search in error texts may take.
 	searchTime time.Duration
@@ -92,7 +92,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 	cfg.Schema = cmp.Or(cfg.Schema, schema.Default)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	h := &Handler{
-		pool: pool, cfg: cfg, pages: parsePages(), patience: 300 * time.Millisecond, searchTime: searchTime,
+		pool: pool, cfg: cfg, pages: parsePages(), countTimeout: 300 * time.Millisecond, searchTime: searchTime,
 		barrier:   durable.NewBarrier(pool, standbyTimeout),
 		sql:       sqlfiles.Load(queries, cfg.Schema),
 		letters:   dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),

@@ -54,7 +54,7 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 		r.Title = "No current figures"
 		return r.show("overview", v)
 	}
-	checked := h.checkups.get(ctx, h.patience)
+	checked := h.checkups.get(ctx, h.countTimeout)
 	v.Checkup = checked.Value
 	if checked.Err != nil {
 		v.CheckupError = describe(checked.Err)

@@ -211,7 +211,7 @@ func TestOverview_SlowCountHoldsItsPlace(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	b.handler.Impatient()
+	b.handler.WaitForNoCount()
 	ann := b.visit(t, "ann")
 
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {

@@ -68,10 +68,10 @@ func (f *frame) Stale() bool {
 
 func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 	f, snapshots := r.frame, h.snapshots.of(r.http)
-	state := snapshots.get(ctx, h.patience)
+	state := snapshots.get(ctx, h.countTimeout)
 	fresh := state.Value != nil && time.Since(state.Value.read) <= freshFor
 	if state.Late && state.Err == nil && !fresh {
-		state = snapshots.get(ctx, 10*h.patience) // the page has nothing better to show
+		state = snapshots.get(ctx, 10*h.countTimeout) // the page has nothing better to show
 	}
 	f.Snapshot, f.Late = state.Value, state.Late
 	if state.Err != nil {

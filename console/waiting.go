@@ -72,7 +72,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 		return r.show("overview", overview{frame: r.frame})
 	}
 	if v.Filter.Search != "" { // a search may read the whole inbox, so it must not repeat by itself
-		v.Filter.Patience, r.Refresh = h.searchTime, 0
+		v.Filter.Timeout, r.Refresh = h.searchTime, 0
 	}
 	consumers, err := h.letters.Consumers(ctx, h.pool)
 	if err != nil {
@@ -162,7 +162,7 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 			return err
 		}
 		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy))
-	case <-time.After(10 * h.patience):
+	case <-time.After(10 * h.countTimeout):
 		return r.done(link("waiting", "consumer", consumer, "running", 1))
 	case <-ctx.Done():
 		return context.Cause(ctx)

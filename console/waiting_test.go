@@ -93,7 +93,7 @@ func TestWaiting_RunNowOutlastsItsRequest(t *testing.T) {
 	b := setup(t)
 	b.Delay(t, 1, 3, "no carrier for %s")
 	p := b.visit(t, "ann").get("waiting")
-	b.handler.Impatient()
+	b.handler.WaitForNoCount()
 	tx, err := b.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(t.Context()) }()

@@ -16,7 +16,7 @@ import (
 
 const (
 	// purgeEvery is the longest delay between two purges of one process. A purge reads only
-	// expired rows and skips locked ones, so the processes need no turns.
+	// expired rows and skips locked ones, so the processes need no lease.
 	purgeEvery = 10 * time.Minute
 
 	// purgeBatch is the number of rows in one transaction of a purge.

@@ -21,7 +21,7 @@ import (
 // to the server that answered. If the server changes, a new assignment replaces it. That one
 // starts at the last written offset, or at the gap after an operator's decision.
 
-// idleProofInterval is the longest time between two looks at the database.
+// idleProofInterval is the longest time between two checks of the database.
 const idleProofInterval = 2 * time.Second
 
 // prover writes settled offsets to the sink's database, and follows its verdicts. It has
@@ -40,7 +40,7 @@ type prover struct {
 	// done is closed when run has returned.
 	done chan struct{}
 
-	// syncedAt is the time of the last look at the database.
+	// syncedAt is the time of the last check of the database.
 	syncedAt time.Time
 }
 
@@ -129,7 +129,7 @@ func (p *prover) run(ctx, consuming context.Context) {
 		case <-ticker.C:
 		case <-p.soon:
 		case flushed = <-p.flushes:
-			p.syncedAt = time.Time{} // idle partitions get a last look too
+			p.syncedAt = time.Time{} // idle partitions get a last check too
 		}
 		p.member.restartInterrupted(consuming)
 		p.prove(ctx)

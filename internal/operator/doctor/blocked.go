@@ -45,7 +45,7 @@ func describeBlocked(keys []blockedkeys.Key, total int) string {
 		if k.DeadLetterID != 0 {
 			by += fmt.Sprintf(", dead letter %d", k.DeadLetterID)
 		}
-		if k.Behind == blockedkeys.MaxLooked {
+		if k.Behind == blockedkeys.MaxScanned {
 			by += fmt.Sprintf(", holds up at least %d messages", k.Behind)
 		} else if k.Behind > 0 {
 			by += ", holds up " + display.Count(k.Behind, "message")

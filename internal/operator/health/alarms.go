@@ -42,7 +42,7 @@ func (r *reading) readAlarms(ctx context.Context, since time.Time) error {
 		a.SteadySince, a.SucceededAt = msgrow.UTC(steady), msgrow.UTC(succeeded)
 		c := r.consumer(name)
 		c.Alarms = append(c.Alarms, a)
-	}, r.sql("alarms"), since, maxLooked)
+	}, r.sql("alarms"), since, maxScanned)
 }
 
 // alarms reports the longest streak of each kind that is a concern.

@@ -36,9 +36,9 @@ const (
 	maxCounted int64 = 1_000_000
 
 	// maxExamined bounds the events, calls and attempts that are examined one by one, and
-	// maxLooked the stored messages of one consumer.
+	// maxScanned the stored messages of one consumer.
 	maxExamined int64 = 100_000
-	maxLooked   int64 = 10_000
+	maxScanned  int64 = 10_000
 )
 
 // DB is a pool or a connection. A transaction would not survive a missing privilege.

@@ -155,11 +155,11 @@ func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 		&f.Messages.N, &f.Messages.AtLeast, &f.Once, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
 		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
 	}
-	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, min(r.limit, maxLooked), repeatedAttempts, repeatedAfter.Microseconds())
+	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, min(r.limit, maxScanned), repeatedAttempts, repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
 	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
 	if err != nil || f.Messages.N < panicsAtLeast || r.state.CountErr(PartActivity) != nil {
 		return err
 	}
-	return pgscan.Into(ctx, r.db, []any{&f.Panics, &f.PanicError}, r.sql("panics"), c.Stored.ConsumerID, c.Name, min(r.limit, maxLooked))
+	return pgscan.Into(ctx, r.db, []any{&f.Panics, &f.PanicError}, r.sql("panics"), c.Stored.ConsumerID, c.Name, min(r.limit, maxScanned))
 }

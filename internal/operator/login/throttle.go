@@ -31,8 +31,8 @@ var (
 // throttle slows wrong passwords down. It checks one password at a time, so
 // parallel guesses gain nothing. It treats known and unknown names alike.
 type throttle struct {
-	// turn holds a value while a check runs, and guards forgiven.
-	turn chan struct{}
+	// lock holds a value while a check runs, and guards forgiven.
+	lock chan struct{}
 
 	// forgiven is the time at which an account has its whole burst again.
 	forgiven map[account]time.Time
@@ -45,7 +45,7 @@ type account struct {
 }
 
 func newThrottle() *throttle {
-	return &throttle{turn: make(chan struct{}, 1), forgiven: map[account]time.Time{}}
+	return &throttle{lock: make(chan struct{}, 1), forgiven: map[account]time.Time{}}
 }
 
 // try runs check, unless the sender must wait. A refused try is not counted, so
@@ -54,8 +54,8 @@ func (t *throttle) try(ctx context.Context, name string, from netip.Addr, check 
 	ctx, cancel := context.WithTimeout(ctx, maxQueueTime)
 	defer cancel()
 	select {
-	case t.turn <- struct{}{}:
-		defer func() { <-t.turn }()
+	case t.lock <- struct{}{}:
+		defer func() { <-t.lock }()
 	case <-ctx.Done():
 		return false, maxQueueTime
 	}

@@ -34,7 +34,7 @@ const (
 	queryCanceled = "57014"
 )
 
-// ErrGaveUp is returned by [Store.Survey] when [Filter.Patience] has passed.
+// ErrGaveUp is returned by [Store.Survey] when [Filter.Timeout] has passed.
 var ErrGaveUp = errors.New("the search took too long")
 
 // Filter selects messages. The zero value matches all.
@@ -45,8 +45,8 @@ type Filter struct {
 	// Search is a literal text that one of a message's errors contains, in upper or lower case.
 	Search string
 
-	// Patience bounds the time of a survey. Zero means no limit.
-	Patience time.Duration
+	// Timeout bounds the time of a survey. Zero means no limit.
+	Timeout time.Duration
 }
 
 // Survey is the state of the waiting messages at one time.
@@ -102,7 +102,7 @@ func (s Store) Survey(ctx context.Context, db inbox.DB, f Filter) (*Survey, erro
 		options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
 		err = pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) error { return s.survey(ctx, tx, f, &survey) })
 	}
-	if f.Patience > 0 && ctx.Err() == nil && sqlstate.Is(err, queryCanceled) {
+	if f.Timeout > 0 && ctx.Err() == nil && sqlstate.Is(err, queryCanceled) {
 		err = ErrGaveUp
 	}
 	if err != nil {
@@ -112,7 +112,7 @@ func (s Store) Survey(ctx context.Context, db inbox.DB, f Filter) (*Survey, erro
 }
 
 func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) error {
-	deadline := time.Now().Add(f.Patience)
+	deadline := time.Now().Add(f.Timeout)
 	status, err := s.inbox.Status(ctx, tx)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) 
 	left := int64(maxExamined)
 	for i := range bySize {
 		var timeout time.Duration
-		if f.Patience > 0 {
+		if f.Timeout > 0 {
 			timeout = max(time.Until(deadline), time.Millisecond)
 		}
 		survey.At, err = s.configure(ctx, tx, timeout)

@@ -125,7 +125,7 @@ func TestSurvey_GivesUp(t *testing.T) {
 	b.delay(t, "shipping", "m", 1, "order %s")
 	b.exec(t, `CREATE OR REPLACE FUNCTION error_cause(errors text[]) RETURNS text LANGUAGE sql AS $$ SELECT '' FROM pg_sleep(3600) $$`)
 
-	_, err := b.store.Survey(t.Context(), b.Pool, retrying.Filter{Search: "order", Patience: 50 * time.Millisecond})
+	_, err := b.store.Survey(t.Context(), b.Pool, retrying.Filter{Search: "order", Timeout: 50 * time.Millisecond})
 
 	require.ErrorIs(t, err, retrying.ErrGaveUp)
 }
@@ -200,7 +200,7 @@ func TestStore_WithoutPreparedStatements(t *testing.T) {
 		conn, err := pgx.ConnectConfig(t.Context(), config)
 		require.NoError(t, err)
 
-		survey, err := b.store.Survey(t.Context(), conn, retrying.Filter{Search: ": Status 503", Patience: time.Hour})
+		survey, err := b.store.Survey(t.Context(), conn, retrying.Filter{Search: ": Status 503", Timeout: time.Hour})
 		require.NoError(t, err, mode)
 		g := &survey.Groups[0]
 		messages, err := b.store.Messages(t.Context(), conn, g, 2)

@@ -19,8 +19,8 @@ const (
 	// After is the time after which a key counts as blocked.
 	After = 5 * time.Minute
 
-	// MaxLooked bounds the first messages of each state, and [Key.Behind].
-	MaxLooked = 10_000
+	// MaxScanned bounds the first messages of each state, and [Key.Behind].
+	MaxScanned = 10_000
 
 	// maxNamed is the number of keys that are listed. The others are only counted.
 	maxNamed = 20
@@ -60,7 +60,7 @@ func (k Keys) IsPartial() bool {
 		return false
 	}
 	unlistedAreLong := k.Holding > len(k.Worst) && k.Worst[len(k.Worst)-1].Behind >= maxRanked
-	return unlistedAreLong || k.Worst[0].Behind >= MaxLooked || k.Total >= MaxLooked
+	return unlistedAreLong || k.Worst[0].Behind >= MaxScanned || k.Total >= MaxScanned
 }
 
 // Finder reads the keys of one schema. It is safe for concurrent use.
@@ -80,6 +80,6 @@ func (f Finder) List(ctx context.Context, q pgscan.Querier, consumerID int32) (K
 	err := pgscan.Each(ctx, q, targets, func() {
 		k.Key, k.For = string(key), time.Duration(seconds)*time.Second
 		all.Worst = append(all.Worst, k)
-	}, f.sql("list"), consumerID, after, int64(MaxLooked), int64(maxNamed))
+	}, f.sql("list"), consumerID, after, int64(MaxScanned), int64(maxNamed))
 	return all, err
 }

@@ -35,8 +35,8 @@ type tokenCache struct {
 	// refused is set if a broker has refused a login since the last request.
 	refused atomic.Bool
 
-	// turn lets one caller at a time request a token, and guards the fields below.
-	turn      *semaphore.Weighted
+	// lock lets one caller at a time request a token, and guards the fields below.
+	lock      *semaphore.Weighted
 	token     *oauth2.Token
 	err       error // err is the result of the last request.
 	requested time.Time
@@ -44,15 +44,15 @@ type tokenCache struct {
 }
 
 func newTokenCache(request func(context.Context) (*oauth2.Token, error)) *tokenCache {
-	return &tokenCache{request: request, turn: semaphore.NewWeighted(1)}
+	return &tokenCache{request: request, lock: semaphore.NewWeighted(1)}
 }
 
 // get returns a token for a login.
 func (c *tokenCache) get(ctx context.Context) (string, error) {
-	if err := c.turn.Acquire(ctx, 1); err != nil {
+	if err := c.lock.Acquire(ctx, 1); err != nil {
 		return "", err
 	}
-	defer c.turn.Release(1)
+	defer c.lock.Release(1)
 	if !time.Now().Before(c.renewAt) || c.refused.Load() && time.Since(c.requested) >= doubtfulTokenAge {
 		c.renew(ctx)
 	}

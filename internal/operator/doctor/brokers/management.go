@@ -19,8 +19,8 @@ import (
 type Management struct {
 	nodes []managementNode
 
-	// turn is the index of the node that answered last.
-	turn atomic.Int64
+	// lastNode is the index of the node that answered last.
+	lastNode atomic.Int64
 }
 
 // managementNode is the API of one node.
@@ -206,16 +206,16 @@ func (m *Management) version(ctx context.Context) (int, error) {
 // the answer, it returns the errors of all.
 func (m *Management) get(ctx context.Context, path string, into any) error {
 	var failures error
-	first := int(m.turn.Load())
+	first := int(m.lastNode.Load())
 	for i := range m.nodes {
-		turn := (first + i) % len(m.nodes)
-		err := m.nodes[turn].get(ctx, path, into)
+		index := (first + i) % len(m.nodes)
+		err := m.nodes[index].get(ctx, path, into)
 		if err == nil || errors.Is(err, ErrNoQueue) {
-			m.turn.Store(int64(turn))
+			m.lastNode.Store(int64(index))
 			return err
 		}
 		if len(m.nodes) > 1 {
-			err = fmt.Errorf("node %s: %w", m.nodes[turn].base, err)
+			err = fmt.Errorf("node %s: %w", m.nodes[index].base, err)
 		}
 		if failures != nil {
 			err = fmt.Errorf("%w; %w", failures, err)

@@ -1,5 +1,5 @@
 -- Returns the open archive batch if it is older than 12 hours, which is two
--- purge turns. A batch dated more than 12 hours in the future is returned with
+-- purges. A batch dated more than 12 hours in the future is returned with
 -- age 0. Times before 2000 are clamped, so the age is finite.
 -- Locks: nothing. Index: archive_batches_open_idx.
 SELECT b.object, b.events, b.verified_at IS NOT NULL, extract(epoch FROM clock_timestamp() - least(greatest(b.archived_at, '2000-01-01'), clock_timestamp()))::bigint

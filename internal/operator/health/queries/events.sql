@@ -2,13 +2,13 @@
 -- events are the pending ones that wait behind no other.
 -- A window finds the free events, because a join could compare each pair under stale statistics.
 -- Locks: nothing. Index: outbox_ready_idx, outbox_blocked_idx, outbox_pkey.
-WITH looked AS MATERIALIZED (
+WITH scanned AS MATERIALIZED (
     /* states/unpublished.sql */
 ), placed AS (
     SELECT
         l.id, l.created_at, l.entered_at, l.state,
         bool_or(l.state <> 'pending') OVER (PARTITION BY l.aggregatetype COLLATE "C", l.aggregateid COLLATE "C" ORDER BY l.seq) AS is_held
-    FROM looked AS l
+    FROM scanned AS l
 ), counted AS (
     SELECT
         s.state, count(*) AS n,
@@ -19,11 +19,11 @@ WITH looked AS MATERIALIZED (
 )
 SELECT
     c.state, c.n,
-    (SELECT count(*) FROM looked AS l WHERE (l.state = 'pending') = (c.state IN ('pending', 'free'))) >= $1::bigint,
+    (SELECT count(*) FROM scanned AS l WHERE (l.state = 'pending') = (c.state IN ('pending', 'free'))) >= $1::bigint,
     timestamptz_send(c.oldest), timestamptz_send(c.since),
     coalesce((
         SELECT left(o.last_error, 1000)
         FROM semel.outbox AS o
-        WHERE o.id = (SELECT l.id FROM looked AS l WHERE l.state = c.state ORDER BY l.entered_at, l.seq LIMIT 1)
+        WHERE o.id = (SELECT l.id FROM scanned AS l WHERE l.state = c.state ORDER BY l.entered_at, l.seq LIMIT 1)
     ), '')
 FROM counted AS c

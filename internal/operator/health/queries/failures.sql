@@ -4,7 +4,7 @@
 -- After a single attempt a message only waits, usually because its handler asked for that. It adds
 -- no attempt, and dates the failures only if no other does. The latest due timer counts as stored.
 -- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx, inbox_messages_pkey, timers_consumer_id_due_at_idx.
-WITH looked AS MATERIALIZED (
+WITH scanned AS MATERIALIZED (
     SELECT i.message_id, i.stored_at, i.attempts, i.first_failed_at, i.last_failed_at, i.errors IS NOT NULL AS has_error,
         i.attempts = 1 AND i.dead_letter_id IS NULL AS once
     FROM semel.inbox_messages AS i
@@ -16,7 +16,7 @@ WITH looked AS MATERIALIZED (
     SELECT
         l.message_id, l.attempts, l.stored_at, l.last_failed_at, l.once,
         CASE WHEN l.attempts > 0 THEN coalesce(l.first_failed_at, l.stored_at) END AS since
-    FROM looked AS l
+    FROM scanned AS l
     WHERE l.attempts > 0 OR l.has_error
 ), example AS (
     SELECT coalesce(i.message_text, i.message_id::text) AS message, left(i.errors[1], 1000) AS error
@@ -25,7 +25,7 @@ WITH looked AS MATERIALIZED (
         AND i.message_id = (SELECT f.message_id FROM failed AS f ORDER BY f.once, coalesce(f.since, f.stored_at), f.message_id LIMIT 1)
 )
 SELECT
-    count(*), (SELECT count(*) FROM looked) >= $2::bigint, count(*) FILTER (WHERE f.once),
+    count(*), (SELECT count(*) FROM scanned) >= $2::bigint, count(*) FILTER (WHERE f.once),
     coalesce(sum(f.attempts) FILTER (WHERE NOT f.once), 0)::bigint,
     timestamptz_send(coalesce(min(f.since) FILTER (WHERE NOT f.once), min(f.since))),
     timestamptz_send(min(f.since) FILTER (
@@ -33,7 +33,7 @@ SELECT
     )),
     timestamptz_send(max(f.last_failed_at) FILTER (WHERE f.attempts > 0 AND NOT f.once AND isfinite(f.last_failed_at))),
     timestamptz_send(min(f.stored_at) FILTER (WHERE f.attempts = 0)),
-    timestamptz_send(greatest((SELECT max(l.stored_at) FROM looked AS l), (
+    timestamptz_send(greatest((SELECT max(l.stored_at) FROM scanned AS l), (
         SELECT t.set_at
         FROM semel.timers AS t
         WHERE t.consumer_id = $1::int

@@ -14,7 +14,7 @@ WITH known AS MATERIALIZED (
         ), '-infinity') AS succeeded_at
     FROM semel.activity_processes AS p
     WHERE p.consumer_id = $1::int
-), looked AS (
+), scanned AS (
     SELECT i.first_failed_at, i.errors
     FROM semel.inbox_messages AS i
     WHERE i.consumer_id = $1::int
@@ -24,7 +24,7 @@ WITH known AS MATERIALIZED (
 ), failed AS (
     SELECT left(l.errors[1], 1000) AS error
     FROM known AS k
-    JOIN looked AS l ON l.first_failed_at BETWEEN k.succeeded_at AND k.reported_at
+    JOIN scanned AS l ON l.first_failed_at BETWEEN k.succeeded_at AND k.reported_at
     WHERE k.succeeded_at < k.reported_at - interval '5 seconds'
     LIMIT 100
 )
