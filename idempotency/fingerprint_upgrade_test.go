@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/idempotency"
 )
 
-var treeOfFa78e7c0 = flag.String("fa78e7c0", "", "the `folder` with the files of that release, from git archive")
+var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
 
-// These are rows for the body "a book". [TestFa78e7c0_SideBySide] shows that fa78e7c0 writes
+// These are rows for the body "a book". [TestSchema25_SideBySide] shows that release schema25 writes
 // the first and reads the second, which has the fingerprint of [ignoreCase].
 const (
 	rowColumns = `fingerprint, status, response`
@@ -33,7 +33,7 @@ func (b *testBundle) requireRow(t *testing.T, row string) {
 
 // A deploy sets Fingerprint. Repeats of earlier requests still get their responses, and new
 // rows have the form that the remaining old processes read.
-func TestFa78e7c0_Rows(t *testing.T) {
+func TestSchema25_Rows(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -50,14 +50,14 @@ func TestFa78e7c0_Rows(t *testing.T) {
 	require.Equal(t, 1, b.count(t, "orders"))
 }
 
-// Processes of fa78e7c0 and of this tree get each other's repeats, with and without Fingerprint.
-func TestFa78e7c0_SideBySide(t *testing.T) {
+// Processes of release schema25 and of this tree get each other's repeats, with and without Fingerprint.
+func TestSchema25_SideBySide(t *testing.T) {
 	t.Parallel()
 
-	if *treeOfFa78e7c0 == "" {
-		t.Skip("pass -fa78e7c0 FOLDER to build and run that release")
+	if *treeOfSchema25 == "" {
+		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}
-	old := buildFa78e7c0(t)
+	old := buildSchema25(t)
 	for _, cfg := range []idempotency.Config{{Fingerprint: ignoreCase}, {}} {
 		b := setup(t)
 		h := b.keys(t, cfg).Handler(placeOrder)
@@ -83,13 +83,13 @@ func TestFa78e7c0_SideBySide(t *testing.T) {
 	}
 }
 
-// buildFa78e7c0 returns a function that passes a request to a process of that release.
-func buildFa78e7c0(t *testing.T) func(b *testBundle, key, body string) string {
+// buildSchema25 returns a function that passes a request to a process of that release.
+func buildSchema25(t *testing.T) func(b *testBundle, key, body string) string {
 	t.Helper()
-	source, err := filepath.Abs("../internal/suite/released/testdata/fa78e7c0/requests/main.go")
+	source, err := filepath.Abs("../internal/suite/released/testdata/schema25/requests/main.go")
 	require.NoError(t, err)
 	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfFa78e7c0, "build", "-o", binary, source)
+	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema25, "build", "-o", binary, source)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)

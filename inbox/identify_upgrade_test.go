@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	folderOfDe8d662 = "../internal/suite/released/testdata/de8d662/ids/"
-	rowsOfDe8d662   = folderOfDe8d662 + "rows.json"
+	folderOfSchema18 = "../internal/suite/released/testdata/schema18/ids/"
+	rowsOfSchema18   = folderOfSchema18 + "rows.json"
 )
 
-var treeOfDe8d662 = flag.String("de8d662", "", "the `folder` with the files of that release, from git archive")
+var treeOfSchema18 = flag.String("schema18", "", "the `folder` with the files of that release, from git archive")
 
-// openDe8d662 returns a database with the rows that [recordDe8d662] has saved.
-func openDe8d662(t *testing.T) *testBundle {
+// openSchema18 returns a database with the rows that [recordSchema18] has saved.
+func openSchema18(t *testing.T) *testBundle {
 	t.Helper()
 	b := setup(t)
-	text, err := os.ReadFile(rowsOfDe8d662)
+	text, err := os.ReadFile(rowsOfSchema18)
 	require.NoError(t, err)
 	// Deadlines must have passed, also on a machine whose clock is behind that of the recording.
 	text = regexp.MustCompile(`"\d{4}-\d\d-\d\dT`).ReplaceAll(text, []byte(`"2020-01-01T`))
@@ -48,12 +48,12 @@ func openDe8d662(t *testing.T) *testBundle {
 	return b
 }
 
-// Release de8d662 has handled, stored and dead-lettered events by their positions.
+// Release schema18 has handled, stored and dead-lettered events by their positions.
 // None of their redeliveries takes effect, and the waiting ones finish once.
-func TestDe8d662_DashedEvents(t *testing.T) {
+func TestSchema18_DashedEvents(t *testing.T) {
 	t.Parallel()
 
-	b := openDe8d662(t)
+	b := openSchema18(t)
 	in := b.Inbox(t, effect, inbox.Config{MaxBatch: 10, Retention: -1})
 	invoices := map[string]int{}
 	calling := b.Inbox(t, effect, inbox.Config{Prepare: b.invoicing(t, invoices), Retention: -1})
@@ -72,16 +72,16 @@ func TestDe8d662_DashedEvents(t *testing.T) {
 	require.Equal(t, []int{0, 1, 1}, []int{b.Effects(t, "/shop process"), b.Effects(t, "/shop store"), b.Effects(t, "/shop fail")})
 }
 
-// Release de8d662 died after calls under the key "R-", for a record without an id and for one
+// Release schema18 died after calls under the key "R-", for a record without an id and for one
 // with "ce-" headers. Both calls keep that key, so the provider gets no further invoice.
-func TestDe8d662_CallsKeepTheirKeys(t *testing.T) {
+func TestSchema18_CallsKeepTheirKeys(t *testing.T) {
 	t.Parallel()
 
 	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b := openDe8d662(t)
+			b := openSchema18(t)
 			in := b.Inbox(t, effect, inbox.Config{Workers: 1, Prepare: b.invoicing(t, map[string]int{"R-": 2}), Retention: -1})
 
 			accept(t, b.Bundle, in, eventAt(3, "ce-", "call"))
@@ -95,12 +95,12 @@ func TestDe8d662_CallsKeepTheirKeys(t *testing.T) {
 	}
 }
 
-// A record of de8d662 does not say which line of the order was handled.
+// A record of release schema18 does not say which line of the order was handled.
 // No line runs again, and none is dropped.
-func TestDe8d662_RepeatedIDs(t *testing.T) {
+func TestSchema18_RepeatedIDs(t *testing.T) {
 	t.Parallel()
 
-	b := openDe8d662(t)
+	b := openSchema18(t)
 	in := b.Inbox(t, effect, inbox.Config{Retention: -1})
 
 	requireProcessedAs(t, in, eventAt(5, "ce_", "order-1", "line-1"), handler.Dead)
@@ -109,17 +109,17 @@ func TestDe8d662_RepeatedIDs(t *testing.T) {
 	require.Zero(t, b.Effects(t, "/shop order-1"))
 }
 
-// Processes of de8d662 and of this tree get each other's redeliveries.
-// If the file with the rows of de8d662 is missing, the test records it.
-func TestDe8d662_SideBySide(t *testing.T) {
+// Processes of release schema18 and of this tree get each other's redeliveries.
+// If the file with the rows of release schema18 is missing, the test records it.
+func TestSchema18_SideBySide(t *testing.T) {
 	t.Parallel()
 
-	if *treeOfDe8d662 == "" {
-		t.Skip("pass -de8d662 FOLDER to build and run that release")
+	if *treeOfSchema18 == "" {
+		t.Skip("pass -schema18 FOLDER to build and run that release")
 	}
-	old := buildDe8d662(t)
-	if _, err := os.Stat(rowsOfDe8d662); err != nil {
-		recordDe8d662(t, old)
+	old := buildSchema18(t)
+	if _, err := os.Stat(rowsOfSchema18); err != nil {
+		recordSchema18(t, old)
 	}
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{})
@@ -145,15 +145,15 @@ func TestDe8d662_SideBySide(t *testing.T) {
 	require.Equal(t, "duplicate", old(b, "process", eventAt(7, "ce_", "order-2", "line-2")))
 }
 
-// oldProcess passes a record to a process of de8d662, and returns its output.
+// oldProcess passes a record to a process of release schema18, and returns its output.
 type oldProcess func(b *testBundle, action string, msg *handler.Message) string
 
-func buildDe8d662(t *testing.T) oldProcess {
+func buildSchema18(t *testing.T) oldProcess {
 	t.Helper()
-	source, err := filepath.Abs(folderOfDe8d662 + "main.go")
+	source, err := filepath.Abs(folderOfSchema18 + "main.go")
 	require.NoError(t, err)
 	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfDe8d662, "build", "-o", binary, source)
+	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema18, "build", "-o", binary, source)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -169,8 +169,8 @@ func buildDe8d662(t *testing.T) oldProcess {
 	}
 }
 
-// recordDe8d662 saves rows of that release, without the numbers that sequences give them.
-func recordDe8d662(t *testing.T, old oldProcess) {
+// recordSchema18 saves rows of that release, without the numbers that sequences give them.
+func recordSchema18(t *testing.T, old oldProcess) {
 	t.Helper()
 	b := setup(t)
 	for offset, action := range []string{"process", "store", "fail", "call"} {
@@ -187,5 +187,5 @@ func recordDe8d662(t *testing.T, old oldProcess) {
 	}
 	text, err := json.MarshalIndent(tables, "", " ")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(rowsOfDe8d662, append(text, '\n'), 0o600))
+	require.NoError(t, os.WriteFile(rowsOfSchema18, append(text, '\n'), 0o600))
 }

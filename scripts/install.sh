@@ -18,7 +18,7 @@ trap 'chmod -R u+w "$tmp"; rm -rf "$tmp"' EXIT
 # published stands for the public repository.
 published=$tmp/published
 
-# releases lists the commits whose telemetry modules were released. It stays empty without the git history.
+# releases names the releases that have telemetry modules. It stays empty without the git history.
 releases=()
 
 fail() {
@@ -178,9 +178,17 @@ check_together() {
 	run_program TestStart_WholeService
 }
 
-# check_older builds the telemetry modules of commit $1 with the newest library, as after an upgrade of the library alone.
+# commit_of_release prints the commit that the table in Upgrading gives for release $1.
+commit_of_release() {
+	local page=docs/operating/upgrading.md
+	awk -F '[|` ]+' -v name="$1" '/^\|/ && $2 == name { print $3 }' "$checkout/$page" | grep -xE '[0-9a-f]+' ||
+		fail "the table of releases in $page has no commit for $1"
+}
+
+# check_older builds the telemetry modules of commit $2 with the newest library, as after an upgrade of the library alone.
+# $1 is the name of that release or version.
 check_older() {
-	local commit=$1 module tidy_flags=()
+	local name=$1 commit=$2 module tidy_flags=()
 	new_module "telemetry-$commit"
 	in_published archive "$commit" "${telemetry[@]}" | tar -x
 	for module in "${telemetry[@]}"; do
@@ -188,10 +196,10 @@ check_older() {
 		go mod edit -replace "$semel/$module=./$module"
 	done
 	import_packages "${telemetry[@]}"
-	# The modules of b46532b worked only through a replace line. Their tests import test kits that have moved since.
-	[ "$commit" != b46532b ] || tidy_flags=(-e)
+	# The modules of release schema13 worked only through a replace line. Their tests import test kits that have moved since.
+	[ "$name" != schema13 ] || tidy_flags=(-e)
 	tidy_and_build "$newest" "${tidy_flags[@]}"
-	echo "INSTALL telemetry of $commit ok"
+	echo "INSTALL telemetry of $name ok"
 }
 
 check_source() {
@@ -219,8 +227,10 @@ export GOFLAGS
 export GOPROXY=$others GONOPROXY=${semel%/*}
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$published.insteadOf GIT_CONFIG_VALUE_0=https://$semel
 check_source git
-for commit in "$(commit_of "$required")" "${releases[@]}"; do
-	check_older "$commit"
+check_older "$required" "$(commit_of "$required")"
+for release in "${releases[@]}"; do
+	commit=$(commit_of_release "$release")
+	check_older "$release" "$commit"
 done
 
 # The downloads of a module cache have the form of a proxy, with the zips that a proxy would make.

@@ -114,14 +114,14 @@ func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 	}
 }
 
-// Release de8d662 has handled three webhooks and stored two, all but the transfer without a key.
+// Release schema18 has handled three webhooks and stored two, all but the transfer without a key.
 // Their copies now have keys, and are still duplicates.
-func TestAdyenPlatform_OpensTheRowsOfDe8d662(t *testing.T) {
+func TestAdyenPlatform_OpensTheRowsOfSchema18(t *testing.T) {
 	t.Parallel()
 
-	rows, err := os.ReadFile("testdata/de8d662/rows.sql")
+	rows, err := os.ReadFile("testdata/schema18/rows.sql")
 	require.NoError(t, err)
-	copies, err := os.ReadFile("testdata/de8d662/webhooks.jsonl")
+	copies, err := os.ReadFile("testdata/schema18/webhooks.jsonl")
 	require.NoError(t, err)
 	bodies := append(strings.Fields(string(copies)),
 		`{"type":"balancePlatform.transfer.created","data":{"id":"T1","sequenceNumber":1}}`, // older than the recorded version

@@ -25,9 +25,9 @@ import (
 	"github.com/semel-go/semel/transports/webhook"
 )
 
-const rowsOfFa78e7c0 = "testdata/fa78e7c0/rows.txt"
+const rowsOfSchema25 = "testdata/schema25/rows.txt"
 
-var record = flag.Bool("record", false, "write "+rowsOfFa78e7c0+"; first copy keys*_test.go into the tree of that release")
+var record = flag.Bool("record", false, "write "+rowsOfSchema25+"; first copy keys*_test.go into the tree of that release")
 
 // guarded is a consumer with strict order, which skips late events.
 type guarded struct {
@@ -83,13 +83,13 @@ func (g guarded) record(t *testing.T) {
 	for _, table := range []string{"processed_messages", "inbox_messages", "key_versions", "effects"} {
 		lines = append(lines, g.texts(t, fmt.Sprintf(`SELECT '%s ' || jsonb_strip_nulls(to_jsonb(r) - 'seq')::text FROM %[1]s AS r`, table))...)
 	}
-	require.NoError(t, os.WriteFile(rowsOfFa78e7c0, []byte(strings.Join(lines, "\n")+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(rowsOfSchema25, []byte(strings.Join(lines, "\n")+"\n"), 0o600))
 }
 
 // load inserts the rows that record has saved.
 func (g guarded) load(t *testing.T) {
 	t.Helper()
-	file, err := os.ReadFile(rowsOfFa78e7c0)
+	file, err := os.ReadFile(rowsOfSchema25)
 	require.NoError(t, err)
 	var b pgx.Batch
 	for line := range strings.Lines(string(file)) {
@@ -103,9 +103,9 @@ func (g guarded) load(t *testing.T) {
 	require.NoError(t, g.db.Pool.SendBatch(t.Context(), &b).Close())
 }
 
-// The release fa78e7c0 has handled and stored events without a key, whose copies now have one.
+// Release schema25 has handled and stored events without a key, whose copies now have one.
 // The copies are duplicates, and a stored event still runs after a later one of its entity.
-func TestKeys_OpensTheRowsOfFa78e7c0(t *testing.T) {
+func TestKeys_OpensTheRowsOfSchema25(t *testing.T) {
 	t.Parallel()
 
 	g := newGuarded(t)

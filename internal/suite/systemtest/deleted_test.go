@@ -91,11 +91,11 @@ func TestDeleted_NothingMissed(t *testing.T) {
 	require.Zero(t, losses)
 }
 
-// A process of fa78e7c0 reads the same table of losses. It must neither pause for the report nor close it.
-func TestFa78e7c0_DeletedRecords(t *testing.T) {
+// A process of release schema25 reads the same table of losses. It must neither pause for the report nor close it.
+func TestSchema25_DeletedRecords(t *testing.T) {
 	t.Parallel()
 
-	old, b := buildFa78e7c0(t), setupDeleted(t, 15)
+	old, b := buildSchema25(t), setupDeleted(t, 15)
 	r := b.consume(t)
 	b.awaitEnd(t)
 	r.finish(t)

@@ -24,7 +24,7 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-var treeOfFa78e7c0 = flag.String("fa78e7c0", "", "the `folder` with the files of that release, from git archive")
+var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
 
 // A topic was deleted and made again while a consumer worked on its backlog. Commits of Kafka 3.9
 // have no topic id, so the old offset landed on the new topic, and the next process skipped records.
@@ -64,7 +64,7 @@ func TestRecreated_CommitOnTheNewTopic(t *testing.T) {
 		{name: "LeftByACrash", metadata: "semel running consumer=" + consumer, cluster: "cluster_id", long: true},
 		{name: "SetByAnOperator", cluster: "cluster_id", isValid: true, long: true},
 		{name: "Mirrored", metadata: "semel drained", cluster: "'not ' || cluster_id", isValid: true, long: true},
-		{name: "MirroredAfterFa78e7c0", metadata: "semel drained", cluster: "NULL", isValid: true},
+		{name: "MirroredAfterSchema25", metadata: "semel drained", cluster: "NULL", isValid: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -119,12 +119,12 @@ func TestRecreated_BeforeAFailover(t *testing.T) {
 	require.Equal(t, 1, topics)
 }
 
-// During an upgrade, a process of fa78e7c0 leaves the wrong commit. A new one mends it, because the old
+// During an upgrade, a process of release schema25 leaves the wrong commit. A new one mends it, because the old
 // one has kept the cluster in the rows. Both versions then share the group.
-func TestFa78e7c0_RecreatedTopic(t *testing.T) {
+func TestSchema25_RecreatedTopic(t *testing.T) {
 	t.Parallel()
 
-	old, b := buildFa78e7c0(t), setupLoss(t)
+	old, b := buildSchema25(t), setupLoss(t)
 	r := b.consume(t)
 	b.handleRound(t)
 	r.finish(t)
@@ -184,23 +184,23 @@ func (b *lossBundle) requireAllHandled(t *testing.T, r *running) {
 	b.requireRecovered(t, r)
 }
 
-// buildFa78e7c0 returns the path of a consumer of that release, or skips the test.
-func buildFa78e7c0(t *testing.T) string {
+// buildSchema25 returns the path of a consumer of that release, or skips the test.
+func buildSchema25(t *testing.T) string {
 	t.Helper()
-	if *treeOfFa78e7c0 == "" {
-		t.Skip("pass -fa78e7c0 FOLDER to build and run that release")
+	if *treeOfSchema25 == "" {
+		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}
-	source, err := filepath.Abs("testdata/fa78e7c0/main.go")
+	source, err := filepath.Abs("testdata/schema25/main.go")
 	require.NoError(t, err)
 	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfFa78e7c0, "build", "-o", binary, source)
+	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema25, "build", "-o", binary, source)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return binary
 }
 
-// startOld runs the result of [buildFa78e7c0]. Its handlers wait for release.
+// startOld runs the result of [buildSchema25]. Its handlers wait for release.
 func (b *lossBundle) startOld(t *testing.T, binary string) (release, stop func()) {
 	t.Helper()
 	process := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, consumer, strings.Join(b.topic.Brokers, ","), b.topic.Group, b.topic.Name)

@@ -19,7 +19,7 @@ type revision struct {
 	binaries map[string]string
 
 	// misreadsRepeats is true for a revision from before the provider's repeat faults,
-	// such as 5196a39. Its callers would fail on them, so the campaign leaves them out.
+	// such as release schema7. Its callers would fail on them, so the campaign leaves them out.
 	misreadsRepeats bool
 
 	// onlyPolls is true for a revision whose relays have no replication engine.
@@ -39,7 +39,7 @@ func buildRevision(ctx context.Context, dir, name string, programs ...string) (r
 		_, err := os.Stat(filepath.Join(tree, file))
 		return err == nil
 	}
-	// The releases 5196a39 and b46532b have their rigs directly in internal/.
+	// The releases schema7 and schema13 have their rigs directly in internal/.
 	flat := has("internal/chaos")
 	r := revision{
 		binaries:        map[string]string{},

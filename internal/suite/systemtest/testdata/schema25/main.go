@@ -1,4 +1,4 @@
-// This program is a Kafka consumer of the release fa78e7c0. The tests build it in the tree of that release.
+// This program is a Kafka consumer of release schema25. The tests build it in the tree of that release.
 //
 // Its arguments are the database's URL, the schema, the consumer, the brokers, the group and the
 // topic. Its handlers wait until the standard input ends. An interrupt shuts it down.

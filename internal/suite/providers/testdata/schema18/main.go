@@ -1,5 +1,5 @@
 // This program wrote the rows of rows.sql. It handles the first three webhooks, and stores the rest.
-// To record them again, copy this folder into the tree of de8d662, and run there:
+// To record them again, copy this folder into the tree of release schema18, and run there:
 //
 //	go run .
 //	pg_dump "$DATABASE_URL" -n recorded -T 'recorded.*migrations' -T 'recorded.activity*' -T 'recorded.outbox*' -T 'recorded.relay*' -T 'recorded.dead*' -a --column-inserts |
