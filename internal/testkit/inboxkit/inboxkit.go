@@ -1,5 +1,5 @@
-// Package inboxkit has the database, handlers, sources and messages that the tests of package inbox
-// share with those of its parts, and with its model test.
+// Package inboxkit has the database, handlers, sources and messages for tests of the inbox.
+// Package inbox, its parts and its model test share them.
 package inboxkit
 
 import (
