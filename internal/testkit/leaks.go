@@ -8,8 +8,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// leakPatience is how long goroutines may take to end after the last test.
-const leakPatience = 20 * time.Second
+// leakTimeout is how long goroutines may take to end after the last test.
+const leakTimeout = 20 * time.Second
 
 // VerifyTestMain is [goleak.VerifyTestMain] for a busy machine. That function waits only half
 // a second, which a connection that is still closing can exceed. It runs the tests with [services.Run].
@@ -19,7 +19,7 @@ type patient struct{ goleak.TestingM }
 
 func (m patient) Run() int {
 	status := services.Run(m.TestingM)
-	for end := time.Now().Add(leakPatience); status == 0 && time.Now().Before(end); {
+	for end := time.Now().Add(leakTimeout); status == 0 && time.Now().Before(end); {
 		if goleak.Find() == nil { // each call waits for a while
 			break
 		}

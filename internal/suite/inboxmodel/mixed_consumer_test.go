@@ -156,7 +156,7 @@ func (c *consumer) stop() error {
 	case <-stopped:
 		c.w.seen.end(c.life)
 		return nil
-	case <-time.After(patience):
+	case <-time.After(stallTimeout):
 		return &broken{verdict{noEnd, "a process does not shut down. The last warnings:\n" + c.w.seen.lastWarnings()}}
 	}
 }

@@ -29,7 +29,7 @@ func (w *world) awaitKnownPause() error {
 	if !w.paused {
 		return nil
 	}
-	for began := time.Now(); time.Since(began) < patience; time.Sleep(tick) {
+	for began := time.Now(); time.Since(began) < stallTimeout; time.Sleep(tick) {
 		if err := w.replaceCrashed(); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func TestMixed_Restore(t *testing.T) {
 	d := &drawer{}
 	sendTwo := func() step { return step{Do: send, Messages: []sent{d.plainMessage("a"), d.plainMessage("a")}} }
 	tests := map[string]history{
-		"StoredInAPause": {features{byStore}, []step{sendTwo(), {Do: settle}, {Do: pause}, {Do: backUp}, sendTwo(), {Do: restoreAndDeploy, For: patience}}},
+		"StoredInAPause": {features{byStore}, []step{sendTwo(), {Do: settle}, {Do: pause}, {Do: backUp}, sendTwo(), {Do: restoreAndDeploy, For: stallTimeout}}},
 		"BeforeAPause":   {nil, []step{{Do: backUp}, {Do: pause}, {Do: restoreAndDeploy}, sendTwo()}},
 		"AutoRecover":    {features{autoRecover, strict}, []step{{Do: backUp}, sendTwo(), {Do: settle}, {Do: restore}, sendTwo()}},
 	}
@@ -106,7 +106,7 @@ func (w *world) restore(ctx context.Context, s step) error {
 		return w.followManual(ctx)
 	}
 	err := w.judgeReaction(ctx, witnessed)
-	for began := time.Now(); err != nil && time.Since(began) < patience; time.Sleep(tick) {
+	for began := time.Now(); err != nil && time.Since(began) < stallTimeout; time.Sleep(tick) {
 		err = w.judgeReaction(ctx, witnessed)
 	}
 	if err != nil {

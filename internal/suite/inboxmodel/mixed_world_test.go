@@ -22,8 +22,8 @@ const (
 	// nameHeader carries the name of a message to the handler and into its dead letter.
 	nameHeader = "mixed-name"
 
-	// patience is how long the engine may stand still before it is at rest.
-	patience = 45 * time.Second
+	// stallTimeout is how long the engine may stand still before it is at rest.
+	stallTimeout = 45 * time.Second
 
 	day = 24 * time.Hour
 )
@@ -393,7 +393,7 @@ func (w *world) settle(ctx context.Context) error {
 	w.outages.Wait()
 	type progress struct{ acknowledged, due int64 }
 	var last progress
-	for moved, expired := time.Now(), time.Now(); time.Since(moved) < patience; time.Sleep(tick) {
+	for moved, expired := time.Now(), time.Now(); time.Since(moved) < stallTimeout; time.Sleep(tick) {
 		if err := w.replaceCrashed(); err != nil {
 			return err
 		}

@@ -23,11 +23,11 @@ type Config struct {
 	// KeyTTL is how long an idempotency key is remembered. Defaults to 24 h.
 	KeyTTL time.Duration
 
-	// Patience is the maximum time between the arrival of a call and its work.
+	// MaxWait is the maximum time between the arrival of a call and its work.
 	// After that, the call is rejected with status 503. This bound makes a
 	// negative lookup reliable, even on a machine that stalls. Defaults to a
 	// minute.
-	Patience time.Duration
+	MaxWait time.Duration
 
 	// Seed seeds the random faults. It is combined with the ledger's length, so
 	// a restarted provider draws different faults.
@@ -95,8 +95,8 @@ func New(path string, c Config) (*Provider, error) {
 	if c.KeyTTL == 0 {
 		c.KeyTTL = 24 * time.Hour
 	}
-	if c.Patience == 0 {
-		c.Patience = time.Minute
+	if c.MaxWait == 0 {
+		c.MaxWait = time.Minute
 	}
 	if c.Die == nil {
 		c.Die = killSelf
@@ -106,7 +106,7 @@ func New(path string, c Config) (*Provider, error) {
 		return nil, err
 	}
 	p := &Provider{
-		keyTTL: c.KeyTTL, maxWait: c.Patience, kill: c.Die, ledger: ledger, faults: c.Faults,
+		keyTTL: c.KeyTTL, maxWait: c.MaxWait, kill: c.Die, ledger: ledger, faults: c.Faults,
 		random:   rand.New(rand.NewPCG(c.Seed, uint64(len(entries)))),
 		counts:   Counts{Faults: map[Fault]int{}},
 		invoices: map[string][]Receipt{}, keys: map[string]keyed{},

@@ -67,8 +67,8 @@ func TestProvider_ForgetsKeys(t *testing.T) {
 func TestProvider_TooLate(t *testing.T) {
 	t.Parallel()
 	b := setup(t, provider.Config{
-		Patience: 20 * time.Millisecond,
-		Faults:   provider.Faults{Script: []provider.Fault{provider.Late, provider.Late}, LateBy: 25 * time.Millisecond},
+		MaxWait: 20 * time.Millisecond,
+		Faults:  provider.Faults{Script: []provider.Fault{provider.Late, provider.Late}, LateBy: 25 * time.Millisecond},
 	})
 
 	for _, key := range []string{"", "k1"} {

@@ -27,7 +27,7 @@ func Main(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io
 	flags.DurationVar(&c.Faults.LateBy, "late-by", time.Second, "how long late work takes")
 	flags.StringVar(&c.Faults.Secret, "secret", "", "required bearer token; empty disables the check")
 	flags.DurationVar(&c.KeyTTL, "key-ttl", 24*time.Hour, "how long idempotency keys are remembered")
-	flags.DurationVar(&c.Patience, "patience", time.Minute, "maximum time between the arrival of a call and its work")
+	flags.DurationVar(&c.MaxWait, "patience", time.Minute, "maximum time between the arrival of a call and its work")
 	attended := flags.Bool("attended", false, "exit when standard input closes")
 	flags.Uint64Var(&c.Seed, "seed", 1, "seed for random faults")
 	if err := flags.Parse(args); err != nil {

@@ -63,12 +63,12 @@ func (c *campaign) archivers(ctx context.Context, db store, result *Result) erro
 		return err
 	}
 	g.processes = &supervisor{
-		scenario: g,
-		role:     "archiver",
-		binary:   c.binaries[archiverProgram],
-		setup:    wire.Setup{Broker: g.broker, Schema: db.name, Archive: dir},
-		queue:    stored{},
-		patience: c.config.Patience,
+		scenario:     g,
+		role:         "archiver",
+		binary:       c.binaries[archiverProgram],
+		setup:        wire.Setup{Broker: g.broker, Schema: db.name, Archive: dir},
+		queue:        stored{},
+		stallTimeout: c.config.StallTimeout,
 	}
 	if g.point == wire.MidWrite {
 		g.processes.crashSignal = syscall.SIGXFSZ // the archiver limits the size of its own files

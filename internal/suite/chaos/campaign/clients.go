@@ -39,7 +39,7 @@ func faultFlags(seed uint64) []string {
 		"-script", strings.Join(script, ","),
 		"-chance", "reset-before=0.05,unavailable=0.04,reset-after=0.05,silent=0.06,late=0.12,error-after=0.04,answer-twice=0.04,garbage-after=0.03,die=0.015",
 		"-late-by", wire.CallLate.String(),
-		"-patience", wire.CallPatience.String(),
+		"-patience", wire.CallMaxWait.String(),
 		"-seed", fmt.Sprint(seed),
 	}
 }
@@ -114,13 +114,13 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 		return err
 	}
 	g.processes = &supervisor{
-		scenario: g,
-		role:     "client",
-		binary:   c.binaries[callerProgram],
-		versions: versions{old: c.old.binaries[callerProgram]},
-		setup:    g.setup(),
-		queue:    stored{},
-		patience: c.config.Patience,
+		scenario:     g,
+		role:         "client",
+		binary:       c.binaries[callerProgram],
+		versions:     versions{old: c.old.binaries[callerProgram]},
+		setup:        g.setup(),
+		queue:        stored{},
+		stallTimeout: c.config.StallTimeout,
 	}
 	err = g.processes.run(ctx, clientCount, g.play)
 	result.Work, result.Kills, result.Redelivered = g.processes.versions.work, g.killsDone, g.redelivered

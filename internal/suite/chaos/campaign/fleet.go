@@ -86,13 +86,13 @@ func RunRelays(ctx context.Context, config FleetConfig) (result FleetResult, err
 		relays: map[*process]*relay{}, suspects: map[string]wire.Point{}, kills: map[wire.Point]int{},
 	}
 	f.processes = &supervisor{
-		scenario: f,
-		role:     "relay",
-		binary:   binary,
-		versions: versions{old: old.binaries[relayProgram]},
-		setup:    wire.Setup{Broker: config.Broker, Schema: name, Consumer: name, Topic: name, Replication: ownDatabase},
-		queue:    queue,
-		patience: config.Patience,
+		scenario:     f,
+		role:         "relay",
+		binary:       binary,
+		versions:     versions{old: old.binaries[relayProgram]},
+		setup:        wire.Setup{Broker: config.Broker, Schema: name, Consumer: name, Topic: name, Replication: ownDatabase},
+		queue:        queue,
+		stallTimeout: config.StallTimeout,
 	}
 	result.config = config
 	result.Err = f.run(ctx, writers)
@@ -180,7 +180,7 @@ func (f *fleet) run(ctx context.Context, w *writers) (err error) {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, f.config.Patience)
+	ctx, cancel := context.WithTimeout(ctx, f.config.StallTimeout)
 	defer cancel()
 	return readBack.complete(ctx, func() int { _, _, copies := f.ledger.counts(); return copies })
 }

@@ -34,9 +34,9 @@ type FleetConfig struct {
 	// Plant, if set, names a planted bug that the relays are built with.
 	Plant string
 
-	// Patience is the maximum time without progress. Defaults to 30 s, or to 10
+	// StallTimeout is the maximum time without progress. Defaults to 30 s, or to 10
 	// s with a plant, where a stall is expected.
-	Patience time.Duration
+	StallTimeout time.Duration
 
 	// Progress gets a line for each kill.
 	Progress io.Writer
@@ -58,10 +58,10 @@ func (c FleetConfig) withDefaults() FleetConfig {
 	if c.Broker == "" {
 		c.Broker = wire.Kafka
 	}
-	if c.Patience == 0 {
-		c.Patience = 30 * time.Second
+	if c.StallTimeout == 0 {
+		c.StallTimeout = 30 * time.Second
 		if c.Plant != "" {
-			c.Patience = 10 * time.Second
+			c.StallTimeout = 10 * time.Second
 		}
 	}
 	if c.Progress == nil {

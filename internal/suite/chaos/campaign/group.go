@@ -65,12 +65,12 @@ func (c *campaign) consumers(ctx context.Context, db store, result *Result) erro
 	g := &group{spec: s, queue: queue, store: db, load: newLoad(db.name, s.ofInbox()), tracker: newTracker(), log: c.logOf(s)}
 	g.setsTimers, g.timers.store = c.config.Plant == "" && s.point != wire.Worker500, db
 	g.processes = &supervisor{
-		scenario: g,
-		role:     "consumer",
-		binary:   c.binaries[consumerProgram],
-		versions: versions{old: c.old.binaries[consumerProgram]},
-		queue:    queue,
-		patience: c.config.Patience,
+		scenario:     g,
+		role:         "consumer",
+		binary:       c.binaries[consumerProgram],
+		versions:     versions{old: c.old.binaries[consumerProgram]},
+		queue:        queue,
+		stallTimeout: c.config.StallTimeout,
 		setup: wire.Setup{
 			Broker: s.broker, Schema: db.name, Consumer: db.name, Topic: db.name,
 			Single: s.topology.single, Strict: s.ofInbox(), WorkAhead: s.workAhead(), MaxBatch: s.maxBatch,

@@ -33,9 +33,9 @@ type Config struct {
 	// Defaults to 8.
 	Parallel int
 
-	// Patience is the maximum time without progress. Defaults to 30 s, or to 10
+	// StallTimeout is the maximum time without progress. Defaults to 30 s, or to 10
 	// s with a plant, where a stall is expected.
-	Patience time.Duration
+	StallTimeout time.Duration
 
 	// Progress gets a line for each kill.
 	Progress io.Writer
@@ -48,10 +48,10 @@ func (c Config) withDefaults() Config {
 	if c.Parallel == 0 {
 		c.Parallel = 8
 	}
-	if c.Patience == 0 {
-		c.Patience = 30 * time.Second
+	if c.StallTimeout == 0 {
+		c.StallTimeout = 30 * time.Second
 		if c.Plant != "" {
-			c.Patience = 10 * time.Second
+			c.StallTimeout = 10 * time.Second
 		}
 	}
 	if c.Progress == nil {

@@ -52,8 +52,8 @@ type supervisor struct {
 	setup    wire.Setup
 	queue    broker
 
-	// patience is how long await waits without progress.
-	patience time.Duration
+	// stallTimeout is how long await waits without progress.
+	stallTimeout time.Duration
 
 	// crashSignal, if set, is a signal by which a child ends itself at the crash point.
 	crashSignal syscall.Signal
@@ -96,7 +96,7 @@ func (s *supervisor) spawn() error {
 }
 
 // await handles events until done returns true. It fails if the run makes no
-// progress within the supervisor's patience.
+// progress within the supervisor's stallTimeout.
 func (s *supervisor) await(ctx context.Context, what string, done func() (bool, error)) error {
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
@@ -112,8 +112,8 @@ func (s *supervisor) await(ctx context.Context, what string, done func() (bool, 
 			}
 		case <-poll.C:
 			s.scenario.tick()
-			if time.Since(s.lastProgress) > s.patience {
-				return fmt.Errorf("%s: %w (for %s; %s)", what, errStuck, s.patience, s.scenario.remaining())
+			if time.Since(s.lastProgress) > s.stallTimeout {
+				return fmt.Errorf("%s: %w (for %s; %s)", what, errStuck, s.stallTimeout, s.scenario.remaining())
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -23,23 +23,23 @@ func TestSupervisor(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		name      string
-		disturb   func(*process)
-		patience  time.Duration
-		wantKills int
-		wantErr   string
+		name         string
+		disturb      func(*process)
+		stallTimeout time.Duration
+		wantKills    int
+		wantErr      string
 	}{
-		{name: "PlannedKill", disturb: func(p *process) { p.killAfter(0) }, patience: time.Minute, wantKills: 1},
-		{name: "UnplannedKill", disturb: (*process).Kill, patience: time.Minute, wantErr: "exited unexpectedly: signal: killed"},
-		{name: "CleanExit", disturb: func(p *process) { _ = p.CloseInput() }, patience: time.Minute, wantErr: "exited unexpectedly: exit status 0"},
-		{name: "NoProgress", disturb: func(*process) {}, patience: time.Millisecond, wantErr: "kill a child: no progress (for 1ms; one kill to go)"},
+		{name: "PlannedKill", disturb: func(p *process) { p.killAfter(0) }, stallTimeout: time.Minute, wantKills: 1},
+		{name: "UnplannedKill", disturb: (*process).Kill, stallTimeout: time.Minute, wantErr: "exited unexpectedly: signal: killed"},
+		{name: "CleanExit", disturb: func(p *process) { _ = p.CloseInput() }, stallTimeout: time.Minute, wantErr: "exited unexpectedly: exit status 0"},
+		{name: "NoProgress", disturb: func(*process) {}, stallTimeout: time.Millisecond, wantErr: "kill a child: no progress (for 1ms; one kill to go)"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
 			scenario := &countKills{}
-			s := &supervisor{scenario: scenario, role: "cat", binary: "cat", queue: stored{}, patience: tt.patience}
+			s := &supervisor{scenario: scenario, role: "cat", binary: "cat", queue: stored{}, stallTimeout: tt.stallTimeout}
 			var other *process
 
 			err := s.run(t.Context(), 2, func(ctx context.Context) error {

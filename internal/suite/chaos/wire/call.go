@@ -35,12 +35,12 @@ const Unwanted = "unwanted"
 
 // A call times out after CallTimeout, and has certainly ended after a further
 // CallGrace. Late work finishes in between. On an overloaded machine, the
-// provider rejects work older than CallPatience.
+// provider rejects work older than CallMaxWait.
 const (
-	CallTimeout  = 300 * time.Millisecond
-	CallLate     = 600 * time.Millisecond
-	CallPatience = 1500 * time.Millisecond
-	CallGrace    = 2 * time.Second
+	CallTimeout = 300 * time.Millisecond
+	CallLate    = 600 * time.Millisecond
+	CallMaxWait = 1500 * time.Millisecond
+	CallGrace   = 2 * time.Second
 )
 
 // CallStep is the name of the call in the ledger.
