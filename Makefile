@@ -153,8 +153,9 @@ test-suites-root:
 test-seeds: services-up
 	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed_FreshSeeds$$'
 
+# The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
 test-suites-modules:
-	@$(call test_in,examples) -p 1
+	@export AMQP_URL="$$($(with_services) echo "$$AMQP_URL")" && $(call test_in,examples) -p 1
 	@$(with_services) $(call test_in,bench)
 
 .PHONY: test-setup
