@@ -2,9 +2,11 @@ package systemtest_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // rowHeader names a test message whose id is unusable.
@@ -53,6 +55,14 @@ func (tp *tap) KeepsOrder() error { return tp.Source.(handler.OrderedSource).Kee
 func (tp *tap) PauseRecalls() bool {
 	r, ok := tp.Source.(handler.RecallingPauser)
 	return ok && r.PauseRecalls()
+}
+
+// Backlog implements [activity.BacklogSource].
+func (tp *tap) Backlog(ctx context.Context) (map[string]int64, error) {
+	if src, ok := tp.Source.(activity.BacklogSource); ok {
+		return src.Backlog(ctx)
+	}
+	return nil, errors.ErrUnsupported
 }
 
 func (tp *tap) count(counts map[string]int, sum *int, name string, by int) {
