@@ -54,6 +54,9 @@
 // before schema 26 have read the former topic, its cluster is unknown. The source then keeps the
 // commit too, and logs an error.
 //
+// A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata. Its
+// records without an id would take effect again, so set the group's offsets with Kafka's tools.
+//
 // That check needs topic ids and the table partition_offsets, but not the group of marks. Without
 // them, as in shadow mode or without an inbox, the source skips the new records before that
 // offset. To prevent this, stop the group before you delete its topic.
