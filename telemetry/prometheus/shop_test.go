@@ -72,6 +72,10 @@ func (s *shop) startLedger(t *testing.T) {
 	}
 	_, err := s.Pool.Exec(t.Context(), `UPDATE inbox_messages SET parked_at = parked_at - interval '1 hour'`)
 	require.NoError(t, err)
+	_, err = s.Pool.Exec(t.Context(), `
+		INSERT INTO losses (consumer_id, source, lost_since, lost_until, topic, topic_id, partition, from_offset, to_offset, deleted)
+		VALUES (consumer_id('ledger'), 'shop', now(), now(), 'postings', 'a', 0, 20, 20, 15)`)
+	require.NoError(t, err)
 	start(t, in.Work)
 }
 

@@ -164,3 +164,18 @@ tests:
           - {value: 1, labels: 'ALERTS{alertname="SemelConsumerLagging", alertstate="firing", severity="warning", job="shop", consumer="shipping"}'}
           - {value: 1, labels: 'ALERTS{alertname="SemelPauseForgotten", alertstate="firing", severity="warning", job="shop", consumer="billing"}'}
           - {value: 1, labels: 'ALERTS{alertname="SemelOtherConcern", alertstate="firing", severity="warning", job="shop", kind="newer", subject="outbox"}'}
+
+  - name: deleted records raise one alert, until they are accepted
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x3}
+      - {series: 'semel_concerns{job="shop", kind="deleted", subject="ledger"}', values: 1 1 stale}
+      - {series: 'semel_backlog_deleted_records{job="shop", consumer="ledger", topic="postings"}', values: 15 15 stale}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelRecordsDeleted", alertstate="firing", severity="critical", job="shop", consumer="ledger", topic="postings"}'}
+      - expr: ALERTS
+        eval_time: 3m
+        exp_samples: []
