@@ -137,7 +137,9 @@ func TestSource_OrderUnderRandomFaults(t *testing.T) {
 					ledger.giveBackNext()
 				}
 			}
-			ledger.await(t, messages)
+			// The last cut may have lost acknowledgements. A further message follows their redeliveries.
+			b.publish(t, numbered(messages+1, messages+1)...)
+			ledger.await(t, messages+1)
 			for _, w := range workers {
 				w.stop(t)
 			}
