@@ -94,6 +94,10 @@ func TestMetrics_AreDocumented(t *testing.T) {
 		_, err := in.Process(t.Context(), &handler.Message{ID: id})
 		require.NoError(t, err)
 	}
+	_, err := b.Pool.Exec(t.Context(), `
+		INSERT INTO losses (consumer_id, source, lost_since, lost_until, topic, topic_id, partition, from_offset, to_offset, deleted)
+		VALUES (consumer_id('shipping'), 'shop', now(), now(), 'orders', 'a', 0, 20, 20, 15)`)
+	require.NoError(t, err)
 	b.relay(t, memory.NewQueue("events"))
 	start(t, func(ctx context.Context) error {
 		return in.Run(ctx, counted{memory.NewSource(memory.NewQueue("orders"))})
@@ -123,7 +127,7 @@ func TestMetrics_AreDocumented(t *testing.T) {
 	for name, want := range map[string]float64{
 		"messaging.process.duration": 3, "messaging.client.consumed.messages": 3, "messaging.client.sent.messages": 1,
 		"semel.consumer.messages": 3, "semel.consumer.dead_letters": 1, "semel.backlog.dead_letters": 1, "semel.breaker.calls": 5,
-		"semel.concerns": 1, "semel.backlog.consumer_up": 1,
+		"semel.concerns": 2, "semel.backlog.consumer_up": 1, "semel.backlog.deleted_records": 15,
 	} {
 		require.Equal(t, want, all[name].total, name)
 	}
