@@ -24,14 +24,16 @@ func (w *stopwatch) add(d time.Duration) {
 }
 
 // p99 returns the 99th percentile, in milliseconds.
-func (w *stopwatch) p99() (float64, error) {
+func (w *stopwatch) p99() (float64, error) { return w.percentile(99) }
+
+func (w *stopwatch) percentile(p float64) (ms float64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.times) == 0 {
 		return 0, errors.New("nothing was timed")
 	}
 	slices.Sort(w.times)
-	rank := int(math.Ceil(0.99 * float64(len(w.times))))
+	rank := int(math.Ceil(p * float64(len(w.times)) / 100))
 	return float64(w.times[rank-1]) / float64(time.Millisecond), nil
 }
 

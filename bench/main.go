@@ -36,6 +36,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err erro
 			return consumeAsChild(ctx, stdout)
 		case relayArgument:
 			return relayAsChild(ctx, stdout)
+		case replicaArgument:
+			return replicaAsChild(ctx, stdout)
 		case roundsArgument:
 			return roundsAsChild(ctx, args[1:], stdout, stderr)
 		case callArgument:
