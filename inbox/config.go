@@ -114,6 +114,15 @@ type Config struct {
 	// long. The worker renews all leases except those of running messages. If an attempt
 	// outlasts its lease, another worker may take the message, and the failed attempt is not
 	// counted. Defaults to 60 s, or to twice HandlerTimeout if that is more.
+	//
+	// If Lease is not set and HandlerTimeout is at most 30 s, a message's first lease is only 10 s.
+	// It gets the full lease once it has failed, or its lease has expired. So a slow handler or an
+	// exhausted pool can cause one uncounted run. A message whose first run outlasts the 10 s
+	// may be shown as ready, but no other worker can take it during that transaction.
+	//
+	// A takeover counts as the first of the three crashes that make a dead letter. So after an outage
+	// or a pause, a running worker leaves expired first leases to their owners for 20 s.
+	// A worker that has just started does not wait.
 	Lease time.Duration
 
 	// WorkAhead is the number of messages that a process prefetches from the inbox.

@@ -322,6 +322,7 @@ func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 // follow waits as the action says. Meanwhile the message holds its key, but no worker.
 func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
 	t.refundInRow(ctx, action)
+	t.extendLease(ctx, action)
 	switch action.Kind {
 	case policy.Write:
 		return nil
@@ -343,8 +344,8 @@ func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
 	default: // policy.GiveBack
 		return withDependency(action.Breaker, action.Err)
 	}
-	if err == nil && t.Row != nil { // the worker cannot renew a row while an attempt locks it
-		t.in.renew(ctx, t.Row.Owner, t.Row.ID)
+	if err == nil && t.Row != nil {
+		t.renewLease(ctx)
 	}
 	return err
 }

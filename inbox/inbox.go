@@ -89,7 +89,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		errs = append(errs, errors.New("handler is nil"))
 	}
 	maxConns, defaultAttempts := pool.Config().MaxConns, cfg.Retry.Attempts == 0
-	defaultRetention := cfg.Retention == 0
+	defaultRetention, defaultLease := cfg.Retention == 0, cfg.Lease == 0
 	cfg = cfg.withDefaults(maxConns)
 	errs = append(errs, dedup.CheckConsumer(consumer), schema.CheckName(cfg.Schema), cfg.validate(maxConns))
 	if err := errors.Join(errs...); err != nil {
@@ -106,7 +106,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		store:      Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
 		shortcut:   shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
 		goroutines: newGoroutinePool(nil),
-		worker:     workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1)},
+		worker:     workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1), terms: cfg.leaseTerms(defaultLease)},
 	}
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.schedule.SetGroupSize(cfg.MaxBatch)

@@ -7,7 +7,7 @@ import "context"
 // The one worker of a process has these. [Inbox.work] starts them:
 //
 //	worker.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
-//	worker.renewAll      renews their leases            three times in a Lease
+//	worker.renewAll      renews their leases            three times in a first lease
 //	worker.checkDates    readies rows dated too late    every minute, or less often
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed

@@ -69,6 +69,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*task, error) {
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
 	row := &stored.Row{Owner: stored.NewOwner(), ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
+	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease} // no worker renews this lease
 	if err := in.enqueue(ctx, letter, row); err != nil {
 		return nil, err
 	}

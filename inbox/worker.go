@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +37,10 @@ const (
 	// it did not take is locked, so polling at once would be a busy loop.
 	lockedDelay = 20 * time.Millisecond
 
+	// lockedMaxDelay bounds that delay, which doubles while polls take nothing. A slow handler
+	// keeps its row locked beyond the first lease.
+	lockedMaxDelay = 320 * time.Millisecond
+
 	// gather is the shortest time between a poll and the next one that this process asks
 	// for. One poll then takes all rows that became ready meanwhile.
 	gather = 5 * time.Millisecond
@@ -62,6 +65,7 @@ type workerState struct {
 	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
 	rowReady chan struct{}
 
+	terms   stored.Terms
 	blocked blockedKeys
 }
 
@@ -75,6 +79,7 @@ type worker struct {
 	// changed has capacity 1. It signals that the worker has stopped holding a row.
 	changed chan struct{}
 
+	clock  leaseClock
 	paused atomic.Bool
 	logged pace.Throttle
 
@@ -83,6 +88,9 @@ type worker struct {
 
 	// restUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	restUntil time.Time
+
+	// locked is the present delay for a ready row that a poll could not take. Only the polls use it.
+	locked time.Duration
 
 	mu sync.Mutex // guards the fields below
 
@@ -98,6 +106,7 @@ func newWorker(in *Inbox) *worker {
 	return &worker{
 		in: in, owner: stored.NewOwner(), changed: make(chan struct{}, 1),
 		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
+		clock: leaseClock{terms: in.worker.terms, reached: time.Now()},
 	}
 }
 
@@ -179,6 +188,9 @@ func (w *worker) isStillIdle(ctx context.Context) bool {
 	if errors.Is(err, primary.ErrSilent) {
 		w.in.intake.noticeOutage(ctx)
 	}
+	if idle {
+		w.clock.noteSuccess()
+	}
 	return idle
 }
 
@@ -201,9 +213,7 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	if errors.Is(err, primary.ErrSilent) {
 		in.intake.noticeOutage(ctx)
 	}
-	if len(rows) < n {
-		next = min(max(due, lockedDelay), pollAtRest)
-	}
+	next = w.delayAfter(len(rows), n, due)
 	rows = w.hold(rows) // all first, so that their leases are renewed while deliver waits
 	w.restUntil = time.Time{}
 	if len(rows) == 0 {
@@ -222,20 +232,35 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	return next, ok
 }
 
+// delayAfter returns the time until the next poll. Due is the time until the next row is ready.
+func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
+	if taken > 0 || due > 0 {
+		w.locked = 0
+	}
+	if taken == room {
+		return 0
+	}
+	w.locked = min(max(2*w.locked, lockedDelay), lockedMaxDelay)
+	return min(max(due, w.locked), max(time.Until(w.nextTimers), lockedDelay), pollAtRest)
+}
+
 func (w *worker) warnOfPoll(ctx context.Context, err error) {
 	if ctx.Err() == nil && w.logged.Due() {
 		w.in.log().WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
 	}
 }
 
-// take leases at most n rows, and returns the time until a row or a timer may be due.
+// take leases at most n rows, and returns the time until the next row may be due.
 func (w *worker) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
 	in := w.in
 	if err := w.admitTimers(ctx, n); err != nil {
 		return nil, 0, err
 	}
-	rows, due, err = in.rows.Take(ctx, in.watched, w.owner, in.cfg.Lease, n, in.cfg.MaxInFlightBytes)
-	return rows, min(due, time.Until(w.nextTimers)), err
+	rows, due, err = in.rows.Take(ctx, in.watched, w.owner, w.clock.termsOfPoll(), n, in.cfg.MaxInFlightBytes)
+	if err == nil {
+		w.clock.noteSuccess()
+	}
+	return rows, due, err
 }
 
 // admitTimers moves at most n due timers into the inbox. It checks when a known timer is due,
@@ -327,38 +352,6 @@ func (w *worker) count() int {
 	return len(w.held)
 }
 
-func (w *worker) renewAll(ctx context.Context) {
-	for pace.Sleep(w.in.cfg.Lease/3, ctx.Done()) {
-		w.mu.Lock()
-		ids := slices.Collect(maps.Keys(w.held))
-		w.mu.Unlock()
-		w.in.renew(ctx, w.owner, ids...)
-	}
-}
-
-// releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections
-// at the same time, and their keys would otherwise wait for the end of the lease.
-func (w *worker) releaseReturned(ctx context.Context) {
-	w.mu.Lock()
-	maps.DeleteFunc(w.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
-	ids := slices.Collect(maps.Keys(w.returned))
-	w.mu.Unlock()
-	if len(ids) == 0 {
-		return
-	}
-	if err := w.in.rows.Release(ctx, w.in.watched, w.owner, ids...); err != nil {
-		if ctx.Err() != nil || w.logged.Due() {
-			w.in.warnOfLease(context.WithoutCancel(ctx), err)
-		}
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, id := range ids {
-		delete(w.returned, id)
-	}
-}
-
 // read returns the message of a row, and its dead letter if it is a replay. It loads a nil letter.
 func (in *Inbox) read(ctx context.Context, row *stored.Row, letter *dlq.Letter) (msg *handler.Message, _ *dlq.Letter, err error) {
 	msg, payload := row.Content.Message(), row.Content.Payload()
@@ -406,22 +399,4 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 func needsOperator(cause error) bool {
 	undecodable := errors.Is(cause, handler.ErrCodec) && !msgrow.IsAway(cause)
 	return undecodable || errors.Is(cause, errUnreadable) || errors.Is(cause, dlq.ErrNotFound)
-}
-
-func (in *Inbox) renew(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID) {
-	if len(ids) > 0 {
-		in.warnOfLease(ctx, in.rows.Renew(ctx, in.watched, owner, in.cfg.Lease, ids...))
-	}
-}
-
-func (in *Inbox) release(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID) {
-	if len(ids) > 0 {
-		in.warnOfLease(context.WithoutCancel(ctx), in.rows.Release(ctx, in.watched, owner, ids...))
-	}
-}
-
-func (in *Inbox) warnOfLease(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil {
-		in.log().WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
-	}
 }

@@ -101,7 +101,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 func (*transaction) check(_ context.Context, p *part) result.Result {
 	res := p.checks.result(p.Job)
 	lostRow := p.Row != nil && !p.Ordered && !p.removed // the claim's round trip removes an unordered row
-	if res.Kind == 0 && lostRow {
+	if res.Kind == 0 && (lostRow || p.checks.gone) {
 		res.Kind = result.Gone
 	}
 	return res

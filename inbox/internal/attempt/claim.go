@@ -84,10 +84,20 @@ func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 		r.rows.QueuePut(b, p.row, &p.put)
 	case result.Handle:
 		r.queueChecks(b, p.Job, &p.checks)
+		if p.checksLease() {
+			r.rows.QueueGone(b, p.Row, &p.checks.gone)
+		}
 		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
 			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
 		}
 	}
+}
+
+// checksLease reports whether the handler may run only if this worker still holds the row. After a
+// call, the attempt goes on in any case: its commit can keep the new owner from repeating that call.
+func (p *part) checksLease() bool {
+	mayHaveCalled := p.secondPass || p.prepared != nil
+	return p.Row != nil && !mayHaveCalled && p.Row.MayBeLost()
 }
 
 // checks holds the reasons for which a claimed message must not be handled.
@@ -95,8 +105,8 @@ type checks struct {
 	// behind reports that an earlier message of its key is in the inbox.
 	behind bool
 
-	// hasRow reports that a stored message's row is as it was taken. Only a preview reads it.
-	hasRow bool
+	// gone reports that a stored message's row is no longer as it was taken.
+	gone bool
 
 	// purgedBefore is the time of the consumer's newest purged record, if the check was made.
 	purgedBefore time.Time
@@ -187,7 +197,7 @@ func (r *Runner) preview(ctx context.Context, j *Job) (settled bool, res result.
 		return res.Kind == 0, res
 	case j.displaces(seen) && !j.Plan.ReplaceAlias:
 		return false, j.recorded(seen)
-	case j.Row != nil && !c.hasRow: // the message died elsewhere, and may have been edited since
+	case c.gone: // another worker has the message, or it died elsewhere, and may have been edited since
 		return false, result.Result{Kind: result.Gone}
 	}
 	if res := either(j.checkServer(), c.result(j)); res.Kind != 0 {
@@ -207,7 +217,7 @@ func (j *Job) settledBy(seen dedup.Seen) bool {
 func (r *Runner) read(ctx context.Context, j *Job, c *checks) (seen dedup.Seen, res result.Result) {
 	b := &pgx.Batch{}
 	if c != nil && j.Row != nil { // first, so that the record shows an outcome that has removed the row
-		r.rows.QueueExists(b, j.Row, &c.hasRow)
+		r.rows.QueueGone(b, j.Row, &c.gone)
 	}
 	r.queueRecord(b, j, &seen)
 	if j.isBound() || c != nil { // after an error of Prepare, the server reveals a failover

@@ -25,15 +25,19 @@ func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) er
 	return err
 }
 
-// Exists reports whether the row is still as it was taken.
+// Exists reports whether the row is still as it was taken. If [Row.MayBeLost], that includes its lease.
 func (t *Table) Exists(ctx context.Context, db DB, r *Row) (bool, error) {
-	n, err := t.exec(ctx, db, t.sql("has_place"), r.ID, r.Seq, r.LetterID, r.replay)
+	n, err := t.exec(ctx, db, t.sql("has_place"), r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
 	return n > 0, err
 }
 
-// QueueExists queues [Table.Exists].
-func (t *Table) QueueExists(b *pgx.Batch, r *Row, exists *bool) {
-	hit(b.Queue(t.sql("has_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), exists)
+// QueueGone queues the opposite of [Table.Exists].
+func (t *Table) QueueGone(b *pgx.Batch, r *Row, gone *bool) {
+	q := b.Queue(t.sql("has_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
+	q.Exec(func(tag pgconn.CommandTag) error {
+		*gone = tag.RowsAffected() == 0
+		return nil
+	})
 }
 
 // Park turns a row into the placeholder of its dead letter. It reports false if the

@@ -43,7 +43,44 @@ type Row struct {
 	// Server granted the lease.
 	Server durable.Server
 
+	// Terms are those of the lease, which began after TakenAt.
+	Terms   Terms
+	TakenAt time.Time
+
 	Content msgrow.Row
+}
+
+// Terms are the durations of leases.
+type Terms struct {
+	// First is the lease of a row that has never failed and is not abandoned. Full is that of all others.
+	First, Full time.Duration
+
+	// Grace is how long a poll leaves an expired lease to its owner, if the row has never failed.
+	Grace time.Duration
+}
+
+// Lease returns the time for which the row was taken.
+func (r *Row) Lease() time.Duration {
+	if r.Abandoned || r.Attempts > 0 {
+		return r.Terms.Full
+	}
+	return r.Terms.First
+}
+
+// MayBeLost reports whether an attempt must check the lease before it runs user code. That applies
+// to an abandoned row at once: its last attempt may have run in this worker, and ended the lease.
+//
+// If the first lease is not the shorter one, no attempt checks. The next lease could then expire
+// in the same way, and workers would pass the row around without ever finishing it.
+func (r *Row) MayBeLost() bool {
+	return r.Terms.First < r.Terms.Full && (r.Abandoned || time.Since(r.TakenAt) >= r.Terms.First)
+}
+
+func (r *Row) ownerToCheck() pgtype.UUID {
+	if r.MayBeLost() {
+		return r.Owner
+	}
+	return pgtype.UUID{}
 }
 
 // NewOwner returns a unique holder of leases.
@@ -77,6 +114,12 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 // Renew extends leases. It skips a row that an attempt has locked.
 func (t *Table) Renew(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, ids ...dedup.ID) error {
 	_, err := t.exec(ctx, db, t.sql("renew"), UUIDs(ids), owner, Interval(lease))
+	return err
+}
+
+// Extend gives a row its full lease. It waits for a transaction that has locked the row.
+func (t *Table) Extend(ctx context.Context, db DB, r *Row) error {
+	_, err := t.exec(ctx, db, t.sql("extend"), r.ID, r.Owner, Interval(r.Terms.Full))
 	return err
 }
 

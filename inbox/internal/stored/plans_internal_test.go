@@ -49,7 +49,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		name, sql, args string
 		indexes         []string
 	}{
-		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000, '-infinity', NULL, 0`, []string{byTime, "Tid Scan"}},
+		{"Take", q.sql("take"), `0, ` + owner + `, '1 min', 100, 1000000, '-infinity', NULL, 0, '10 s', '0 s'`, []string{byTime, "Tid Scan"}},
 		{"NextDue", q.sql("next_due"), `0, '-infinity', NULL`, []string{byTime}},
 		{"IdleCheck", q.sql("idle_check"), `0, '1 s'`, []string{byTime, behind}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
@@ -63,6 +63,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"RemovePlaces", q.sql("remove_places"), `0, ARRAY[` + id + `]::uuid[], '{1}'`, []string{byID, "Tid Scan"}},
 		{"Retry", q.sql("retry"), `0, ` + id + `, ` + owner + `, '1 s', 1, '1 s', '{}'`, []string{byID}},
 		{"Release", q.sql("release"), `0, ARRAY[` + id + `]::uuid[], ` + owner, []string{byID}},
+		{"Extend", q.sql("extend"), `0, ` + id + `, ` + owner + `, '1 min'`, []string{byID}},
 		{"Renew", q.sql("renew"), `0, ARRAY[` + id + `]::uuid[], ` + owner + `, '1 min'`, []string{byID, "Tid Scan"}},
 	}
 	for _, tt := range tests {
@@ -98,7 +99,7 @@ func TestPlans_TakeWithoutStatistics(t *testing.T) {
 	q := New(db.Schema, time.Minute)
 
 	for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
-		plan := db.Explain(t, mode, q.sql("take"), `0, NULL, '1 min', 20, 1000000, '-infinity', NULL, 0`)
+		plan := db.Explain(t, mode, q.sql("take"), `0, NULL, '1 min', 20, 1000000, '-infinity', NULL, 0, '10 s', '0 s'`)
 		require.Contains(t, plan, "Tid Scan", plan)
 	}
 }
@@ -185,7 +186,7 @@ func TestPlans_AdmitTimers(t *testing.T) {
 
 		require.Zero(t, admit(10), "more are due")
 		require.InDelta(t, time.Hour, admit(100), float64(30*time.Minute), "the worker wakes for the next timer")
-		taken, _, err := table.Take(t.Context(), pool, NewOwner(), time.Minute, 100, 1<<20)
+		taken, _, err := table.Take(t.Context(), pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 100, 1<<20)
 		require.NoError(t, err)
 		require.Len(t, taken, 30)
 		require.Equal(t, "30", taken[0].Content.Message().ID, "the longest due comes first")

@@ -23,15 +23,16 @@ type cursors struct {
 // Take leases at most n ready rows of at most maxBytes, and returns the time until the
 // next one may be due. Calls of Take and [Table.AdmitTimers] must not overlap.
 // The commit does not wait for the disk, because a lost lease is harmless.
-func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.Duration, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
+func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
 	c := &t.cursors.rows
 	if t.cursors.datedBack.Swap(false) {
 		c.floor = time.Time{}
 	}
-	p := c.begin(time.Now())
+	began := time.Now()
+	p := c.begin(began)
 	started := pgtype.Timestamptz{Time: c.server.Started, Valid: !p.isFromStart()}
 	due, err = t.poll(ctx, db, c, p, "inbox_messages_consumer_id_ready_at_idx", t.sql("next_due"), func(b *pgx.Batch) {
-		args := []any{t.consumer, owner, Interval(lease), n, int64(maxBytes), p.from, started, c.server.Table}
+		args := []any{t.consumer, owner, Interval(terms.Full), n, int64(maxBytes), p.from, started, c.server.Table, Interval(terms.First), Interval(terms.Grace)}
 		b.Queue(t.sql("take"), args...).Query(func(rows pgx.Rows) (err error) {
 			taken, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
 			p.taken = len(taken)
@@ -42,7 +43,7 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, lease time.D
 		return nil, 0, err
 	}
 	for _, row := range taken {
-		row.Server = p.server
+		row.Server, row.Terms, row.TakenAt = p.server, terms, began
 	}
 	return taken, due, nil
 }

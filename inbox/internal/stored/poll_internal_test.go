@@ -76,7 +76,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 			table.cursors.rows.restart, table.cursors.timers.restart = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
 			_, err := table.AdmitTimers(ctx, db, 10)
 			require.NoError(t, err)
-			taken, _, err := table.Take(ctx, db, owner, time.Hour, 10, 1<<20)
+			taken, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
 			require.NoError(t, err)
 			for _, row := range taken {
 				rows, ids = append(rows, row), append(ids, row.Content.Message().ID)
@@ -124,7 +124,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Run("LeftByAFullPoll", func(t *testing.T) {
 		store(t, pool, "left")
 		for range 3 {
-			_, _, err := table.Take(ctx, db, owner, time.Hour, 0, 1)
+			_, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 0, 1)
 			require.NoError(t, err)
 		}
 		requireTaken(t, "left")
@@ -151,7 +151,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 		requireTaken(t, "overdue")
 
 		table.cursors.rows.restart = time.Now()
-		rows, _, err := table.Take(ctx, db, owner, time.Hour, 10, 1<<20)
+		rows, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
 		require.NoError(t, err)
 		require.Len(t, rows, 1)
 	})

@@ -1,4 +1,5 @@
--- Returns the row that remove_place.sql deletes.
+-- Returns the row that remove_place.sql deletes. With $6, that worker must still hold it.
+-- More than $7 attempts show that another worker has had the row meanwhile.
 -- Locks: nothing. Index: inbox_messages_pkey.
 SELECT
 FROM semel.inbox_messages
@@ -8,3 +9,4 @@ WHERE consumer_id = $1
     AND dead_letter_id IS NOT DISTINCT FROM nullif($4::bigint, 0)
     AND parked_at IS NULL
     AND (dead_letter_id IS NULL OR timestamptz_send(stored_at) = $5::bytea)
+    AND ($6::uuid IS NULL OR lease_owner = $6 AND least(attempts, 1 << 30) <= $7::int)

@@ -1,4 +1,5 @@
--- Extends leases. It skips locked rows, which no other worker can take.
+-- Extends leases, and shortens none. It skips locked rows, which no other worker can take.
+-- The commit does not wait for the disk or a standby, because that can take longer than a lease.
 -- LIMIT forces one index lookup for each message, also while the statistics are stale.
 -- The update finds its rows by ctid, for the reason given in take.sql.
 -- Locks: the rows. Index: inbox_messages_pkey.
@@ -16,7 +17,8 @@ WITH held AS MATERIALIZED (
     ) AS h
 )
 UPDATE semel.inbox_messages AS i
-SET ready_at = clock_timestamp() + $4::interval
+SET ready_at = greatest(i.ready_at, clock_timestamp() + $4::interval)
 FROM held AS h
 WHERE i.ctid = h.location
     AND i.tableoid = h.relation
+    AND (SELECT set_config('synchronous_commit', 'off', true)) IS NOT NULL

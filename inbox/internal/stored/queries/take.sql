@@ -1,6 +1,7 @@
 -- Leases the longest ready messages to $2 for $3. It takes at most $4 messages and,
 -- beyond the first, at most $5 bytes. A row with an expired lease is abandoned: its
--- worker crashed or froze.
+-- worker crashed or froze. A row that is not abandoned and has never failed is leased for $9.
+-- An abandoned row that has never failed is left to its owner for a further $10.
 -- It begins at the time $6. That is valid only on the server of start $7 and table $8, unless $7 is NULL.
 -- Writers give the rows of a key rising ready times. A second sort key could not use the index.
 -- The update finds its rows by ctid. By their key, a plan with old statistics reads the whole backlog.
@@ -13,6 +14,7 @@ WITH due AS MATERIALIZED (
     WHERE i.consumer_id = $1
         AND i.ready_at <= now()
         AND i.ready_at >= $6::timestamptz
+        AND CASE WHEN i.lease_owner IS NOT NULL AND i.attempts <= 0 THEN i.ready_at <= now() - $10::interval ELSE true END
         AND (SELECT coalesce(/* states/server.sql */ = timestamptz_send($7::timestamptz) || int8send($8::bigint), true))
     ORDER BY i.ready_at
     LIMIT $4
@@ -22,7 +24,7 @@ WITH due AS MATERIALIZED (
     FROM due AS d
 ), taken AS (
     UPDATE semel.inbox_messages AS i
-    SET ready_at = clock_timestamp() + $3::interval,
+    SET ready_at = clock_timestamp() + CASE WHEN s.lease_owner IS NULL AND i.attempts <= 0 THEN $9::interval ELSE $3::interval END,
         lease_owner = $2
     FROM summed AS s
     WHERE i.ctid = s.location

@@ -1,0 +1,172 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+// By default a row's first lease is short, so that other workers soon take over after a crash.
+// A live worker can lose such a lease too. Three rules limit the cost of that (ADR 30):
+//
+//   - A row that has failed or was abandoned gets the full lease, which outlasts an attempt.
+//   - A worker starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
+//   - After an outage, workers give each other time to renew: see [leaseClock].
+
+// shortLease is the default of a row's first lease.
+const shortLease = 10 * time.Second
+
+// leaseTerms needs a Config with its defaults. A raised HandlerTimeout rules out the short lease.
+// A running row would look ready for minutes, and operators would be told that no worker takes it.
+func (c Config) leaseTerms(defaultLease bool) stored.Terms {
+	if defaultLease && c.HandlerTimeout <= defaultHandlerTimeout {
+		return stored.Terms{First: shortLease, Full: c.Lease}
+	}
+	return stored.Terms{First: c.Lease, Full: c.Lease}
+}
+
+// leaseClock decides whether an expired first lease is a sign of a crash. If this worker has not
+// reached the database for a while, the owner probably could not either. It is safe for concurrent use.
+type leaseClock struct {
+	terms stored.Terms
+
+	mu sync.Mutex // guards the fields below
+
+	// reached is the time of the last successful poll, idle check or renewal.
+	// recovered is the time of the first one after the last gap.
+	reached, recovered time.Time
+}
+
+// noteSuccess records that the database has answered.
+func (c *leaseClock) noteSuccess() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inGap() {
+		c.recovered = time.Now()
+	}
+	c.reached = time.Now()
+}
+
+// termsOfPoll treats first leases as full ones during a gap, and until their owners have had time to reconnect.
+func (c *leaseClock) termsOfPoll() stored.Terms {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	terms := c.terms
+	if c.inGap() || time.Since(c.recovered) < 2*terms.First {
+		terms.Grace = terms.Full - terms.First
+	}
+	return terms
+}
+
+func (c *leaseClock) inGap() bool { return time.Since(c.reached) > c.terms.First/2 }
+
+// renewAll renews the leases until ctx ends. After a failure it tries again sooner.
+func (w *worker) renewAll(ctx context.Context) {
+	first := w.in.worker.terms.First
+	var logged pace.Throttle
+	for delay := first / 3; pace.Sleep(delay, ctx.Done()); {
+		delay = first / 3
+		if err := w.renew(ctx); err != nil {
+			delay = first / 10
+			if logged.Due() {
+				w.in.warnOfLease(ctx, err)
+			}
+		}
+	}
+}
+
+func (w *worker) renew(ctx context.Context) error {
+	for lease, ids := range w.dueForRenewal() {
+		if err := w.in.rows.Renew(ctx, w.in.watched, w.owner, lease, ids...); err != nil {
+			return err
+		}
+		w.clock.noteSuccess()
+	}
+	return nil
+}
+
+// dueForRenewal groups the rows by their lease. It returns none if all were just taken,
+// as under steady traffic. A renewal would then only disturb the batches that remove them.
+func (w *worker) dueForRenewal() map[time.Duration][]dedup.ID {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first := w.in.worker.terms.First
+	byLease, due := make(map[time.Duration][]dedup.ID), false
+	for id, row := range w.held {
+		byLease[row.Lease()] = append(byLease[row.Lease()], id)
+		due = due || time.Since(row.TakenAt) > first/10
+	}
+	for id, end := range w.returned { // a shutdown releases them only after its last handler
+		if time.Until(end) > first {
+			byLease[first], due = append(byLease[first], id), true
+		}
+	}
+	if !due {
+		return nil
+	}
+	return byLease
+}
+
+// extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
+func (t *task) extendLease(ctx context.Context, action policy.Action) {
+	staysHere := action.Failed && action.Kind != policy.Write
+	if staysHere && t.Row != nil && t.Row.Lease() < t.Row.Terms.Full {
+		timed, cancel := context.WithTimeout(ctx, t.in.cfg.LockTimeout)
+		defer cancel()
+		t.in.warnOfLease(ctx, t.in.rows.Extend(timed, t.in.watched, t.Row))
+	}
+}
+
+// renewLease precedes a further attempt, because the worker cannot renew a row while an attempt locks it.
+func (t *task) renewLease(ctx context.Context) {
+	lease := t.Row.Lease()
+	if t.Failures.Attempts > 0 {
+		lease = t.Row.Terms.Full
+	}
+	t.in.warnOfLease(ctx, t.in.rows.Renew(ctx, t.in.watched, t.Row.Owner, lease, t.Row.ID))
+}
+
+// releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections
+// at the same time, and their keys would otherwise wait for the end of the lease.
+func (w *worker) releaseReturned(ctx context.Context) {
+	w.mu.Lock()
+	maps.DeleteFunc(w.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
+	ids := slices.Collect(maps.Keys(w.returned))
+	w.mu.Unlock()
+	if len(ids) == 0 {
+		return
+	}
+	if err := w.in.rows.Release(ctx, w.in.watched, w.owner, ids...); err != nil {
+		if ctx.Err() != nil || w.logged.Due() {
+			w.in.warnOfLease(context.WithoutCancel(ctx), err)
+		}
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range ids {
+		delete(w.returned, id)
+	}
+}
+
+func (in *Inbox) release(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID) {
+	if len(ids) > 0 {
+		in.warnOfLease(context.WithoutCancel(ctx), in.rows.Release(ctx, in.watched, owner, ids...))
+	}
+}
+
+func (in *Inbox) warnOfLease(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		in.log().WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
+	}
+}
