@@ -113,7 +113,7 @@
 //   - If the silent host comes first in the string, each new connection waits 2 s.
 //   - If a ping or one of your statements times out, pgx blocks that place in the pool for 15 s.
 //     If all places are blocked, work resumes up to 20 s after the last answer, or 15 s after those timeouts.
-//   - Stored messages wait for [Config.Lease] if the answer to their lease was lost, or if their
+//   - Stored messages wait up to [Config.Lease] if the answer to their lease was lost, or if their
 //     consumer shut down during the outage. A call waits for its own lease.
 //   - A pooler must itself notice the silent server. After a failed login, PgBouncer waits for
 //     server_login_retry, 15 s by default, so lower that setting.

@@ -18,5 +18,8 @@ func BatchSize(in *Inbox) int {
 // TrustReadFor sets how long a shared read can prove a duplicate.
 func TrustReadFor(in *Inbox, age time.Duration) { in.shortcut.trustFor = age }
 
+// FirstLease overrides the short lease of a row that has never failed.
+func FirstLease(in *Inbox, lease time.Duration) { in.worker.terms.First = lease }
+
 // StallAge overrides the two minutes for which a message may stall.
 func StallAge(in *Inbox, age time.Duration) { in.policy.StallAge = age }

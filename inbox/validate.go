@@ -19,13 +19,11 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const defaultHandlerTimeout = 30 * time.Second
-
 func (c Config) withDefaults(maxConns int32) Config {
 	c.Schema = cmp.Or(c.Schema, schema.Default)
 	c.Workers = cmp.Or(c.Workers, maxWorkers(maxConns))
 	c.MaxBatch = cmp.Or(c.MaxBatch, 1)
-	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, defaultHandlerTimeout)
+	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, 30*time.Second)
 	c.WatchdogGrace = cmp.Or(c.WatchdogGrace, 5*time.Second)
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 30*time.Second)
 	c.LockTimeout = cmp.Or(c.LockTimeout, 2*time.Second)

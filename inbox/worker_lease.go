@@ -23,13 +23,18 @@ import (
 //   - A worker starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
 //   - After an outage, workers give each other time to renew: see [leaseClock].
 
-// shortLease is the default of a row's first lease.
-const shortLease = 10 * time.Second
+const (
+	// shortLease is the default of a row's first lease.
+	shortLease = 10 * time.Second
 
-// leaseTerms needs a Config with its defaults. A raised HandlerTimeout rules out the short lease.
-// A running row would look ready for minutes, and operators would be told that no worker takes it.
+	// longHandler is the highest HandlerTimeout that allows the short lease. Beyond it, a running row
+	// could look ready for minutes, and operators would be told that no worker takes it.
+	longHandler = time.Minute
+)
+
+// leaseTerms needs a Config with its defaults.
 func (c Config) leaseTerms(defaultLease bool) stored.Terms {
-	if defaultLease && c.HandlerTimeout <= defaultHandlerTimeout {
+	if defaultLease && c.HandlerTimeout <= longHandler {
 		return stored.Terms{First: shortLease, Full: c.Lease}
 	}
 	return stored.Terms{First: c.Lease, Full: c.Lease}

@@ -205,6 +205,9 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 	case result.Committed:
 		return p.committed()
 	case result.Gone:
+		if p.checks.gone { // a read has shown it already
+			return res
+		}
 		return tx.runner.confirmGone(ctx, p.Job)
 	}
 	return tx.runner.audited(ctx, p.Job, res)

@@ -151,6 +151,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 	for i := range tx.parts {
 		p := &tx.parts[i]
 		r.queueChecks(b, p.Job, &p.checks)
+		r.queueLeaseCheck(b, p)
 		switch {
 		case p.Row == nil:
 		case p.Ordered: // the row keeps its key's place until the handlers have run

@@ -84,20 +84,20 @@ func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 		r.rows.QueuePut(b, p.row, &p.put)
 	case result.Handle:
 		r.queueChecks(b, p.Job, &p.checks)
-		if p.checksLease() {
-			r.rows.QueueGone(b, p.Row, &p.checks.gone)
-		}
+		r.queueLeaseCheck(b, p)
 		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
 			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
 		}
 	}
 }
 
-// checksLease reports whether the handler may run only if this worker still holds the row. After a
+// queueLeaseCheck keeps the handler from running if this worker has lost the row. After a
 // call, the attempt goes on in any case: its commit can keep the new owner from repeating that call.
-func (p *part) checksLease() bool {
+func (r *Runner) queueLeaseCheck(b *pgx.Batch, p *part) {
 	mayHaveCalled := p.secondPass || p.prepared != nil
-	return p.Row != nil && !mayHaveCalled && p.Row.MayBeLost()
+	if p.Row != nil && !mayHaveCalled && p.Row.MayBeLost() {
+		r.rows.QueueGone(b, p.Row, &p.checks.gone)
+	}
 }
 
 // checks holds the reasons for which a claimed message must not be handled.

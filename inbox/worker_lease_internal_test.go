@@ -1,0 +1,80 @@
+package inbox
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+func defaultWorker() *worker {
+	cfg := Config{}.withDefaults(4)
+	return newWorker(&Inbox{cfg: cfg, worker: workerState{terms: cfg.leaseTerms(true)}})
+}
+
+// An outage expires the leases of live workers. They get 20 s to reconnect, and then takeovers are quick again.
+func TestLease_GraceAfterAnOutage(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		clock := &defaultWorker().clock
+		poll := func(seconds int, grace time.Duration) {
+			for range seconds {
+				require.Equal(t, grace, clock.termsOfPoll().Grace)
+				clock.noteSuccess()
+				time.Sleep(time.Second)
+			}
+		}
+		poll(30, 0)
+		time.Sleep(30 * time.Second)
+		poll(20, 50*time.Second)
+		poll(30, 0)
+	})
+}
+
+// A shutdown keeps its unhandled rows until the last handler ends. Without renewals, the next
+// process would suspect them of a crash, and let them overtake that handler's message.
+func TestLease_Renewals(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		w := defaultWorker()
+		require.Empty(t, w.dueForRenewal(), "an idle worker makes no statement")
+		healthy := &stored.Row{ID: dedup.ID{1}, Terms: w.in.worker.terms, TakenAt: time.Now()}
+		failed := &stored.Row{ID: dedup.ID{2}, Terms: w.in.worker.terms, TakenAt: time.Now(), Attempts: 1}
+		w.hold([]*stored.Row{healthy, failed})
+		require.Empty(t, w.dueForRenewal(), "nor does one that keeps up")
+
+		want := map[time.Duration][]dedup.ID{shortLease: {healthy.ID}, time.Minute: {failed.ID}}
+		time.Sleep(2 * time.Second)
+		require.Equal(t, want, w.dueForRenewal())
+
+		w.end(healthy, ErrDraining)
+		time.Sleep(w.in.cfg.DrainTimeout)
+		require.Equal(t, want, w.dueForRenewal())
+
+		time.Sleep(w.in.cfg.Lease)
+		require.NotContains(t, w.dueForRenewal(), shortLease, "a paused worker must not keep the row for ever")
+	})
+}
+
+// A slow handler locks a row whose lease has expired. Every worker polled for it 50 times a second.
+func TestLease_PollsBackOffFromALockedRow(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		w := defaultWorker()
+		w.nextTimers = time.Now().Add(time.Second)
+		for _, want := range []int64{20, 40, 80, 160, 320, 320} {
+			require.Equal(t, want, w.delayAfter(0, 16, -time.Second).Milliseconds())
+		}
+		time.Sleep(900 * time.Millisecond)
+		require.Equal(t, 100*time.Millisecond, w.delayAfter(0, 16, -time.Second), "a timer is not late")
+		require.Equal(t, lockedDelay, w.delayAfter(1, 16, -time.Second))
+		require.Zero(t, w.delayAfter(16, 16, -time.Second))
+	})
+}

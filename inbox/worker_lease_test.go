@@ -1,0 +1,159 @@
+package inbox_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+)
+
+// Only a healthy message under default settings has the short lease. A trigger
+// records each lease, so the result does not depend on the machine's speed.
+func TestLease_Duration(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name     string
+		cfg      inbox.Config
+		edit     string
+		failures int
+		seconds  int
+	}{
+		{name: "Default", seconds: 10},
+		{name: "Set", cfg: inbox.Config{Lease: time.Minute}, seconds: 60},
+		{name: "LongHandler", cfg: inbox.Config{HandlerTimeout: 5 * time.Minute}, seconds: 600},
+		{name: "FailedEarlier", edit: "attempts = 1, first_failed_at = now(), last_failed_at = now()", seconds: 60},
+		{name: "Abandoned", edit: "lease_owner = gen_random_uuid(), ready_at = now() - interval '1 h'", seconds: 60},
+		{name: "FailsHere", failures: 1, seconds: 60},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+				if handler.CauseFrom(ctx).Attempt <= tt.failures {
+					return errors.New("not yet")
+				}
+				return nil
+			}, tt.cfg)
+			_, err := in.Store(t.Context(), message("evt_1"))
+			require.NoError(t, err)
+			if tt.edit != "" {
+				b.Exec(t, `UPDATE inbox_messages SET `+tt.edit)
+			}
+			b.Exec(t, `CREATE TABLE leases (seconds int)`)
+			b.Exec(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+				AS $$ BEGIN INSERT INTO leases VALUES (extract(epoch FROM NEW.ready_at - clock_timestamp())); RETURN NULL; END $$`)
+			b.Exec(t, `CREATE TRIGGER note AFTER UPDATE ON inbox_messages FOR EACH ROW EXECUTE FUNCTION note()`)
+
+			works(t, in)
+
+			testkit.Await(t, "the outcome", func() bool { return b.InboxRows(t) == 0 })
+			require.InEpsilon(t, tt.seconds, b.Count(t, `SELECT max(seconds) FROM leases`), 0.4)
+		})
+	}
+}
+
+// A worker loses two rows that wait in its memory. Running them would repeat their calls, and
+// ignore the delay after the other worker's failure.
+func TestLease_LostRowDoesNotRun(t *testing.T) {
+	t.Parallel()
+
+	const takenOver = "lease_owner = gen_random_uuid()"
+	tests := []struct {
+		name, edit string
+		cfg        inbox.Config
+		prepares   bool
+	}{
+		{name: "TakenOver", edit: takenOver},
+		{name: "Postponed", edit: "lease_owner = NULL"},
+		{name: "FailedElsewhereAndTakenAgain", edit: "attempts = 1, first_failed_at = now(), last_failed_at = now()"},
+		{name: "Strict", edit: takenOver, cfg: inbox.Config{Ordering: inbox.Strict}},
+		{name: "Batch", edit: takenOver, cfg: inbox.Config{MaxBatch: 10}},
+		{name: "Prepare", edit: takenOver, prepares: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			const lease = 50 * time.Millisecond
+			b := setup(t)
+			var runs atomic.Int64
+			var once sync.Once
+			count := func(context.Context, *handler.Message) error { runs.Add(1); return nil }
+			if tt.prepares {
+				tt.cfg.Prepare = count
+			}
+			tt.cfg.Observer = inbox.ObserverFunc(func(ctx context.Context, e inbox.Event) {
+				if e.Kind == inbox.Taken {
+					once.Do(func() {
+						b.Exec(t, `UPDATE inbox_messages SET ready_at = now() + interval '1 h', `+tt.edit)
+						time.Sleep(lease)
+					})
+				}
+				b.Events.Observe(ctx, e)
+			})
+			tt.cfg.Workers = 1
+			in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error { return count(ctx, msg) }, tt.cfg)
+			inbox.FirstLease(in, lease)
+			_, err := in.StoreAll(t.Context(), []*handler.Message{keyed("a", b.Schema+"a"), keyed("b", b.Schema+"b")})
+			require.NoError(t, err)
+
+			works(t, in)
+
+			testkit.Await(t, "both messages", func() bool { return len(b.Events.Kinds(inbox.Settled)) == 2 })
+			require.Zero(t, runs.Load())
+			require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > now() + interval '30 min'`))
+		})
+	}
+}
+
+// The lease is lost during a call. The worker still commits, so the new owner need not call again.
+func TestLease_LostDuringACall(t *testing.T) {
+	t.Parallel()
+
+	const lease = 50 * time.Millisecond
+	b := setup(t)
+	in := b.Inbox(t, inboxkit.PreparedForAnyPayload(func(ctx context.Context, _ *handler.Message) error {
+		time.Sleep(lease)
+		_, err := b.Pool.Exec(ctx, `UPDATE inbox_messages SET ready_at = now() + interval '1 h', lease_owner = gen_random_uuid()`)
+		return err
+	}, effect), inbox.Config{})
+	inbox.FirstLease(in, lease)
+	_, err := in.Store(t.Context(), message("evt_1"))
+	require.NoError(t, err)
+
+	works(t, in)
+
+	testkit.Await(t, "the outcome", func() bool { return len(b.Events.Kinds(inbox.Settled)) == 1 })
+	require.Equal(t, 1, b.Effects(t, "evt_1"))
+}
+
+// After a slow failure the first lease has expired. Another worker could take the row during the
+// wait for the next attempt, and the failure would go uncounted.
+func TestLease_ExtendedBeforeTheWait(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("not yet") },
+		inbox.Config{QuickDelay: time.Hour, QuickMaxDelay: time.Hour, DrainTimeout: time.Millisecond})
+	_, err := in.Store(t.Context(), message("evt_1"))
+	require.NoError(t, err)
+
+	works(t, in)
+
+	testkit.Await(t, "the full lease", func() bool {
+		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > now() + interval '20 s'`) == 1
+	})
+}
