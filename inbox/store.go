@@ -44,6 +44,9 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // may still lack its record, so StoreTx makes the COMMIT wait for it. As with dedup.Claim,
 // the guarantee excludes a cancelled wait, and a synchronous_commit of local or off.
 //
+// The worker of this inbox looks for the message at once, and then at doubling intervals. So
+// the sooner tx commits, the sooner the message starts. Any worker finds it within a second of the commit.
+//
 // It needs no free connection in the pool. If the first call finds none, the start checks
 // open a temporary one, which the server or its pooler must allow.
 //
@@ -59,6 +62,10 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	t := in.newTask(msg, policy.Store)
 	t.CallersTx = tx
 	outcome, err := t.settle(ctx)
+	if outcome == handler.Stored {
+		in.worker.expected.add()
+		signal(in.worker.rowReady)
+	}
 	return outcome, in.wrap("store", msg, err)
 }
 

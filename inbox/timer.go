@@ -36,6 +36,7 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 // "timer", and the time when it was set as OccurredAt.
 //
 // A worker looks for new timers once a second, so one that is due sooner can start that late.
+// No setting shortens that. For work that must start at once, use [Inbox.StoreTx].
 //
 // It has no key, under any [Ordering]: it blocks no message and waits for none. So its
 // handler must check, under a row lock, that the reason for the timer still holds.

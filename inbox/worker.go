@@ -65,8 +65,9 @@ type workerState struct {
 	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
 	rowReady chan struct{}
 
-	terms   stored.Terms
-	blocked blockedKeys
+	terms    stored.Terms
+	expected expectedRows
+	blocked  blockedKeys
 }
 
 // worker is the source of the messages in the inbox.
@@ -158,7 +159,7 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 				continue
 			}
 		}
-		timer.Reset(pollAtRest)
+		timer.Reset(in.worker.expected.delay())
 		in.checkBlocked(ctx)
 		room := w.room()
 		if room == 0 || w.isStillIdle(ctx) {
@@ -232,8 +233,10 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	return next, ok
 }
 
-// delayAfter returns the time until the next poll. Due is the time until the next row is ready.
+// delayAfter records a poll, and returns the time until the next one. Due is the time until the next row is ready.
 func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
+	expected := &w.in.worker.expected
+	expected.arrived(taken)
 	if taken > 0 || due > 0 {
 		w.locked = 0
 	}
@@ -241,7 +244,7 @@ func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
 		return 0
 	}
 	w.locked = min(max(2*w.locked, lockedDelay), lockedMaxDelay)
-	return min(max(due, w.locked), max(time.Until(w.nextTimers), lockedDelay), pollAtRest)
+	return min(max(due, w.locked), max(time.Until(w.nextTimers), lockedDelay), expected.delay())
 }
 
 func (w *worker) warnOfPoll(ctx context.Context, err error) {
