@@ -72,7 +72,11 @@ type RelayConfig struct {
 	Window int
 
 	// Lease is how long a relay owns its shards after its last renewal. If the
-	// relay is killed, their events wait this long. Defaults to 60 s.
+	// relay is killed, their events wait this long.
+	//
+	// Defaults to 12 s, or to 60 s if AttemptTimeout is above 5 s. The default also rises
+	// to 60 s for up to two minutes after the database or the pool has delayed the relay by 2 s.
+	// A value that you set never changes. Each renewal, after a third of the lease, updates up to 65 rows.
 	Lease time.Duration
 
 	// AttemptTimeout bounds one attempt to publish. Defaults to 5 s. For a
@@ -193,6 +197,16 @@ func (c RelayConfig) withDefaultsFor(publisher handler.Publisher) RelayConfig {
 		d.AttemptTimeout = max(d.AttemptTimeout, min(slow.AttemptTimeout(), longestValid))
 	}
 	return d
+}
+
+// shortLease returns the lease of a relay whose heartbeats are on time. It must cover an attempt,
+// the 4 s between two renewals, and a delay of the second.
+func (c RelayConfig) shortLease(publisher handler.Publisher) time.Duration {
+	d := c.withDefaultsFor(publisher)
+	if c.Lease == 0 && d.AttemptTimeout <= 5*time.Second {
+		return 12 * time.Second
+	}
+	return d.Lease
 }
 
 func (c RelayConfig) validate(maxConns int32) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -51,12 +52,13 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	case publisher == nil:
 		return nil, errors.New("make relay: publisher is nil")
 	}
+	shortLease := cfg.shortLease(publisher)
 	cfg = cfg.withDefaultsFor(publisher)
 	if err := cfg.validate(pool.Config().MaxConns); err != nil {
 		return nil, fmt.Errorf("make relay: %w", err)
 	}
 	r := &Relay{pool: pool, cfg: cfg, purges: purgeloop.Usual()}
-	r.inner = relay.New(pool, publisher, cfg.forInner(r.purge))
+	r.inner = relay.New(pool, publisher, cfg.forInner(shortLease, r.purge))
 	r.controlled = control.NewHandle(control.Relay{EndAttempts: r.inner.EndAttempts})
 	return r, nil
 }
@@ -87,6 +89,11 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // one, it logs that. The relays and semel doctor warn if Semel's publishers name different systems,
 // addresses, topics, exchanges or endpoints. They cannot see the destination of your own publisher,
 // or of a routing function.
+//
+// A relay that is frozen or cut off beyond its [RelayConfig.Lease] loses its shards. When it returns,
+// its attempts in progress can still reach the broker, as copies behind later events. A compacted
+// topic then keeps such a copy. After a database outage, a relay with the default lease gives
+// the others 12 s to renew theirs.
 //
 // # Partial outages
 //
@@ -148,7 +155,7 @@ func (r *Relay) Ready(ctx context.Context) error {
 }
 
 // forInner converts the settings for the inner relay, which also runs the purge loop.
-func (c RelayConfig) forInner(purge func(context.Context)) relay.Config {
+func (c RelayConfig) forInner(shortLease time.Duration, purge func(context.Context)) relay.Config {
 	inner := relay.Config{
 		Schema:           c.Schema,
 		Name:             c.Name,
@@ -157,6 +164,7 @@ func (c RelayConfig) forInner(purge func(context.Context)) relay.Config {
 		Window:           c.Window,
 		MaxBlocked:       c.MaxBlocked,
 		Lease:            c.Lease,
+		ShortLease:       shortLease,
 		AttemptTimeout:   c.AttemptTimeout,
 		StatementTimeout: c.StatementTimeout,
 		Poll:             c.Poll,

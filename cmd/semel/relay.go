@@ -41,7 +41,7 @@ func relay(c *invocation) runFunc {
 	cfg := outbox.RelayConfig{}
 	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
-	c.flags.DurationVar(&cfg.Lease, "lease", time.Minute, "how long the shards of a killed relay stay reserved")
+	lease := c.flags.Duration("lease", 0, "how long the shards of a killed relay stay reserved (default 12s; 1m under overload, or if an attempt may exceed 5s)")
 	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
 	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
@@ -51,6 +51,10 @@ func relay(c *invocation) runFunc {
 		cfg.Retention = time.Duration(retention)
 		if retention == 0 {
 			cfg.Retention = outbox.KeepForever
+		}
+		cfg.Lease = time.Minute // The longest default limits the timeouts.
+		if c.givenFlags()["lease"] {
+			cfg.Lease = *lease
 		}
 		if err := checkRelayTimes(c, cfg); err != nil {
 			return err
@@ -81,6 +85,7 @@ func relay(c *invocation) runFunc {
 			return err
 		}
 		defer pool.Close()
+		cfg.Lease = *lease // Without the flag, the relay chooses.
 		r, err := outbox.NewRelay(pool, t.publisher, cfg)
 		if err != nil {
 			return c.usage("%s", err)

@@ -17,6 +17,9 @@ type Config struct {
 	Lease, AttemptTimeout, StatementTimeout, Poll time.Duration
 	RetryDelay, RetryMaxDelay, MaxAge             time.Duration
 
+	// ShortLease replaces Lease while the heartbeats are on time, see lease.Term.
+	ShortLease time.Duration
+
 	Continue bool // Continue is set if a quarantined event does not block its aggregate.
 	Delete   bool // Delete is set if published rows are deleted instead of marked.
 

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
@@ -27,24 +30,29 @@ type keeper struct {
 	state *state
 	owner uuid.UUID
 	peers peers
+	term  lease.Term
 
 	// waiting is active while other relays hold leases of the share.
 	waiting trouble
+}
+
+func newKeeper(env *env, shared *state, owner uuid.UUID, destination *relayhint.KnownDestination) *keeper {
+	return &keeper{
+		env:   env,
+		state: shared,
+		owner: owner,
+		peers: peers{env: env, own: destination},
+		term:  lease.NewTerm(env.cfg.ShortLease, env.cfg.Lease, time.Now()),
+	}
 }
 
 // run renews and rebalances the leases until ctx ends. The statements use work instead.
 // A cancelled statement could still acquire leases after the shutdown has released them all.
 func (k *keeper) run(ctx, work context.Context) {
 	heartbeat := min(k.cfg.Lease/6, time.Second)
-	var renewed time.Time
 	var failing trouble
 	for ctx.Err() == nil {
-		began := time.Now()
-		renew := began.Sub(renewed) >= k.cfg.Lease/3
-		err := k.maintain(work, renew)
-		if err == nil && renew {
-			renewed = began
-		}
+		err := k.maintain(work)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil && failing.begins():
@@ -56,18 +64,12 @@ func (k *keeper) run(ctx, work context.Context) {
 	}
 }
 
-func (k *keeper) maintain(ctx context.Context, renew bool) error {
+func (k *keeper) maintain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, min(k.cfg.StatementTimeout, k.cfg.Lease/3))
 	defer cancel()
-	if renew {
-		if err := k.renew(ctx); err != nil {
-			return err
-		}
-	}
-	var members [][16]byte
-	var id [16]byte
-	if err := k.db.each(ctx, []any{&id}, func() { members = append(members, id) }, k.sql("members")); err != nil {
-		return fmt.Errorf("look for other relays: %w", err)
+	members, err := k.heartbeat(ctx)
+	if err != nil {
+		return err
 	}
 	share := k.share(members)
 	if err := k.release(ctx, share); err != nil {
@@ -117,35 +119,68 @@ func (k *keeper) share(members [][16]byte) lease.Set {
 	return lease.Share(rank, len(members))
 }
 
-// renew registers the relay as alive, and extends the leases that it still owns.
-func (k *keeper) renew(ctx context.Context) error {
-	if err := k.db.exec(ctx, k.sql("announce"), k.owner, k.cfg.Name, k.cfg.Lease); err != nil {
-		return fmt.Errorf("register the relay as alive: %w", err)
-	}
-	if err := k.db.exec(ctx, k.sql("delete_dead_relays")); err != nil {
-		return fmt.Errorf("delete dead relays: %w", err)
-	}
-	renewed, deadline, err := k.lease(ctx, k.sql("renew"), k.owner, k.cfg.Lease)
-	if err != nil {
-		return fmt.Errorf("renew leases: %w", err)
-	}
+// heartbeat returns the live relays, and renews the leases if that is due. Either way it runs one
+// statement. It decides after the wait for a connection, which may have made it late.
+func (k *keeper) heartbeat(ctx context.Context) (members [][16]byte, err error) {
+	err = k.db.use(ctx, func(conn *pgx.Conn) (err error) {
+		if k.term.IsDue(time.Now()) {
+			members, err = k.renew(ctx, conn)
+		} else {
+			members, err = k.members(ctx, conn)
+		}
+		return err
+	})
+	return members, err
+}
 
+func (k *keeper) members(ctx context.Context, conn *pgx.Conn) (members [][16]byte, _ error) {
+	var id [16]byte
+	if err := pgscan.Each(ctx, conn, []any{&id}, func() { members = append(members, id) }, k.sql("members")); err != nil {
+		return nil, fmt.Errorf("look for other relays: %w", err)
+	}
+	k.term.Answered(time.Now())
+	return members, nil
+}
+
+// renew registers the relay as alive, and extends the leases that it still owns. It returns the live relays.
+func (k *keeper) renew(ctx context.Context, conn *pgx.Conn) (members [][16]byte, _ error) {
+	began := time.Now()
+	length := k.term.Length(began)
+	var ids []int16
+	var epochs []int64
+	if err := conn.QueryRow(ctx, k.sql("renew"), k.owner, k.cfg.Name, length, k.cfg.Lease).Scan(&ids, &epochs, &members); err != nil {
+		return nil, fmt.Errorf("renew leases: %w", err)
+	}
+	k.term.Renewed(length, began, time.Now())
+	var renewed lease.Grants
+	for i, id := range ids {
+		renewed.Add(lease.Grant{Lease: lease.ID(id), Epoch: epochs[i]})
+	}
+	k.keepOnly(ctx, &renewed, k.deadline(began, length))
+	return members, nil
+}
+
+// keepOnly makes the lease.Table match the result of a renewal.
+func (k *keeper) keepOnly(ctx context.Context, renewed *lease.Grants, deadline time.Time) {
 	s := k.state
 	s.mu.Lock()
+	now := time.Now()
+	readable := s.leases.Readable(now).Leases()
 	lost := s.leases.Renew(renewed, deadline)
 	s.giveUp(lost)
 	// A lease is unknown if the statement that acquired it lost its answer.
 	if unknown := renewed.Leases() &^ s.leases.Held(); unknown != 0 {
 		s.gain(renewed.Only(unknown&^s.memory.leases()), deadline)
 	}
+	if s.leases.Readable(now).Leases() != readable { // A renewal in time costs no poll.
+		s.wakeReader.send()
+	}
 	s.mu.Unlock()
-	s.wakeReader.send()
 
 	for id := range lost.All() {
 		k.counters.leasesLost.Add(1)
 		k.log.WarnContext(ctx, "relay lost shards to another relay: lease not renewed in time", slog.Int("first_shard", int(id)))
 	}
-	return nil
 }
 
 // release releases the leases outside the share, once they have no events in memory.
@@ -184,24 +219,24 @@ func (k *keeper) acquire(ctx context.Context, share lease.Set) error {
 		return nil
 	}
 
-	acquired, deadline, err := k.lease(ctx, k.sql("acquire"), k.owner, k.cfg.Lease, wanted.FirstShards())
+	began, length := time.Now(), k.term.Current()
+	var acquired lease.Grants
+	var g lease.Grant
+	err := k.db.each(ctx, []any{&g.Lease, &g.Epoch}, func() { acquired.Add(g) },
+		k.sql("acquire"), k.owner, length, wanted.FirstShards(), k.term.MayTakeExpired(began))
 	if err != nil {
 		return fmt.Errorf("acquire leases: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.gain(acquired, deadline)
+	s.gain(&acquired, k.deadline(began, length))
 	return nil
 }
 
-// lease runs a statement that grants leases. An attempt that starts by the returned
-// deadline ends before they expire, because the time counts from before the statement.
-func (k *keeper) lease(ctx context.Context, sql string, args ...any) (_ *lease.Grants, deadline time.Time, _ error) {
-	deadline = time.Now().Add(k.cfg.Lease - k.cfg.AttemptTimeout)
-	var grants lease.Grants
-	var g lease.Grant
-	err := k.db.each(ctx, []any{&g.Lease, &g.Epoch}, func() { grants.Add(g) }, sql, args...)
-	return &grants, deadline, err
+// deadline returns the last start of an attempt that ends before its lease expires. The time
+// counts from before the statement that has granted the lease.
+func (k *keeper) deadline(began time.Time, length time.Duration) time.Time {
+	return began.Add(length - k.cfg.AttemptTimeout)
 }
 
 // leave releases all leases. After an error they expire instead.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/outbox/internal/lease"
@@ -16,6 +17,14 @@ func (b *testBundle) owner(t *testing.T) (id *uuid.UUID) {
 	t.Helper()
 	require.NoError(t, b.db.Pool.QueryRow(t.Context(), `SELECT owner FROM relay_leases WHERE lo = 0`).Scan(&id))
 	return id
+}
+
+func (b *testBundle) renew(t *testing.T) {
+	t.Helper()
+	require.NoError(t, b.env.db.use(t.Context(), func(conn *pgx.Conn) error {
+		_, err := b.keeper.renew(t.Context(), conn)
+		return err
+	}))
 }
 
 // The response to a release is lost, and the lease is assigned to this relay
@@ -56,11 +65,11 @@ func TestRenew_TakenUnknowingly(t *testing.T) {
 	e := orderEvent("a", 1, former)
 	b.state.memory.add(e)
 
-	require.NoError(t, b.keeper.renew(t.Context()))
+	b.renew(t)
 	require.Zero(t, b.state.leases.Held())
 
 	b.state.memory.drop(e)
-	require.NoError(t, b.keeper.renew(t.Context()))
+	b.renew(t)
 	require.True(t, b.state.leases.MaySend(owned, time.Now()))
 }
 

@@ -48,7 +48,7 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	sender := newSender(env, shared, r.publisher, results, self.activity)
 	return &run{
 		env:      env,
-		keeper:   &keeper{env: env, state: shared, owner: self.id, peers: peers{env: env, own: relayhint.DestinationOf(r.publisher)}},
+		keeper:   newKeeper(env, shared, self.id, relayhint.DestinationOf(r.publisher)),
 		listener: listener{env: env, written: r.written},
 		reader:   newReader(env, shared, outbox, sender, r.written),
 		sender:   sender,

@@ -34,7 +34,7 @@ func setup(t *testing.T) *testBundle {
 	db := pgtest.New(t)
 	relay := New(db.NewPool(t, 4), noPublisher{}, Config{
 		Schema: db.Schema, Name: "test", Batch: 100, Window: 1000, MaxBlocked: 1000,
-		Lease: time.Minute, AttemptTimeout: 5 * time.Second, StatementTimeout: 10 * time.Second, Poll: time.Second,
+		Lease: time.Minute, ShortLease: 12 * time.Second, AttemptTimeout: 5 * time.Second, StatementTimeout: 10 * time.Second, Poll: time.Second,
 		RetryDelay: time.Second, RetryMaxDelay: 30 * time.Second, MaxAge: 24 * time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
 	outbox, err := openTable(t.Context(), relay.env)

@@ -1,4 +1,4 @@
--- Acquires the free or expired leases of a relay's share. It also takes a dead
+-- Acquires the free leases of a relay's share, and the expired ones if $4. It also takes a dead
 -- owner's lease that was manually set to never expire.
 -- Locks: their rows; rows that another relay is acquiring are skipped.
 WITH free AS MATERIALIZED (
@@ -7,7 +7,7 @@ WITH free AS MATERIALIZED (
     WHERE l.lo = ANY ($3::smallint[])
       AND (
         l.owner IS NULL
-        OR l.expires_at < clock_timestamp()
+        OR ($4::boolean AND l.expires_at < clock_timestamp())
         OR (
             l.expires_at > clock_timestamp() + interval '366 days'
             AND NOT EXISTS (SELECT FROM semel.relays AS r WHERE r.id = l.owner AND r.alive_until > clock_timestamp())

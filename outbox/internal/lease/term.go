@@ -1,0 +1,66 @@
+package lease
+
+import "time"
+
+// lateAfter is the longest usual time between two heartbeats, which come once a second.
+const lateAfter = 3 * time.Second
+
+// Term decides when a relay renews its leases, and for how long.
+//
+// A short lease frees the shards of a dead relay soon. But on an overloaded machine or pool, it
+// would expire between two renewals. So after a late heartbeat, the relay renews for the long time.
+type Term struct {
+	short, long time.Duration
+
+	length   time.Duration // length is that of the last renewal.
+	renewed  time.Time     // renewed is when that renewal began.
+	answered time.Time     // answered is when the database answered the last heartbeat.
+	wasLate  bool          // wasLate is set from a late heartbeat until the next renewal.
+	graceEnd time.Time     // graceEnd ends the wait of [Term.MayTakeExpired].
+}
+
+// NewTerm returns the term of a relay that starts now. If short equals long, the length is fixed.
+func NewTerm(short, long time.Duration, now time.Time) Term {
+	return Term{short: short, long: long, length: short, answered: now}
+}
+
+// Length returns the length of a lease that begins now.
+func (t *Term) Length(now time.Time) time.Duration {
+	if t.wasLate || t.isLate(now) {
+		return t.long
+	}
+	return t.short
+}
+
+// Current returns the length of the last renewal. A lease that is acquired for this long lasts
+// beyond the next one.
+func (t *Term) Current() time.Duration { return t.length }
+
+// IsDue reports whether a heartbeat that begins now must renew the leases.
+func (t *Term) IsDue(now time.Time) bool {
+	return now.Sub(t.renewed) >= t.length/3 || t.Length(now) > t.length
+}
+
+// Answered records a heartbeat that has renewed nothing.
+func (t *Term) Answered(now time.Time) {
+	if t.isLate(now) {
+		t.wasLate = true
+		if t.length < t.long {
+			t.graceEnd = now.Add(t.short)
+		}
+	}
+	t.answered = now
+}
+
+// Renewed records a heartbeat that has renewed the leases for length.
+func (t *Term) Renewed(length time.Duration, began, now time.Time) {
+	t.wasLate = false
+	t.Answered(now)
+	t.length, t.renewed = length, began
+}
+
+// MayTakeExpired reports whether the relay may take the expired leases of others. A database
+// outage lets all short leases expire. So the first relay to return gives the others time to renew.
+func (t *Term) MayTakeExpired(now time.Time) bool { return !now.Before(t.graceEnd) }
+
+func (t *Term) isLate(now time.Time) bool { return now.Sub(t.answered) > lateAfter }
