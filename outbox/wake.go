@@ -10,7 +10,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
 
-// Notifier wakes relays in other processes before their next poll. Create one
+// Notifier wakes relays in other processes before their next poll. A process that runs
+// a relay needs none, see [Writer]. Create one
 // with [NewNotifier] and run it. Call Wake after each commit, or use
 // [Writer.AfterCommit].
 //

@@ -8,13 +8,26 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/batchctx"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/outbox/internal/relay"
 	"github.com/semel-go/semel/schema"
 )
 
 // Writer writes to the outbox of one schema. The zero value is the default
 // schema, [schema.Default]. It is safe for concurrent use.
+//
+// # Waking relays
+//
+// A writer wakes the relays of its schema that run in its process, and they notify the others.
+// With the context of a handler of package inbox or idempotency, it does so after that handler's commit.
+// Otherwise it does so at once, and the relays poll at intervals that double from 25 ms.
+//
+// In these cases events wait up to [RelayConfig.Poll], unless you wake the relay, see [Writer.AfterCommit]:
+//
+//   - The process runs no relay, or more than four with this schema's name, as with a database for each tenant.
+//   - You write in your own transaction with the context of Prepare, or of a handler that does not commit.
 type Writer struct {
 	// q is nil in the zero value, which uses the default schema.
 	q *writerQueries
@@ -28,6 +41,9 @@ type Writer struct {
 
 type writerQueries struct {
 	sql sqlfiles.Set
+
+	// hint wakes the relays of the schema in this process.
+	hint func()
 }
 
 var defaultWriterQueries = newWriterQueries(schema.Default)
@@ -41,7 +57,7 @@ func NewWriter(schemaName string) Writer {
 // has committed its events. Pass [Relay.Wake] or [Notifier.Wake]. Outside a handler
 // of package inbox or idempotency, the writer cannot observe the commit, so call wake yourself.
 //
-// A semel.Service does not wake its relay for you.
+// It replaces the wake-up that [Writer] describes, so an empty function turns that off.
 func (w Writer) AfterCommit(wake func()) Writer {
 	w.wake = wake
 	return w
@@ -56,7 +72,7 @@ func (w Writer) WithCodec(codec handler.Codec) Writer {
 }
 
 func newWriterQueries(schemaName string) *writerQueries {
-	return &writerQueries{sql: sqlfiles.Load(queryFiles, schemaName)}
+	return &writerQueries{sql: sqlfiles.Load(queryFiles, schemaName), hint: func() { relay.Hint(schemaName) }}
 }
 
 func (w Writer) queries() *writerQueries {
@@ -108,12 +124,28 @@ func (w Writer) insert(rows []row) (statement string, args []any) {
 	return w.queries().sql("insert_many"), columns(rows)
 }
 
-// wakeAfter arranges the call of wake after the commit. Only the transaction of a
-// handler reports its commit.
+// wakeAfter arranges the wake-up of the relays. Only the transaction of a handler reports its commit.
 func (w Writer) wakeAfter(ctx context.Context) {
-	if cause := handler.CauseFrom(ctx); cause != nil && w.wake != nil {
+	switch cause := committingCause(ctx); {
+	case cause != nil && w.wake != nil:
 		cause.AfterCommit(w.wake)
+	case cause != nil:
+		cause.AfterCommit(w.queries().hint)
+	case w.wake == nil:
+		w.queries().hint()
 	}
+}
+
+// committingCause returns a cause that commits with the handler of ctx, or nil outside a handler.
+func committingCause(ctx context.Context) *handler.Cause {
+	if cause := handler.CauseFrom(ctx); cause != nil {
+		return cause
+	}
+	causes, _ := ctx.Value(batchctx.CausesKey{}).(map[*handler.Message]*handler.Cause)
+	for _, cause := range causes { // The messages of a batch commit together.
+		return cause
+	}
+	return nil
 }
 
 // WriteSQL is [Writer.Write] in a transaction of database/sql, with any

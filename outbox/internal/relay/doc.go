@@ -26,6 +26,7 @@
 //	follow.go     when to follow PostgreSQL's log instead of polling
 //	announced.go  reading the events that the log has announced
 //	idle.go       the one statement that replaces a poll at rest
+//	hint.go       waking up on the writes of this process
 //	listen.go     waking up on notifications
 //	line.go       the connection on which all relays of a pool listen
 //	table.go      noticing that the table or its sequence was replaced

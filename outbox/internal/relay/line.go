@@ -39,6 +39,7 @@ func linesOf(pool *pgxpool.Pool) *lines {
 type subscriber struct {
 	channel string
 	written signal
+	hinted  signal
 	broken  chan error // broken has capacity 1, for the first failure of the connection.
 }
 
@@ -219,12 +220,12 @@ func (l *line) listenUntilChange(ctx context.Context, conn *pgx.Conn, listening 
 		}
 	}
 	for _, channel := range added { // Its notifications were lost until now.
-		l.wake(channel)
+		l.wake(channel, "")
 	}
 	for {
 		got, err := conn.WaitForNotification(waiting) // An interruption leaves the connection open.
 		switch {
-		case err == nil && l.wake(got.Channel):
+		case err == nil && l.wake(got.Channel, got.Payload):
 		case err == nil || waiting.Err() != nil && !conn.IsClosed():
 			return nil
 		default:
@@ -256,11 +257,15 @@ func (l *line) changes(listening map[string]bool, interrupt context.CancelFunc) 
 }
 
 // wake wakes the readers of a channel, and reports whether it has any.
-func (l *line) wake(channel string) bool {
+func (l *line) wake(channel, payload string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, sub := range l.subscribers[channel] {
-		sub.written.send()
+		if payload == hintPayload {
+			sub.hinted.send()
+		} else {
+			sub.written.send()
+		}
 	}
 	return l.subscribers[channel] != nil
 }

@@ -42,12 +42,12 @@ func ChannelOf(schemaName string) string {
 // listener wakes the reader on each notification. The reader polls in any case.
 type listener struct {
 	*env
-	written signal
+	written, hinted signal
 }
 
 // run listens until ctx ends, on the line of the run's pool and server.
 func (l listener) run(ctx context.Context) {
-	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, broken: make(chan error, 1)}
+	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, hinted: l.hinted, broken: make(chan error, 1)}
 	line := l.lines.join(ctx, l.env, sub)
 	defer l.lines.leave(line, sub)
 	for broken := sub.broken; ; {

@@ -18,6 +18,7 @@ type reader struct {
 	table   *table
 	sender  *sender
 	written signal // written tells the reader that events were written.
+	hinted  signal // hinted does the same, but leaves time for a batch to form.
 
 	reloader *reloader
 	follower *follower
@@ -42,6 +43,7 @@ func newReader(env *env, shared *state, outbox *table, sender *sender, written s
 		table:    outbox,
 		sender:   sender,
 		written:  written,
+		hinted:   newSignal(),
 		reloader: &reloader{env: env, state: shared},
 		follower: newFollower(env, shared, written),
 		rhythm:   rhythm{longest: env.cfg.Poll},
@@ -76,9 +78,13 @@ func (r *reader) run(ctx context.Context) {
 			backoff.Reset()
 			r.log.InfoContext(ctx, "relay reads the outbox again")
 		}
-		if r.wait(ctx, rest, r.written) {
+		hinted := r.hinted
+		if err != nil || r.follower.following { // A hint must not end a backoff, and the log needs none.
+			hinted = nil
+		}
+		if r.wait(ctx, rest, r.written, hinted) {
 			r.rhythm.reset()
-			r.wait(ctx, r.wakeDelay(), nil)
+			r.wait(ctx, r.wakeDelay(), nil, nil)
 		}
 	}
 }
@@ -93,18 +99,23 @@ func (r *reader) forgetPosition() {
 	r.state.position.Invalidate()
 }
 
-// wait waits for d, for another worker's wake-up, or for written, which may be nil.
-// It reports whether events were written.
-func (r *reader) wait(ctx context.Context, d time.Duration, written signal) bool {
+// wait waits for d, for another worker's wake-up, or for written. A hint shortens d to the delay
+// under steady traffic. Both signals may be nil. It reports whether written has ended the wait.
+func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted signal) bool {
 	if d <= 0 {
 		return false
 	}
+	began := time.Now()
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
 	case <-r.state.wakeReader:
 	case <-written:
 		return true
+	case <-hinted:
+		r.rhythm.reset() // If the commit is still to come, the next polls find it.
+		steady := max(quickPoll, r.rhythm.gatherUntil.Sub(began))
+		return r.wait(ctx, min(d, steady)-time.Since(began), written, nil)
 	}
 	return false
 }

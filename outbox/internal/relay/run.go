@@ -35,6 +35,7 @@ type run struct {
 	*env
 	keeper   *keeper
 	listener listener
+	hints    *hintReceiver
 	reader   *reader
 	sender   *sender
 	recorder *recorder
@@ -46,11 +47,13 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	shared := newState(env, streamCapacity(env.cfg, r.publisher))
 	results := newResultQueue()
 	sender := newSender(env, shared, r.publisher, results, self.activity)
+	reader := newReader(env, shared, outbox, sender, r.written)
 	return &run{
 		env:      env,
 		keeper:   newKeeper(env, shared, self.id, relayhint.DestinationOf(r.publisher)),
-		listener: listener{env: env, written: r.written},
-		reader:   newReader(env, shared, outbox, sender, r.written),
+		listener: listener{env: env, written: r.written, hinted: reader.hinted},
+		hints:    &hintReceiver{env: env, state: shared, reader: reader.hinted, forward: newSignal()},
+		reader:   reader,
 		sender:   sender,
 		recorder: &recorder{env: env, state: shared, results: results, owner: self.id},
 		results:  results,
@@ -71,6 +74,7 @@ func (r *run) publish(ctx, attempts context.Context) {
 	var leasing, recording, purging sync.WaitGroup
 	leasing.Go(func() { r.keeper.run(ctx, work) })
 	leasing.Go(func() { r.listener.run(ctx) })
+	leasing.Go(func() { r.hints.run(ctx) })
 	leasing.Go(func() { r.reader.follower.runEngine(ctx) })
 	purging.Go(func() { r.cfg.Purge(ctx) })
 	recording.Go(func() { r.recorder.run(work) })

@@ -1,0 +1,95 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/semel-go/semel/outbox/internal/lease"
+	"github.com/semel-go/semel/schema"
+)
+
+// A hint is the wake-up that every write causes. Unlike a user's call of Wake, it never makes the
+// reader poll sooner than quickPoll after its last poll. So steady traffic still forms batches.
+
+const (
+	// maxHinted is the most relays that one write wakes. A writer knows its schema, but not its
+	// database. With a database for each tenant, each write would make all their relays poll.
+	maxHinted = 4
+
+	// forwardEvery is the minimum interval between hints to other processes. Their readers poll
+	// three times meanwhile.
+	forwardEvery = 4 * quickPoll
+
+	// hintPayload marks a notification as a hint.
+	hintPayload = "hint"
+)
+
+// receivers has the runs of this process by schema. Nothing else relates a writer to them.
+var receivers = struct {
+	sync.RWMutex
+	of map[string][]*hintReceiver
+}{of: make(map[string][]*hintReceiver)}
+
+// Hint tells the relays of this process that events have committed, or are about to.
+// It does no I/O, and is safe for concurrent use.
+func Hint(schemaName string) {
+	receivers.RLock()
+	defer receivers.RUnlock()
+	all := receivers.of[cmp.Or(schemaName, schema.Default)]
+	if len(all) > maxHinted {
+		return
+	}
+	for _, h := range all {
+		h.reader.send()
+		h.forward.send()
+	}
+}
+
+// hintReceiver passes the hints of this process to a run's reader, and to the other relays.
+type hintReceiver struct {
+	*env
+	state           *state
+	reader, forward signal
+}
+
+// run receives hints until ctx ends.
+func (h *hintReceiver) run(ctx context.Context) {
+	h.register()
+	defer h.unregister()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.forward:
+		}
+		// Beside a relay that follows the log, the others usually do so too.
+		if !h.ownsAllShards() && !h.counters.followsLog.Load() {
+			_ = Notify(ctx, h.db.pool, ChannelOf(h.cfg.Schema), hintPayload) // They also poll.
+		}
+		sleep(ctx, forwardEvery)
+	}
+}
+
+func (h *hintReceiver) ownsAllShards() bool {
+	h.state.mu.Lock()
+	defer h.state.mu.Unlock()
+	return h.state.leases.Held() == lease.Share(0, 1)
+}
+
+func (h *hintReceiver) register() {
+	receivers.Lock()
+	defer receivers.Unlock()
+	receivers.of[h.cfg.Schema] = append(receivers.of[h.cfg.Schema], h)
+}
+
+func (h *hintReceiver) unregister() {
+	receivers.Lock()
+	defer receivers.Unlock()
+	name := h.cfg.Schema
+	receivers.of[name] = slices.DeleteFunc(receivers.of[name], func(other *hintReceiver) bool { return other == h })
+	if len(receivers.of[name]) == 0 {
+		delete(receivers.of, name)
+	}
+}
