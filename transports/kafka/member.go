@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,9 @@ type member struct {
 	consumer string
 
 	startRule startRule
+
+	// hasShortSession is set if the source has chosen the session timeout.
+	hasShortSession bool
 
 	// partitionCounts holds the highest count seen for each topic. Only watch uses
 	// it.
@@ -84,6 +88,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m := &member{
 		source:          s,
 		sink:            sink,
+		hasShortSession: !s.needsLongSession.Load() && allowShortSession(s.opts),
 		filter:          filter{buckets: s.config.Buckets},
 		assignments:     map[partition]*assignment{},
 		partitionCounts: map[string]int{},
@@ -94,7 +99,9 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 		m.consumer = named.Consumer()
 	}
 	m.fail = func(err error) {
-		s.health.failed(err) // report it before the drain, which may be slow
+		if !errors.Is(err, errShortSessionRefused) {
+			s.health.failed(err) // report it before the drain, which may be slow
+		}
 		fail(err)
 	}
 	client, err := newClient(ctx, m, s.opts)
