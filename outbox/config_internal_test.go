@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
 )
 
 func TestRelayConfig_Defaults(t *testing.T) {
@@ -21,4 +23,19 @@ func TestRelayConfig_Defaults(t *testing.T) {
 		MaxBlocked: 1000, Retention: 7 * 24 * time.Hour, ArchiveRetention: 3650 * 24 * time.Hour, StatementTimeout: 10 * time.Second,
 		Quarantine: Hold, Done: Mark,
 	}, cfg)
+}
+
+type slowPublisher struct{ handler.Publisher }
+
+func (slowPublisher) AttemptTimeout() time.Duration { return 25 * time.Second }
+
+// The short lease replaces no lease that a user has set, and cuts no attempt short.
+func TestRelayConfig_ShortLease(t *testing.T) {
+	t.Parallel()
+
+	require.Equal(t, 12*time.Second, RelayConfig{}.shortLease(nil))
+	require.Equal(t, time.Minute, RelayConfig{Lease: time.Minute}.shortLease(nil))
+	require.Equal(t, time.Minute, RelayConfig{AttemptTimeout: 6 * time.Second}.shortLease(nil))
+	require.Equal(t, time.Minute, RelayConfig{}.shortLease(slowPublisher{}))
+	require.Equal(t, 25*time.Second, RelayConfig{}.withDefaultsFor(slowPublisher{}).AttemptTimeout)
 }

@@ -3,12 +3,15 @@ package outbox_test
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/outbox"
 )
@@ -29,6 +32,7 @@ func TestRelay_Wake(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
+		b.writer = b.writer.AfterCommit(func() {})
 		b.write(t, order("first", 1))
 		relay := b.relay(t, &recorder{}, lazy())
 		b.awaitPublished(t, 1)
@@ -42,6 +46,7 @@ func TestRelay_Wake(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t)
+		b.writer = b.writer.AfterCommit(func() {})
 		b.write(t, order("first", 1))
 		b.relay(t, &recorder{}, lazy())
 		b.awaitPublished(t, 1)
@@ -103,4 +108,26 @@ func requireRelayPolls(t *testing.T, b *testBundle, url string) {
 	stop()
 	require.NoError(t, <-done)
 	require.NotContains(t, log.String(), slog.LevelError.String())
+}
+
+// A handler's goroutines write with its context, each for a transaction of its own. Their
+// wake-ups must not race for the handler's cause.
+func TestWriter_SharedCause(t *testing.T) {
+	t.Parallel()
+
+	var cause handler.Cause
+	var writers sync.WaitGroup
+	ctx, woken := handler.WithCause(t.Context(), &cause), 0
+	w := outbox.Writer{}.AfterCommit(func() { woken++ })
+	for range 4 {
+		writers.Go(func() {
+			for range 10_000 {
+				_ = w.Queue(ctx, &pgx.Batch{}, order("1", 1)) // An error shows in the count.
+			}
+		})
+	}
+	writers.Wait()
+	cause.Committed()
+
+	require.Equal(t, 40_000, woken)
 }

@@ -383,3 +383,23 @@ func TestRelay_Refused(t *testing.T) {
 		})
 	}
 }
+
+// The command must leave the default lease to the relay, and keep one that is given.
+func TestRelay_Lease(t *testing.T) {
+	t.Parallel()
+
+	for flag, want := range map[string]int{"-batch=100": 12, "-lease=1m": 60, "-attempt-timeout=30s": 60} {
+		t.Run(flag, func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			startRelay(t, db, nil, "-kafka", strings.Join(services.Kafka(t), ","), flag)
+
+			testkit.Await(t, "a lease of that length", func() (found bool) {
+				const renewed = `SELECT EXISTS (SELECT FROM relays WHERE extract(epoch FROM alive_until - now()) BETWEEN $1::int - 4 AND $1::int)`
+				require.NoError(t, db.Pool.QueryRow(t.Context(), renewed, want).Scan(&found))
+				return found
+			})
+		})
+	}
+}

@@ -7,8 +7,11 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox/internal/lease"
 	"github.com/semel-go/semel/outbox/internal/position"
 )
@@ -94,4 +97,43 @@ func TestAcquire_LostInBetween(t *testing.T) {
 
 	require.Equal(t, lease.SetOf(0), b.reader.plan(noSweep).grants.Leases())
 	require.Zero(t, b.state.position.Start(shared))
+}
+
+// A short renewal is delayed, and arrives after a long one. The relay still sends by the long one.
+func TestRenew_NeverShortensALease(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, length := range []time.Duration{time.Hour, time.Second} {
+		require.NoError(t, b.env.db.exec(t.Context(), b.sql("renew"), b.keeper.owner, "test", length, time.Hour))
+	}
+
+	var left time.Duration
+	require.NoError(t, b.db.Pool.QueryRow(t.Context(), `SELECT least(expires_at, alive_until) - now() FROM relay_leases, relays WHERE lo = 0`).Scan(&left))
+	require.Greater(t, left, time.Minute)
+}
+
+// Short leases need more renewals. Those must add no statement and no poll to an idle relay.
+func TestHeartbeat_RenewalCostsNoStatement(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	config := b.db.Pool.Config()
+	wire := pgtest.Watch(config)
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	b.env.db.pool = primary.Watch(pool)
+	b.keeper.term = lease.NewTerm(time.Hour, time.Hour, time.Now())
+
+	members, err := b.keeper.heartbeat(t.Context())
+
+	require.NoError(t, err)
+	require.Equal(t, [][16]byte{b.keeper.owner}, members)
+	require.EqualValues(t, 1, wire.Statements.Load())
+	require.Empty(t, b.state.wakeReader)
+
+	b.hold(owned, -time.Second)
+	b.renew(t)
+	require.Len(t, b.state.wakeReader, 1, "an overdue lease is readable again")
 }

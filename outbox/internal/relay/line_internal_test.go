@@ -26,7 +26,7 @@ type tenant struct {
 // listenAs runs a listener on the pool of run, until the test ends.
 func listenAs(t *testing.T, run env, schemaName string) *tenant {
 	t.Helper()
-	n := &tenant{listener: listener{env: &run, written: newSignal()}}
+	n := &tenant{listener: listener{env: &run, written: newSignal(), hinted: newSignal()}}
 	run.cfg.Schema, run.log, run.lines = schemaName, n.logged.Logger(slog.LevelInfo), linesOf(run.db.pool.Pool)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
