@@ -120,9 +120,12 @@ type Config struct {
 	// exhausted pool can cause one uncounted run. A message whose first run outlasts the 10 s
 	// may be shown as ready, but no other worker can take it during that transaction.
 	//
+	// A message also gets the full lease before a ledger's call without an idempotency key, unless its
+	// handler's transaction is open. An early takeover could make that call unknown.
+	//
 	// A takeover counts as the first of the three crashes that make a dead letter. So after an outage
 	// or a pause, a running worker leaves expired first leases to their owners for 20 s.
-	// A worker that has just started does not wait.
+	// A worker that has just started does not wait, nor does one of release schema 25.
 	Lease time.Duration
 
 	// WorkAhead is the number of messages that a process prefetches from the inbox.

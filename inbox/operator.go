@@ -84,7 +84,7 @@ type State string
 
 // The states of a message in the inbox.
 const (
-	// StateReady: a worker may take it.
+	// StateReady: a worker may take it. A slow first run can have this state too; see [Config.Lease].
 	StateReady State = "ready"
 
 	// StateDelayed: an attempt failed, and the next one is due later.

@@ -42,6 +42,9 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 	res = t.underCrashMark(ctx, t.suspect != nil, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, t.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
+		if tx == nil { // the extension would wait for a transaction's lock on the row
+			timed = t.withShortLease(timed)
+		}
 		c := t.newCall(timed)
 		c.f, c.tx, c.msg = f, tx, msg
 		return c.guard()

@@ -14,12 +14,14 @@ import (
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // By default a row's first lease is short, so that other workers soon take over after a crash.
 // A live worker can lose such a lease too. Three rules limit the cost of that (ADR 30):
 //
 //   - A row that has failed or was abandoned gets the full lease, which outlasts an attempt.
+//     So does a row whose call the ledger could not repeat.
 //   - A worker starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
 //   - After an outage, workers give each other time to renew: see [leaseClock].
 
@@ -125,11 +127,27 @@ func (w *worker) dueForRenewal() map[time.Duration][]dedup.ID {
 // extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
 func (t *task) extendLease(ctx context.Context, action policy.Action) {
 	staysHere := action.Failed && action.Kind != policy.Write
-	if staysHere && t.Row != nil && t.Row.Lease() < t.Row.Terms.Full {
-		timed, cancel := context.WithTimeout(ctx, t.in.cfg.LockTimeout)
-		defer cancel()
-		t.in.warnOfLease(ctx, t.in.rows.Extend(timed, t.in.watched, t.Row))
+	if staysHere && t.hasShortLease() {
+		t.in.extend(ctx, t.Row)
 	}
+}
+
+// withShortLease lets the ledger extend the row's lease. The extension commits before the call's
+// intent, so a failover that keeps the intent keeps the lease too.
+func (t *task) withShortLease(ctx context.Context) context.Context {
+	if !t.hasShortLease() {
+		return ctx
+	}
+	in, row := t.in, t.Row
+	return twopass.WithShortLease(ctx, func(ctx context.Context) { in.extend(ctx, row) })
+}
+
+func (t *task) hasShortLease() bool { return t.Row != nil && t.Row.Lease() < t.Row.Terms.Full }
+
+func (in *Inbox) extend(ctx context.Context, row *stored.Row) {
+	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
+	defer cancel()
+	in.warnOfLease(ctx, in.rows.Extend(timed, in.watched, row))
 }
 
 // renewLease precedes a further attempt, because the worker cannot renew a row while an attempt locks it.

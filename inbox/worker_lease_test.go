@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
@@ -156,4 +158,81 @@ func TestLease_ExtendedBeforeTheWait(t *testing.T) {
 	testkit.Await(t, "the full lease", func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > now() + interval '20 s'`) == 1
 	})
+}
+
+// A worker cannot reach the database for 30 s during a call. Another one starts, and knows of no
+// outage. It made a call without a key a dead letter, although the owner was about to record the answer.
+func TestLease_CallDuringAnOutage(t *testing.T) {
+	t.Parallel()
+
+	notYet := func(context.Context, calls.Call) ([]byte, calls.Answer, error) { return nil, calls.No, nil }
+	tests := []struct {
+		name     string
+		options  calls.Options
+		prepares bool
+		requests int64
+	}{
+		{name: "NoKey", options: calls.Options{KeyTTL: -1}, requests: 1},
+		{name: "NoKeyInPrepare", options: calls.Options{KeyTTL: -1}, prepares: true, requests: 1},
+		{name: "AskFirst", options: calls.Options{AskFirst: true, WasItDone: notYet}, requests: 1},
+		{name: "KeyIsTakenOver", requests: 2},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema})
+			require.NoError(t, err)
+			outage, endOutage := context.WithCancel(t.Context())
+			defer endOutage()
+			var requests atomic.Int64
+			pay := func(ctx context.Context, msg *handler.Message) error {
+				if msg.ID != "pays" {
+					return nil
+				}
+				_, err := ledger.Do(ctx, msg, "pay", func(context.Context, string) ([]byte, error) {
+					if requests.Add(1) == 1 {
+						<-outage.Done()
+					}
+					return nil, nil
+				}, tt.options)
+				return err
+			}
+			h, cfg := inboxkit.PreparedForAnyPayload(pay, effect), inbox.Config{Schema: b.Schema}
+			if tt.prepares {
+				h, cfg.Prepare = effect, pay
+			}
+			storeAndWork := func(pool *pgxpool.Pool, id string) {
+				in, err := inbox.New(pool, "shipping", h, cfg)
+				require.NoError(t, err)
+				_, err = in.Store(t.Context(), keyed(id, "a"))
+				require.NoError(t, err)
+				works(t, in)
+			}
+			config := b.Pool.Config()
+			config.MaxConns = 3
+			owners, err := pgxpool.NewWithConfig(t.Context(), config)
+			require.NoError(t, err)
+			t.Cleanup(owners.Close)
+			storeAndWork(owners, "pays")
+			testkit.Await(t, "the request", func() bool { return requests.Load() == 1 })
+			for range config.MaxConns {
+				conn, err := owners.Acquire(t.Context())
+				require.NoError(t, err)
+				context.AfterFunc(outage, conn.Release)
+			}
+			b.Exec(t, `UPDATE inbox_messages SET ready_at = ready_at - interval '30 s'`)
+			b.Exec(t, `UPDATE calls SET lease_until = lease_until - interval '30 s', deadline = deadline - interval '30 s'`)
+
+			storeAndWork(b.Pool, "follows")
+			testkit.Await(t, "the other worker", func() bool { return b.Effects(t, "follows") == 1 })
+			endOutage()
+
+			testkit.Await(t, "the outcome", func() bool { return b.InboxRows(t) == 0 })
+			require.Empty(t, b.Letters(t))
+			require.Equal(t, tt.requests, requests.Load())
+			require.Equal(t, 1, b.Effects(t, "pays"))
+		})
+	}
 }

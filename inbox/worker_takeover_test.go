@@ -79,13 +79,15 @@ func (f *fleet) testKill(t *testing.T) {
 	owner.Kill()
 
 	killed := time.Now()
-	require.Zero(t, f.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > clock_timestamp() + $1::interval`, f.lease))
+	require.Zero(t, f.Count(t, `SELECT count(*) FROM inbox_messages
+		WHERE message_type <> 'keyless' AND ready_at > clock_timestamp() + $1::interval`, f.lease))
 	for _, id := range []string{"plain.a.1", "plain.a.2", "timer", "keyed.b"} {
 		awaitSlowly(t, func() bool { return f.Effects(t, id) == 1 })
 		t.Logf("%s took effect after %s", id, time.Since(killed).Round(100*time.Millisecond))
 	}
-	require.Equal(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, f.awaitOutcomes(t, 5))
+	dead := f.awaitOutcomes(t, 5)
 	require.Len(t, f.sent("keyless.c", "key"), 1)
+	require.Equal(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, dead)
 	require.Len(t, slices.Compact(f.sent("keyed.b", "key")), 1)
 }
 
@@ -98,13 +100,14 @@ func (f *fleet) testFreeze(t *testing.T) {
 
 	time.Sleep(30 * time.Second)
 	require.Equal(t, 1, f.Effects(t, "keyless.a.2"), "a waiting message has moved")
+	require.Empty(t, f.Letters(t), "the call without a key is left to its owner")
 	unblock()
 	require.NoError(t, owner.Signal(syscall.SIGCONT))
 
 	f.awaitOutcomes(t, 5)
 	other.Kill()
 	f.put(t, "plain.a.last", "plain.b.last", "plain.c.last", "plain.d.last") // these wait for the owner's earlier messages
-	require.Equal(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, f.awaitOutcomes(t, 9))
+	require.Subset(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, f.awaitOutcomes(t, 9), "its answer races with its timeout")
 	require.Len(t, f.sent("keyless.a.2", "key"), 1)
 	require.Len(t, f.sent("keyless.c", "key"), 1)
 	require.Len(t, slices.Compact(f.sent("keyed.b", "key")), 1)

@@ -52,6 +52,9 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 			return nil, err
 		}
 	}
+	if o.KeyTTL < 0 || o.AskFirst { // another worker could not repeat this call, so it must not take over early
+		twopass.ExtendLease(ctx)
+	}
 	defer l.releaseIfHeld(ctx, t)
 	// The intent commits first, so a crash cannot leave a call without a record.
 	if err := l.take(ctx, t); err != nil {
