@@ -93,21 +93,21 @@ func (f *fleet) testKill(t *testing.T) {
 
 // A process is frozen for 30 s, loses its leases, and continues. Only the call without the ledger is repeated.
 func (f *fleet) testFreeze(t *testing.T) {
-	f.put(t, "plain.a.1", "keyless.a.2", "keyed.b", "keyless.c", "bare.d")
+	f.put(t, "plain.a.1", "keyless.a.2", "plain.a.3", "keyed.b", "keyless.c", "bare.d")
 	owner, unblock := f.startBlocked(t, 4)
 	require.NoError(t, owner.Signal(syscall.SIGSTOP))
 	other := f.start(t, f.other, answers(http.StatusOK))
 
 	time.Sleep(30 * time.Second)
-	require.Equal(t, 1, f.Effects(t, "keyless.a.2"), "a waiting message has moved")
+	require.Equal(t, 1, f.Effects(t, "plain.a.3"), "the waiting messages have moved")
 	require.Empty(t, f.Letters(t), "the call without a key is left to its owner")
 	unblock()
 	require.NoError(t, owner.Signal(syscall.SIGCONT))
 
-	f.awaitOutcomes(t, 5)
+	f.awaitOutcomes(t, 6)
 	other.Kill()
 	f.put(t, "plain.a.last", "plain.b.last", "plain.c.last", "plain.d.last") // these wait for the owner's earlier messages
-	require.Subset(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, f.awaitOutcomes(t, 9), "its answer races with its timeout")
+	require.Subset(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, f.awaitOutcomes(t, 10), "its answer races with its timeout")
 	require.Len(t, f.sent("keyless.a.2", "key"), 1)
 	require.Len(t, f.sent("keyless.c", "key"), 1)
 	require.Len(t, slices.Compact(f.sent("keyed.b", "key")), 1)
