@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 // dependency holds the breaker, the retry budget and the rate limit of one name.
@@ -35,9 +36,6 @@ type breakers struct {
 	others *dependency
 }
 
-// othersName is the name of the shared breaker.
-const othersName = "(others)"
-
 func (bs *breakers) of(name string, pin bool) *dependency {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -46,7 +44,7 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 		hasRoom := len(bs.byName) < bs.cfg.MaxBreakers || bs.evictOne()
 		if !hasRoom && !pin {
 			if bs.others == nil {
-				bs.others = bs.newDependency(othersName)
+				bs.others = bs.newDependency(ratelimit.SharedName)
 			}
 			return bs.others
 		}

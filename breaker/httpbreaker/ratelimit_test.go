@@ -113,6 +113,7 @@ func TestRateLimit_Hold(t *testing.T) {
 	tests := []struct {
 		name, retryAfter string
 		refused          []byte
+		hasLine          bool
 		timeout          time.Duration
 		wantSleep        time.Duration
 		wantLeft         time.Duration // 0: the request is sent
@@ -121,6 +122,7 @@ func TestRateLimit_Hold(t *testing.T) {
 		{name: "TwoMessages", retryAfter: "2", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "OutsideAnInbox", retryAfter: "2", refused: []byte{0}, timeout: time.Hour, wantSleep: 2 * time.Second},
 		{name: "LongHold", retryAfter: "60", refused: []byte{1, 2}, timeout: time.Hour, wantSleep: 2500 * time.Millisecond, wantLeft: 57500 * time.Millisecond},
+		{name: "InALine", retryAfter: "2", refused: []byte{1, 2}, hasLine: true, timeout: time.Hour, wantLeft: 2 * time.Second},
 		{name: "ShortDeadline", retryAfter: "2", refused: []byte{1, 2}, timeout: 2 * time.Second, wantSleep: 500 * time.Millisecond, wantLeft: 1500 * time.Millisecond},
 	}
 	for _, tt := range tests {
@@ -135,6 +137,7 @@ func TestRateLimit_Hold(t *testing.T) {
 				h.serve = answer(http.StatusOK)
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
+				ctx = ratelimit.WithLines(ctx, func(b ratelimit.Breaker) bool { return tt.hasLine && b == h.breaker })
 				began := time.Now()
 
 				err := h.post(ctx, 9)

@@ -111,7 +111,11 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 // admit waits for the rate limit. Then it checks the breaker and, for a retry, the budget.
 // A trial needs no token, because only one runs at a time.
 func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
-	if left := d.limit.wait(ctx); left > 0 {
+	left := d.limit.left()
+	if left > 0 && !ratelimit.HasLine(ctx, d.breaker) {
+		left = d.limit.wait(ctx)
+	}
+	if left > 0 {
 		return nil, handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 	}
 	cause := handler.CauseFrom(ctx)
