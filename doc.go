@@ -156,7 +156,7 @@
 //     databases on one topic owns a range of them
 //   - call: a request to an external provider; one step of a message
 //   - ledger: the table that records each call before it is sent
-//   - rate limit: a provider's 429 with a short Retry-After; the message waits
+//   - rate limit: a provider's request to slow down, usually a 429; the message waits
 //     and uses no attempt
 //   - error body: the provider's reason: the beginning of the body of its last
 //     error

@@ -3,7 +3,6 @@ package httpbreaker
 import (
 	"io"
 	"net/http"
-	"time"
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
@@ -17,7 +16,8 @@ import (
 //   - 408, 409, 425, 429 and 5xx are retryable. A Retry-After header sets the
 //     delay ([handler.RetryAfter]), at most 24 hours.
 //   - 403, 413 and 423 are retryable if they have a valid Retry-After header.
-//     Such a 403 is a rate limit, and is treated as a 429.
+//     Such a 403 is treated as a 429. So are a 403 with a used-up quota, and
+//     any response that [Config.RateLimit] recognises, even a 2xx.
 //   - 429 and 5xx except 501 and 505 are wrapped in a [breaker.FailureError] if
 //     a [Transport] sent the request. These 5xx are also marked by
 //     [handler.Unavailable]. A rate limit (see the package documentation) has that
@@ -31,14 +31,17 @@ import (
 // marked as unavailable.
 func Check(resp *http.Response) error {
 	noteRedirect(resp.Request)
-	status := effectiveStatus(resp)
+	x, s := exchangeOf(resp), signalOf(resp)
+	if x != nil && x.signal.custom {
+		s = x.signal
+	}
+	status := s.status
 	if isSuccess(status) {
 		return nil
 	}
 	statusErr := statusError(resp)
 	var err error = statusErr
 	failed := isFailure(status) && !statusErr.isStoredReply
-	x := exchangeOf(resp)
 	if x != nil {
 		failed = x.failed || x.limited || x.refused && x.breaker.State() != breaker.Closed
 		if failed {
@@ -46,16 +49,15 @@ func Check(resp *http.Response) error {
 		}
 	}
 	statusErr.Body = excerpt(resp.Body)
-	delay, asked := retryAfter(resp.Header, time.Now())
 	if x != nil && x.limited {
-		return handler.RetryAfter(max(delay, minWait), ratelimit.Refusal(err))
+		return handler.RetryAfter(max(x.wait, s.delay), ratelimit.Refusal(err))
 	}
-	retryable := failed || isRetryable(status) || asked && mayBeTemporary(status)
+	retryable := failed || isRetryable(status) || s.asked && mayBeTemporary(status)
 	if !retryable {
 		return handler.Permanent(err)
 	}
-	if asked {
-		err = handler.RetryAfter(delay, err)
+	if s.asked {
+		err = handler.RetryAfter(s.delay, err)
 	}
 	if failed && status != http.StatusTooManyRequests {
 		err = handler.Unavailable(err)
@@ -74,18 +76,6 @@ func excerpt(body io.ReadCloser) []byte {
 	_, _ = io.CopyN(io.Discard, body, most-kept)
 	_ = body.Close()
 	return beginning
-}
-
-// effectiveStatus returns 429 for a 403 with Retry-After, because providers such as
-// GitHub report a rate limit that way. It returns any other status unchanged.
-func effectiveStatus(resp *http.Response) int {
-	if resp.StatusCode != http.StatusForbidden {
-		return resp.StatusCode
-	}
-	if _, asked := retryAfter(resp.Header, time.Now()); asked {
-		return http.StatusTooManyRequests
-	}
-	return http.StatusForbidden
 }
 
 // isSuccess includes 101, whose body is the upgraded connection.

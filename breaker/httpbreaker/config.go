@@ -25,10 +25,19 @@ type Config struct {
 	// applies.
 	RequestTimeout time.Duration
 
-	// RateLimitWait is the longest Retry-After that makes a 429 a rate limit, and no failure.
+	// RateLimitWait is the longest requested wait that makes a 429 a rate limit, and no failure.
 	// It is also how long a host may refuse all requests before its 429s count as failures.
 	// Defaults to 2 min. If it is negative, every 429 is a failure.
 	RateLimitWait time.Duration
+
+	// RateLimit recognises a rate limit in a form that the package does not read, such as a
+	// code in the body. If it returns true, the response counts as a 429, whatever its status.
+	// A positive wait replaces the time in its headers. If it is nil or returns false, the
+	// usual forms apply.
+	//
+	// It gets every response except a 101, and must not modify or keep it. It can read the first
+	// 64 KiB of the body, and the caller still gets all of it. It must be safe for concurrent use.
+	RateLimit func(resp *http.Response) (wait time.Duration, limited bool)
 
 	// Name selects the breaker of a request. Defaults to the lower-case host of
 	// its URL, with the port unless that is the scheme's default.

@@ -31,12 +31,23 @@
 // either.
 //
 // A Retry-After header on a failure postpones the next trial of an open
-// breaker. A 403 with that header counts as a 429. The header
-// holds seconds, with or without a fraction, or a date.
+// breaker. It holds seconds, with or without a fraction, a date, or a Unix time in
+// seconds or milliseconds.
 //
 // # Rate limits
 //
-// A 429 with a Retry-After of at most [Config.RateLimitWait] is a rate limit. It is neither
+// The wait of a 429 is the first of these that applies:
+//
+//   - The result of [Config.RateLimit].
+//   - Retry-After.
+//   - The reset of a quota, unless that quota has requests left. The headers are RateLimit, and
+//     Reset and Remaining with the prefix RateLimit-, X-RateLimit- or X-Rate-Limit-.
+//   - One second, or a fifth of the time for which the host has refused everything, if that is longer.
+//     If your provider allows no burst of a second's requests, let Config.RateLimit return a shorter wait.
+//
+// A 403 counts as a 429 if it has Retry-After, or a quota with a reset and 0 requests left.
+//
+// A 429 with a wait of at most [Config.RateLimitWait] is a rate limit. It is neither
 // a failure nor a success. If the error of [Check] reaches the inbox, its message waits for that
 // time, at least 100 ms, and uses no attempt. [breaker.Stats.RateLimited] counts these answers.
 //

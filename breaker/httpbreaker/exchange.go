@@ -25,7 +25,6 @@ type exchange struct {
 
 	breaker *breaker.Breaker
 	call    *breaker.Call
-	limit   *rateLimit
 
 	// upload is nil if reading the request's body cannot fail.
 	upload *upload
@@ -45,6 +44,10 @@ type exchange struct {
 
 	// failed, refused and limited classify the response's status, for [Check].
 	failed, refused, limited bool
+	signal                   signal
+
+	// wait is the delay for a limited request.
+	wait time.Duration
 
 	finished sync.Once
 
@@ -122,18 +125,18 @@ func (x *exchange) fail(err error, invalid bool) error {
 }
 
 // answer classifies the status and wraps the body, which finishes the exchange.
-func (x *exchange) answer(resp *http.Response) {
-	x.returned = true
-	if resp.Body == nil {
-		resp.Body = http.NoBody
-	}
-	resp.Request = x.caller
+func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
+	x.returned, x.signal = true, s
 	ctx := x.caller.Context()
-	if !isSuccess(resp.StatusCode) {
+	if !isSuccess(s.status) || exchangeOf(resp) != nil { // a caller may resend the Request of an earlier response
 		resp.Request = x.caller.WithContext(context.WithValue(ctx, exchangeKey{}, x)) // for Check
 	}
-	x.limited = x.limit.note(ctx, resp, x.call.Trial())
-	switch status := effectiveStatus(resp); {
+	if s.status != http.StatusTooManyRequests {
+		limit.endStreak()
+	} else if !x.call.Trial() && !statusError(resp).isStoredReply {
+		x.wait, x.limited = limit.note(ctx, s)
+	}
+	switch status := s.status; {
 	case x.limited:
 		_ = x.call.Done(ctx, ratelimit.Refusal(statusError(resp)))
 
@@ -166,8 +169,8 @@ func (x *exchange) answer(resp *http.Response) {
 // took it for a stored reply, which concerns one key and not the host.
 func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 	statusErr := statusError(resp)
-	if delay, ok := retryAfter(resp.Header, time.Now()); ok && !statusErr.isStoredReply {
-		x.breaker.HoldUntil(time.Now().Add(delay))
+	if x.signal.asked && !statusErr.isStoredReply {
+		x.breaker.HoldUntil(time.Now().Add(x.signal.delay))
 	}
 	stored := statusErr.isStoredReply || storedreply.Suspected(ctx, statusErr)
 	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored

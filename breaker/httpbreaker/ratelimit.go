@@ -3,7 +3,6 @@ package httpbreaker
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
@@ -13,6 +12,9 @@ import (
 const (
 	// minWait keeps "Retry-After: 0" from causing a busy loop.
 	minWait = 100 * time.Millisecond
+
+	// firstGuess is the wait after a refusal that names no time. Most such limits count per second.
+	firstGuess = time.Second
 
 	// maxSleep bounds the wait inside one request, which may delay a shutdown or hold a transaction.
 	maxSleep = 2500 * time.Millisecond
@@ -53,34 +55,36 @@ type streak struct {
 	due time.Time
 }
 
-// note reports whether resp is a rate limit. It is none if the host must count as unavailable.
-// Such a host asks for too long a wait, has refused everything for too long, or refuses a trial.
-func (l *rateLimit) note(ctx context.Context, resp *http.Response, isTrial bool) bool {
-	if effectiveStatus(resp) != http.StatusTooManyRequests {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.refusals = streak{}
-		return false
-	}
-	delay, asked := retryAfter(resp.Header, time.Now())
-	if !asked || delay > l.longest || isTrial || statusError(resp).isStoredReply {
-		return false
+// guess returns the wait after a refusal that names no time. It grows to a fifth of the streak's
+// length. So a limit per minute gets few requests, and its end is missed by at most that fifth.
+func (s streak) guess(now time.Time) time.Duration { return max(firstGuess, now.Sub(s.since)/5) }
+
+// endStreak records an answer that is no refusal.
+func (l *rateLimit) endStreak() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refusals = streak{}
+}
+
+// note records a refusal, and returns its wait. It reports false if the host must count as
+// unavailable. Such a host asks for too long a wait, or has refused everything for too long.
+func (l *rateLimit) note(ctx context.Context, s signal) (wait time.Duration, limited bool) {
+	if l.longest < 0 || s.delay > l.longest {
+		return 0, false
 	}
 	var message [16]byte
 	if cause := handler.CauseFrom(ctx); cause != nil {
 		message = cause.MessageID
 	}
-	if !l.refuse(message, max(delay, minWait)) {
-		return false
+	wait, limited = l.refuse(message, s)
+	if limited && l.warningDue() {
+		l.logger.WarnContext(ctx, "host limits the rate: requests wait", slog.Duration("retry_after", wait))
 	}
-	if l.warningDue() {
-		l.logger.WarnContext(ctx, "host limits the rate: requests wait", slog.Duration("retry_after", delay))
-	}
-	return true
+	return wait, limited
 }
 
 // refuse adds a refusal to the streak. It reports false if the streak is too long.
-func (l *rateLimit) refuse(message [16]byte, delay time.Duration) bool {
+func (l *rateLimit) refuse(message [16]byte, s signal) (time.Duration, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -88,18 +92,22 @@ func (l *rateLimit) refuse(message [16]byte, delay time.Duration) bool {
 	if beginsStreak {
 		l.refusals.since = now
 	}
+	if !s.asked {
+		s.delay = min(l.refusals.guess(now), l.longest)
+	}
+	delay := max(s.delay, minWait)
 	l.refusals.due = now.Add(delay)
 	// A limit may concern only a few messages, for example those of one account. The inbox makes them
 	// wait, so neither a single refusal nor their retries begin a hold. Other callers have no such wait.
 	isNew := l.remember(message)
 	concernsHost := isNew && !beginsStreak || message == [16]byte{}
 	if now.Sub(l.refusals.since) > l.longest {
-		return false
+		return 0, false
 	}
 	if concernsHost && l.refusals.due.After(l.until) {
 		l.until = l.refusals.due
 	}
-	return true
+	return delay, true
 }
 
 // remember reports whether this is the first refusal of message. The caller holds the lock.

@@ -70,9 +70,12 @@ func TestRateLimit_RetryAfter(t *testing.T) {
 		{name: "AtBound", retryAfter: "120", wantWait: 2 * time.Minute},
 		{name: "OverBound", retryAfter: "121"},
 		{name: "Huge", retryAfter: "99999999999999999999"},
-		{name: "Negative", retryAfter: "-1"},
-		{name: "Garbage", retryAfter: "soon"},
-		{name: "Missing"},
+		{name: "Negative", retryAfter: "-1", wantWait: time.Second},
+		{name: "Garbage", retryAfter: "soon", wantWait: time.Second},
+		{name: "Missing", wantWait: time.Second},
+		{name: "MissingWithLowBound", cfg: httpbreaker.Config{RateLimitWait: time.Second / 2}, wantWait: time.Second / 2},
+		{name: "MissingAndTurnedOff", cfg: httpbreaker.Config{RateLimitWait: -1}},
+		{name: "UnixTime", retryAfter: "946684803", wantWait: 3 * time.Second},
 		{name: "TurnedOff", retryAfter: "0", cfg: httpbreaker.Config{RateLimitWait: -1}},
 	}
 	for _, tt := range tests {
@@ -234,6 +237,39 @@ func TestRateLimit_NoOutage(t *testing.T) {
 					require.True(t, ratelimit.IsRefusal(h.post(t.Context(), 0)))
 					between(t.Context(), h)
 				}
+			})
+		})
+	}
+}
+
+// A provider counts requests in a window, and its 429 names no time. The guessed waits must neither
+// waste the quota nor flood the provider.
+func TestRateLimit_GuessedWaitsUseTheQuota(t *testing.T) {
+	t.Parallel()
+
+	for _, window := range []time.Duration{time.Second, 10 * time.Second, time.Minute} {
+		t.Run(window.String(), func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				const quota, windows = 10, 20
+				h := newLimitedHost("", httpbreaker.Config{})
+				var accepted []time.Time
+				h.serve = func(w http.ResponseWriter, _ *http.Request) {
+					if n := len(accepted); n >= quota && time.Since(accepted[n-quota]) < window {
+						w.WriteHeader(http.StatusTooManyRequests)
+						return
+					}
+					accepted = append(accepted, time.Now())
+				}
+
+				for began := time.Now(); time.Since(began) < windows*window; time.Sleep(10 * time.Millisecond) {
+					_ = h.post(t.Context(), 0)
+					require.Zero(t, h.breaker.Stats().Failures)
+				}
+
+				require.GreaterOrEqual(t, len(accepted), quota*windows*8/10)
+				require.LessOrEqual(t, h.requests-len(accepted), 20*windows)
 			})
 		})
 	}

@@ -27,6 +27,10 @@ func TestRetryAfter_Parse(t *testing.T) {
 		{name: "DateByServerClock", text: "Mon, 30 Nov 2026 13:01:00 GMT", date: "Mon, 30 Nov 2026 13:00:00 GMT", want: time.Minute},
 		{name: "PastDate", text: "Sun, 29 Nov 2026 12:00:00 GMT"},
 		{name: "FarDate", text: "Mon, 30 Nov 2099 12:00:00 GMT", want: 24 * time.Hour},
+		{name: "UnixTime", text: "1796040003", want: 3 * time.Second},
+		{name: "UnixMilliseconds", text: "1796040003500", want: 3500 * time.Millisecond},
+		{name: "UnixTimeByServerClock", text: "1796043603", date: "Mon, 30 Nov 2026 13:00:00 GMT", want: 3 * time.Second},
+		{name: "PastUnixTime", text: "1796039000"},
 		{name: "None", not: true},
 		{name: "Negative", text: "-1", not: true},
 		{name: "Fraction", text: "1.5", want: 1500 * time.Millisecond},
@@ -55,12 +59,13 @@ func TestRetryAfter_Parse(t *testing.T) {
 }
 
 func FuzzRetryAfter(f *testing.F) {
-	for _, seed := range []string{"", "0", "120", "-1", "99999999999999999999", "Mon, 30 Nov 2026 12:01:00 GMT", "Monday, 30-Nov-26 12:01:00 GMT", "Mon Nov 30 12:01:00 2026"} {
+	for _, seed := range []string{"", "0", "120", "-1", "1796040003", `"day";r=0;t=3`, "99999999999999999999", "Mon, 30 Nov 2026 12:01:00 GMT", "Monday, 30-Nov-26 12:01:00 GMT", "Mon Nov 30 12:01:00 2026"} {
 		f.Add(seed, "Mon, 30 Nov 2026 12:00:00 GMT")
 	}
 	f.Fuzz(func(t *testing.T, text, date string) {
-		header := http.Header{"Retry-After": {text}, "Date": {date}}
-		delay, ok := retryAfter(header, time.Now())
+		header := http.Header{"Retry-After": {text}, "Ratelimit": {text}, "Date": {date}}
+		s := signalOf(&http.Response{StatusCode: http.StatusTooManyRequests, Header: header})
+		delay, ok := s.delay, s.asked
 		if delay < 0 || delay > longestDelay || !ok && delay != 0 {
 			t.Fatalf("%q from %q: %s, %t", text, date, delay, ok)
 		}

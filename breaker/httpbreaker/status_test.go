@@ -32,7 +32,7 @@ func TestCheck_Kinds(t *testing.T) {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			t.Parallel()
 
-			b := setup(t, answer(status, "Location", "/elsewhere"), httpbreaker.Config{})
+			b := setup(t, answer(status, "Location", "/elsewhere"), httpbreaker.Config{RateLimitWait: -1})
 			for range 3 {
 				err := b.post(t)
 				if want.ok {

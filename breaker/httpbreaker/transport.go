@@ -94,7 +94,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	x := &exchange{caller: req, breaker: d.breaker, call: call, limit: d.limit}
+	x := &exchange{caller: req, breaker: d.breaker, call: call}
 	defer x.unlessReturned()
 	resp, err := t.cfg.Base.RoundTrip(x.begin(t.cfg.RequestTimeout))
 	if err == nil && resp == nil {
@@ -104,7 +104,12 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		_, validates := t.cfg.Base.(*http.Transport)
 		return nil, x.fail(err, validates && !x.connecting.Load())
 	}
-	x.answer(resp)
+	if resp.Body == nil {
+		resp.Body = http.NoBody
+	}
+	resp.Request = req
+	s := t.cfg.signalOf(resp)
+	x.answer(resp, s, d.limit)
 	return resp, nil
 }
 

@@ -16,11 +16,11 @@ const defaultKeyTTL = time.Hour
 // type idempotency_error reports a used key. Send the key as Idempotency-Key.
 //
 // Stripe answers a used key with 400, or 409 while in progress. It marks stored replies, also a
-// 500.
+// 500. Its rate limiters refuse a request before it runs, so [Options.RateLimitMeansNotDone] is set.
 //
 // Source: https://docs.stripe.com/error-low-level, 2026-12-25.
 func Stripe() Options {
-	return Options{KeyTTL: 24 * time.Hour, IsDuplicate: hasCode("idempotency_error")}
+	return Options{KeyTTL: 24 * time.Hour, IsDuplicate: hasCode("idempotency_error"), RateLimitMeansNotDone: true}
 }
 
 // Adyen returns the options for Adyen: keys last 7 days within one region, and the

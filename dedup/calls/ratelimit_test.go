@@ -60,6 +60,8 @@ func TestRateLimit_MeansNotDone(t *testing.T) {
 		{name: "OtherStatus", retryAfter: "1", opts: keyless, statuses: []int{503, 200}, want: []string{"started", "unknown"}},
 		{name: "NotStated", retryAfter: "1", opts: calls.Options{KeyTTL: -1}, statuses: []int{429, 200}, want: []string{"started", "unknown"}},
 		{name: "ThenRefused", retryAfter: "1", opts: keyed, statuses: []int{429, 422}, want: []string{"ready", "failed"}},
+		{name: "Stripe", opts: calls.Stripe(), statuses: []int{429, 400}, want: []string{"ready", "failed"}},
+		{name: "OtherPreset", opts: calls.Adyen(), statuses: []int{429, 400}, want: []string{"started", "unknown"}},
 		{name: "EarlierUnknownStays", retryAfter: "1", opts: keyed, statuses: []int{502, 429, 422}, want: []string{"started", "started", "unknown"}},
 	}
 	for _, tt := range tests {
@@ -110,7 +112,7 @@ func TestRateLimit_NeedsNoOperator(t *testing.T) {
 
 	b, send := setup(t), answering(t, "1", "", 429)
 	for range 25 {
-		_, err := b.doWith(t, send, calls.Stripe())
+		_, err := b.doWith(t, send, calls.Adyen())
 		require.False(t, handler.IsPermanent(err), err)
 		b.age(t, 10*time.Minute)
 	}

@@ -127,6 +127,8 @@
 //	no connection            the endpoint is unavailable
 //	timeout or disconnect    failed
 //
+// Package httpbreaker lists the forms of Retry-After, and the headers of a quota that can replace it.
+//
 // Some failures may come from either the event or the endpoint: 429, 5xx
 // (except 501 and 505), a missing route, and no response. While other events
 // get responses, such a failure counts against the event. An event that crashes

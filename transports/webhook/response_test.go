@@ -67,7 +67,7 @@ func TestPublisher_Status(t *testing.T) {
 	}
 }
 
-// Retry-After is in seconds or a date, and is capped at one hour. Invalid
+// Retry-After is in seconds, a date or a Unix time, and is capped at one hour. Invalid
 // values are ignored.
 func TestPublisher_RetryAfter(t *testing.T) {
 	t.Parallel()
@@ -75,6 +75,7 @@ func TestPublisher_RetryAfter(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"0": 0, "3": 3 * time.Second, "86400": time.Hour, "99999999999999999999999": time.Hour, "-1": -1, "soon": -1, "": -1,
 		"Mon, 30 Nov 2026 10:00:07 GMT": 7 * time.Second, "Mon, 30 Nov 2026 09:00:00 GMT": 0, "Mon, 30 Nov 2099 09:00:00 GMT": time.Hour,
+		"1796032803": 3 * time.Second,
 	} {
 		t.Run(text, func(t *testing.T) {
 			t.Parallel()
@@ -91,6 +92,25 @@ func TestPublisher_RetryAfter(t *testing.T) {
 			require.Equal(t, want >= 0, asked)
 			require.Equal(t, max(want, 0), delay)
 		})
+	}
+}
+
+// An endpoint sends the reset of its quota instead of Retry-After. Its 403 once sent the event to quarantine.
+func TestPublisher_QuotaReset(t *testing.T) {
+	t.Parallel()
+
+	for _, code := range []int{403, 429} {
+		e := listen(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-RateLimit-Remaining", "0")
+			w.Header().Set("X-RateLimit-Reset", "7")
+			w.WriteHeader(code)
+		})
+
+		err := publish(t, sender(t, e.URL, webhook.PublisherConfig{}), numbered(1))
+
+		require.False(t, handler.IsPermanent(err))
+		delay, _ := handler.RetryDelay(err)
+		require.Equal(t, 7*time.Second, delay)
 	}
 }
 
