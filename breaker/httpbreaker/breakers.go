@@ -28,12 +28,24 @@ type dependency struct {
 type breakers struct {
 	cfg Config
 
+	// full limits the warnings about MaxBreakers.
+	full reminder
+
 	// mu guards the fields below.
 	mu     sync.Mutex
 	byName map[string]*dependency
 
 	// others is shared by the names beyond MaxBreakers.
 	others *dependency
+}
+
+// forRequest returns the dependency of a request. It warns if that is the shared one.
+func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
+	d := bs.of(name, false)
+	if d.breaker.Name() != name && bs.full.isDue() {
+		bs.cfg.Logger.WarnContext(ctx, "no room for another breaker: raise MaxBreakers", slog.Int("max_breakers", bs.cfg.MaxBreakers))
+	}
+	return d
 }
 
 func (bs *breakers) of(name string, pin bool) *dependency {
@@ -55,11 +67,11 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 	return d
 }
 
-// evictOne removes a closed, unpinned breaker, which is cheap to recreate. It
-// is called with mu held.
+// evictOne removes a closed, unpinned breaker without a rate limit, which is cheap to
+// recreate. It is called with mu held.
 func (bs *breakers) evictOne() bool {
 	for name, d := range bs.byName {
-		if !d.pinned && d.breaker.State() == breaker.Closed {
+		if !d.pinned && d.breaker.State() == breaker.Closed && !d.limit.isActive() {
 			delete(bs.byName, name)
 			return true
 		}

@@ -43,9 +43,10 @@ type Config struct {
 	// its URL, with the port unless that is the scheme's default.
 	Name func(req *http.Request) string
 
-	// MaxBreakers limits the number of breakers. At the limit, a closed breaker
-	// that [Transport.BreakerFor] and [Transport.Breaker] never returned is evicted.
-	// If there is none, new names share one breaker. Defaults to 1000.
+	// MaxBreakers limits the number of breakers. At the limit, a closed breaker is evicted,
+	// unless it has a rate limit, or [Transport.BreakerFor] or [Transport.Breaker] has returned it.
+	// If there is none, new names share the breaker "(others)", and the log warns once a minute.
+	// The outage or limit of one such name then delays them all. Defaults to 1000.
 	MaxBreakers int
 
 	// Breaker configures each breaker.

@@ -19,7 +19,7 @@ const (
 	// maxSleep bounds the wait inside one request, which may delay a shutdown or hold a transaction.
 	maxSleep = 2500 * time.Millisecond
 
-	// logEvery is the time between two warnings about one host.
+	// logEvery is the time between two warnings with one cause.
 	logEvery = time.Minute
 
 	// maxRefused bounds the memory of refused messages. A forgotten message can cause one more hold.
@@ -32,6 +32,7 @@ type rateLimit struct {
 	// longest is [Config.RateLimitWait].
 	longest time.Duration
 	logger  *slog.Logger
+	warning reminder
 
 	mu sync.Mutex // guards the fields below
 
@@ -43,8 +44,6 @@ type rateLimit struct {
 
 	// refused holds the ids of the messages that the host has refused.
 	refused map[[16]byte]bool
-
-	logged time.Time
 }
 
 // streak is a series of refusals. The zero value is an empty one.
@@ -77,7 +76,7 @@ func (l *rateLimit) note(ctx context.Context, s signal) (wait time.Duration, lim
 		message = cause.MessageID
 	}
 	wait, limited = l.refuse(message, s)
-	if limited && l.warningDue() {
+	if limited && l.warning.isDue() {
 		l.logger.WarnContext(ctx, "host limits the rate: requests wait", slog.Duration("retry_after", wait))
 	}
 	return wait, limited
@@ -122,14 +121,11 @@ func (l *rateLimit) remember(message [16]byte) (isNew bool) {
 	return true
 }
 
-func (l *rateLimit) warningDue() bool {
+// isActive reports whether a wait that the host has asked for still lasts.
+func (l *rateLimit) isActive() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.logged) < logEvery {
-		return false
-	}
-	l.logged = time.Now()
-	return true
+	return time.Until(l.until) > 0 || time.Until(l.refusals.due) > 0
 }
 
 // wait sleeps until the hold has ended. If it gives up, it returns the time that is left.
@@ -162,4 +158,20 @@ func (l *rateLimit) left() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Until(l.until)
+}
+
+// reminder allows a warning once in logEvery. It is safe for concurrent use.
+type reminder struct {
+	mu   sync.Mutex // guards last
+	last time.Time
+}
+
+func (r *reminder) isDue() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.last) < logEvery {
+		return false
+	}
+	r.last = time.Now()
+	return true
 }

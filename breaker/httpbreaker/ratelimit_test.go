@@ -274,3 +274,37 @@ func TestRateLimit_GuessedWaitsUseTheQuota(t *testing.T) {
 		})
 	}
 }
+
+// More accounts are limited than MaxBreakers allows. Each new account once evicted the hold of another, in silence.
+func TestRateLimit_BeyondMaxBreakers(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		var account string
+		h := newLimitedHost("60", httpbreaker.Config{MaxBreakers: 2, Name: func(*http.Request) string { return account }}) // one is pinned
+		post := func(name string) error {
+			account = name
+			return h.post(t.Context(), 0)
+		}
+		refuse := h.serve
+		h.serve = func(w http.ResponseWriter, r *http.Request) {
+			h.serve = answer(http.StatusOK)
+			require.NoError(t, post("healthy")) // evicts the first account before its refusal arrives
+			h.serve = refuse
+			refuse(w, r)
+		}
+		require.True(t, ratelimit.IsRefusal(post("first")))
+		require.False(t, h.log.Has("MaxBreakers"))
+		require.True(t, ratelimit.IsRefusal(post("second")))
+
+		for name, want := range map[string]string{"first": "first", "second": ratelimit.SharedName} {
+			err := post(name)
+			require.ErrorIs(t, err, ratelimit.ErrHeld)
+			require.Equal(t, want, breaker.Of(err).Name())
+		}
+		require.Len(t, h.log.Lines("MaxBreakers"), 1)
+
+		time.Sleep(time.Minute)
+		require.Equal(t, "second", breaker.Of(post("second")).Name())
+	})
+}

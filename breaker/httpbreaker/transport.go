@@ -86,7 +86,8 @@ func (t *Transport) CloseIdleConnections() {
 // RoundTrip implements [http.RoundTripper].
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	noteRedirect(req)
-	d := t.breakers.of(t.cfg.Name(req), false)
+	name := t.cfg.Name(req)
+	d := t.breakers.forRequest(req.Context(), name)
 	call, err := d.admit(req.Context())
 	if err != nil {
 		if req.Body != nil {
@@ -109,6 +110,9 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	resp.Request = req
 	s := t.cfg.signalOf(resp)
+	if s.status == http.StatusTooManyRequests {
+		d = t.breakers.forRequest(req.Context(), name) // it may have been evicted during the request
+	}
 	x.answer(resp, s, d.limit)
 	return resp, nil
 }
