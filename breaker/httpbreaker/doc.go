@@ -57,7 +57,8 @@
 //
 // A held request sleeps for at most 2.5 s, and a quarter of the time until its context's deadline.
 // If the hold lasts longer, the request fails with a [breaker.OpenError]. The breaker stays closed,
-// and no attempt is used.
+// and no attempt is used. It fails at once if its message can wait in a line, or if the ledger of
+// calls waits for it. So wrap the errors of your client with %w.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
 // So does a 429 in answer to a trial.

@@ -114,18 +114,17 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		d = t.breakers.forRequest(req.Context(), name) // it may have been evicted during the request
 	}
 	x.answer(resp, s, d.limit)
+	if c := ratelimit.CallOf(req.Context()); c != nil && x.limited {
+		c.Refused(d)
+	}
 	return resp, nil
 }
 
 // admit waits for the rate limit. Then it checks the breaker and, for a retry, the budget.
 // A trial needs no token, because only one runs at a time.
 func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
-	left := d.limit.left()
-	if left > 0 && !ratelimit.HasLine(ctx, d.breaker) {
-		left = d.limit.wait(ctx)
-	}
-	if left > 0 {
-		return nil, handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
+	if err := d.Wait(ctx); err != nil {
+		return nil, err
 	}
 	cause := handler.CauseFrom(ctx)
 	retry := cause != nil && cause.Attempt > 1
@@ -137,4 +136,24 @@ func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
 		d.budget.First()
 	}
 	return call, err
+}
+
+// Wait implements [ratelimit.Hold].
+func (d *dependency) Wait(ctx context.Context) error {
+	left := d.limit.left()
+	if left > 0 && !d.waitsElsewhere(ctx) {
+		left = d.limit.wait(ctx)
+	}
+	if left <= 0 {
+		return nil
+	}
+	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
+}
+
+// waitsElsewhere reports whether the ledger or a line takes over the wait of a held request.
+func (d *dependency) waitsElsewhere(ctx context.Context) bool {
+	if c := ratelimit.CallOf(ctx); c != nil {
+		return c.Held(d)
+	}
+	return ratelimit.HasLine(ctx, d.breaker)
 }

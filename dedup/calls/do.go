@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 	"github.com/semel-go/semel/internal/provider/storedreply"
 	"github.com/semel-go/semel/internal/provider/twopass"
 )
@@ -55,6 +56,27 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	if o.KeyTTL < 0 || o.AskFirst { // another worker could not repeat this call, so it must not take over early
 		twopass.ExtendLease(ctx)
 	}
+	result, err := l.run(ctx, t, call)
+	if t.heldBy == nil {
+		return result, t.markExpiry(err, l.cfg.Grace)
+	}
+	// Nothing was sent, and the intent is taken back. After a short hold, the call gets a second try.
+	if err := t.heldBy.Wait(ctx); err != nil {
+		return nil, t.markExpiry(err, l.cfg.Grace)
+	}
+	t, err = l.newTry(ctx, msg, step, t.opts)
+	if err != nil {
+		return nil, err
+	}
+	result, err = l.run(ctx, t, call)
+	return result, t.markExpiry(err, l.cfg.Grace)
+}
+
+// run performs one try.
+func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
+	if err := l.holds.wait(ctx, t.call); err != nil {
+		return nil, err
+	}
 	defer l.releaseIfHeld(ctx, t)
 	// The intent commits first, so a crash cannot leave a call without a record.
 	if err := l.take(ctx, t); err != nil {
@@ -74,7 +96,7 @@ func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 	}
 }
 
-// try is the state of one invocation of Do.
+// try is the state of one attempt to lease and make a call.
 type try struct {
 	call       Call
 	opts       Options
@@ -109,6 +131,9 @@ type try struct {
 	notDone bool
 
 	requests requests
+
+	// heldBy is the rate limit that rejected the first request, and left the wait to the ledger.
+	heldBy ratelimit.Hold
 
 	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
 	answered  bool
@@ -279,6 +304,8 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		callCtx = storedreply.WithRepeat(callCtx)
 	}
 	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
+	limits := l.watchLimits(t)
+	callCtx = ratelimit.WithCall(callCtx, limits)
 	result, err := call(t.requests.count(callCtx, t.call.Key), t.call.Key)
 	l.trace(ctx, AfterAnswer, t.call)
 	if err == nil {
@@ -288,6 +315,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	t.errorBody, t.answered = bodyOf(err)
 	l.classify(ctx, callCtx, t, err)
 	t.boundRepeats(callCtx)
+	l.noteLimit(ctx, t, limits, err)
 }
 
 // wallSince uses the wall clock, which advances while the machine is suspended.

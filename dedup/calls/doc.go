@@ -101,6 +101,19 @@
 // longer Lease extends the times of the first two, and KeyTTL can shorten them. Unsent tries, rate
 // limits and refused credentials add to the number of tries, but never end the repeats themselves.
 //
+// # Rate limits
+//
+// If package httpbreaker holds back the first request of a call, the ledger takes the intent back
+// before the call waits. A crash during the wait then needs no operator. Afterwards the function
+// runs again, so it must have no effect before that request.
+//
+// Only the request tells which limit applies. So a held call is started for the time between two
+// statements, when a process first tries it. A crash in that moment leaves its outcome unknown.
+//
+// In two cases a held request sleeps in its worker while its call is started. One is a later request
+// of a call, so fetch tokens before the call. The other is a consumer whose function has hidden the
+// error of a held request, for example with %v. That attempt has an unknown outcome, and the log warns.
+//
 // # Using a provider's SDK
 //
 // An SDK may retry a request by itself. The ledger notices that if the request uses the call's

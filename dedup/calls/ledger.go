@@ -95,6 +95,8 @@ type Ledger struct {
 
 	// warned holds the consumers that have made a call inside a transaction.
 	warned sync.Map
+
+	holds holds
 }
 
 // New returns a ledger that uses pool, or an error if pool is nil or cfg is

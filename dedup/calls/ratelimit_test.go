@@ -2,6 +2,7 @@ package calls_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -15,6 +16,8 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 // answering returns a function that sends one request without the key. The provider answers with
@@ -117,4 +120,133 @@ func TestRateLimit_NeedsNoOperator(t *testing.T) {
 		b.age(t, 10*time.Minute)
 	}
 	require.Equal(t, "started", b.row(t).State)
+}
+
+// beginHold has a request refused outside an inbox, where one refusal is enough.
+func beginHold(t *testing.T, send calls.Func) {
+	t.Helper()
+	_, err := send(t.Context(), "")
+	require.True(t, ratelimit.IsRefusal(err))
+}
+
+// doInLine makes the call for a message that can join a line.
+func (b *testBundle) doInLine(t *testing.T, call calls.Func, o calls.Options) error {
+	t.Helper()
+	ctx := ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return true })
+	_, err := b.ledger.Do(ctx, b.msg, step, call, o)
+	return err
+}
+
+// A call has met its limit, and runs again during the hold. A crash after another intent could need an operator.
+func TestRateLimit_KnownHoldRecordsNothing(t *testing.T) {
+	t.Parallel()
+
+	for _, first := range []string{"Held", "Refused"} {
+		t.Run(first, func(t *testing.T) {
+			t.Parallel()
+
+			b, send := setup(t), answering(t, "120", "", 429)
+			keyless := calls.Options{KeyTTL: -1, RateLimitMeansNotDone: true}
+			if first == "Refused" {
+				require.True(t, ratelimit.IsRefusal(b.doInLine(t, send, keyless)))
+			}
+			beginHold(t, send)
+
+			for range 3 {
+				require.ErrorIs(t, b.doInLine(t, send, keyless), ratelimit.ErrHeld)
+			}
+
+			require.Equal(t, row{State: "ready", Generation: 1, Attempts: 1}, b.row(t))
+			b.msg = &handler.Message{ID: "of another account"}
+			require.NoError(t, b.doInLine(t, b.provider.call, keyless))
+		})
+	}
+}
+
+// A provider without keys asks for a short wait. These calls end well if they sleep, so they must still do so.
+func TestRateLimit_ShortHold(t *testing.T) {
+	t.Parallel()
+
+	keyless := calls.Options{KeyTTL: -1, Timeout: time.Minute}
+	t.Run("WithoutALine", func(t *testing.T) {
+		t.Parallel()
+
+		b, send := setup(t), answering(t, "1", "", 429, 200)
+		beginHold(t, send)
+
+		_, err := b.doWith(t, send, keyless)
+
+		require.NoError(t, err)
+	})
+	t.Run("AfterAToken", func(t *testing.T) {
+		t.Parallel()
+
+		b, token, send := setup(t), answering(t, "", "", 200), answering(t, "1", "", 429, 200)
+
+		require.NoError(t, b.doInLine(t, func(ctx context.Context, key string) ([]byte, error) {
+			_, _ = token(ctx, key)
+			beginHold(t, send)
+			return send(ctx, key)
+		}, keyless))
+	})
+	t.Run("HiddenError", func(t *testing.T) {
+		t.Parallel()
+
+		var log testkit.Log
+		b := setup(t, func(cfg *calls.Config) { cfg.Logger = log.Logger(slog.LevelWarn) })
+		hide := func(ctx context.Context, key string) ([]byte, error) {
+			send := answering(t, "1", "", 429, 200)
+			beginHold(t, send)
+			if _, err := send(ctx, key); err != nil {
+				return nil, errors.New(err.Error())
+			}
+			return nil, nil
+		}
+		require.ErrorContains(t, b.doInLine(t, hide, keyless), "unknown outcome")
+		require.True(t, log.Has("hides the error"))
+		b.msg = &handler.Message{ID: "evt_2"}
+
+		require.NoError(t, b.doInLine(t, hide, keyless))
+	})
+}
+
+// A backlog outlasts KeyTTL. The inbox must learn which calls cannot wait that long, also in another process.
+func TestRateLimit_KeyExpiry(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name    string
+		opts    calls.Options
+		status  int
+		expires bool
+	}{
+		{name: "Refused", status: 429, expires: true},
+		{name: "Failed", status: 503, expires: true},
+		{name: "NotDone", status: 429, opts: calls.Options{RateLimitMeansNotDone: true}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, send := setup(t), answering(t, "120", "", tt.status, 429)
+			requireLeft := func(want time.Duration) time.Duration {
+				left, ok := ratelimit.ExpiresIn(b.doInLine(t, send, tt.opts))
+				require.Equal(t, tt.expires, ok)
+				if !ok {
+					return 100 * time.Hour
+				}
+				require.InDelta(t, want, left, float64(time.Minute))
+				return left
+			}
+			requireLeft(time.Hour)
+			beginHold(t, send)
+			requireLeft(time.Hour)
+			b.age(t, 40*time.Minute)
+			b.ledger = b.newLedger(t)
+			b.age(t, requireLeft(20*time.Minute)-time.Minute)
+			b.ledger = b.newLedger(t)
+
+			require.NoError(t, b.doInLine(t, b.provider.call, tt.opts))
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package systemtest_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,6 +82,7 @@ func (p *limitedProvider) accepted() []string {
 type replica struct {
 	Database, Schema, Provider string
 	NoKeys                     bool
+	Workers                    int // defaults to 4
 }
 
 // caller returns the call of the replica, and a configuration with only one attempt.
@@ -110,7 +112,7 @@ func (r replica) caller(pool *pgxpool.Pool, logger *slog.Logger) (func(context.C
 		}, options)
 		return err
 	}
-	cfg := inbox.Config{Schema: r.Schema, Logger: logger, Workers: 4, Retry: inbox.Retry{Attempts: 1}, Gates: []*breaker.Breaker{gate}}
+	cfg := inbox.Config{Schema: r.Schema, Logger: logger, Workers: cmp.Or(r.Workers, 4), Retry: inbox.Retry{Attempts: 1}, Gates: []*breaker.Breaker{gate}}
 	return call, cfg, errors.Join(err, gateErr)
 }
 
@@ -207,6 +209,38 @@ func TestRateLimit_TwoProcesses(t *testing.T) {
 			require.ElementsMatch(t, ids(sent), done)
 		})
 	}
+}
+
+// A process is killed while a call only waits for the limit of a provider without keys. That call
+// once slept as started, and became a dead letter call_unknown.
+func TestRateLimit_KilledDuringHold(t *testing.T) {
+	t.Parallel()
+
+	b, sent := setupDatabase(t), invoices(3)
+	p := newLimitedProvider(t, func(p *limitedProvider, _ string) string { return map[int]string{0: "120", 1: "120"}[p.refused] })
+	config, err := json.Marshal(replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: true, Workers: 1})
+	require.NoError(t, err)
+	_, err = b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
+	require.NoError(t, err)
+	victim := child.Spawn(t, replicaEnv+"="+string(config))
+	testkit.Await(t, "two refused calls, and one that waits", func() bool {
+		var waiting int
+		require.NoError(t, b.Pool.QueryRow(t.Context(),
+			`SELECT count(*) FROM calls WHERE lease_owner IS NULL OR created_at < now() - interval '2 seconds'`).Scan(&waiting))
+		return waiting == len(sent)
+	})
+
+	victim.Kill()
+
+	require.Empty(t, p.accepted())
+	_, err = b.Pool.Exec(t.Context(), `UPDATE calls SET lease_until = lease_until - interval '1 hour';
+		UPDATE inbox_messages SET ready_at = ready_at - interval '1 hour'`) // the leases expire
+	require.NoError(t, err)
+	child.Spawn(t, replicaEnv+"="+string(config))
+	testkit.Await(t, "an outcome for each message", func() bool { return b.count(t)+len(b.letters(t)) >= len(sent) })
+	require.Empty(t, b.letters(t))
+	b.requireOneEffectEach(t, ids(sent))
+	require.ElementsMatch(t, ids(sent), p.accepted())
 }
 
 // A provider asks for a wait of two minutes. A shutdown returns the message at once, and the
