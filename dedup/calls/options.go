@@ -81,7 +81,7 @@ type Options struct {
 	IsDuplicate func(err error) bool
 
 	// RateLimitMeansNotDone states that the provider does nothing for a request that it answers
-	// with 429, or in another form that package httpbreaker takes for a rate limit. The call then
+	// with 429. That includes each other form of a rate limit in package httpbreaker. The call then
 	// stays as it was before that request, so an earlier unknown outcome stays unknown.
 	//
 	// It does not apply if the function has sent more than one HTTP request, or has followed a

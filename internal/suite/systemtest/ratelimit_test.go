@@ -43,6 +43,9 @@ type limitedProvider struct {
 	refused int
 }
 
+// noRetryAfter stands for a 429 without that header, as Stripe sends it.
+const noRetryAfter = "none"
+
 // newLimitedProvider calls refuse with its lock held. A result other than "" is the Retry-After of a 429.
 func newLimitedProvider(t *testing.T, refuse func(p *limitedProvider, id string) string) *limitedProvider {
 	t.Helper()
@@ -53,7 +56,9 @@ func newLimitedProvider(t *testing.T, refuse func(p *limitedProvider, id string)
 		defer p.mu.Unlock()
 		if wait := refuse(p, string(id)); wait != "" {
 			p.refused++
-			w.Header().Set("Retry-After", wait)
+			if wait != noRetryAfter {
+				w.Header().Set("Retry-After", wait)
+			}
 			w.WriteHeader(http.StatusTooManyRequests)
 			return
 		}
@@ -65,11 +70,13 @@ func newLimitedProvider(t *testing.T, refuse func(p *limitedProvider, id string)
 }
 
 // tenASecond also refuses the first request, because a slow machine may never reach the limit.
-func tenASecond(p *limitedProvider, _ string) string {
-	if n := len(p.done); p.refused == 0 || n >= 10 && time.Since(p.doneAt[n-10]) < time.Second {
-		return "1"
+func tenASecond(retryAfter string) func(*limitedProvider, string) string {
+	return func(p *limitedProvider, _ string) string {
+		if n := len(p.done); p.refused == 0 || n >= 10 && time.Since(p.doneAt[n-10]) < time.Second {
+			return retryAfter
+		}
+		return ""
 	}
-	return ""
 }
 
 func (p *limitedProvider) accepted() []string {
@@ -181,12 +188,15 @@ func invoices(n int) []*handler.Message {
 func TestRateLimit_TwoProcesses(t *testing.T) {
 	t.Parallel()
 
-	for name, noKeys := range map[string]bool{"Keys": false, "NoKeys": true} {
+	for name, tt := range map[string]struct {
+		noKeys     bool
+		retryAfter string
+	}{"Keys": {false, "1"}, "NoKeys": {true, "1"}, "NoRetryAfter": {true, noRetryAfter}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b, p, sent := setupDatabase(t), newLimitedProvider(t, tenASecond), invoices(services.Size(40, 150))
-			config, err := json.Marshal(replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: noKeys})
+			b, p, sent := setupDatabase(t), newLimitedProvider(t, tenASecond(tt.retryAfter)), invoices(services.Size(40, 150))
+			config, err := json.Marshal(replica{Database: b.URL, Schema: b.Schema, Provider: p.url, NoKeys: tt.noKeys})
 			require.NoError(t, err)
 			replicas := []*child.Process{child.Spawn(t, replicaEnv+"="+string(config)), child.Spawn(t, replicaEnv+"="+string(config))}
 			for _, r := range replicas {
