@@ -57,11 +57,12 @@
 //
 // A held request sleeps for at most 2.5 s, and a quarter of the time until its context's deadline.
 // If the hold lasts longer, the request fails with a [breaker.OpenError]. The breaker stays closed,
-// and no attempt is used. It fails at once if its message can wait in a line, or if the ledger of
-// calls waits for it. So wrap the errors of your client with %w.
+// and no attempt is used. It fails at once if its message can wait in a line. So wrap the errors
+// of your client with %w. Package calls has its own rules for both.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
-// So does a 429 in answer to a trial.
+// So does a 429 in answer to a trial. So does one that leaves a call of the ledger to an operator,
+// unless it has Retry-After or Config.RateLimit recognises it.
 //
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
 // attempts. After each wait in the inbox, the 5 minutes begin again.

@@ -133,7 +133,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	}
 	if s.status != http.StatusTooManyRequests {
 		limit.endStreak()
-	} else if !x.call.Trial() && !statusError(resp).isStoredReply {
+	} else if x.mayBeLimit(ctx, resp) {
 		x.wait, x.limited = limit.note(ctx, s)
 	}
 	switch status := s.status; {
@@ -163,6 +163,17 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	}
 	resp.Body = &body{ReadCloser: resp.Body, x: x}
 	x.answered.Store(true)
+}
+
+// mayBeLimit reports whether a 429 can be a rate limit. If each refusal costs a dead letter, the
+// provider must have named the wait. Otherwise the breaker is cheaper, because it risks one call at a time.
+func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
+	if x.call.Trial() || statusError(resp).isStoredReply {
+		return false
+	}
+	_, named := retryAfter(resp.Header, time.Now())
+	c := ratelimit.CallOf(ctx)
+	return named || x.signal.custom || c == nil || !c.RefusalNeedsOperator()
 }
 
 // countFailure reports a failure status to the breaker. It returns false if the breaker

@@ -123,7 +123,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 // admit waits for the rate limit. Then it checks the breaker and, for a retry, the budget.
 // A trial needs no token, because only one runs at a time.
 func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
-	if err := d.Wait(ctx); err != nil {
+	if err := d.awaitLimit(ctx); err != nil {
 		return nil, err
 	}
 	cause := handler.CauseFrom(ctx)
@@ -138,6 +138,20 @@ func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
 	return call, err
 }
 
+// awaitLimit leaves the wait to the ledger, if the request belongs to one of its calls.
+func (d *dependency) awaitLimit(ctx context.Context) error {
+	if c := ratelimit.CallOf(ctx); c != nil {
+		return c.Admit(ctx, d)
+	}
+	return d.Wait(ctx)
+}
+
+// Lasts implements [ratelimit.Hold].
+func (d *dependency) Lasts() bool { return d.limit.left() > 0 }
+
+// Breaker implements [ratelimit.Hold].
+func (d *dependency) Breaker() ratelimit.Breaker { return d.breaker }
+
 // Wait implements [ratelimit.Hold].
 func (d *dependency) Wait(ctx context.Context) error {
 	left := d.limit.left()
@@ -150,10 +164,7 @@ func (d *dependency) Wait(ctx context.Context) error {
 	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 }
 
-// waitsElsewhere reports whether the ledger or a line takes over the wait of a held request.
+// waitsElsewhere reports whether a line takes over the wait of a held request.
 func (d *dependency) waitsElsewhere(ctx context.Context) bool {
-	if c := ratelimit.CallOf(ctx); c != nil {
-		return c.Held(d)
-	}
 	return ratelimit.HasLine(ctx, d.breaker)
 }

@@ -14,7 +14,16 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	l.trace(ctx, BeforeAsk, t.call)
 	askCtx, cancel := context.WithDeadlineCause(ctx, t.began.Add(t.opts.Timeout), ErrTimeout)
 	defer cancel()
-	result, answer, err := t.opts.WasItDone(askCtx, t.call)
+	var (
+		result []byte
+		answer Answer
+		err    error
+	)
+	question := &admission{repeatable: true}
+	_, stopped := question.run(askCtx, func(ctx context.Context) { result, answer, err = t.opts.WasItDone(ctx, t.call) })
+	if stopped != nil { // the provider was not asked
+		err = stopped
+	}
 	switch {
 	case err != nil && t.askedTooLong(err):
 		t.outcome = t.unknown(fmt.Errorf("ask the provider: %w", err))

@@ -2,6 +2,7 @@ package calls
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -14,7 +15,6 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
 	"github.com/semel-go/semel/internal/provider/storedreply"
 	"github.com/semel-go/semel/internal/provider/twopass"
 )
@@ -57,18 +57,6 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		twopass.ExtendLease(ctx)
 	}
 	result, err := l.run(ctx, t, call)
-	if t.heldBy == nil {
-		return result, t.markExpiry(err, l.cfg.Grace)
-	}
-	// Nothing was sent, and the intent is taken back. After a short hold, the call gets a second try.
-	if err := t.heldBy.Wait(ctx); err != nil {
-		return nil, t.markExpiry(err, l.cfg.Grace)
-	}
-	t, err = l.newTry(ctx, msg, step, t.opts)
-	if err != nil {
-		return nil, err
-	}
-	result, err = l.run(ctx, t, call)
 	return result, t.markExpiry(err, l.cfg.Grace)
 }
 
@@ -96,7 +84,7 @@ func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 	}
 }
 
-// try is the state of one attempt to lease and make a call.
+// try is the state of one invocation of Do.
 type try struct {
 	call       Call
 	opts       Options
@@ -131,9 +119,6 @@ type try struct {
 	notDone bool
 
 	requests requests
-
-	// heldBy is the rate limit that rejected the first request, and left the wait to the ledger.
-	heldBy ratelimit.Hold
 
 	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
 	answered  bool
@@ -304,18 +289,27 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		callCtx = storedreply.WithRepeat(callCtx)
 	}
 	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
-	limits := l.watchLimits(t)
-	callCtx = ratelimit.WithCall(callCtx, limits)
-	result, err := call(t.requests.count(callCtx, t.call.Key), t.call.Key)
+	var (
+		result []byte
+		err    error
+	)
+	hold, stopped := l.admissionOf(ctx, t).run(t.requests.count(callCtx, t.call.Key), func(ctx context.Context) {
+		result, err = call(ctx, t.call.Key)
+	})
 	l.trace(ctx, AfterAnswer, t.call)
-	if err == nil {
+	switch {
+	case err == nil:
 		t.outcome = outcome{state: Done, result: result}
-		return
+	case stopped != nil && !errors.Is(err, handler.ErrCallUnknown): // err may hide its cause
+		t.outcome = t.notSent(stopped)
+	default:
+		t.errorBody, t.answered = bodyOf(err)
+		l.classify(ctx, callCtx, t, err)
+		t.boundRepeats(callCtx)
 	}
-	t.errorBody, t.answered = bodyOf(err)
-	l.classify(ctx, callCtx, t, err)
-	t.boundRepeats(callCtx)
-	l.noteLimit(ctx, t, limits, err)
+	if hold != nil && t.outcome.state == Ready { // a started call would gain nothing, and markExpiry needs its row
+		l.holds.remember(t.call, hold)
+	}
 }
 
 // wallSince uses the wall clock, which advances while the machine is suspended.
@@ -329,11 +323,16 @@ func (t *try) awaitDeadline() outcome {
 
 // notSent leaves the call as it was before this attempt.
 func (t *try) notSent(err error) outcome {
-	t.onRelease = t.before
-	if t.before.state == Failed { // this generation is new
-		t.onRelease.state, t.onRelease.sentFirst = Ready, pgtype.Timestamptz{}
-	}
+	t.onRelease = t.withoutIntent()
 	return outcome{state: t.onRelease.state, err: err}
+}
+
+// withoutIntent returns the state of the call if this attempt sends nothing.
+func (t *try) withoutIntent() rowState {
+	if t.before.state == Failed { // this generation is new
+		return rowState{state: Ready, deadline: t.before.deadline}
+	}
+	return t.before
 }
 
 // unknown returns the outcome of a call that an operator must resolve.

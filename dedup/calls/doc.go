@@ -103,16 +103,19 @@
 //
 // # Rate limits
 //
-// If package httpbreaker holds back the first request of a call, the ledger takes the intent back
-// before the call waits. A crash during the wait then needs no operator. Afterwards the function
-// runs again, so it must have no effect before that request.
+// If package httpbreaker holds back the first request of a call, the call waits in one of two ways:
 //
-// Only the request tells which limit applies. So a held call is started for the time between two
-// statements, when a process first tries it. A crash in that moment leaves its outcome unknown.
+//   - In a line, if its message can join one, and the call has keys or [Options.RateLimitMeansNotDone].
+//     The request fails at once, and the function's context ends. Any error except
+//     [handler.ErrCallUnknown] then means that nothing was sent. The function runs again later, as after a 429.
+//   - Otherwise the request sleeps in its worker, and the function continues. Without keys and
+//     WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
 //
-// In two cases a held request sleeps in its worker while its call is started. One is a later request
-// of a call, so fetch tokens before the call. The other is a consumer whose function has hidden the
-// error of a held request, for example with %v. That attempt has an unknown outcome, and the log warns.
+// The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
+//
+// Only the request tells which limit applies. So a held call is started until that request, and
+// for one more statement. A later request of a call sleeps while it is started, so fetch tokens
+// before the call. A crash at those times leaves the outcome unknown.
 //
 // # Using a provider's SDK
 //

@@ -2,18 +2,18 @@ package calls
 
 import (
 	"context"
-	"errors"
-	"log/slog"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 // A crash leaves a started call with an unknown outcome, so a call must not wait in that state.
 // But only its request tells which limit applies, and the intent must come before any request.
-// So a held request fails at once, the ledger takes the intent back, and only then waits.
+// So the ledger takes the intent back while the first request is held.
 // Later tries of that call know its limit, and wait before they record anything.
 
 // maxHolds bounds the memory of held calls. A forgotten call finds its limit again.
@@ -21,9 +21,6 @@ const maxHolds = 10_000
 
 // holds remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
 type holds struct {
-	// hiding holds the consumers whose functions have hidden the error of a held request.
-	hiding sync.Map
-
 	mu     sync.Mutex // guards byCall
 	byCall map[callID]ratelimit.Hold
 }
@@ -60,59 +57,45 @@ func (h *holds) wait(ctx context.Context, c Call) error {
 	return err
 }
 
-// limitWatch is the [ratelimit.Call] of one try.
-type limitWatch struct {
-	requests *requests
-
-	// hidesErrors reports that the ledger might not recognise the error of a held request.
-	hidesErrors bool
-
-	mu   sync.Mutex // guards the fields below
-	hold ratelimit.Hold
-
-	// rejected reports that a held request was told to fail at once.
-	rejected bool
-}
-
-func (l *Ledger) watchLimits(t *try) *limitWatch {
-	_, hides := l.holds.hiding.Load(t.call.Consumer)
-	return &limitWatch{requests: &t.requests, hidesErrors: hides}
-}
-
-// Refused implements [ratelimit.Call].
-func (w *limitWatch) Refused(h ratelimit.Hold) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.hold = h
-}
-
-// Held implements [ratelimit.Call]. After an earlier request, such as one for a token, an error
-// would leave the outcome unknown. A short sleep can still complete that call.
-func (w *limitWatch) Held(h ratelimit.Hold) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.hold, w.rejected = h, w.requests.all.Load() == 0 && !w.hidesErrors
-	return w.rejected
-}
-
-// noteLimit draws the conclusions from a try whose function has returned err. The outcome is set.
-func (l *Ledger) noteLimit(ctx context.Context, t *try, w *limitWatch, err error) {
-	w.mu.Lock()
-	hold, rejected := w.hold, w.rejected
-	w.mu.Unlock()
-	if hold != nil && t.outcome.state == Ready { // a started call would gain nothing, and markExpiry needs its row
-		l.holds.remember(t.call, hold)
+// admissionOf returns the admission for the requests of t. A function is repeatable if a 429
+// to its first request would make it run again too.
+func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
+	hasKeys := t.opts.KeyTTL > 0
+	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone}
+	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
+		return a
 	}
+	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || t.requests.all.Load() > 1 }
+	a.suspend = func(sleep func()) error { return l.suspend(ctx, t, sleep) }
+	return a
+}
+
+// suspend takes the intent back during sleep. After an error, nothing may be sent.
+func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
+	began, intent := time.Now(), t.onRelease
+	if err := l.withdraw(ctx, t); err != nil {
+		return err // the statement could still arrive, and undo a new intent
+	}
+	spent := time.Since(began)
+
+	sleep()
+
+	began = time.Now()
+	ours, err := l.intend(ctx, t)
+	spent += time.Since(began)
 	switch {
-	case !rejected || t.requests.all.Load() > 0:
-	case !isNotSent(err):
-		if _, warned := l.holds.hiding.LoadOrStore(t.call.Consumer, true); !warned {
-			l.cfg.Logger.WarnContext(ctx, "call hides the error of a held request: wrap the errors of its HTTP client",
-				slog.String("consumer", t.call.Consumer), slog.String("step", t.call.Step))
-		}
-	case errors.Is(err, ratelimit.ErrHeld):
-		t.heldBy = hold
+	case err != nil:
+		t.onRelease = intent // the function has not returned yet
+		return err
+	case !ours:
+		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case spent > t.opts.Timeout/4: // a request that times out would need an operator
+		return handler.Outage(fmt.Errorf("%s: recording its wait took %s, more than a quarter of Options.Timeout",
+			t.call.name(), spent.Round(time.Millisecond)))
 	}
+	return nil
 }
 
 // markExpiry tells the inbox how long an unresolved call can still be repeated. Behind a

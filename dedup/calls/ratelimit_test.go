@@ -2,7 +2,6 @@ package calls_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -17,7 +16,6 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/testkit"
 )
 
 // answering returns a function that sends one request without the key. The provider answers with
@@ -187,26 +185,7 @@ func TestRateLimit_ShortHold(t *testing.T) {
 			_, _ = token(ctx, key)
 			beginHold(t, send)
 			return send(ctx, key)
-		}, keyless))
-	})
-	t.Run("HiddenError", func(t *testing.T) {
-		t.Parallel()
-
-		var log testkit.Log
-		b := setup(t, func(cfg *calls.Config) { cfg.Logger = log.Logger(slog.LevelWarn) })
-		hide := func(ctx context.Context, key string) ([]byte, error) {
-			send := answering(t, "1", "", 429, 200)
-			beginHold(t, send)
-			if _, err := send(ctx, key); err != nil {
-				return nil, errors.New(err.Error())
-			}
-			return nil, nil
-		}
-		require.ErrorContains(t, b.doInLine(t, hide, keyless), "unknown outcome")
-		require.True(t, log.Has("hides the error"))
-		b.msg = &handler.Message{ID: "evt_2"}
-
-		require.NoError(t, b.doInLine(t, hide, keyless))
+		}, calls.Options{KeyTTL: -1, Timeout: time.Minute, RateLimitMeansNotDone: true}))
 	})
 }
 

@@ -109,6 +109,19 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	return true, nil
 }
 
+// withdraw takes the intent back and keeps the lease. If that is lost, the next intent fails.
+func (l *Ledger) withdraw(ctx context.Context, t *try) error {
+	bounded, cancel := l.bounded(ctx)
+	defer cancel()
+	s := t.withoutIntent()
+	_, err := l.pool.Exec(bounded, l.sql("withdraw"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
+		int16(s.state), s.sentFirst, s.deadline)
+	if err != nil {
+		return handler.Outage(fmt.Errorf("withdraw intent of %s: %w", t.call.name(), err))
+	}
+	return nil
+}
+
 // begin runs a statement and starts the timeout of the try. The wait for a
 // connection does not count towards the timeout.
 func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targets ...any) error {

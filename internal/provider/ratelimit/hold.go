@@ -7,6 +7,12 @@ type Hold interface {
 	// Wait returns nil if requests may be sent. Otherwise it sleeps for a short time, unless the
 	// message can join a line. If the hold still lasts, its error wraps [ErrHeld].
 	Wait(ctx context.Context) error
+
+	// Lasts reports whether the limit holds requests back now.
+	Lasts() bool
+
+	// Breaker returns the breaker that the limit belongs to.
+	Breaker() Breaker
 }
 
 // Call is an attempt that the ledger has recorded. The transport tells it about the limits that
@@ -15,9 +21,16 @@ type Call interface {
 	// Refused reports that the host has asked for a wait.
 	Refused(h Hold)
 
-	// Held reports a request that h holds back. After true the request must fail at once, because
-	// the ledger does the waiting. After false it must sleep, even if its message can join a line.
-	Held(h Hold) (ledgerWaits bool)
+	// Admit replaces h.Wait before each request. After an error, the request must not be sent.
+	Admit(ctx context.Context, h Hold) error
+
+	// RefusalNeedsOperator reports whether a 429 to the latest request makes the call unknown.
+	RefusalNeedsOperator() bool
+}
+
+// WithoutLines returns a context whose held requests sleep.
+func WithoutLines(ctx context.Context) context.Context {
+	return WithLines(ctx, func(Breaker) bool { return false })
 }
 
 type callKey struct{}

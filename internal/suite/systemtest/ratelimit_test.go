@@ -236,7 +236,7 @@ func TestRateLimit_KilledDuringHold(t *testing.T) {
 	testkit.Await(t, "two refused calls, and one that waits", func() bool {
 		var waiting int
 		require.NoError(t, b.Pool.QueryRow(t.Context(),
-			`SELECT count(*) FROM calls WHERE lease_owner IS NULL OR created_at < now() - interval '2 seconds'`).Scan(&waiting))
+			`SELECT count(*) FROM calls WHERE call_state_name(state) = 'ready' OR created_at < now() - interval '2 seconds'`).Scan(&waiting))
 		return waiting == len(sent)
 	})
 

@@ -1,0 +1,158 @@
+package calls_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
+
+// An SDK hides the error of a held request. The call must join its line, and not become unknown.
+func TestRateLimit_HiddenError(t *testing.T) {
+	t.Parallel()
+
+	other := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(other.Close)
+	fallBack := func(ctx context.Context) error {
+		req, _ := http.NewRequestWithContext(ctx, http.MethodPost, other.URL, http.NoBody)
+		if resp, err := other.Client().Do(req); err == nil {
+			_ = resp.Body.Close()
+		}
+		return errReset
+	}
+	for name, tt := range map[string]struct {
+		then func(context.Context) error
+		want string
+	}{
+		"Opaque":       {func(context.Context) error { return errReset }, "ready"},
+		"Permanent":    {func(context.Context) error { return handler.Permanent(errReset) }, "ready"},
+		"OtherClient":  {fallBack, "ready"},
+		"SendsAnyway":  {func(ctx context.Context) error { return fallBack(context.WithoutCancel(ctx)) }, "started"},
+		"StatesADoubt": {func(context.Context) error { return handler.ErrCallUnknown }, "unknown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, send := setup(t), answering(t, "120", "", 429)
+			beginHold(t, send)
+
+			err := b.doInLine(t, func(ctx context.Context, key string) ([]byte, error) {
+				_, _ = send(ctx, key)
+				return nil, tt.then(ctx)
+			}, calls.Options{KeyTTL: -1, RateLimitMeansNotDone: true})
+
+			require.Equal(t, tt.want, b.row(t).State)
+			require.Equal(t, tt.want == "ready", errors.Is(err, ratelimit.ErrHeld), err)
+		})
+	}
+}
+
+// WasItDone answers Unclear after any error. A held question must not leave the call to an operator.
+func TestRateLimit_HeldQuestion(t *testing.T) {
+	t.Parallel()
+
+	b, send := setup(t), answering(t, "120", "", 429)
+	o := calls.Options{KeyTTL: -1, WasItDone: func(ctx context.Context, c calls.Call) ([]byte, calls.Answer, error) {
+		_, _ = send(ctx, c.Key)
+		return nil, calls.Unclear, nil
+	}}
+	require.Error(t, b.doInLine(t, send, o))
+	b.age(t, time.Hour)
+	beginHold(t, send)
+
+	require.ErrorIs(t, b.doInLine(t, send, o), ratelimit.ErrHeld)
+	require.Equal(t, "started", b.row(t).State)
+}
+
+// A function does work that the ledger cannot see, and then meets a short hold. That work must not repeat.
+func TestRateLimit_FunctionRunsOnce(t *testing.T) {
+	t.Parallel()
+
+	for name, tt := range map[string]struct {
+		keyTTL  time.Duration
+		hasLine bool
+	}{"Keys": {time.Hour, false}, "NoKeys": {-1, false}, "NoKeysWithALine": {-1, true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, send, runs := setup(t), answering(t, "1", "", 429, 200), 0
+			ctx := ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return tt.hasLine })
+
+			_, err := b.ledger.Do(ctx, b.msg, step, func(ctx context.Context, key string) ([]byte, error) {
+				runs++
+				require.Equal(t, 1, runs)
+				beginHold(t, send)
+				result, err := send(ctx, key)
+				require.Equal(t, row{State: "started", Generation: 1, Attempts: 1, Held: true, Sent: true}, b.row(t))
+				return result, err
+			}, calls.Options{KeyTTL: tt.keyTTL, Timeout: time.Minute})
+
+			require.NoError(t, err)
+		})
+	}
+}
+
+// sleepingHold is a hold that ends when its function returns.
+type sleepingHold func()
+
+func (h sleepingHold) Wait(context.Context) error { h(); return nil }
+func (sleepingHold) Lasts() bool                  { return true }
+func (sleepingHold) Breaker() ratelimit.Breaker   { return nil }
+
+// A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.
+func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
+	t.Parallel()
+
+	b, keyless := setup(t), calls.Options{KeyTTL: -1, Timeout: time.Minute}
+	takeOver := sleepingHold(func() {
+		b.age(t, time.Hour)
+		_, err := b.do(t, keyless)
+		require.NoError(t, err)
+	})
+
+	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
+		if err := ratelimit.CallOf(ctx).Admit(ctx, takeOver); err != nil {
+			return nil, errReset
+		}
+		return b.provider.call(ctx, key)
+	}, keyless)
+
+	require.ErrorIs(t, err, calls.ErrInHand)
+	require.Len(t, b.provider.requests(), 1)
+	require.Equal(t, "done", b.row(t).State)
+}
+
+// A provider without keys sends 429 without Retry-After, and each costs a dead letter. The breaker
+// must open and protect the backlog. After a guessed wait, every worker would lose another call.
+func TestRateLimit_CostlyRefusalsOpenTheBreaker(t *testing.T) {
+	t.Parallel()
+
+	for name, withToken := range map[string]bool{"NotStated": false, "AfterAToken": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, token, send := setup(t), answering(t, "", "", 200), answering(t, "", "", 429)
+			var err error
+			for _, id := range []string{"a", "b", "c"} {
+				b.msg = &handler.Message{ID: id}
+				_, err = b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
+					if withToken {
+						_, _ = token(ctx, key)
+					}
+					return send(ctx, key)
+				}, calls.Options{KeyTTL: -1, RateLimitMeansNotDone: withToken})
+			}
+
+			require.NotEqual(t, breaker.Closed, breaker.Of(err).State())
+		})
+	}
+}
