@@ -159,7 +159,8 @@ func (t *task) mayShare() bool {
 	}
 	// A message that has failed before, or may have crashed a process, could undo the batch.
 	neverFailed := t.Failures.Attempts == 0 && t.Plan.Claim == nil && t.Replay == nil && !t.isSuspect()
-	return t.Plan.Work == result.Handle && neverFailed
+	inLine := t.Row != nil && t.Row.Line.Valid
+	return t.Plan.Work == result.Handle && neverFailed && !inLine
 }
 
 // awaitsItsPoll reports whether the task waits for the other rows of the worker's poll, so that they

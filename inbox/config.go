@@ -142,6 +142,10 @@ type Config struct {
 	// delays only the messages that call through it.
 	Gates []*breaker.Breaker
 
+	// Held says where a message waits for a rate limit or an open breaker, unless that breaker
+	// is a gate. Defaults to [HeldAuto].
+	Held HeldPolicy
+
 	// MaxPayload is the largest payload, in bytes, that is handled; a larger
 	// one goes to the dead letters. Defaults to 25 MB, the size of GitHub's
 	// largest webhooks.
@@ -317,7 +321,9 @@ type Ordering int
 
 const (
 	// PerKey handles messages of a key one after another in this process, in order. A stored
-	// or dead message does not block its key. One process handles stored messages in the order
+	// or dead message does not block its key, unless it waits in a line: see [HeldPolicy].
+	//
+	// One process handles stored messages in the order
 	// stored, also across a clean restart. A second process, a crash or an outage can change it.
 	PerKey Ordering = iota
 
@@ -345,6 +351,40 @@ func (o Ordering) String() string {
 	}
 	return "unknown"
 }
+
+// HeldPolicy says where a message of [Inbox.Run] or [Inbox.Work] waits for a rate limit or an open breaker.
+// The wait uses no attempt, and later messages of its key wait too. A rolling deploy may change the policy.
+//
+// In the inbox, the message waits in the line of its breaker. It is acknowledged, and delays no
+// message of other keys and breakers. These are the limits of a line:
+//
+//   - The first 255 bytes of the breaker's name identify it. They are stored, so they must hold no
+//     secret. Breakers with the same name delay each other, by up to an hour.
+//   - Each message runs once to find its line, and again each hour. The view semel.stored shows
+//     that latest time as ready_at.
+//   - Its messages count towards [Config.MaxStored]. In a full inbox, deliveries wait in memory.
+//   - They join no batch. Those of one key leave one by one, at most about 200 a second.
+//   - [Retry.MaxAge] ends no wait. But it keeps running for a message that has failed before.
+//   - A process serves 10,000 lines at a time.
+//
+// A call that the provider has seen passes the line's backlog, because its idempotency key expires.
+// While [Config.WorkAhead] such calls are unfinished, the line begins no others. If they all keep
+// failing, it waits until one reaches its bound: 5 minutes of refusals, or a bound of package calls.
+type HeldPolicy int
+
+const (
+	// HeldAuto is [HeldInInbox], except for a source's keyed messages with [PerKey]. They wait in
+	// memory, and a warning says so. It is safe beside processes of schema 25 and older.
+	HeldAuto HeldPolicy = iota
+
+	// HeldInInbox lets all held messages wait in the inbox. With [PerKey], a process of schema 25
+	// or older lets later messages of a key overtake them. So does [Inbox.Process].
+	HeldInInbox
+
+	// HeldInMemory lets all held messages wait in memory, unacknowledged. Enough of them
+	// stop their source, or the worker of stored messages.
+	HeldInMemory
+)
 
 // BadIDPolicy says what happens to a message without a usable id.
 //

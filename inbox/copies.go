@@ -160,6 +160,9 @@ type keptHistory struct {
 	// failedCalls and attempts are kept for a stored message, so that its attempts can be refunded.
 	failedCalls []policy.FailedCall
 	attempts    int
+
+	// inLine reports that the message has joined a line. It keeps its stalls, as it would in memory.
+	inLine bool
 }
 
 // keep saves the history of a task that ends, if its next delivery needs it.
@@ -175,6 +178,8 @@ func (hs *histories) keep(t *task, outcome handler.Outcome) {
 		if h.Relapses.Exceeded() {
 			kept.failures = h.Failures
 		}
+	case outcome == handler.Stored && h.Plan.Place != nil && (h.Stalls != policy.Stalls{} || hasFailedCall):
+		kept = keptHistory{inLine: true, stalls: h.Stalls, failedCalls: h.FailedCalls, attempts: h.Failures.Attempts, relapses: h.Relapses}
 	case outcome == handler.Stored && hasFailedCall:
 		kept = keptHistory{failedCalls: h.FailedCalls, attempts: h.Failures.Attempts, relapses: h.Relapses}
 	default:
@@ -199,7 +204,7 @@ func (hs *histories) recall(t *task) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	kept, ok := hs.byID[t.ID]
-	copyOfStored := kept.attempts > 0 && t.Row == nil // the history belongs to the task of the row
+	copyOfStored := (kept.attempts > 0 || kept.inLine) && t.Row == nil // the history belongs to the task of the row
 	if !ok || t.caller == policy.Store || copyOfStored {
 		return
 	}

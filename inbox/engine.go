@@ -30,7 +30,7 @@ import (
 //     duplicate. shield.go shields the engine from the handler.
 //  5. Decide. policy.Decide (internal/policy) turns the result into an action, and
 //     report.go logs it. Unless the action is to acknowledge, task.follow waits (wait.go)
-//     and step 4 repeats.
+//     and step 4 repeats. A message that a breaker holds is stored instead (lines.go).
 //  6. Answer. run.answer acknowledges the delivery, or Process returns.
 //
 // Messages that share a transaction take steps 3 and 4 together (batch.go).
@@ -60,7 +60,7 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 	t.run, t.owner = r, r
 	t.delivery, t.size = d, len(d.Message.Payload)
 	t.entry.Intake = r.intake
-	t.Context = r.handlers
+	t.Context = r.handlers.of(t)
 	if t.Row != nil && !r.budget.fits(t.size) { // only the appended rows may be able to make room
 		r.in.schedule.Dispatch()
 	}

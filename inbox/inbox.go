@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/journal"
+	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/losses"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/retention"
@@ -40,6 +41,7 @@ type Inbox struct {
 
 	// A message passes these: see engine.go.
 	schedule  *schedule.Schedule
+	lines     *lines.Lines
 	copies    copies
 	shortcut  shortcut
 	batchSize batchSize
@@ -101,6 +103,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		consumer:   consumer,
 		cfg:        cfg,
 		schedule:   schedule.New(cfg.Workers),
+		lines:      lines.New(cfg.Workers, cfg.WorkAhead),
 		policy:     cfg.forPolicy(defaultAttempts),
 		journal:    journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:      Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},

@@ -17,6 +17,8 @@ import "context"
 //
 //	Inbox.checkBlocked   reports blocked keys           every 10 seconds
 //	stuckRows.resume     readies rows of stuck keys     every 2 seconds, or less often
+//	lineSearch.step      finds other processes' lines   every 2 seconds
+//	worker.takeTurns     takes the rows of lines        when their breakers allow it
 //
 // Each source has these, and so has the worker. [run.startLoops] starts them:
 //
@@ -56,6 +58,6 @@ func (r *run) startLoops(ctx context.Context, draining ObserverFunc, cancelHandl
 			r.beginDrain(ctx, draining)
 		case <-r.drain.begun:
 		}
-		r.limitDrain(r.handlers, cancelHandlers)
+		r.limitDrain(r.handlers.plain, cancelHandlers)
 	})
 }

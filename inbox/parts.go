@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/losses"
@@ -76,6 +77,7 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Schedule:     in.schedule,
 		Gates:        in.cfg.Gates,
 		Probe:        database.Check,
+		HasLine:      func(b *breaker.Breaker) bool { return in.lines.Has(lineOf(b)) },
 		Report:       i.reportOutage,
 		ReportPause:  i.reportPause,
 		Delay:        in.cfg.QuickDelay,

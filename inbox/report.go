@@ -37,7 +37,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 		t.reportStall(ctx, res, a)
 	}
 	if a.Note != 0 {
-		t.reportNote(ctx, a)
+		t.reportNote(ctx, res, a)
 	}
 	if a.Letter != nil {
 		t.announce(context.WithoutCancel(ctx), a.Letter)
@@ -61,7 +61,7 @@ func (t *task) reportStall(ctx context.Context, res result.Result, a policy.Acti
 	}
 }
 
-func (t *task) reportNote(ctx context.Context, a policy.Action) {
+func (t *task) reportNote(ctx context.Context, res result.Result, a policy.Action) {
 	cause := slog.Any("error", a.Err)
 	switch a.Note {
 	case policy.AttemptFailed:
@@ -79,6 +79,8 @@ func (t *task) reportNote(ctx context.Context, a policy.Action) {
 		t.in.counters.tooOld.Add(1)
 	case policy.LeftToOthers:
 		t.log().WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
+	case policy.HeldInMemory:
+		t.reportHeldInMemory(ctx, res, a)
 	case policy.InboxFull:
 		t.log().ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
 	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
@@ -91,6 +93,17 @@ func (t *task) reportNote(ctx context.Context, a policy.Action) {
 		} else {
 			t.log().ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
 		}
+	}
+}
+
+// reportHeldInMemory names the setting that would let the message wait in a line.
+func (t *task) reportHeldInMemory(ctx context.Context, res result.Result, a policy.Action) {
+	line := res.Line
+	if a.Breaker != nil {
+		line = lineOf(a.Breaker)
+	}
+	if t.in.logged.heldInMemory.Due() {
+		t.log().WarnContext(ctx, "held messages wait in memory and can stall their source: set Config.Held to HeldInInbox", slog.String("dependency", line))
 	}
 }
 
@@ -159,8 +172,8 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 
 // logLimits limits the log lines that every message could cause.
 type logLimits struct {
-	fullDisk, untyped pace.Throttle
-	missingID         sync.Once
+	fullDisk, untyped, heldInMemory pace.Throttle
+	missingID                       sync.Once
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.

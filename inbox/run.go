@@ -17,9 +17,7 @@ import (
 type run struct {
 	in *Inbox
 
-	// handlers is the context of the run's messages, which outlive the call of Deliver.
-	handlers context.Context //nolint:containedctx // Deliver's context ends too early
-
+	handlers      handlerContexts
 	intake        *schedule.Intake
 	source        availability.Source
 	goroutines    *goroutinePool
@@ -123,7 +121,7 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	defer cancelHandlers(nil)
 	r := &run{
 		in:       in,
-		handlers: handlers,
+		handlers: in.newHandlerContexts(handlers),
 		intake:   schedule.NewIntake(start),
 		budget:   newBudget(in.cfg.MaxInFlight, in.cfg.MaxInFlightBytes),
 		drain:    newDrain(),

@@ -101,6 +101,7 @@ func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
 	t.entry.Item = t
 	if len(msg.Key) > 0 {
 		t.entry.Key = maphash.Bytes(laneSeed, msg.Key) | 1 // keys with the same hash only wait for each other
+		t.FollowsLine = !t.Ordered && caller == policy.Source
 	}
 	if in.cfg.TooOld == TooOldDeadLetter && mayBePurged(msg.Origin.Time) {
 		t.SentAt = msg.Origin.Time
@@ -127,6 +128,9 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 	t.Row, t.Replay = row, letter
 	t.SentAt = time.Time{} // a message in the inbox is not checked against the last purge
 	t.entry.Passes = true  // it may pass a delivery that waits for room in the inbox
+	if row.InTurn {        // it has waited already, and its provider's limit must not go unused
+		in.schedule.Prefer(&t.entry)
+	}
 	t.history = policy.History{}
 	first := time.Now().Add(-row.Failing)
 	if row.Attempts > 0 {
@@ -159,6 +163,7 @@ func (t *task) finish(ctx context.Context, outcome handler.Outcome, err error) {
 	if outcome == 0 || t.CallersTx != nil {
 		return
 	}
+	t.noteJoin(outcome)
 	if !t.batched { // handleGroup has done it for the whole batch
 		t.in.journal.CatchUp(ctx)
 	}
@@ -180,10 +185,11 @@ func (t *task) situation(res result.Result) policy.Situation {
 		Surrogate:    t.Surrogate,
 		HasPosition:  t.Message.Origin.Position != "",
 		Replay:       t.Replay != nil,
+		Lines:        t.lineAccess(),
 		InCallersTx:  t.CallersTx != nil,
 	}
 	if t.Row != nil {
-		s.Stored, s.StoredFor = true, t.Row.Age
+		s.Stored, s.StoredFor, s.RefusedFor = true, t.Row.Age, t.Row.RefusedFor
 	}
 	if t.run != nil {
 		s.Draining, s.InterruptedByStall = isClosed(t.run.drain.begun), t.run.interruptions.byStall.Load()
@@ -197,22 +203,22 @@ func (t *task) situation(res result.Result) policy.Situation {
 	s.Handled = t.in.counters.handled()
 	s.StalledInARow = t.in.intake.stalled.count(s.Handled)
 	for _, call := range t.history.FailedCalls {
-		addBreaker(&s, call.Breaker)
+		t.in.addBreaker(&s, call.Breaker)
 	}
 	if res.Err != nil {
-		addBreaker(&s, breaker.Of(res.Err))
+		t.in.addBreaker(&s, breaker.Of(res.Err))
 	}
 	return s
 }
 
-func addBreaker(s *policy.Situation, b *breaker.Breaker) {
+func (in *Inbox) addBreaker(s *policy.Situation, b *breaker.Breaker) {
 	if b == nil {
 		return
 	}
 	if s.Breakers == nil {
 		s.Breakers = make(map[*breaker.Breaker]policy.Breaker)
 	}
-	s.Breakers[b] = policy.Breaker{Open: b.State() != breaker.Closed, ClosedAt: b.ClosedAt()}
+	s.Breakers[b] = policy.Breaker{Open: b.State() != breaker.Closed, ClosedAt: b.ClosedAt(), RetryIn: b.RetryIn(), HasLine: in.hasLine(b), Line: lineOf(b)}
 }
 
 // tooOld returns the counter of expired messages in a row. Each run has its own, and all

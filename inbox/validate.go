@@ -109,6 +109,9 @@ func (c Config) validate(maxConns int32) error {
 	if c.BadID < BadIDDeadLetter || c.BadID > BadIDRequire {
 		refuse("BadID is %d; it must be BadIDDeadLetter, BadIDPosition or BadIDRequire", c.BadID)
 	}
+	if c.Held < HeldAuto || c.Held > HeldInMemory {
+		refuse("Held is %d; it must be HeldAuto, HeldInInbox or HeldInMemory", c.Held)
+	}
 	if c.Mismatch < MismatchDeadLetter || c.Mismatch > MismatchSkip {
 		refuse("Mismatch is %d; it must be MismatchDeadLetter or MismatchSkip", c.Mismatch)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
@@ -86,6 +87,9 @@ type worker struct {
 
 	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
 	nextTimers time.Time
+
+	// lineSearch belongs to the polls too.
+	lineSearch lineSearch
 
 	// restUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	restUntil time.Time
@@ -215,11 +219,12 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		in.intake.noticeOutage(ctx)
 	}
 	next = w.delayAfter(len(rows), n, due)
+	next = min(next, max(in.lines.Wait(next), gather))
 	rows = w.hold(rows) // all first, so that their leases are renewed while deliver waits
 	w.restUntil = time.Time{}
 	if len(rows) == 0 {
 		mayReadTimers := time.Until(w.nextTimers) <= pollAtRest
-		if err == nil && mayReadTimers && w.isEmpty() {
+		if err == nil && mayReadTimers && w.isEmpty() && in.lines.IsEmpty() {
 			w.restUntil = time.Now().Add(longestRest)
 		}
 		return next, err == nil
@@ -259,11 +264,15 @@ func (w *worker) take(ctx context.Context, n int) (rows []*stored.Row, due time.
 	if err := w.admitTimers(ctx, n); err != nil {
 		return nil, 0, err
 	}
-	rows, due, err = in.rows.Take(ctx, in.watched, w.owner, w.clock.termsOfPoll(), n, in.cfg.MaxInFlightBytes)
+	inTurn, err := w.takeTurns(ctx, n)
+	if err != nil {
+		return nil, 0, err
+	}
+	rows, due, err = in.rows.Take(ctx, in.watched, w.owner, w.clock.termsOfPoll(), n-len(inTurn), in.cfg.MaxInFlightBytes)
 	if err == nil {
 		w.clock.noteSuccess()
 	}
-	return rows, due, err
+	return append(inTurn, rows...), due, err
 }
 
 // admitTimers moves at most n due timers into the inbox. It checks when a known timer is due,
@@ -327,6 +336,7 @@ func (w *worker) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 
 // end stops holding a row. After a short delay the same message may be held again already.
 func (w *worker) end(row *stored.Row, returned error) {
+	defer w.noteEnd(row)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.held[row.ID] == row {
@@ -393,6 +403,11 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 			delay.Attempts = max(delay.Attempts, 1)
 		}
 		in.log().ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))
+	}
+	if row.Line.Valid { // the later messages of its key must go on waiting
+		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor}
+		in.warnOfLease(ctx, in.rows.Join(context.WithoutCancel(ctx), in.watched, row, place, delay))
+		return
 	}
 	in.warnOfLease(ctx, in.rows.PutOff(context.WithoutCancel(ctx), in.watched, row, delay))
 }

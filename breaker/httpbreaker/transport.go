@@ -159,7 +159,11 @@ func (d *dependency) Wait(ctx context.Context) error {
 		left = d.limit.wait(ctx)
 	}
 	if left <= 0 {
-		return nil
+		awaitsTurn := ratelimit.IsCrowded(ctx, d.breaker) && d.waitsElsewhere(ctx)
+		if !awaitsTurn {
+			return nil
+		}
+		left = 0
 	}
 	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 }

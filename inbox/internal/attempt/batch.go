@@ -42,6 +42,9 @@ type batch struct {
 	// unclaimed counts the messages that the batch's claim did not win.
 	unclaimed int64
 
+	// meetsLine reports that one of its keys has a message in a line.
+	meetsLine bool
+
 	collections []*collection
 
 	// hasSavepoint reports that a handler of the batch has executed SAVEPOINT.
@@ -148,10 +151,14 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		return nil
 	})
 	var unordered []*part
+	var keys []int64
 	for i := range tx.parts {
 		p := &tx.parts[i]
 		r.queueChecks(b, p.Job, &p.checks)
 		r.queueLeaseCheck(b, p)
+		if p.FollowsLine {
+			keys = append(keys, stored.KeyHash(p.Message.Key).Int64)
+		}
 		switch {
 		case p.Row == nil:
 		case p.Ordered: // the row keeps its key's place until the handlers have run
@@ -159,6 +166,9 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		default:
 			unordered = append(unordered, p)
 		}
+	}
+	if len(keys) > 0 {
+		r.rows.QueueAnyInLine(b, keys, &tx.batch.meetsLine)
 	}
 	r.queueRemoval(b, unordered)
 }

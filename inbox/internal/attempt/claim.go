@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
@@ -39,6 +40,9 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 		if res := tx.parts[i].checkServer(); res.Kind != 0 {
 			return nil, res
 		}
+	}
+	if tx.batch.meetsLine {
+		return nil, result.Result{Kind: result.Undone}
 	}
 	if res := tx.findBatchDuplicates(ctx); res.Kind != 0 {
 		return nil, res
@@ -82,9 +86,13 @@ func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 	switch p.Plan.Work {
 	case result.Store:
 		r.rows.QueuePut(b, p.row, &p.put)
+		if p.Plan.Place != nil {
+			r.rows.QueueJoin(b, p.row, p.Plan.Place)
+		}
 	case result.Handle:
 		r.queueChecks(b, p.Job, &p.checks)
 		r.queueLeaseCheck(b, p)
+		r.queueLineCheck(b, p.Job, &p.checks)
 		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
 			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
 		}
@@ -105,6 +113,9 @@ type checks struct {
 	// behind reports that an earlier message of its key is in the inbox.
 	behind bool
 
+	// line is set if such a message is in a line, and the job follows lines.
+	line pgtype.Text
+
 	// gone reports that a stored message's row is no longer as it was taken.
 	gone bool
 
@@ -116,15 +127,25 @@ type checks struct {
 // waited for.
 func (r *Runner) queueChecks(b *pgx.Batch, j *Job, c *checks) {
 	if j.Ordered {
-		seq := stored.Last
-		if j.Row != nil {
-			seq = j.Row.Seq
-		}
-		r.rows.QueueBehind(b, stored.KeyHash(j.Message.Key), seq, &c.behind)
+		r.rows.QueueBehind(b, stored.KeyHash(j.Message.Key), j.seq(), &c.behind)
 	}
 	if !j.SentAt.IsZero() {
 		r.claims.QueueWatermark(b, r.cfg.Consumer, func(before time.Time) { c.purgedBefore = before })
 	}
+}
+
+// queueLineCheck is one more such check. A batch makes it for all its messages at once.
+func (r *Runner) queueLineCheck(b *pgx.Batch, j *Job, c *checks) {
+	if j.FollowsLine {
+		r.rows.QueueBehindLine(b, stored.KeyHash(j.Message.Key), j.seq(), &c.line)
+	}
+}
+
+func (j *Job) seq() int64 {
+	if j.Row == nil {
+		return stored.Last
+	}
+	return j.Row.Seq
 }
 
 func (c *checks) result(j *Job) result.Result {
@@ -134,6 +155,8 @@ func (c *checks) result(j *Job) result.Result {
 			result.ErrTooOld, j.SentAt.UTC().Format(time.RFC3339), c.purgedBefore.UTC().Format(time.RFC3339))}
 	case c.behind:
 		return result.Result{Kind: result.Behind}
+	case c.line.Valid:
+		return result.Result{Kind: result.BehindLine, Line: c.line.String}
 	}
 	return result.Result{}
 }
@@ -225,6 +248,7 @@ func (r *Runner) read(ctx context.Context, j *Job, c *checks) (seen dedup.Seen, 
 	}
 	if c != nil {
 		r.queueChecks(b, j, c)
+		r.queueLineCheck(b, j, c)
 	}
 	res = engineFailed(ctx, "read the message's record", r.send(ctx, r.cfg.Pool, b))
 	return seen, res

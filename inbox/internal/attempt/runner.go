@@ -140,6 +140,9 @@ type Job struct {
 	// Ordered reports that the message keeps its place in its key, also after a failure.
 	Ordered bool
 
+	// FollowsLine reports that an unordered message waits for those of its key that are in a line.
+	FollowsLine bool
+
 	// SentAt is the message's broker time. If it is set, it must not be before the last purge.
 	SentAt time.Time
 

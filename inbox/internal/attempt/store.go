@@ -25,9 +25,12 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	}
 	if j.Row != nil {
 		ctx = context.WithoutCancel(ctx)
+		if place := j.Plan.Place; place != nil {
+			return either(engineFailed(ctx, "put message into a line", r.rows.Join(ctx, r.cfg.Pool, j.Row, place, r.delay(j))), storedAndReady())
+		}
 		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, j.Row, r.delay(j))), storedAndReady())
 	}
-	atOnce := !j.Ordered && !j.HasAliases() // one statement claims and stores, and reads the record itself
+	atOnce := !j.Ordered && !j.HasAliases() && j.Plan.Place == nil // one statement claims and stores, and reads the record itself
 	if j.ReadFirst && !atOnce {
 		seen, res := r.read(ctx, j, nil)
 		if res.Kind != 0 || j.settledBy(seen) {

@@ -42,7 +42,8 @@ func setup(gates []*breaker.Breaker, workers int) *testBundle {
 	w := &testBundle{schedule: schedule.New(workers), down: map[*breaker.Breaker]bool{}}
 	w.Monitor = availability.New(availability.Config{
 		Schedule: w.schedule, Gates: gates, Probe: w.probe, Report: w.report,
-		Delay: 50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
+		HasLine: func(*breaker.Breaker) bool { return false },
+		Delay:   50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
 	})
 	w.needs = func(string) []*breaker.Breaker { return gates }
 	w.source, w.intake = w.newSource(nil)

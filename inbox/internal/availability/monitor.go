@@ -29,6 +29,9 @@ type Config struct {
 	// Probe tests the database.
 	Probe func(context.Context) error
 
+	// HasLine reports whether stored messages wait for a breaker. They make its trials themselves.
+	HasLine func(*breaker.Breaker) bool
+
 	// Report is called when an outage begins, and its result when the wait ends.
 	Report func(context.Context, Outage) (ended func(recovered bool))
 
@@ -131,6 +134,16 @@ func (m *Monitor) WaitFor(e *schedule.Entry, b *breaker.Breaker, cause error, pr
 		return
 	}
 	m.cfg.Schedule.WaitAt(e, m.begin(b, cause).hold)
+}
+
+// Notice reports the outage of b, if it has one, for a message that waits in its line.
+// The caller must belong to a source.
+func (m *Monitor) Notice(b *breaker.Breaker) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if b.State() != breaker.Closed {
+		m.begin(b, nil)
+	}
 }
 
 // Unavailable begins an outage of the database. Cause is the error of a probe that began at probed.

@@ -88,7 +88,11 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 		}
 		trial := m.nextTrial(ctx, o, changed)
 		if trial == nil && !o.AffectsAll {
-			break
+			if !m.cfg.HasLine(o.Breaker) {
+				break
+			}
+			sleep(ctx, m.cfg.RetrialDelay, changed)
+			continue
 		}
 		select {
 		case <-ctx.Done():

@@ -241,18 +241,25 @@ func (d *decider) waitForOther(cause error) Action {
 // that the message causes itself.
 func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++
+	var asked time.Duration
+	if refused, ok := errors.AsType[*breaker.OpenError](cause); ok {
+		asked = refused.RetryIn
+	}
+	isLong := asked > d.c.QuickMaxDelay || d.outages > d.c.QuickAttempts
 	switch open := d.s.Breakers[b].Open; {
 	case d.s.Caller != Source && (open || d.outages > d.c.QuickAttempts):
 		return Action{Kind: GiveBack, Breaker: b, Err: cause}
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
+	case open && d.mayJoin(b):
+		return d.join(b, max(asked, d.s.Breakers[b].RetryIn, d.c.QuickDelay), 0, cause)
 	case open:
-		return Action{Kind: WaitFor, Breaker: b, Err: cause}
+		return d.inMemory(b, Action{Kind: WaitFor, Err: cause})
 	}
 	// The breaker's retry budget is spent, or it closed a moment ago.
-	delay := d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages)
-	if refused, ok := errors.AsType[*breaker.OpenError](cause); ok {
-		delay = max(delay, min(refused.RetryIn, d.c.OutageMaxDelay))
+	delay := max(d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages), min(asked, d.c.OutageMaxDelay))
+	if isLong && d.mayJoin(b) {
+		return d.join(b, delay, 0, cause)
 	}
 	return Action{Kind: RetryHere, After: delay, Err: cause}
 }
@@ -265,20 +272,22 @@ func (d *decider) rateLimited(cause error) Action {
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
 	if ratelimit.IsRefusal(cause) {
+		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay)) // in a line, this sum does the doubling
 		d.Stalls.limitWait += delay
 		if d.Stalls.limitWait > maxLimitWait {
 			return d.fail(fmt.Errorf("the rate limit asks for more than %s of waits: %w", maxLimitWait, cause))
 		}
 	}
-	switch {
+	switch b := breaker.Of(cause); {
+	case d.mayJoin(b) && ratelimit.IsRefusal(cause): // the limit may concern only this message
+		return d.join(b, 0, delay, cause)
+	case d.mayJoin(b):
+		return d.join(b, asked, 0, cause)
 	case d.s.Caller == Source:
 		// The provider has seen the key of a refused call. That key could expire behind a backlog.
-		return Action{Kind: WaitForLimit, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0}
+		return d.inMemory(b, Action{Kind: WaitForLimit, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0})
 	case delay > d.c.QuickMaxDelay, d.limits >= d.c.QuickAttempts: // a caller waits no longer than for quick attempts
-		if d.Failures.Attempts == 0 {
-			cause = nil // with an error in its row, operators would be told that the message keeps failing
-		}
-		return d.store(delay, cause)
+		return d.storeWaiting(delay, cause)
 	}
 	return Action{Kind: RetryHere, After: delay, Err: cause}
 }
@@ -295,7 +304,11 @@ func (d *decider) full(cause error) Action {
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
 	}
-	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, roomDelay, d.fulls), Err: cause}
+	wait := Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, roomDelay, d.fulls), Err: cause}
+	if d.Plan.Place != nil {
+		return d.withoutRoom(wait)
+	}
+	return wait
 }
 
 // tooOld stops after many in a row: the group was reset, or the producer's clock is wrong.

@@ -17,6 +17,7 @@ import (
 func Decide(h History, r result.Result, s Situation, c *Config) (Action, History) {
 	d := decider{History: h, r: r, s: s, c: c, rerunsBefore: h.reruns, knownClaim: r.Claim == h.Plan.Claim}
 	d.reruns, d.Plan.FollowUp, d.Plan.Claim = 0, 0, cmp.Or(r.Claim, h.Plan.Claim)
+	d.Stalls.limitWait = max(h.Stalls.limitWait, s.RefusedFor)
 	refunded := d.refund()
 	a := d.decide()
 	if a.Kind == Probe || a.Kind == FindHolder {
@@ -78,6 +79,8 @@ func (d *decider) decide() Action {
 			return d.followUp(result.PutBehind)
 		}
 		return d.store(0, nil)
+	case result.BehindLine:
+		return d.behindLine()
 	case result.TooOld:
 		return d.tooOld(err)
 	case result.Gone:
@@ -149,7 +152,7 @@ func (d *decider) gone() Action {
 }
 
 func (d *decider) deadLetter(reason dlq.Reason, cause error) Action {
-	d.Plan.Work, d.Plan.Reason, d.Plan.Err = result.DeadLetter, reason, cause
+	d.Plan.Work, d.Plan.Reason, d.Plan.Err, d.Plan.Place = result.DeadLetter, reason, cause, nil
 	d.inDoubt, d.letter = false, nil // the next claim resolves the doubt about an earlier COMMIT
 	return Action{Kind: Write, Err: cause}
 }

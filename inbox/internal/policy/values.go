@@ -54,6 +54,7 @@ const (
 	HandlerCommitted
 	Unrecordable // No outcome can be written.
 	CommonFault  // Many messages stall.
+	HeldInMemory // The message would wait in a line with another setting.
 )
 
 // Action is the next step for a message.
@@ -145,6 +146,11 @@ const (
 type Breaker struct {
 	Open     bool // Open is also true while the breaker is half open.
 	ClosedAt time.Time
+	RetryIn  time.Duration
+
+	// HasLine reports that the breaker is no gate. Line is the name of its line.
+	HasLine bool
+	Line    string
 }
 
 // Situation is everything outside the history that [Decide] depends on.
@@ -165,6 +171,10 @@ type Situation struct {
 	StoredFor time.Duration
 
 	Replay bool
+	Lines  LineAccess
+
+	// RefusedFor is [result.Place.RefusedFor] of the row, which other processes may have written.
+	RefusedFor time.Duration
 
 	// InCallersTx reports that all attempts run in one transaction, so the message must not wait.
 	InCallersTx bool

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
@@ -22,6 +23,7 @@ const (
 	Alias                      // The record is another message's alias. Err is set if the message may be a copy.
 	Distinct                   // The message has no usable id, and is not known to be a copy of the one with its surrogate id.
 	Behind                     // An earlier message of the key is in the inbox.
+	BehindLine                 // An earlier message of the key waits in Line.
 	TooOld                     // The message's record may be purged.
 	Gone                       // The message's row belongs to another process, or an operator decided on it.
 	Full                       // The inbox has no room.
@@ -52,6 +54,9 @@ type Result struct {
 	Abandoned bool // The handler has not returned.
 	ConnLost  bool // The handler's connection is closed.
 	Readied   bool // A row of the inbox became ready, or will after the plan's delay.
+
+	// Line is set with BehindLine.
+	Line string
 
 	// Claim is set if the handler has committed the claim, or if that could not be ruled out.
 	Claim *Claim
@@ -112,6 +117,9 @@ type Plan struct {
 	// Delay is the time until the next attempt of a stored message.
 	Delay time.Duration
 
+	// Place, if set, stores the message in a line.
+	Place *Place
+
 	// Reason is the reason of the dead letter.
 	Reason dlq.Reason
 
@@ -126,6 +134,23 @@ type Plan struct {
 
 	// ClaimCommitted reports that the handler did. The dead letter then takes that claim over.
 	ClaimCommitted bool
+}
+
+// Place describes a message in a line: the stored messages that wait for one breaker.
+type Place struct {
+	Line string
+
+	// Breaker has held the message, and lets no request through for Hold. It is nil if the
+	// message is in the line only to keep the order of its key.
+	Breaker *breaker.Breaker
+	Hold    time.Duration
+
+	// Tried reports that the attempt has reached the provider. NeedsRepeat reports that the time
+	// for a repeat is limited. With either, the message passes the line's backlog.
+	Tried, NeedsRepeat bool
+
+	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
+	RefusedFor time.Duration
 }
 
 // Failures counts the failed attempts of a message.

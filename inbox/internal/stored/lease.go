@@ -40,6 +40,13 @@ type Row struct {
 	// Abandoned reports that the last lease expired, so its process may have crashed.
 	Abandoned bool
 
+	// Line is set if the row is in a line. InTurn reports that a turn of that line took it.
+	Line   pgtype.Text
+	InTurn bool
+
+	// RefusedFor is the sum of the waits that a rate limit has asked of it there.
+	RefusedFor time.Duration
+
 	// Server granted the lease.
 	Server durable.Server
 
@@ -101,13 +108,14 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 		id           pgtype.UUID
 		letter       pgtype.Int8
 		failing, age pgtype.Interval
+		refused      pgtype.Interval
 		tallies      pgtype.Text
 	)
-	own := []any{&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.replay), &r.Attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &r.Abandoned, &tallies}
+	own := []any{&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.replay), &r.Attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &r.Abandoned, &tallies, &r.Line, pgscan.Interval(&refused)}
 	err := row.Scan(append(own, r.Content.Targets()...)...)
 	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(failing), 0), duration(age)
 	r.Attempts = min(max(r.Attempts, 0), 1<<30) // an operator may have written any number
-	r.Tallies = tallies.String
+	r.Tallies, r.RefusedFor = tallies.String, duration(refused)
 	return r, err
 }
 

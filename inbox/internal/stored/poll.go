@@ -64,7 +64,7 @@ func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duratio
 	return due, nil
 }
 
-// IsIdle reports whether no row and no timer is due within ahead, and no row waits behind its key.
+// IsIdle reports whether no row and no timer is due within ahead, and no row waits behind its key or in a line.
 // It asks with one small read, the idle check, which costs a fraction of the polls that it replaces.
 //
 // An idle check reads from the start, and moves no cursor. So IsIdle returns false without one while

@@ -1,0 +1,79 @@
+package policy
+
+import (
+	"errors"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
+
+// LineAccess says whether a held message may wait in the inbox, in the line of its breaker.
+type LineAccess int8
+
+// The kinds of access.
+const (
+	NoLines      LineAccess = iota // The message waits in memory.
+	NeedsSetting                   // It does so too, because an older process could overtake it in a line.
+	MayJoin
+)
+
+func (d *decider) mayJoin(b *breaker.Breaker) bool {
+	return d.s.Lines == MayJoin && d.s.Breakers[b].HasLine && d.handling()
+}
+
+// join stores the message in the line of b. The whole line waits for hold, and this message for delay.
+func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause error) Action {
+	_, keyExpires := ratelimit.ExpiresIn(cause)
+	d.Plan.Place = &result.Place{
+		Line: d.s.Breakers[b].Line, Breaker: b, Hold: hold,
+		Tried:       !errors.Is(cause, breaker.ErrOpen),
+		NeedsRepeat: keyExpires || d.Stalls.limitWait > 0,
+		RefusedFor:  d.Stalls.limitWait,
+	}
+	return d.storeWaiting(delay, cause)
+}
+
+// storeWaiting stores a message that has not failed this time.
+func (d *decider) storeWaiting(delay time.Duration, cause error) Action {
+	if d.Failures.Attempts == 0 {
+		cause = nil // with an error in its row, operators would be told that the message keeps failing
+	}
+	return d.store(delay, cause)
+}
+
+// inMemory completes the action of a message that waits for b outside a line.
+func (d *decider) inMemory(b *breaker.Breaker, a Action) Action {
+	if d.s.Lines == NeedsSetting && d.s.Breakers[b].HasLine {
+		d.note = HeldInMemory
+	}
+	a.Breaker = b
+	return a
+}
+
+// behindLine decides about an unordered message whose key has an earlier one in a line.
+// It waits whatever the setting says, so that a rolling deploy may change that setting.
+func (d *decider) behindLine() Action {
+	switch {
+	case d.s.Stored, d.s.Lines == MayJoin:
+		d.Plan.Place = &result.Place{Line: d.r.Line, RefusedFor: d.Stalls.limitWait}
+		return d.store(0, nil)
+	case d.s.Draining:
+		return Action{Kind: GiveBack, Err: result.ErrDraining}
+	case d.s.Lines == NeedsSetting:
+		d.note = HeldInMemory
+	}
+	d.waits++
+	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits)}
+}
+
+// withoutRoom lets a message wait in memory instead of its line. It then runs again, because its
+// provider may recover long before the inbox has room.
+func (d *decider) withoutRoom(wait Action) Action {
+	if place := d.Plan.Place; place.Breaker != nil {
+		wait.Kind, wait.After, wait.Prefer = WaitForLimit, max(wait.After, place.Hold, d.Plan.Delay), place.NeedsRepeat
+	}
+	d.Plan.Work, d.Plan.Place, d.Plan.Delay, d.Plan.Err = result.Handle, nil, 0, nil
+	return wait
+}

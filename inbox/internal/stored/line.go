@@ -1,0 +1,116 @@
+package stored
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/lines"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+const (
+	// turnTimeout is the time after which a row in a line becomes ready without a turn.
+	// So a program that knows no lines handles it in the end.
+	turnTimeout = time.Hour
+
+	// linesPerStep bounds a call of [Table.Lines], because the worker's poll waits for it.
+	linesPerStep = 1000
+)
+
+// Join ends the lease of a row and puts it into a line.
+func (t *Table) Join(ctx context.Context, db DB, r *Row, p *result.Place, d Delay) error {
+	_, err := t.exec(ctx, db, t.sql("line_join"), joinArgs(r.ID, r.Owner, p, d)...)
+	return err
+}
+
+// QueueJoin queues [Table.Join] for a row that the same transaction inserts.
+func (t *Table) QueueJoin(b *pgx.Batch, r *NewRow, p *result.Place) {
+	b.Queue(t.sql("line_join"), append([]any{t.consumer}, joinArgs(r.Claim.MessageID, pgtype.UUID{}, p, r.Delay)...)...)
+}
+
+func joinArgs(id dedup.ID, owner pgtype.UUID, p *result.Place, d Delay) []any {
+	var timeout time.Duration
+	if p.Breaker != nil {
+		timeout = turnTimeout
+	}
+	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Line, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor)}
+}
+
+// QueueBehindLine queues the search for a row of the key before seq that is in a line. It sets that line.
+func (t *Table) QueueBehindLine(b *pgx.Batch, key pgtype.Int8, seq int64, line *pgtype.Text) {
+	b.Queue(t.sql("line_behind"), t.consumer, key, seq).Query(func(rows pgx.Rows) error {
+		if rows.Next() {
+			return rows.Scan(line)
+		}
+		return rows.Err()
+	})
+}
+
+// QueueAnyInLine queues the check whether one of the keys has a row in a line.
+func (t *Table) QueueAnyInLine(b *pgx.Batch, keys []int64, found *bool) {
+	hit(b.Queue(t.sql("line_any"), t.consumer, keys), found)
+}
+
+// Lines returns some names of lines, beginning at from. The next call begins at next.
+func (t *Table) Lines(ctx context.Context, db DB, from string) (names []string, next string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	b := &pgx.Batch{}
+	b.Queue(t.sql("line_begin"))
+	b.Queue(t.sql("line_names"), t.consumer, from, linesPerStep).QueryRow(func(row pgx.Row) error { return row.Scan(&names) })
+	err = db.SendBatch(ctx, b).Close()
+	if len(names) == linesPerStep {
+		next = names[len(names)-1]
+	}
+	return names, next, err
+}
+
+// TakeTurns readies the next row of each key, leases the rows of the turns, and sets their Found.
+// It takes one round trip. As in [Table.Take], a lost commit is harmless.
+func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, turns []lines.Turn, keys []int64, maxBytes int) (taken []*Row, err error) {
+	// If it were cancelled, rows could stay leased and later count as abandoned.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
+	defer cancel()
+	began := time.Now()
+	b := &pgx.Batch{}
+	b.Queue("begin isolation level read committed")
+	b.Queue(t.sql("line_begin"))
+	for _, key := range keys {
+		b.Queue(t.sql("line_next"), t.consumer, key)
+	}
+	for i := range turns {
+		turn := &turns[i]
+		args := []any{t.consumer, turn.Line, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), int64(turn.MaxRepeats - turn.Running), turn.Trial, turn.FromEnd}
+		b.Queue(t.sql("line_take"), args...).Query(func(rows pgx.Rows) error {
+			own, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
+			taken, turn.Found.Taken = append(taken, own...), len(own)
+			return err
+		})
+		t.queueLineState(b, turn)
+	}
+	var server durable.Server
+	t.QueueServer(b, &server)
+	b.Queue("commit")
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return nil, err
+	}
+	for _, row := range taken {
+		row.Server, row.Terms, row.TakenAt, row.InTurn = server, terms, began, true
+	}
+	return taken, nil
+}
+
+func (t *Table) queueLineState(b *pgx.Batch, turn *lines.Turn) {
+	b.Queue(t.sql("line_state"), t.consumer, turn.Line, int64(turn.MaxRepeats)).QueryRow(func(row pgx.Row) error {
+		var next pgtype.Interval
+		err := row.Scan(&turn.Found.Exists, &turn.Found.Repeats, pgscan.Interval(&next))
+		turn.Found.Next = duration(next)
+		return err
+	})
+}

@@ -1,0 +1,34 @@
+-- Puts a message into line $8, behind any earlier one of its key that is in a line.
+-- If it was tried ($10), it gets no turn for $4. After a further $9 it is ready without a turn.
+-- $3 is NULL for a row that this transaction has inserted. If that is behind its key, it stays so.
+-- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
+-- Locks: the row. Index: inbox_messages_pkey, inbox_messages_line_key_idx.
+UPDATE semel.inbox_messages AS i
+SET ready_at = CASE
+        WHEN (
+            SELECT b.seq
+            FROM semel.inbox_messages AS b
+            WHERE b.consumer_id = $1
+                AND b.key_hash = i.key_hash
+                AND b.seq < i.seq
+                AND b.waits_for IS NOT NULL
+                AND b.parked_at IS NULL
+            ORDER BY b.seq
+            LIMIT 1
+        ) IS NOT NULL THEN NULL
+        WHEN pg_current_xact_id() IS NOT NULL THEN clock_timestamp() + $4::interval + $9::interval
+    END,
+    lease_owner = NULL,
+    attempts = $5,
+    first_failed_at = clock_timestamp() - $6::interval,
+    last_failed_at = CASE WHEN $5 > i.attempts THEN clock_timestamp() ELSE i.last_failed_at END,
+    errors = CASE WHEN $5 > 0 AND $5 = i.attempts THEN i.errors ELSE $7::text[] END,
+    waits_for = $8::text,
+    waits_since = coalesce(i.waits_since, clock_timestamp()),
+    waits_until = CASE WHEN $10::boolean OR $11::boolean AND i.waits_until IS NULL THEN clock_timestamp() + $4 ELSE i.waits_until END,
+    needs_repeat = $11 OR i.needs_repeat IS TRUE,
+    refused_for = $12::interval
+WHERE i.consumer_id = $1
+    AND i.message_id = $2
+    AND i.lease_owner IS NOT DISTINCT FROM $3::uuid
+    AND (i.ready_at IS NOT NULL) IS TRUE
