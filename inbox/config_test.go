@@ -146,6 +146,7 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		{name: "ReadOnly", consumer: "c", handler: nothing, cfg: inbox.Config{TxOptions: pgx.TxOptions{AccessMode: pgx.ReadOnly}}, want: "read-only"},
 		{name: "CommitQuery", consumer: "c", handler: nothing, cfg: inbox.Config{TxOptions: pgx.TxOptions{CommitQuery: "commit and chain"}}, want: "CommitQuery"},
 		{name: "UnknownPolicy", consumer: "c", handler: nothing, cfg: inbox.Config{BadID: 7}, want: "BadID is 7"},
+		{name: "UnknownHeld", consumer: "c", handler: nothing, cfg: inbox.Config{Held: 3}, want: "Held is 3"},
 		{name: "UnknownMismatch", consumer: "c", handler: nothing, cfg: inbox.Config{Mismatch: -1}, want: "Mismatch is -1"},
 		{name: "ShortRetention", consumer: "c", handler: nothing, cfg: inbox.Config{Retention: 23 * time.Hour}, want: "Retention is 23h0m0s; it must be at least 24h0m0s, or KeepForever"},
 		{

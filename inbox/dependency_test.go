@@ -45,7 +45,7 @@ func TestDependency_Unavailable(t *testing.T) {
 			p.GoesDown()
 			needs := func(msg *handler.Message) bool { return msg.ID[len(msg.ID)-1] == '0' }
 			log := &testkit.Log{}
-			cfg := inbox.Config{Workers: 4, Logger: slog.New(slog.NewTextHandler(log, nil))}
+			cfg := inbox.Config{Held: inbox.HeldInMemory, Workers: 4, Logger: slog.New(slog.NewTextHandler(log, nil))}
 			h := effect
 			if where == "Handler" {
 				h = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -151,7 +151,7 @@ func TestDependency_Revoked(t *testing.T) {
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
 	p.GoesDown()
-	in := b.Inbox(t, p.Handle, inbox.Config{})
+	in := b.Inbox(t, p.Handle, inbox.Config{Held: inbox.HeldInMemory})
 	src := newScripted()
 	r := start(t, in, src)
 	revoked := make(chan struct{})
@@ -182,7 +182,7 @@ func TestDependency_Suspect(t *testing.T) {
 		close(second)
 		<-release
 		return effect(ctx, tx, msg)
-	}, inbox.Config{})
+	}, inbox.Config{Held: inbox.HeldInMemory})
 	src := newScripted()
 	r := start(t, in, src)
 	deliver := func(id string) {
@@ -220,7 +220,7 @@ func TestDependency_LeaseIsKept(t *testing.T) {
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second})
 	p.GoesDown()
-	cfg := inbox.Config{Lease: 300 * time.Millisecond}
+	cfg := inbox.Config{Held: inbox.HeldInMemory, Lease: 300 * time.Millisecond}
 	in := b.Inbox(t, p.Handle, cfg)
 	_, err := in.Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
@@ -279,6 +279,7 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 				publish(t, queue, 0, 20)
 				stop := runs(t, in, memory.NewSource(queue))
 				require.NoError(t, queue.Wait(t.Context()))
+				require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 				close(release)
 				require.Eventually(t, func() bool { return in.Stats().Stuck == 0 }, deadline, tick)
 				stop()
@@ -314,7 +315,7 @@ func TestDependency_FailuresThatOpenedIt(t *testing.T) {
 			b := setup(t)
 			p := inboxkit.NewProvider(breaker.Config{Failures: tt.failures})
 			cfg := tt.cfg
-			cfg.Workers = 4
+			cfg.Workers, cfg.Held = 4, inbox.HeldInMemory
 			if tt.gate {
 				cfg.Gates = p.Gated().Gates
 			}
@@ -397,7 +398,7 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp()`)
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 }, deadline, tick)
 	require.EqualValues(t, 1, in.Stats().FailedAttempts)
-	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE first_failed_at IS NOT NULL AND lease_owner IS NOT NULL`))
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE first_failed_at IS NOT NULL`))
 
 	p.Down.Store(false)
 	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
@@ -429,6 +430,7 @@ func TestDependency_UnrelatedFinalError(t *testing.T) {
 		publish(t, queue, 1, 1)
 		stop := runs(t, in, memory.NewSource(queue))
 		require.NoError(t, queue.Wait(t.Context()))
+		require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 		stop()
 		require.EqualValues(t, 3, attempts.Load(), "the handler ran once more")
 		letter := b.Letters(t)[0]
@@ -459,6 +461,7 @@ func TestDependency_PoisonAmongOthers(t *testing.T) {
 		publish(t, queue, sent, 10)
 		require.NoError(t, queue.Wait(t.Context()))
 	}
+	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
 	stop()
 	letter := b.Letters(t)[0]
 	require.Equal(t, dlq.Exhausted, letter.Reason)
@@ -495,7 +498,7 @@ func TestDependency_RetryAfter(t *testing.T) {
 			return handler.Unavailable(handler.RetryAfter(time.Hour, err))
 		}
 		return nil
-	}, inbox.Config{Workers: 1, QuickDelay: time.Millisecond, QuickMaxDelay: 5 * time.Millisecond})
+	}, inbox.Config{Held: inbox.HeldInMemory, Workers: 1, QuickDelay: time.Millisecond, QuickMaxDelay: 5 * time.Millisecond})
 	queue := memory.NewQueue("payments")
 	publish(t, queue, 0, 2)
 	stop := runs(t, in, memory.NewSource(queue))

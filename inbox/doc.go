@@ -42,7 +42,8 @@
 // Make outbound calls through a [breaker.Breaker]. While it is open or rejects calls,
 // the affected messages wait and spend no attempt. They take turns to test the
 // dependency. When the breaker opens, the attempts that failed on it since it last
-// closed are refunded. If it is in [Config.Gates], all intake pauses.
+// closed are refunded. If it is in [Config.Gates], all intake pauses. Otherwise
+// [Config.Held] says where the messages wait.
 //
 // A message that fails while others succeed spends its attempts. But suppose that a provider
 // answers one message with 500 every time. In light traffic, those failures alone can open the

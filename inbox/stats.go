@@ -14,7 +14,7 @@ type Stats struct {
 	Duplicates int64
 	Mismatches int64
 	Dead       int64
-	Stored     int64 // into the inbox: for a later attempt, behind their key, or by Store
+	Stored     int64 // into the inbox: for a later attempt, behind their key, in a line, or by Store
 
 	FailedAttempts int64 // including those followed by a success, excluding refunded ones
 	Reruns         int64 // runs repeated after a serialization failure or a deadlock

@@ -94,6 +94,26 @@ func TestTrips(t *testing.T) {
 	}
 }
 
+// The check for a line shares the claim's round trip, so a source's keyed message needs no further one.
+func TestTrips_KeyedDelivery(t *testing.T) {
+	t.Parallel()
+
+	b, src := setup(t), newScripted()
+	pool, trips := b.countingPool(t)
+	r := start(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{}), src)
+	fewest := int64(100) // the worker's polls add to some of the counts
+	for _, msg := range distinctKeys(10) {
+		trips.Store(0)
+		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, nil)))
+		require.Eventually(t, func() bool { return src.Answer(msg.ID) == "settled" }, deadline, tick)
+		fewest = min(fewest, trips.Load())
+	}
+	r.Stop()
+	require.NoError(t, r.Wait(t))
+
+	require.EqualValues(t, 3, fewest)
+}
+
 // The age check shares the claim's round trip. ROLLBACK and the dead letter
 // follow.
 func TestTrips_TooOld(t *testing.T) {

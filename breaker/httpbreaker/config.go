@@ -40,7 +40,8 @@ type Config struct {
 	RateLimit func(resp *http.Response) (wait time.Duration, limited bool)
 
 	// Name selects the breaker of a request. Defaults to the lower-case host of
-	// its URL, with the port unless that is the scheme's default.
+	// its URL, with the port unless that is the scheme's default. The inbox stores
+	// the name with each message that waits for it, so it must hold no secret.
 	Name func(req *http.Request) string
 
 	// MaxBreakers limits the number of breakers. At the limit, a closed breaker is evicted,

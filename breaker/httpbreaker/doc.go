@@ -67,14 +67,13 @@
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
 // attempts. After each wait in the inbox, the 5 minutes begin again.
 //
-// A waiting message of a broker or the inbox stays in the process, and holds up its key. A shutdown
-// returns it at once. A message of Process or a webhook waits up to twice, for at most the
+// A waiting message of a broker or the inbox holds up its key. The consumer's Config.Held says
+// where it waits. A message of Process or a webhook waits up to twice, for at most the
 // consumer's QuickMaxDelay. For a longer wait it is stored, so under PerKey later messages can
 // overtake it. A held request occupies its worker while it sleeps.
 //
 // The log warns once a minute, and the metric semel_breaker_rate_limited_calls_total counts the
-// refusals. The command semel check sees only the backlog, and may advise more workers. They do not
-// help against a rate limit.
+// refusals. More workers do not help against a rate limit.
 //
 // # Resending and redirects
 //

@@ -53,6 +53,9 @@ type line struct {
 	// emptyUntil is the time until which a turn would find no message. Each change resets it.
 	emptyUntil time.Time
 
+	// refused reports that a message has joined without a hold since the last turn.
+	refused bool
+
 	lastTurn      time.Time
 	taken, trials int
 	crowded       bool
@@ -81,7 +84,7 @@ type Turn struct {
 	// Running counts the messages of earlier turns, which may come to need a repeat.
 	Running int
 
-	// Trial lets an untried message go first, because the tried ones may be the cause of the outage.
+	// Trial lets untried messages go first, because the tried ones may cause the outage or the refusals.
 	// FromEnd chooses the newest, because such messages often arrive together.
 	Trial, FromEnd bool
 
@@ -113,7 +116,7 @@ func (ls *Lines) Join(name string, b *breaker.Breaker, hold time.Duration) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l := ls.named(name)
-	l.emptyUntil = time.Time{}
+	l.emptyUntil, l.refused = time.Time{}, hold <= 0
 	if b.State() != breaker.Closed {
 		l.open = b
 	}
@@ -154,6 +157,7 @@ func (ls *Lines) Begin(room int) (turns []Turn, keys []int64) {
 	due = due[:min(len(due), room)]
 	for _, l := range due {
 		turn := Turn{Line: l.name, Limit: min(ls.roomOf(l), room/len(due)), MaxRepeats: ls.maxRepeats, Running: l.taken}
+		turn.Trial, l.refused = l.refused && l.heldUntil.IsZero(), false
 		if l.open != nil {
 			l.trials++
 			turn.Trial, turn.FromEnd = true, l.trials%2 == 0

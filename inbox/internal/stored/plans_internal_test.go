@@ -32,6 +32,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		SELECT n % 2, lpad(to_hex(n), 32, '0')::uuid, CASE WHEN n % 10 < 5 THEN n / 100 END, n,
 			CASE WHEN n % 10 >= 5 OR n % 100 = 0 THEN clock_timestamp() + make_interval(secs => n - 100) END, '\x00'
 		FROM generate_series(1, ` + strconv.Itoa(waiting) + `) AS n`,
+		`UPDATE inbox_messages SET waits_for = place % 7, waits_until = CASE WHEN place % 999 = 0 THEN now() END WHERE place % 3 = 0`,
 		`ANALYZE inbox_messages`,
 	} {
 		_, err := db.Pool.Exec(t.Context(), statement)
@@ -42,6 +43,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 	const (
 		byTime, byKey, byID = "inbox_messages_consumer_id_ready_at_idx", "inbox_messages_consumer_id_key_hash_seq_idx", "inbox_messages_pkey"
 		behind              = "inbox_messages_behind_idx"
+		line, lineKey       = "inbox_messages_line_idx", "inbox_messages_line_key_idx"
 
 		id, owner = `'00000000-0000-0000-0000-000000000064'`, `'00000000-0000-7000-8000-000000000001'`
 	)
@@ -53,6 +55,13 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"NextDue", q.sql("next_due"), `0, '-infinity', NULL`, []string{byTime}},
 		{"IdleCheck", q.sql("idle_check"), `0, '1 s'`, []string{byTime, behind}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
+		{"LineBehind", q.sql("line_behind"), `0, 1, 9223372036854775807`, []string{lineKey}},
+		{"LineAny", q.sql("line_any"), `0, '{1,2}'`, []string{lineKey}},
+		{"LineJoin", q.sql("line_join"), `0, ` + id + `, NULL, '1 s', 0, NULL, NULL, '1', '1 h', true, true, '1 s'`, []string{lineKey, byID}},
+		{"LineNext", q.sql("line_next"), `0, 1`, []string{lineKey, "Tid Scan"}},
+		{"LineNames", q.sql("line_names"), `0, '', 1000`, []string{line}},
+		{"LineState", q.sql("line_state"), `0, '1', 16`, []string{line}},
+		{"LineTake", q.sql("line_take"), `0, '1', ` + owner + `, '1 s', '1 s', 8, 1000, 16, false, false`, []string{line, "Tid Scan"}},
 		{"GoOn", q.sql("ready_next"), `0, 1`, []string{byKey, byID}},
 		{"PutBehind", q.sql("put_behind"), `0, ` + id + `, ` + owner, []string{byKey, byID}},
 		{"ResumeStuck", q.sql("resume_stuck"), `0, 0, 1000`, []string{behind, byKey, "Tid Scan"}},

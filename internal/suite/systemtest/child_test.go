@@ -7,11 +7,13 @@ import (
 	"log/slog"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/child"
@@ -30,6 +32,10 @@ type order struct {
 
 	// UsesConfigID sets Config.ID to crashingID.
 	UsesConfigID bool
+
+	// Bank, if set, is the URL that a [payer] calls. Its held messages wait in the inbox.
+	Bank     string
+	Ordering inbox.Ordering
 }
 
 // childMain consumes until ctx ends, as an ordinary program would.
@@ -53,7 +59,15 @@ func childMain(ctx context.Context) error {
 	if o.UsesConfigID {
 		cfg.ID = crashingID
 	}
-	in, err := inbox.New(pool, consumer, crashing(childHandler()), cfg)
+	h := crashing(childHandler())
+	if o.Bank != "" {
+		cfg.Ordering, cfg.Held = o.Ordering, inbox.HeldInInbox
+		h, err = payer(pool, o.Schema, o.Bank, calls.Options{Timeout: 3 * time.Second})
+		if err != nil {
+			return err
+		}
+	}
+	in, err := inbox.New(pool, consumer, h, cfg)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 -- Puts a message into line $8, behind any earlier one of its key that is in a line.
 -- If it was tried ($10), it gets no turn for $4. After a further $9 it is ready without a turn.
 -- $3 is NULL for a row that this transaction has inserted. If that is behind its key, it stays so.
+-- A leased row without failures could only lose its place, so its commit does not wait for the disk.
 -- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
 -- Locks: the row. Index: inbox_messages_pkey, inbox_messages_line_key_idx.
 UPDATE semel.inbox_messages AS i
@@ -32,3 +33,4 @@ WHERE i.consumer_id = $1
     AND i.message_id = $2
     AND i.lease_owner IS NOT DISTINCT FROM $3::uuid
     AND (i.ready_at IS NOT NULL) IS TRUE
+    AND (SELECT CASE WHEN $3 IS NULL OR $5 > 0 THEN '' ELSE set_config('synchronous_commit', 'off', true) END) IS NOT NULL

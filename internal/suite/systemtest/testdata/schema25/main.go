@@ -2,6 +2,7 @@
 //
 // Its arguments are the database's URL, the schema, the consumer, the brokers, the group and the
 // topic. Its handlers wait until the standard input ends. An interrupt shuts it down.
+// The variable ORDERING may hold the number of another ordering than Strict.
 package main
 
 import (
@@ -10,6 +11,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,12 +32,16 @@ func main() {
 	defer stop()
 	pool, err := pgxpool.New(ctx, url)
 	check(err)
+	ordering := inbox.Strict
+	if n, err := strconv.Atoi(os.Getenv("ORDERING")); err == nil {
+		ordering = inbox.Ordering(n)
+	}
 	awaitRelease := sync.OnceFunc(func() { _, _ = io.Copy(io.Discard, os.Stdin) })
 	in, err := inbox.New(pool, consumer, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		awaitRelease()
 		_, err := tx.Exec(ctx, `INSERT INTO `+pgx.Identifier{schema, "effects"}.Sanitize()+` (name, key, version) VALUES ($1, $2, 0)`, msg.ID, string(msg.Key))
 		return err
-	}, inbox.Config{Schema: schema, Ordering: inbox.Strict, Workers: 1})
+	}, inbox.Config{Schema: schema, Ordering: ordering, Workers: 1})
 	check(err)
 	check(in.Run(ctx, kafka.NewSource(kafka.SourceConfig{Group: group, Topics: []string{topic}, WindowRecords: 2},
 		kgo.SeedBrokers(strings.Split(brokers, ",")...), kgo.HeartbeatInterval(200*time.Millisecond), kgo.MaxVersions(kversion.V3_9_0()))))

@@ -1,0 +1,82 @@
+package lines_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/lines"
+)
+
+// Held messages arrive all the time, and each reports a further wait. The line still gets its turn.
+func TestLines_ArrivalsPostponeNoTurn(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ls, b := lines.New(4, 16), breaker.New("a", breaker.Config{})
+		for range 10 {
+			ls.Join("a", b, time.Second)
+			turns, _ := ls.Begin(16)
+			require.Empty(t, turns)
+			time.Sleep(100 * time.Millisecond)
+		}
+
+		turns, _ := ls.Begin(16)
+
+		require.Equal(t, []lines.Turn{{Line: "a", Limit: 4, MaxRepeats: 16}}, turns)
+	})
+}
+
+// Many lines are due at once. They take turns, and leave half of the worker's room to other messages.
+func TestLines_ShareTheWorker(t *testing.T) {
+	t.Parallel()
+
+	ls, names := lines.New(4, 4), []string{"a", "b", "c", "d"}
+	ls.Add(names...)
+	var served []string
+	for range 2 {
+		turns, _ := ls.Begin(4)
+		for i := range turns {
+			turns[i].Found = lines.Found{Exists: true, Taken: turns[i].Limit}
+		}
+		ls.End(turns)
+		require.Equal(t, time.Hour, ls.Wait(time.Hour))
+		for _, turn := range turns {
+			served = append(served, turn.Line)
+			ls.Done(turn.Line)
+		}
+	}
+
+	require.ElementsMatch(t, names, served)
+}
+
+// A message joins while a turn finds its line empty. Only the next turn may forget that line.
+func TestLines_JoinDuringATurn(t *testing.T) {
+	t.Parallel()
+
+	ls := lines.New(4, 16)
+	ls.Add("a")
+	turns, _ := ls.Begin(16)
+	ls.Join("a", breaker.New("a", breaker.Config{}), 0)
+	ls.End(turns)
+	require.True(t, ls.Has("a"))
+
+	turns, _ = ls.Begin(16)
+	ls.End(turns)
+	require.True(t, ls.IsEmpty())
+}
+
+// A few messages are always refused, and due again before the last of them has run. They must not take every turn.
+func TestLines_RefusalLetsOthersTry(t *testing.T) {
+	t.Parallel()
+
+	ls := lines.New(1, 16)
+	ls.Join("a", breaker.New("a", breaker.Config{}), 0)
+
+	turns, _ := ls.Begin(16)
+
+	require.True(t, turns[0].Trial)
+}

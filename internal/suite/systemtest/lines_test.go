@@ -1,0 +1,378 @@
+package systemtest_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/memory"
+)
+
+const namesTheSetting = "set Config.Held to HeldInInbox"
+
+var allOrderings = []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox}
+
+// One account's held messages filled the window of their worker or source, and all other accounts stopped.
+// They now wait in the inbox, with all their attempts.
+func TestLines_OtherAccountsRun(t *testing.T) {
+	t.Parallel()
+
+	for trouble, status := range troubles {
+		for _, way := range []string{"Stored", "Timers", onKafka, onRabbitMQ} {
+			t.Run(trouble+"/"+way, func(t *testing.T) {
+				t.Parallel()
+
+				b, p := setupDatabase(t), newBank(t, "held", status)
+				sent := append(payments("held", 20, 0), payments("free", 3, 0)...)
+				cfg := inbox.Config{Workers: 2, WorkAhead: 4, MaxInFlight: 4}
+				switch way {
+				case "Stored":
+					b.storeAndWork(t, b.payer(t, p), cfg, sent...)
+				case "Timers":
+					for _, msg := range sent {
+						require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+							return inbox.NewTimers(b.Schema, consumer).Set(t.Context(), tx, inbox.Timer{ID: msg.ID, At: time.Now(), Type: msg.Type, Payload: msg.Payload})
+						}))
+					}
+					b.storeAndWork(t, b.payer(t, p), cfg)
+				default:
+					b.broker = newBroker(t, way, destination{})
+					send(t, b.broker, sent...)
+					b.start(t, b.payer(t, p), cfg).awaitSettled(t, len(sent))
+				}
+
+				b.awaitEffects(t, 3)
+				b.awaitRows(t, 20, `waits_for = 'held' AND waits_since IS NOT NULL AND attempts = 0 AND errors IS NULL`)
+				if trouble == "Outage" {
+					testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages wait", "held") })
+				}
+				p.recovers()
+				b.awaitEffects(t, len(sent))
+				b.requireOneEffectEach(t, ids(sent))
+				require.False(t, b.log.Has(namesTheSetting))
+			})
+		}
+	}
+}
+
+// The first message of a key is held, and the later ones need another account, which is free.
+// They wait through a restart, and through a rollback of the schema.
+func TestLines_StoredOrder(t *testing.T) {
+	t.Parallel()
+
+	for _, ordering := range allOrderings {
+		for _, between := range []string{"Restart", "Rollback"} {
+			t.Run(ordering.String()+"/"+between, func(t *testing.T) {
+				t.Parallel()
+
+				b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(3, 18)
+				cfg := inbox.Config{Ordering: ordering, Workers: 2, WorkAhead: 4}
+				sent = append(sent, payments("other", 1, 1)...)
+				_, stop := b.storeAndWork(t, b.payer(t, p), cfg, sent...)
+				b.awaitEffects(t, 1)
+				stop()
+				if between == "Rollback" {
+					_, err := schema.Down(t.Context(), b.Pool, b.Schema, 26)
+					require.NoError(t, err)
+					_, err = schema.Up(t.Context(), b.Pool, b.Schema, 0)
+					require.NoError(t, err)
+				}
+
+				p.recovers()
+				b.storeAndWork(t, b.payer(t, p), cfg)
+
+				b.requireAllInOrder(t, sent)
+			})
+		}
+	}
+}
+
+// behindHeld returns n messages. Only the first of each key belongs to the account "held".
+func behindHeld(keys, n int) []*handler.Message {
+	msgs := payments("held", n, keys)
+	for _, msg := range msgs[keys:] {
+		msg.ID = strings.Replace(msg.ID, "held", "free", 1)
+	}
+	return msgs
+}
+
+// During a hold, one process is killed and the next is shut down. Each gets later messages of the held keys.
+func TestLines_OrderThroughKillsAndDeploys(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	eachBroker(t, func(t *testing.T, kind string) {
+		for _, ordering := range allOrderings {
+			t.Run(ordering.String(), func(t *testing.T) {
+				t.Parallel()
+
+				b, p, sent := setup(t, kind, destination{}), newBank(t, "held", http.StatusTooManyRequests), behindHeld(3, 27)
+				o := order{Source: b.broker.sourceSpec(), Bank: p.url, Ordering: ordering}
+				o.Source.Session, o.Source.Exclusive = 3*time.Second, true
+				for i, end := range []func(*child.Process){func(c *child.Process) { c.Kill() }, func(c *child.Process) { c.Finish(t) }} {
+					send(t, b.broker, sent[9*i:][:9]...)
+					c := b.spawnFor(t, o)
+					b.awaitRows(t, 9*(i+1), "true")
+					end(c)
+				}
+
+				send(t, b.broker, sent[18:]...)
+				p.recovers()
+				b.spawnFor(t, o)
+
+				b.requireAllInOrder(t, sent)
+			})
+		}
+	})
+}
+
+// By default, a source's keyed messages wait in memory, and the log names the setting. A rolling deploy of
+// that setting can move their keys back to a process without it, whose batches must not pass the line.
+func TestLines_DeployOfTheSetting(t *testing.T) {
+	t.Parallel()
+
+	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusServiceUnavailable), behindHeld(6, 24)
+	queue, pay := memory.NewQueue("payments"), b.payer(t, p)
+	for _, msg := range sent[6:] {
+		msg.Type = "without a call"
+	}
+	deploy := func(held inbox.HeldPolicy, msgs ...*handler.Message) *running {
+		require.NoError(t, errors.Join(queue.Publish(t.Context(), msgs)...))
+		h := handler.Mux(map[string]handler.Func{sent[0].Type: pay}, effect)
+		b.log = &testkit.Log{}
+		return b.run(t, b.inbox(t, b.Pool, h, inbox.Config{Held: held, Workers: 1, MaxBatch: 8}), memory.NewSource(queue))
+	}
+
+	r := deploy(inbox.HeldAuto, sent[:6]...)
+	testkit.Await(t, "the name of the setting", func() bool { return b.log.Has(namesTheSetting, "dependency=held") })
+	r.finish(t)
+	require.Zero(t, r.passed().settled)
+
+	r = deploy(inbox.HeldInInbox)
+	r.awaitSettled(t, 6)
+	r.finish(t)
+
+	r = deploy(inbox.HeldAuto, sent[6:]...)
+	_, before := p.seen()
+	testkit.Await(t, "further trials", func() bool { _, n := p.seen(); return n > before+3 })
+	require.Zero(t, r.passed().settled)
+	p.recovers()
+	b.requireAllInOrder(t, sent)
+}
+
+// During a hold, a partition moves to a process of release schema25, which knows no lines and is not held.
+// With default settings it overtakes nothing.
+func TestLines_BesideSchema25(t *testing.T) {
+	t.Parallel()
+
+	binary := buildSchema25(t)
+	for _, ordering := range allOrderings {
+		t.Run(ordering.String(), func(t *testing.T) {
+			t.Parallel()
+
+			b, p, sent := setup(t, onKafka, destination{}), newBank(t, "held", http.StatusTooManyRequests), behindHeld(3, 18)
+			sent = append(sent, payments("other", 1, 1)...)
+			cfg, topic := inbox.Config{Ordering: ordering}, b.broker.sourceSpec().Topic
+			send(t, b.broker, sent[:9]...)
+			r := b.start(t, b.payer(t, p), cfg)
+			testkit.Await(t, "repeated refusals", func() bool { _, n := p.seen(); return n > 6 })
+			b.storeAndWork(t, b.payer(t, p), cfg)
+
+			old := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, consumer, strings.Join(topic.Brokers, ","), topic.Group, topic.Name)
+			old.Env, old.Stderr = append(old.Environ(), "ORDERING="+strconv.Itoa(int(ordering))), b.log
+			require.NoError(t, old.Start())
+			t.Cleanup(func() { _ = old.Wait() })
+			r.finish(t)
+			send(t, b.broker, sent[9:]...)
+			testkit.Await(t, "the last message", func() bool { return b.effects(t)["other/000"] > 0 })
+			p.recovers()
+
+			b.requireAllInOrder(t, sent)
+		})
+	}
+}
+
+// A backlog lasts longer than the provider remembers a key. So a call that it has seen must pass the line,
+// and all ready messages. Each effect takes two minutes of the ledger's time.
+func TestLines_BacklogOutlastsKeyTTL(t *testing.T) {
+	t.Parallel()
+
+	for trouble, status := range troubles {
+		t.Run(trouble, func(t *testing.T) {
+			t.Parallel()
+
+			b, p := setupDatabase(t), newBank(t, "held", status)
+			held, ready := payments("held", 50, 0), payments("free", 50, 0)
+			cfg := inbox.Config{Workers: 1, WorkAhead: 6}
+			_, stop := b.storeAndWork(t, b.payer(t, p), cfg, held...)
+			b.awaitRows(t, len(held), `waits_for = 'held'`)
+			testkit.Await(t, "many requests", func() bool { _, n := p.seen(); return n > 20 })
+			stop()
+			p.answer(func(string) int {
+				_, _ = b.Pool.Exec(t.Context(), `UPDATE calls SET sent_first_at = sent_first_at - interval '2 minutes'`)
+				return http.StatusOK
+			})
+			b.awaitRows(t, 0, `waits_until > now()`)
+
+			b.storeAndWork(t, b.payer(t, p), cfg, ready...)
+
+			b.awaitRows(t, 0, "true")
+			require.Empty(t, b.letters(t))
+			b.requireOneEffectEach(t, ids(slices.Concat(held, ready)))
+		})
+	}
+}
+
+// Each request under a new key starts that key's time. A long hold must not do so for ever more
+// messages, neither from its line nor among the new arrivals.
+func TestLines_BeginFewCalls(t *testing.T) {
+	t.Parallel()
+
+	for trouble, status := range troubles {
+		t.Run(trouble, func(t *testing.T) {
+			t.Parallel()
+
+			const workAhead = 4
+			b, p, sent := setupDatabase(t), newBank(t, "held", status), payments("held", 30, 0)
+			in, _ := b.storeAndWork(t, b.payer(t, p), inbox.Config{Workers: 1, WorkAhead: workAhead}, sent[:10]...)
+			for _, msg := range sent[10:] {
+				_, before := p.seen()
+				testkit.Await(t, "two requests", func() bool { _, n := p.seen(); return n > before+1 })
+				_, err := in.Store(t.Context(), msg)
+				require.NoError(t, err)
+			}
+
+			begun, _ := p.seen()
+			require.LessOrEqual(t, begun, 2*workAhead, "the line's calls, and those that the worker had taken before")
+		})
+	}
+}
+
+// The provider never accepts the first messages of a line. The others pass them.
+func TestLines_PoisonAtTheFront(t *testing.T) {
+	t.Parallel()
+
+	for trouble, status := range troubles {
+		t.Run(trouble, func(t *testing.T) {
+			t.Parallel()
+
+			b, p, sent := setupDatabase(t), newBank(t, "held", status), payments("held", 20, 0)
+			p.answer(func(id string) int {
+				if id <= sent[2].ID {
+					return status
+				}
+				return http.StatusOK
+			})
+			in := b.inbox(t, b.Pool, effect, inbox.Config{})
+			_, err := in.StoreAll(t.Context(), sent)
+			require.NoError(t, err)
+			b.exec(t, `UPDATE inbox_messages SET waits_for = 'held', ready_at = now() + interval '1 hour'`)
+
+			b.storeAndWork(t, b.payer(t, p), inbox.Config{Workers: 1})
+
+			b.awaitEffects(t, len(sent[3:]))
+			b.requireOneEffectEach(t, ids(sent[3:]))
+		})
+	}
+}
+
+// A refused message moves from process to process. Its waits still add up to their bound.
+func TestLines_RefusalsAreBounded(t *testing.T) {
+	t.Parallel()
+
+	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
+	cfg := inbox.Config{Retry: inbox.Retry{Attempts: 1}}
+	_, stop := b.storeAndWork(t, b.payer(t, p), cfg, payments("held", 1, 0)...)
+	b.awaitRows(t, 1, `refused_for >= '0.3 s'`)
+	stop()
+	b.exec(t, `UPDATE inbox_messages SET refused_for = '299.8 s'`)
+
+	b.storeAndWork(t, b.payer(t, p), cfg)
+
+	b.awaitRows(t, 0, "true")
+	require.Equal(t, dlq.Exhausted, b.letters(t)["held/000"].Reason)
+}
+
+// The inbox stays full. A held delivery cannot join its line, and runs when its provider recovers.
+func TestLines_FullInbox(t *testing.T) {
+	t.Parallel()
+
+	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
+	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (consumer_id($1), gen_random_uuid(), now() + interval '1 day')`, consumer)
+	queue := memory.NewQueue("payments")
+	require.NoError(t, errors.Join(queue.Publish(t.Context(), payments("held", 1, 0))...))
+	b.run(t, b.inbox(t, b.Pool, b.payer(t, p), inbox.Config{MaxStored: 1}), memory.NewSource(queue))
+	testkit.Await(t, "a full inbox", func() bool { return b.log.Has("inbox is full") })
+
+	p.recovers()
+
+	b.awaitEffects(t, 1)
+}
+
+// A message fails after its wait. With PerKey, it then no longer holds up its key.
+func TestLines_FailureFreesTheKey(t *testing.T) {
+	t.Parallel()
+
+	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 4)
+	pay := b.payer(t, p)
+	b.storeAndWork(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		err := pay(ctx, tx, msg)
+		if err == nil && msg.ID == sent[0].ID {
+			return handler.RetryAfter(time.Hour, errFlaky)
+		}
+		return err
+	}, inbox.Config{}, sent...)
+	b.awaitRows(t, len(sent), `waits_for = 'held'`)
+
+	p.recovers()
+
+	b.requireAllInOrder(t, sent[1:])
+	b.awaitRows(t, 1, `waits_for IS NULL AND attempts = 1`)
+}
+
+// The key service fails for the first message of a line. That message may have come from a broker, so it keeps its place.
+func TestLines_UnreadableKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+
+	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 3)
+	sent[0].Payload = []byte(`{"first":true}`)
+	codec := &failingForFirst{}
+	b.storeAndWork(t, b.payer(t, p), inbox.Config{Codec: codec}, sent...)
+	b.awaitRows(t, len(sent), `waits_for = 'held'`)
+
+	codec.failures.Store(2)
+	testkit.Await(t, "the failures of the codec", func() bool { return codec.failures.Load() <= 0 })
+	p.recovers()
+
+	b.requireAllInOrder(t, sent)
+}
+
+type failingForFirst struct{ failures atomic.Int64 }
+
+func (*failingForFirst) Encode(_ context.Context, payload []byte) (stored []byte, keyID string, err error) {
+	return append([]byte("!"), payload...), "key-1", nil
+}
+
+func (c *failingForFirst) Decode(_ context.Context, stored []byte, _ string) ([]byte, error) {
+	if strings.Contains(string(stored), "first") && c.failures.Add(-1) >= 0 {
+		return nil, handler.Unavailable(errFlaky)
+	}
+	return stored[1:], nil
+}
