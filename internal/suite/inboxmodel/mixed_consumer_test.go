@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,11 +41,12 @@ type consumer struct {
 	settings features
 	life     *life
 
-	link    link
-	pool    *pgxpool.Pool
-	source  *memory.Source
-	breaker *breaker.Breaker
-	ledger  *calls.Ledger
+	link     link
+	pool     *pgxpool.Pool
+	source   *memory.Source
+	breaker  *breaker.Breaker
+	ledger   *calls.Ledger
+	accounts *http.Client
 
 	ctx     context.Context // ends with the process
 	cancel  context.CancelFunc
@@ -60,7 +62,7 @@ type consumer struct {
 
 // start starts the process with the given index.
 func (w *world) start(i int, settings features) (err error) {
-	c := &consumer{w: w, settings: settings, source: memory.NewSource(w.queue)}
+	c := &consumer{w: w, settings: settings, source: memory.NewSource(w.queue), accounts: w.provider.client()}
 	c.mustRest.Store(w.paused)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.breaker = breaker.New("provider", breaker.Config{OpenFor: 10 * time.Millisecond, OpenMax: 40 * time.Millisecond})
@@ -131,6 +133,10 @@ func (c *consumer) config() inbox.Config {
 			cfg.ID = func(msg *handler.Message) (string, error) { return cmp.Or(msg.ID, nameOf(msg)), nil }
 		case allActivity:
 			cfg.Activity = inbox.ActivityAll
+		case heldInInbox:
+			cfg.Held = inbox.HeldInInbox
+		case heldInMemory:
+			cfg.Held = inbox.HeldInMemory
 		case oneWorker:
 			cfg.Workers = 1
 		case smallWindows:
@@ -377,7 +383,7 @@ func (c *consumer) queue(ctx context.Context, b *pgx.Batch, msg *handler.Message
 func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		err := next(ctx, tx, msg)
-		if err != nil && !errors.Is(err, errModel) && !errors.Is(err, handler.ErrNotPrepared) {
+		if err != nil && !errors.Is(err, errModel) && !errors.Is(err, handler.ErrNotPrepared) && !isHeld(err) {
 			c.w.seen.failed(nameOf(msg))
 		}
 		return err
@@ -387,12 +393,17 @@ func (c *consumer) countLostConnections(next handler.Func) handler.Func {
 // handle writes the effect of a message, and then follows its behaviour.
 func (c *consumer) handle(ctx context.Context, msg *handler.Message, set setter, exec statements) error {
 	c.noteStart(msg)
+	hasCalled := c.settings.has(ledger) || c.settings.has(prepared)
+	if !hasCalled {
+		if err := c.passLimit(ctx, msg); err != nil {
+			return err
+		}
+	}
 	m, mode := c.w.seen.attempt(msg)
 	err := exec(`INSERT INTO took VALUES ($1, $2, $3, $4)`, m.Name, c.w.seen.now(), c.w.seen.today(), string(msg.Payload) == editedBody)
 	if err == nil && m.SetsTimer {
 		err = c.setTimerOf(m, exec, set)
 	}
-	hasCalled := c.settings.has(ledger) || c.settings.has(prepared)
 	if err == nil && !hasCalled && c.settings.has(gate) {
 		err = c.breaker.Do(ctx, func(context.Context) error { return c.w.provider.ping() })
 	}
@@ -412,6 +423,9 @@ func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
 	}
 	provider := c.w.provider
 	call := func(ctx context.Context, key string) ([]byte, error) {
+		if err := c.passLimit(ctx, msg); err != nil {
+			return nil, err
+		}
 		return nil, c.breaker.Do(ctx, func(context.Context) error {
 			if c.crashed.Load() || ctx.Err() != nil {
 				return errors.New("the call was not made")
@@ -426,7 +440,7 @@ func (c *consumer) prepare(ctx context.Context, msg *handler.Message) error {
 		return nil, calls.No, nil
 	}
 	_, err := c.ledger.Do(ctx, msg, "invoice", call, calls.Options{Timeout: 500 * time.Millisecond, WasItDone: wasItDone})
-	if err != nil {
+	if err != nil && !isHeld(err) {
 		c.w.seen.failed(nameOf(msg))
 	}
 	return err

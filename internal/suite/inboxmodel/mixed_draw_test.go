@@ -121,7 +121,7 @@ func drawHistory(seed uint64) history {
 		h.Steps = slices.Insert(h.Steps, 1+d.IntN(len(h.Steps)), step{Do: resend, All: true, After: 40})
 	}
 	h.Steps = withTimers(seed, h.Steps)
-	return h
+	return withLimits(seed, h)
 }
 
 // withPause puts some steps between a pause and a resume. A history has only one pause,

@@ -49,6 +49,8 @@ const (
 	oneWorker    feature = "one worker"
 	smallWindows feature = "small windows"
 	serializable feature = "serializable"
+	heldInInbox  feature = "HeldInInbox"
+	heldInMemory feature = "HeldInMemory"
 )
 
 // The ways in which a process's own loop passes messages on. A process without any calls Run.
@@ -67,6 +69,7 @@ const (
 	versionGuard feature = "VersionGuard"
 	twoProcesses feature = "two processes"
 	autoRecover  feature = "Kafka with AutoRecover"
+	rateLimits   feature = "rate limits"
 )
 
 // shortcut makes all processes read before they claim. Otherwise only a run of duplicates does that.
@@ -114,6 +117,7 @@ const (
 	databaseAway feature = "database away"
 	tableLocked  feature = "records locked"
 	providerAway feature = "provider away"
+	limitAccount feature = "limit an account"
 	crash        feature = "crash"
 	restart      feature = "restart"
 	reconfigure  feature = "restart with other settings"
@@ -147,6 +151,7 @@ type step struct {
 	For  time.Duration `json:",omitempty"`
 
 	// An outage of the database occurs Times times, each after so many Writes of the process.
+	// A limited account refuses Times requests.
 	Times  int `json:",omitempty"`
 	Writes int `json:",omitempty"`
 

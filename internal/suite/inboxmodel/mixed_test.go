@@ -36,6 +36,7 @@ import (
 //	mixed_operator_test.go  the operator's decisions
 //	mixed_pause_test.go     the operator's pause
 //	mixed_timer_test.go     timers, and their promises
+//	mixed_limit_test.go     rate limits and lines
 //	mixed_restore_test.go   backup and restore, and their promises
 //	mixed_kafka_test.go     Kafka with AutoRecover, in place of the queue
 //	mixed_seen_test.go      the observations of broker, handler and operator

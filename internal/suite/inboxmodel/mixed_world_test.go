@@ -170,6 +170,8 @@ func (w *world) take(ctx context.Context, s step) error {
 		w.cutOff(w.consumers[s.Pick%len(w.consumers)], s)
 	case tableLocked:
 		return w.lockRecords(ctx, s.For)
+	case limitAccount:
+		w.provider.refusals[s.Pick%len(accounts)].Add(int64(s.Times))
 	case providerAway:
 		w.provider.outages.Add(1)
 		w.endOutage(s.For, func() { w.provider.outages.Add(-1) })
@@ -499,6 +501,9 @@ func (w *world) passDays(ctx context.Context, days int) error {
 type provider struct {
 	// outages counts the faults that make it unavailable.
 	outages atomic.Int64
+
+	// refusals counts, for each account, the requests that it will still refuse.
+	refusals [2]atomic.Int64
 
 	// works maps each key to the name of its message.
 	works sync.Map

@@ -73,6 +73,10 @@ func catalogue() []plant {
 			unit("./inbox", "TestStrict_PoisonAtTheHead"),
 			chaos("memory", "stored", 2, "reordered"),
 		}},
+		{"overtake-line", []proof{ // a message ignores its predecessor that waits for a rate limit
+			unit("./internal/suite/inboxmodel", "TestMixed_Lines"),
+			chaos("memory", "in-line", 2, "reordered"),
+		}},
 		{"replay-without-claim", []proof{ // concurrent replays all run the handler
 			unit("./inbox", "TestReplay_Twice"),
 		}},

@@ -104,7 +104,7 @@ var (
 // topologyOf gives about half of the groups a second process.
 func topologyOf(broker wire.Broker, point wire.Point) topology {
 	two := slices.Contains([]wire.Point{
-		wire.AfterClaim, wire.BeforeCommit, wire.BeforeAck, wire.MidDrain,
+		wire.AfterClaim, wire.BeforeCommit, wire.BeforeAck, wire.InLine, wire.MidDrain,
 		wire.Stored, wire.Parked, wire.MidReplay, wire.MidRelease,
 	}, point)
 	switch {
@@ -129,6 +129,9 @@ func (c Config) pointsOf(b wire.Broker) []wire.Point {
 		points = wire.CallPoints()
 	case wire.Archive:
 		points = wire.ArchivePoints()
+	}
+	if c.Old != "" { // HeldInInbox is not safe beside a revision without lines
+		points = slices.DeleteFunc(points, func(p wire.Point) bool { return p == wire.InLine })
 	}
 	if len(c.Points) > 0 {
 		points = slices.DeleteFunc(points, func(p wire.Point) bool { return !slices.Contains(c.Points, p) })

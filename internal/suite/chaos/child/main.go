@@ -24,7 +24,11 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 		return err
 	}
 	defer pool.Close()
-	in, err := inbox.New(pool, setup.Consumer, work(trap), config(setup, trap))
+	h := work(trap)
+	if setup.Lines {
+		h = limited(h)
+	}
+	in, err := inbox.New(pool, setup.Consumer, h, config(setup, trap))
 	if err != nil {
 		return err
 	}
@@ -54,6 +58,9 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 		WorkAhead:     setup.WorkAhead,
 		MaxBatch:      setup.MaxBatch,
 		Observer:      inbox.ObserverFunc(trap.observe),
+	}
+	if setup.Lines {
+		config.Held, config.Observer = inbox.HeldInInbox, inbox.Observers(inbox.ObserverFunc(trap.observeLines), config.Observer)
 	}
 	if setup.Strict {
 		config.Ordering = inbox.Strict

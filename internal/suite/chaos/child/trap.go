@@ -120,7 +120,7 @@ func (t *trap) triggers(point wire.Point, n int) bool {
 	switch {
 	case o.Point == wire.Worker500 && point == wire.AfterClaim:
 		return true // block all workers while leases accumulate
-	case o.Point.OfInbox() && !slices.Contains(t.phases[n], o.Point):
+	case (o.Point.OfInbox() || o.Point == wire.InLine) && !slices.Contains(t.phases[n], o.Point):
 		return false
 	case o.Hold == "" && o.Point != point || o.Hold != "" && o.Hold != point:
 		return false
@@ -191,5 +191,17 @@ func (t *trap) observe(_ context.Context, e inbox.Event) {
 		t.recordTaken(e.Messages)
 	case inbox.Settled:
 		t.settle(e.Message)
+	}
+}
+
+// observeLines notes the messages at [wire.InLine]. A keyed message that has never failed is stored for no other reason.
+func (t *trap) observeLines(_ context.Context, e inbox.Event) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	joins := e.Kind == inbox.Storing && e.Attempt == 0
+	runs := e.Kind == inbox.Claimed && e.Attempt == 1 && !t.sourced[e.Message] && len(e.Message.Key) > 0
+	if joins || runs {
+		n := wire.CopyOf(e.Message)
+		t.phases[n] = append(t.phases[n], wire.InLine)
 	}
 }

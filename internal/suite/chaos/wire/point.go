@@ -20,6 +20,10 @@ const (
 	MidDrain     Point = "mid-drain"     // this message delays the shutdown
 )
 
+// InLine is reached when a message joins the line of a rate limit, or runs from there.
+// Its consumers use PerKey, where only the line keeps the order.
+const InLine Point = "in-line"
+
 // The inbox points name an operation on the held message. The moment within it
 // is random: see [Point.Moments].
 const (
@@ -39,7 +43,7 @@ const Crowd = 500
 // Points returns all points of a consumer.
 func Points() []Point {
 	return []Point{
-		AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck, AfterAck, MidDrain,
+		AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck, AfterAck, InLine, MidDrain,
 		Stored, Behind, Parked, MidReplay, MidRelease, Worker500,
 	}
 }
@@ -53,7 +57,7 @@ func (p Point) Moments() []Point {
 	switch p {
 	case MidDrain: // the message must still be unacknowledged when the drain begins
 		return []Point{AfterClaim, AfterHandler, BeforeCommit, AfterCommit, BeforeAck}
-	case Stored, Behind, Parked, MidRelease:
+	case InLine, Stored, Behind, Parked, MidRelease:
 		return []Point{AfterClaim, BeforeCommit, AfterCommit}
 	case MidReplay:
 		return []Point{AfterClaim, AfterHandler, BeforeCommit, AfterCommit}

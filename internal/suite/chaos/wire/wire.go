@@ -38,6 +38,9 @@ type Setup struct {
 	// Strict keeps the order of a key across failures.
 	Strict bool
 
+	// Lines makes the messages meet rate limits, for which they wait in the inbox.
+	Lines bool
+
 	// WorkAhead is how many messages of the inbox a worker takes; 0 is the default.
 	WorkAhead int
 

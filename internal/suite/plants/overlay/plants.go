@@ -37,6 +37,8 @@ func plants() map[string]Plant {
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.Last", "return -stored.Last"}},
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
+		"overtake-line": {{"inbox/task.go", "t.FollowsLine = !t.Ordered", "t.FollowsLine = false && !t.Ordered"}},
+
 		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !j.Unconfirmed(res) {", "if true {"}},
 		"ack-cancelled-commit":    {{"inbox/internal/attempt/standby.go", "if !tx.parts[0].server.Standby {", "if true {"}},
 
