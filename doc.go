@@ -108,6 +108,7 @@
 //   - worker: runs one handler at a time
 //   - delay: the time between two attempts, polls or outage checks
 //   - lane: the queue of one key's messages in a consumer's schedule
+//   - line: the stored messages that wait for one breaker, or for its rate limit
 //   - inbox: the table of stored messages, inbox_messages; the Go type
 //     inbox.Inbox is a consumer
 //   - stored message: a message that waits in the inbox
