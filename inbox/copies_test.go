@@ -18,7 +18,7 @@ func TestCopies_OfASuspectInAnOutage(t *testing.T) {
 	b, p, source := setup(t), inboxkit.NewProvider(breaker.Config{}), newScripted()
 	b.Exec(t, `INSERT INTO attempt_journal (consumer_id, message_id) VALUES (consumer_id('shipping'), message_id('evt_1'))`)
 	p.GoesDown()
-	in := b.Inbox(t, p.Handle, inbox.Config{})
+	in := b.Inbox(t, p.Handle, inbox.Config{Held: inbox.HeldInMemory})
 	r := start(t, in, source)
 	t.Cleanup(func() { require.NoError(t, <-r.Done) })
 	for range 2 {

@@ -29,7 +29,7 @@ type suspicion struct {
 // isSuspect reports whether user code must run under a crash mark.
 func (t *task) isSuspect() bool {
 	if t.Row != nil {
-		return t.Row.Abandoned
+		return t.Row.Abandoned || t.Row.Suspect
 	}
 	onlyStored := t.in.cfg.Ordering == ViaInbox && !t.needsUserCode()
 	return t.Message.Origin.Redelivered && !onlyStored
@@ -119,9 +119,12 @@ func (t *task) underCrashMark(ctx context.Context, needed bool, f func() result.
 }
 
 // endSuspicion removes the crash marks of earlier deaths from a message that was admitted,
-// and so had its chance.
+// and so had its chance. In a line it keeps them, unless its row has another id.
 func (t *task) endSuspicion(ctx context.Context) {
-	if t.suspect != nil && t.suspect.crashes > 0 && t.admitted {
+	if t.suspect == nil || t.Plan.Place != nil && t.suspect.id == t.ID {
+		return
+	}
+	if t.suspect.crashes > 0 && t.admitted {
 		if err := t.in.journal.Forget(ctx, t.suspect.id); err != nil {
 			t.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
 		}

@@ -186,6 +186,7 @@ func (t *task) situation(res result.Result) policy.Situation {
 		HasPosition:  t.Message.Origin.Position != "",
 		Replay:       t.Replay != nil,
 		Lines:        t.lineAccess(),
+		Suspect:      t.suspect != nil,
 		InCallersTx:  t.CallersTx != nil,
 	}
 	if t.Row != nil {

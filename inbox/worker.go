@@ -405,7 +405,7 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 		in.log().ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))
 	}
 	if row.Line.Valid { // the later messages of its key must go on waiting
-		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor}
+		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
 		in.warnOfLease(ctx, in.rows.Join(context.WithoutCancel(ctx), in.watched, row, place, delay))
 		return
 	}

@@ -31,6 +31,7 @@ func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause erro
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,
+		Suspect:     d.s.Suspect,
 	}
 	return d.storeWaiting(delay, cause)
 }
@@ -57,7 +58,7 @@ func (d *decider) inMemory(b *breaker.Breaker, a Action) Action {
 func (d *decider) behindLine() Action {
 	switch {
 	case d.s.Stored, d.s.Lines == MayJoin:
-		d.Plan.Place = &result.Place{Line: d.r.Line, RefusedFor: d.Stalls.limitWait}
+		d.Plan.Place = &result.Place{Line: d.r.Line, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
 		return d.store(0, nil)
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}

@@ -173,6 +173,9 @@ type Situation struct {
 	Replay bool
 	Lines  LineAccess
 
+	// Suspect reports that the message may have crashed a process.
+	Suspect bool
+
 	// RefusedFor is [result.Place.RefusedFor] of the row, which other processes may have written.
 	RefusedFor time.Duration
 

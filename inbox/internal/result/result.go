@@ -151,6 +151,9 @@ type Place struct {
 
 	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
 	RefusedFor time.Duration
+
+	// Suspect reports that the message may have crashed a process. A held run does not disprove that.
+	Suspect bool
 }
 
 // Failures counts the failed attempts of a message.

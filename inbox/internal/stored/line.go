@@ -39,7 +39,7 @@ func joinArgs(id dedup.ID, owner pgtype.UUID, p *result.Place, d Delay) []any {
 	if p.Breaker != nil {
 		timeout = turnTimeout
 	}
-	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Line, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor)}
+	return []any{id, owner, Interval(d.For), d.Attempts, d.failing(), d.errors(), p.Line, Interval(timeout), p.Tried, p.NeedsRepeat, Interval(p.RefusedFor), p.Suspect}
 }
 
 // QueueBehindLine queues the search for a row of the key before seq that is in a line. It sets that line.

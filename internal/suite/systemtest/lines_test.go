@@ -347,6 +347,31 @@ func TestLines_FailureFreesTheKey(t *testing.T) {
 	b.awaitRows(t, 1, `waits_for IS NULL AND attempts = 1`)
 }
 
+// A message crashes its process after the call. The next process finds it held, and puts it into the line.
+// Its crashes must still add up, or it could end one process after another.
+func TestLines_SuspectKeepsItsCrashes(t *testing.T) {
+	t.Parallel()
+
+	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
+	_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), payments("held", 1, 0))
+	require.NoError(t, err)
+	b.exec(t, `UPDATE inbox_messages SET lease_owner = gen_random_uuid(), ready_at = now() - interval '1 hour';
+		INSERT INTO attempt_journal (consumer_id, message_id) SELECT consumer_id, message_id FROM inbox_messages`)
+	b.storeAndWork(t, b.payer(t, p), inbox.Config{})
+	b.awaitRows(t, 1, `refused_for >= '0.2 s'`)
+
+	var marks atomic.Int64
+	p.answer(func(string) int {
+		var n int64
+		_ = b.Pool.QueryRow(t.Context(), `SELECT attempts FROM attempt_journal`).Scan(&n) // an error leaves 0
+		marks.Store(n)
+		return http.StatusOK
+	})
+
+	b.awaitEffects(t, 1)
+	require.EqualValues(t, 2, marks.Load(), "the earlier crash, and this run")
+}
+
 // The key service fails for the first message of a line. That message may have come from a broker, so it keeps its place.
 func TestLines_UnreadableKeepsItsPlace(t *testing.T) {
 	t.Parallel()

@@ -28,7 +28,8 @@ SET ready_at = CASE
     waits_since = coalesce(i.waits_since, clock_timestamp()),
     waits_until = CASE WHEN $10::boolean OR $11::boolean AND i.waits_until IS NULL THEN clock_timestamp() + $4 ELSE i.waits_until END,
     needs_repeat = $11 OR i.needs_repeat IS TRUE,
-    refused_for = $12::interval
+    refused_for = $12::interval,
+    is_suspect = $13::boolean
 WHERE i.consumer_id = $1
     AND i.message_id = $2
     AND i.lease_owner IS NOT DISTINCT FROM $3::uuid

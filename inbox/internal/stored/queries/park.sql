@@ -5,7 +5,7 @@ UPDATE semel.inbox_messages
 SET parked_at = clock_timestamp(),
     ready_at = NULL,
     lease_owner = NULL,
-    waits_for = NULL, waits_since = NULL, waits_until = NULL, refused_for = NULL, needs_repeat = NULL,
+    waits_for = NULL, waits_since = NULL, waits_until = NULL, refused_for = NULL, needs_repeat = NULL, is_suspect = NULL,
     dead_letter_id = $3::bigint,
     message_text = NULL, raw_id = NULL, message_type = NULL, message_version = NULL,
     correlation_id = NULL, causation_id = NULL, source = NULL, content_type = NULL, occurred_at = NULL,

@@ -4,7 +4,7 @@
 UPDATE semel.inbox_messages
 SET ready_at = clock_timestamp() + $4::interval,
     lease_owner = NULL,
-    waits_for = NULL, waits_since = NULL, waits_until = NULL, refused_for = NULL, needs_repeat = NULL,
+    waits_for = NULL, waits_since = NULL, waits_until = NULL, refused_for = NULL, needs_repeat = NULL, is_suspect = NULL,
     attempts = $5,
     first_failed_at = clock_timestamp() - $6::interval,
     last_failed_at = CASE WHEN $5 > attempts THEN clock_timestamp() ELSE last_failed_at END,
