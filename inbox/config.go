@@ -365,6 +365,8 @@ func (o Ordering) String() string {
 //   - Its messages count towards [Config.MaxStored]. In a full inbox, deliveries wait in memory.
 //   - They join no batch. Those of one key leave one by one, at most about 200 a second.
 //   - [Retry.MaxAge] ends no wait. But it keeps running for a message that has failed before.
+//   - A call of package calls that a 429 would leave unknown first sleeps in its worker, for up to 2.5 s.
+//     That applies without keys and without RateLimitMeansNotDone.
 //   - A process serves 10,000 lines at a time.
 //
 // A call that the provider has seen passes the line's backlog, because its idempotency key expires.
