@@ -132,7 +132,25 @@ func callAsChild(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	transport := httpbreaker.New(httpbreaker.Config{Logger: logger, Name: func(*http.Request) string { return "provider" }})
-	send := func(ctx context.Context, key string) ([]byte, error) {
+	in, err := inbox.New(pool, "bench", work, inbox.Config{
+		Schema: schemaName, Logger: logger, Gates: []*breaker.Breaker{transport.Breaker("provider")},
+		Prepare: func(ctx context.Context, msg *handler.Message) error {
+			_, err := ledger.Do(ctx, msg, "invoice", postTo(transport, url), calls.Options{})
+			return err
+		},
+	})
+	if err != nil {
+		return err
+	}
+	return asChild(ctx, stdout, func(ctx context.Context) (int64, error) {
+		err := in.Work(ctx)
+		return in.Stats().Processed, err
+	})
+}
+
+// postTo returns a call for a ledger.
+func postTo(transport *httpbreaker.Transport, url string) func(context.Context, string) ([]byte, error) {
+	return func(ctx context.Context, key string) ([]byte, error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, http.NoBody)
 		if err != nil {
 			return nil, err
@@ -145,18 +163,4 @@ func callAsChild(ctx context.Context, stdout, stderr io.Writer) error {
 		defer func() { _ = resp.Body.Close() }()
 		return nil, httpbreaker.Check(resp)
 	}
-	in, err := inbox.New(pool, "bench", work, inbox.Config{
-		Schema: schemaName, Logger: logger, Gates: []*breaker.Breaker{transport.Breaker("provider")},
-		Prepare: func(ctx context.Context, msg *handler.Message) error {
-			_, err := ledger.Do(ctx, msg, "invoice", send, calls.Options{})
-			return err
-		},
-	})
-	if err != nil {
-		return err
-	}
-	return asChild(ctx, stdout, func(ctx context.Context) (int64, error) {
-		err := in.Work(ctx)
-		return in.Stats().Processed, err
-	})
 }
