@@ -87,7 +87,8 @@ const (
 	// StateReady: a worker may take it. A slow first run can have this state too; see [Config.Lease].
 	StateReady State = "ready"
 
-	// StateDelayed: an attempt failed, and the next one is due later.
+	// StateDelayed: an attempt failed, and the next one is due later. Or it waits for a
+	// breaker: see [Record.WaitsFor].
 	StateDelayed State = "delayed"
 
 	// StateTaken: a worker has it.
@@ -133,6 +134,12 @@ type Record struct {
 	// end of the lease. It is zero for [StateBehind] and [StateParked].
 	ReadyAt time.Time
 
+	// WaitsFor names the breaker in whose line it waits, also behind an earlier message of its key.
+	// It then runs in its turn, usually long before ReadyAt. WaitsSince is the start of that
+	// wait, and zero for a message in no line.
+	WaitsFor   string
+	WaitsSince time.Time
+
 	// StoredAt is when it was stored, or its replay began.
 	StoredAt time.Time
 
@@ -165,15 +172,15 @@ type Record struct {
 // decodeRecord reads a row of queries/list.sql.
 func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	var (
-		r                                          Record
-		message                                    msgrow.Row
-		id                                         pgtype.UUID
-		ready, parked, firstFailed, lastFailed, at pgtype.Timestamptz
+		r                                                 Record
+		message                                           msgrow.Row
+		id                                                pgtype.UUID
+		ready, parked, firstFailed, lastFailed, at, waits pgtype.Timestamptz
 	)
 	own := []any{
 		&r.Seq, &r.Consumer, &r.ConsumerID, &id, &r.State, &r.Fingerprint,
 		pgscan.Time(&at), pgscan.Time(&ready), pgscan.Time(&parked), pgscan.Time(&firstFailed), pgscan.Time(&lastFailed),
-		&r.Attempts, &r.DeadLetterID, &r.Errors, &r.Damage,
+		&r.Attempts, &r.DeadLetterID, &r.Errors, &r.Damage, &r.WaitsFor, pgscan.Time(&waits),
 	}
 	if err := row.Scan(append(own, message.Targets()...)...); err != nil {
 		return Record{}, err
@@ -181,6 +188,7 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	r.MessageID, r.Message, r.Altered = id.Bytes, message.Message(), message.Altered()
 	r.StoredAt, r.ReadyAt, r.ParkedAt = msgrow.UTC(at), msgrow.UTC(ready), msgrow.UTC(parked)
 	r.FirstFailedAt, r.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)
+	r.WaitsSince = msgrow.UTC(waits)
 	r.Errors = withoutTallies(r.Errors)
 	return r, nil
 }

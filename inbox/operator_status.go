@@ -53,7 +53,7 @@ type ConsumerStatus struct {
 	// considers parked messages, the 10,000 ready longest, and the 10,000 due next.
 	Oldest time.Duration
 
-	// NextDue is when the next delayed message becomes ready, or zero.
+	// NextDue is when the next delayed message becomes ready, or zero. It ignores those that wait for a breaker.
 	NextDue time.Time
 
 	// Scheduled counts the timers that are not due yet, up to 100,000. They are no
@@ -126,8 +126,8 @@ const (
 // [Stats.BlockedKeys], semel doctor and a warning every 5 minutes name the 20 blocked keys that
 // hold up the most messages. A consumer looks for them every 10 s, with [Store.BlockedKeys].
 //
-// A mismatch dead letter does not block its key. A key does not count as blocked if it only has a
-// backlog without errors, or if it waits for an open breaker.
+// A mismatch dead letter does not block its key. A key is not blocked if it only has a
+// backlog without errors, or if it waits for an open breaker or a rate limit.
 type BlockedKey struct {
 	Key          string        // the key's bytes, which need not be text
 	For          time.Duration // how long the key has been blocked
@@ -137,7 +137,8 @@ type BlockedKey struct {
 
 // BlockedKeys returns the 20 blocked keys of a consumer that hold up the most messages, and
 // the number of all blocked keys. Among equals, the oldest comes first. It examines at most
-// 10,000 messages of each kind: ready, delayed and parked. The result has no meaning for a
+// 10,000 messages of each kind: ready, delayed and parked. If some wait for a breaker, it examines
+// twice as many delayed ones. The result has no meaning for a
 // consumer with [PerKey].
 func (s Store) BlockedKeys(ctx context.Context, q Querier, consumer string) (worst []BlockedKey, total int, err error) {
 	found, err := s.tables().blocked.List(ctx, q, dedup.ConsumerID(consumer))

@@ -58,7 +58,7 @@ func (f *finder) readMessages(ctx context.Context) error {
 	var t trail
 	var l label
 	var recordedID string
-	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind}
+	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind, &t.WaitsFor, utc{&t.WaitsSince}}
 	return f.each(ctx, f.sql("messages"), []any{candidates, f.consumers, maxMessages + 1}, append(targets, l.targets()...), func() {
 		if len(f.found) == maxMessages {
 			f.limit("More messages match: the story has at most %d.", maxMessages)

@@ -5,20 +5,21 @@
 -- inbox_messages_pkey for a message ($8), inbox_messages_dead_letter_id_idx for rows that are
 -- parked, inbox_messages_consumer_id_ready_at_idx for ready rows; else the whole table.
 SELECT
-    l.seq, l.consumer, l.consumer_id, l.message_id, l.state, l.fingerprint,
-    timestamptz_send(l.stored_at), timestamptz_send(l.ready_at), timestamptz_send(l.parked_at),
-    timestamptz_send(l.first_failed_at), timestamptz_send(l.last_failed_at),
-    l.attempts, coalesce(l.dead_letter_id, 0), l.errors, l.damage,
-    l.message_text, l.raw_id, l.message_type, l.key, l.message_version, l.correlation_id, l.causation_id, l.source,
-    l.content_type, timestamptz_send(l.occurred_at),
+    i.seq, i.consumer, i.consumer_id, i.message_id, i.state, i.fingerprint,
+    timestamptz_send(i.stored_at), timestamptz_send(i.ready_at), timestamptz_send(i.parked_at),
+    timestamptz_send(i.first_failed_at), timestamptz_send(i.last_failed_at),
+    i.attempts, coalesce(i.dead_letter_id, 0), i.errors, i.damage, coalesce(line.breaker, ''), timestamptz_send(line.since),
+    i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,
+    i.content_type, timestamptz_send(i.occurred_at),
     NULL::bytea AS payload, NULL::text[] AS header_names, NULL::bytea[] AS header_values, NULL::text AS header_tags,
-    l.origin_transport, l.origin_topic, l.origin_partition, l.origin_offset, l.origin_position,
-    l.origin_exchange, l.origin_routing_key, timestamptz_send(l.origin_time), l.origin_redelivered, l.altered
+    i.origin_transport, i.origin_topic, i.origin_partition, i.origin_offset, i.origin_position,
+    i.origin_exchange, i.origin_routing_key, timestamptz_send(i.origin_time), i.origin_redelivered, i.altered
 FROM (
     SELECT
         i.seq, coalesce(c.name, '') AS consumer, i.consumer_id, i.message_id, coalesce(i.fingerprint, d.fingerprint) AS fingerprint,
         /* states/message.sql */ AS state,
         i.stored_at, i.ready_at, i.parked_at, i.first_failed_at, i.last_failed_at, i.attempts, i.dead_letter_id,
+        i.key_hash, i.waits_for, i.waits_since,
         CASE
             WHEN i.parked_at IS NOT NULL THEN d.errors
             WHEN array_ndims(i.errors) = 1 THEN array_remove(i.errors, NULL)
@@ -63,8 +64,10 @@ FROM (
         AND ($6::bigint = 0 OR i.seq < $6)
         AND ($8::uuid IS NULL OR i.message_id = $8)
         AND ($9::bigint = 0 OR i.seq = $9)
-) AS l
-WHERE ($2 = '' OR l.state = $2)
-    AND ($3::text = '' OR l.message_type = $3)
-ORDER BY l.seq
-LIMIT $7
+        AND ($2 = '' OR /* states/message.sql */ = $2)
+        AND ($3::text = '' OR coalesce(i.message_type, d.message_type) = $3)
+    ORDER BY i.seq
+    LIMIT $7
+) AS i
+LEFT JOIN LATERAL /* states/line.sql */ AS line ON true
+ORDER BY i.seq

@@ -5,7 +5,7 @@ SELECT
     t.seq, coalesce((SELECT c.name FROM semel.consumers AS c WHERE c.id = t.consumer_id), ''), t.consumer_id, t.message_id,
     /* states/timer.sql */,
     t.fingerprint, timestamptz_send(t.set_at), timestamptz_send(t.due_at), NULL::bytea, NULL::bytea, NULL::bytea,
-    0, 0::bigint, NULL::text[], '{}'::text[],
+    0, 0::bigint, NULL::text[], '{}'::text[], '', NULL::bytea,
     t.message_text, NULL::bytea, t.message_type, NULL::bytea, NULL::bigint, t.correlation_id, t.causation_id, NULL::text,
     NULL::text, timestamptz_send(t.set_at),
     NULL::bytea, NULL::text[], NULL::bytea[], NULL::text,

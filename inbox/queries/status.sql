@@ -61,11 +61,11 @@ WITH clock AS MATERIALIZED (
 ), ahead AS (
     SELECT
         count(*) FILTER (WHERE l.lease_owner IS NOT NULL) AS taken,
-        min(l.ready_at) FILTER (WHERE l.lease_owner IS NULL) AS next_due,
+        min(l.ready_at) FILTER (WHERE l.lease_owner IS NULL AND l.waits_for IS NULL) AS next_due,
         min(l.stored_at) AS oldest
     FROM clock
     CROSS JOIN LATERAL (
-        SELECT i.ready_at, i.stored_at, i.lease_owner
+        SELECT i.ready_at, i.stored_at, i.lease_owner, i.waits_for
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
             AND i.ready_at > clock.now
