@@ -24,6 +24,7 @@ func TestOverview_Scenes(t *testing.T) {
 		"StoppedSinceYesterday": "shipping does not run",
 		"FailingEvents":         "The relay fails to publish 30 events",
 		"OneBlockingKey":        "shipping: key account-7 holds up 50 messages",
+		"OneLimitedAccount":     "Messages of shipping wait for “acct_7”",
 		"MessagesHaveNoKey":     "shipping gets no message with a key, so Strict orders nothing",
 		"MessagesHaveNoType":    "shipping skips messages that have no type",
 		"EveryWebhookRefused":   "shipping refuses every request to endpoint stripe",

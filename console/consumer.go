@@ -15,6 +15,7 @@ import (
 
 // consumer is the summary of one consumer, with its charts.
 type consumer struct {
+	clock
 	*health.Summary
 
 	// StormMinute is the start of the recent minute with the most duplicates.
@@ -32,7 +33,7 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 	var all []*consumer
 	byName := map[string]*consumer{}
 	for _, summary := range o.Summaries {
-		c := &consumer{Summary: summary, StormMinute: o.Current(summary.Consumer).At}
+		c := &consumer{clock: s.clock, Summary: summary, StormMinute: o.Current(summary.Consumer).At}
 		all, byName[c.Name] = append(all, c), c
 	}
 	for _, m := range minutes {

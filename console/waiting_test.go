@@ -195,3 +195,28 @@ func TestWaiting_TimersAreScheduled(t *testing.T) {
 	ann.get("waiting").says(http.StatusOK, "No message waits for a retry", "Scheduled", "0000 0 1")
 	ann.get("message?q=expire-7").says(http.StatusOK, "is scheduled for")
 }
+
+// The name of an account comes from a customer. Each page names the account as text, and
+// none calls its wait a retry.
+func TestWaiting_Lines(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO consumers (id, name) VALUES (consumer_id('billing'), 'billing');
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash, ready_at, waits_for, waits_since)
+		SELECT consumer_id('billing'), message_id('evt_' || n), 'evt_' || n, n, now() + interval '1 h', '<img>' || n, now() - n * interval '1 min'
+		FROM generate_series(1, 25) AS n;
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash) VALUES (consumer_id('billing'), message_id('next'), 'next', 25)`)
+	ann := b.visit(t, "ann")
+
+	overview := ann.get("").await("Figures of").says(http.StatusOK, calm, "wait for 25 breakers, longest for “<img>25”", "26 waiting")
+	waiting := overview.follow("25 breakers").says(http.StatusOK, "Messages wait for a breaker", "“<img>25”2", "“<img>6”1", "among 25 breakers")
+	first := ann.get("message?q=evt_25").says(http.StatusOK, "waits for “<img>25” since")
+	next := ann.get("message?q=next").says(http.StatusOK, "Their key waits for “<img>25”")
+
+	require.NotContains(t, textOf(waiting.html), "“<img>5”")
+	for _, p := range []*page{overview, waiting, first, next} {
+		require.NotRegexp(t, `<img>|Run now|next attempt`, p.html)
+	}
+}

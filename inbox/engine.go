@@ -323,6 +323,7 @@ func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 func (t *task) follow(ctx context.Context, action policy.Action) (err error) {
 	t.refundInRow(ctx, action)
 	t.extendLease(ctx, action)
+	defer t.reportWait(action)()
 	switch action.Kind {
 	case policy.Write:
 		return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -105,6 +106,21 @@ func (t *task) reportHeldInMemory(ctx context.Context, res result.Result, a poli
 	if t.in.logged.heldInMemory.Due() {
 		t.log().WarnContext(ctx, "held messages wait in memory and can stall their source: set Config.Held to HeldInInbox", slog.String("dependency", line))
 	}
+}
+
+// reportWait tells operators about a wait in memory that a setting would prevent, until the caller calls end.
+func (t *task) reportWait(a policy.Action) (end func()) {
+	var name string
+	if a.Breaker != nil {
+		name = a.Breaker.Name()
+	}
+	switch {
+	case name == ratelimit.SharedName:
+		return t.in.activity.Wait(activity.SharedBreaker, name)
+	case a.Note == policy.HeldInMemory:
+		return t.in.activity.Wait(activity.HeldInMemory, name)
+	}
+	return func() {}
 }
 
 // announce reports a committed dead letter.

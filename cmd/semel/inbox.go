@@ -164,7 +164,9 @@ func printStored(w io.Writer, records []inbox.Record) error {
 	for i := range records {
 		r := &records[i]
 		ready, letter := "", ""
-		if !r.ReadyAt.IsZero() {
+		if waitsForItsTurn(r) {
+			ready = "in its turn"
+		} else if !r.ReadyAt.IsZero() {
 			ready = output.Time(r.ReadyAt)
 		}
 		if r.DeadLetterID != 0 {
@@ -175,12 +177,19 @@ func printStored(w io.Writer, records []inbox.Record) error {
 	return t.Flush()
 }
 
-// errorText returns the damage of a row or else the last error of its message.
+// errorText returns the damage of a row, or else the wait and the last error of its message.
 func errorText(r *inbox.Record) string {
 	if len(r.Damage) > 0 {
 		return "DAMAGED: " + strings.Join(r.Damage, "; ")
 	}
-	return firstOf(r.Errors)
+	if r.WaitsSince.IsZero() {
+		return firstOf(r.Errors)
+	}
+	text := waitText(r.WaitsFor, r.WaitsSince)
+	if len(r.Errors) > 0 {
+		text += ", after: " + firstOf(r.Errors)
+	}
+	return text
 }
 
 // seqFlag collects the distinct values of -seq.
@@ -267,6 +276,9 @@ func printWholeStored(out io.Writer, w *inbox.Whole) error {
 	field("seq", strconv.FormatInt(w.Seq, 10))
 	field("consumer", nameOr(w.Consumer, w.ConsumerID))
 	field("state", string(w.State))
+	if !w.WaitsSince.IsZero() {
+		field("line", waitText(w.WaitsFor, w.WaitsSince))
+	}
 	for _, at := range storedTimes(&w.Record) {
 		if !at.time.IsZero() {
 			field(at.label, output.Time(at.time))
@@ -333,9 +345,13 @@ func inboxStatusObject(st *inbox.Status) output.Object {
 }
 
 func storedTimes(r *inbox.Record) []namedTime {
+	ready := "ready"
+	if waitsForItsTurn(r) {
+		ready = "ready at latest"
+	}
 	return []namedTime{
 		{"stored", "stored_at", r.StoredAt},
-		{"ready", "ready_at", r.ReadyAt},
+		{ready, "ready_at", r.ReadyAt},
 		{"parked", "parked_at", r.ParkedAt},
 		{"first failed", "first_failed_at", r.FirstFailedAt},
 		{"last failed", "last_failed_at", r.LastFailedAt},
@@ -366,6 +382,7 @@ func storedObject(r *inbox.Record) output.Object {
 	for _, at := range storedTimes(r) {
 		out.PutTime(at.column, at.time)
 	}
+	putWait(out, r.WaitsFor, r.WaitsSince)
 	out.PutText("altered", r.Altered)
 	putMessage(out, r.Message)
 	return out

@@ -83,6 +83,7 @@ func storyMessage(m story.Message) output.Object {
 	o.PutText("correlation_id", m.CorrelationID)
 	o.PutText("behind", m.Behind)
 	o.PutTime("ready_at", m.ReadyAt)
+	putWait(o, m.WaitsFor, m.WaitsSince)
 	return o
 }
 
@@ -202,11 +203,18 @@ func messageState(m *story.Message) string {
 	case "taken":
 		return "in progress"
 	case "delayed":
+		if !m.WaitsSince.IsZero() {
+			return waitText(m.WaitsFor, m.WaitsSince)
+		}
 		return "waits for its next attempt at " + output.Time(m.ReadyAt)
 	case "scheduled":
 		return "scheduled for " + output.Time(m.ReadyAt)
 	case "behind":
-		return "waits behind " + cmp.Or(m.Behind, "an earlier message of its key")
+		first := cmp.Or(m.Behind, "an earlier message of its key")
+		if !m.WaitsSince.IsZero() {
+			return waitText(m.WaitsFor, m.WaitsSince) + ", behind " + first
+		}
+		return "waits behind " + first
 	case "failing":
 		return "failed, and has no outcome yet"
 	}

@@ -111,7 +111,7 @@ func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
 			return err
 		}
 	}
-	for _, section := range []func(io.Writer, *health.Overview) error{printCauses, printConsumers, printBacklog} {
+	for _, section := range []func(io.Writer, *health.Overview) error{printCauses, printConsumers, printLines, printBacklog} {
 		if err := section(w, o); err != nil {
 			return err
 		}
@@ -243,6 +243,7 @@ func summaryObject(o *health.Overview, c *health.Summary) output.Object {
 	if s := &c.Stored; o.CountErr(health.PartMessages) == nil {
 		out["stored"] = output.Object{"ready": s.Ready, "taken": s.Taken, "delayed": s.Delayed, "behind": s.Behind, "parked": s.Parked, "scheduled": s.Scheduled, "at_least": c.StoredAtLeast}
 	}
+	putLines(out, o, &c.Lines)
 	return out
 }
 

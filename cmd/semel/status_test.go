@@ -35,6 +35,7 @@ func TestStatus_AllViewsAgree(t *testing.T) {
 		"EveryMessageFails": {"delayed": 20},
 		"FailingEvents":     {"pending": 1, "waiting": 30, "quarantined": 1},
 		"OneBlockingKey":    {"blocked": 179, "dead": 129},
+		"OneLimitedAccount": {"delayed": 10, "blocked": 2},
 		"Healthy":           {"delayed": 1},
 		"SlowHandler":       {"taken": 1, "blocked": 1, "unknown calls": 2},
 	}

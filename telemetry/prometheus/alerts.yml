@@ -12,7 +12,7 @@ groups:
         expr: |
           label_replace(max by (job, kind, subject) (semel_concerns), "consumer", "$1", "subject", "(.*)")
           or (
-            job:semel_concerns:held{kind=~"failing|lagging|outage|rejected|stalled|too_old|no_worker|blocked_keys|unwatched|disk_full"}
+            job:semel_concerns:held{kind=~"failing|lagging|outage|rejected|stalled|too_old|no_worker|blocked_keys|unwatched|disk_full|held|held_in_memory|shared_breaker"}
             and on (job, consumer) semel_backlog_consumer_up == 0
           )
 
@@ -96,6 +96,15 @@ groups:
           summary: Messages of {{ $labels.consumer }} wait, cause {{ $labels.kind }}.
           action: >-
             Run "semel check". It names the dependency or the error, and what to do.
+
+      - alert: SemelAccountsWait
+        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"held|held_in_memory|shared_breaker"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Messages of {{ $labels.consumer }} wait for an account, cause {{ $labels.kind }}.
+          action: >-
+            Run "semel status". It names the accounts, or the setting to change.
 
       - alert: SemelPauseForgotten
         expr: max by (job, consumer) (job:semel_concerns:held{kind="paused"})
@@ -200,7 +209,7 @@ groups:
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
             kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
-            kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound"
+            kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound|held|held_in_memory|shared_breaker"
           })
         for: 1m
         labels: {severity: warning}

@@ -37,6 +37,10 @@ const (
 	Unwatched    Kind = "unwatched"     // it would not notice lost commits
 	DiskFull     Kind = "disk_full"     // its messages fail on a full disk of the database
 	Unordered    Kind = "unordered"     // its ordering lacks keys, or a source that keeps the order
+
+	Held          Kind = "held"           // its stored messages wait for a breaker
+	HeldInMemory  Kind = "held_in_memory" // its messages wait for a breaker in memory, and hold up others
+	SharedBreaker Kind = "shared_breaker" // its accounts share a breaker, because too many are in trouble
 )
 
 // The kinds without a consumer.
@@ -56,7 +60,7 @@ func Kinds() []Kind {
 	return []Kind{
 		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered,
+		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, HeldInMemory, SharedBreaker,
 	}
 }
 

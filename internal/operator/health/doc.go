@@ -20,30 +20,33 @@
 //   - unordered: at once, when a source has evidence that it does not keep the order. Also when Strict has
 //     processed 20 messages and none had a key. If earlier ones had keys, the rules for a routine reason of
 //     no_effect apply too. One message with a key ends it, and so does an hour without a keyless one.
+//   - shared_breaker: at once, when messages wait for the breaker that accounts share beyond MaxBreakers.
 //   - no_relay: when an event has waited for 30 seconds.
 //   - stopped: 2 minutes after the last sign of Run or Work.
 //   - unwatched: when the detection of lost commits has not run for 2 minutes.
 //   - failing, no_effect and refused: after 3 minutes, as the next sections describe. Panics count at once.
 //   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
 //   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
+//   - held_in_memory: when messages have waited in memory for 5 minutes, because Config.Held is not set. A gap of 20 seconds ends it.
 //   - no_broker: after 5 minutes, or when an event is that old.
 //   - late_events: when an event has waited for 5 minutes, behind no failed one.
 //   - blocked_keys: when a message has failed or been parked for 5 minutes, and others wait behind it.
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
 //   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and the backlog does not shrink.
+//   - held: when a stored message has waited for an hour in the line of a breaker. An open breaker is also an outage.
 //   - paused: an hour after an operator's pause.
 //   - old_snapshot: when a snapshot is 2 hours old. That of another role is dated by the consumers' activity.
 //   - wraparound: when a database of the server is a billion transactions old.
 //   - going_back: never. The consumer reads lost records again.
 //   - duplicates: never. It is shown from 60 a minute, if they are a fifth of the messages.
 //
-// The kinds failing, paused, outage, unwatched, no_broker and failing_events are listed as soon
+// The kinds failing, held, held_in_memory, paused, outage, unwatched, no_broker and failing_events are listed as soon
 // as they begin. While a whole consumer is stopped, paused or in an outage, its waiting messages
 // raise no concern of their own. When it continues, its workers get 5 minutes to catch up.
 //
 // A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
 // still raise no_worker. With ActivityOff, a consumer does not report stopped, untyped,
-// no_effect, refused, unordered, unwatched or disk_full. A retired consumer's dead letters and stored
+// no_effect, refused, unordered, unwatched, held_in_memory or disk_full. A retired consumer's dead letters and stored
 // messages still need a person. Without retiring, stopped stays even after the activity is purged.
 //
 // # Failing consumers
@@ -64,6 +67,8 @@
 // A message that has failed once and waits is not failing. Nor does a first attempt count that
 // returns handler.RetryAfter. So with one quick attempt and a long Retry.Delay, the first two
 // cases apply only from a message's second attempt.
+//
+// A message that waits in a line is not failing, and blocks no key, unless its failures have spanned 3 minutes.
 //
 // After a short fault, some messages may wait minutes for their retry. So the first two cases do
 // not apply if the failures lasted under 3 minutes, and a later minute had a success.

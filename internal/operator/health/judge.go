@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 // All thresholds. The package comment lists them for operators.
 const (
 	// failingAfter is how long messages or events may fail. It leaves an alert 2 of its 5 minutes.
+	// The rule states/only_waits.sql repeats it.
 	failingAfter = 3 * time.Minute
 
 	// A panic is a bug, which no wait mends. So panicsAtLeast messages without a success need a person at once.
@@ -51,6 +53,10 @@ const (
 	// outageAfter is how long an outage may last. Outages with at most outageGap between them count as one.
 	outageAfter = 5 * time.Minute
 	outageGap   = time.Minute
+
+	// heldAfter is how long a message may wait in a line. A burst at a rate limit takes time, and
+	// needs no person. An open breaker is also an outage, and so is reported sooner.
+	heldAfter = time.Hour
 
 	// forgottenAfter is how long an operator's pause may last.
 	forgottenAfter = time.Hour
@@ -185,6 +191,8 @@ func (j *judge) progress(c *Consumer) {
 	if c.Blocked.Behind > 0 {
 		j.add(NeedsPerson, j.blockedKeys(c))
 	}
+	j.lines(c)
+	j.sharedBreaker(c)
 	j.failures(c)
 	j.workers(c)
 	j.lag(c)
@@ -216,7 +224,21 @@ func stopsIntake(p *story.Pause) bool {
 
 // Outage returns the gravest open outage of the consumer's processes, or nil. Among equals it
 // returns the oldest. It ignores the operator's pause.
-func (c *Consumer) Outage() *story.Pause { return gravest(c.Outages) }
+func (c *Consumer) Outage() *story.Pause {
+	p := gravest(c.Outages)
+	if c.Lines.Of(p) == nil {
+		return p
+	}
+	// One account may be unavailable for days, which must not hide an outage of the whole consumer.
+	wider := slices.DeleteFunc(slices.Clone(c.Outages), func(p story.Pause) bool { return p.Cause == story.PauseDependency })
+	return cmp.Or(gravest(wider), p)
+}
+
+// WaitsAsAWhole reports whether the consumer has an outage that may hold up more than one line.
+func (c *Consumer) WaitsAsAWhole() bool {
+	p := c.Outage()
+	return p != nil && c.Lines.Of(p) == nil
+}
 
 func gravest(outages []story.Pause) *story.Pause {
 	var worst *story.Pause
@@ -278,7 +300,7 @@ func (j *judge) failures(c *Consumer) {
 		j.add(NeedsPerson, failing(c, f.Since))
 	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hadOutageWithin(c, failingAfter):
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
-	case f.Messages.N > 0 && c.Outage() == nil: // otherwise they may only wait for a dependency
+	case f.Messages.N > 0 && !c.WaitsAsAWhole(): // otherwise they may only wait for a dependency
 		j.add(Recovering, retrying(c))
 	}
 }
@@ -290,9 +312,9 @@ func (c *Consumer) hasRecovered() bool {
 	return !f.Last.IsZero() && f.Last.Sub(f.Since) < failingAfter && c.handledSince(f.Last.Add(time.Minute)) > 0
 }
 
-// hadOutageWithin reports whether a recent outage explains postponed messages.
+// hadOutageWithin reports whether a recent outage explains postponed messages. One with a line postpones none.
 func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
-	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) })
+	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
 }
 
 func (c *Consumer) handledSince(t time.Time) (n int64) {

@@ -62,11 +62,11 @@ func (c *Summary) Condition() string {
 		return "has lost commits"
 	case c.Operator.Paused():
 		return "paused by an operator"
-	case c.Rejected():
+	case c.Rejected() && c.WaitsAsAWhole():
 		return "paused: credentials rejected"
 	case c.has(Stalled), c.has(TooOld):
 		return "paused"
-	case c.Outage() != nil:
+	case c.WaitsAsAWhole():
 		return "waits for " + dependency(c.Outage())
 	case c.has(DiskFull):
 		return "a disk is full"
@@ -80,6 +80,8 @@ func (c *Summary) Condition() string {
 		return "unknown"
 	case c.isActive() && c.has(Failing):
 		return "runs, some messages fail"
+	case c.isActive() && len(c.Lines.List) > 0:
+		return "runs, some messages wait"
 	case c.isActive():
 		return "runs"
 	case c.OnDemand:

@@ -42,7 +42,10 @@ const (
 )
 
 // DB is a pool or a connection. A transaction would not survive a missing privilege.
-type DB = lostcommits.DB
+type DB interface {
+	lostcommits.DB
+	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
+}
 
 // Store reads the state of one schema. It is safe for concurrent use.
 type Store struct {

@@ -128,16 +128,19 @@ func (r *reading) countMessages(ctx context.Context) error {
 	return nil
 }
 
-// explainMessages finds the failures and the blocked keys that hold up stored messages.
+// explainMessages finds the lines, the failures and the blocked keys that hold up stored messages.
 func (r *reading) explainMessages(ctx context.Context) (err error) {
 	for _, c := range r.consumers {
 		if c.Stored.Total() == 0 {
 			continue
 		}
+		if err := r.readLines(ctx, c); err != nil {
+			return fmt.Errorf("find the messages of %.64q that wait for a breaker: %w", c.Name, err)
+		}
 		if err := r.readFailures(ctx, c); err != nil {
 			return fmt.Errorf("find the failing messages of %.64q: %w", c.Name, err)
 		}
-		if c.Stored.Behind == 0 && !c.StoredAtLeast { // no message waits for another, as always with PerKey
+		if c.Stored.Behind == 0 && !c.StoredAtLeast { // no message waits for another
 			continue
 		}
 		c.Blocked, err = r.blocked.List(ctx, r.db, c.Stored.ConsumerID)
@@ -155,7 +158,7 @@ func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 		&f.Messages.N, &f.Messages.AtLeast, &f.Once, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
 		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
 	}
-	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, min(r.limit, maxScanned), repeatedAttempts, repeatedAfter.Microseconds())
+	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, repeatedAttempts, min(r.limit, maxScanned), repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
 	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
 	if err != nil || f.Messages.N < panicsAtLeast || r.state.CountErr(PartActivity) != nil {

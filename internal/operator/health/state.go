@@ -141,6 +141,7 @@ type Consumer struct {
 
 	Failures Failures
 	Blocked  blockedkeys.Keys
+	Lines    Lines
 
 	// Dead counts the open dead letters, and DeadOfCalls those of them that wait for a call's outcome.
 	Dead, DeadOfCalls int64

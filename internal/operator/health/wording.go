@@ -100,6 +100,9 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
 	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.Name), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
+	if l := c.Lines.Of(p); l != nil {
+		found.Count = l.Messages
+	}
 	return found
 }
 
@@ -107,6 +110,10 @@ func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
 	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.Name, dependency(p)), p.Error
 	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
+	if l := c.Lines.Of(p); l != nil {
+		found.Summary, found.Count = fmt.Sprintf("messages of %s wait for %.255q, which is unavailable", c.Name, l.Breaker), l.Messages
+		found.Action = "check that dependency; its messages continue when it is back, and spend no attempt"
+	}
 	return found
 }
 

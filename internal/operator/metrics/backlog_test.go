@@ -230,6 +230,10 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 
 	db := pgtest.New(t)
 	fill(t, db, services.Size(2_000, 50_000))
+	exec(t, db, `
+		INSERT INTO inbox_messages (consumer_id, message_id, key_hash, ready_at, waits_for, waits_since)
+		SELECT consumer_id('shipping'), gen_random_uuid(), -n / 2, CASE WHEN n % 2 = 0 THEN now() + interval '1 h' END, 'acct_7', now()
+		FROM generate_series(2, 4000) AS n`)
 	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000; ANALYZE consumers, dead_letters, calls, inbox_messages, timers, outbox`)
 	counting, config := &limited{limit: 77}, db.Pool.Config()
 	config.ConnConfig.Tracer = counting
@@ -242,7 +246,7 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 
 	readBacklog(t.Context(), b)
 
-	require.Len(t, counting.sent, 6, "two for events, two for stored messages, and one each for calls and dead letters")
+	require.Len(t, counting.sent, 7, "two for events, three for stored messages, and one each for calls and dead letters")
 	for _, query := range counting.sent {
 		rows, _ := db.Pool.Query(t.Context(), `EXPLAIN (ANALYZE, TIMING OFF) `+query.SQL, query.Args...)
 		lines, err := pgx.CollectRows(rows, pgx.RowTo[string])

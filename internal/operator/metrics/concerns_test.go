@@ -41,6 +41,24 @@ func TestBacklog_LivenessAndLag(t *testing.T) {
 	}, got)
 }
 
+// An account's name as a label would give each of thousands of accounts its own series.
+func TestBacklog_AccountsAddNoSeries(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	hold := func(accounts int) map[string]float64 {
+		exec(t, db, `
+			INSERT INTO inbox_messages (consumer_id, message_id, ready_at, waits_for, waits_since)
+			SELECT 7, gen_random_uuid(), now() + interval '1 h', 'acct_' || n, now() - interval '2 h' FROM generate_series(1, $1::int) AS n`, accounts)
+		return readBacklog(t.Context(), newBacklog(t, db))
+	}
+
+	one, many := hold(1), hold(999)
+
+	require.Len(t, many, len(one))
+	require.Subset(t, many, map[string]float64{"concerns held consumer 7": 1, "backlog.stored_messages consumer 7 delayed": 1000})
+}
+
 func TestBacklog_UnreadablePartHidesNoOtherConcern(t *testing.T) {
 	t.Parallel()
 

@@ -68,7 +68,7 @@ type Survey struct {
 }
 
 // Group is the messages that agree in consumer, type and the cause of their last failure.
-// Messages behind their key and parked messages belong to no group.
+// Messages that are parked, behind their key or in the line of a breaker belong to no group.
 type Group struct {
 	// ID is a hash of these properties, as 12 hexadecimal digits.
 	ID string

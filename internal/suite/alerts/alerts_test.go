@@ -33,6 +33,7 @@ func TestAlerts_Incidents(t *testing.T) {
 		"StoppedSinceYesterday": {"SemelConsumerStopped"},
 		"FailingEvents":         {"SemelEventsNotPublished", "SemelEventsQuarantined"},
 		"OneBlockingKey":        {"SemelDeadLetters", "SemelKeysBlocked"},
+		"OneLimitedAccount":     {"SemelAccountsWait"},
 		"MessagesHaveNoKey":     {"SemelOrderNotKept"},
 		"MessagesHaveNoType":    {"SemelMessagesWithoutEffect"},
 		"EveryWebhookRefused":   {"SemelMessagesWithoutEffect"},

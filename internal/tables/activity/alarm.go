@@ -20,6 +20,9 @@ const (
 	Unwatched = "unwatched" // the detection of lost commits is not running
 	DiskFull  = "disk_full" // a write has met a full disk, although the probe succeeds
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
+
+	HeldInMemory  = "held_in_memory" // a message waits for a breaker in memory, because a setting is missing
+	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker that accounts share
 )
 
 const (
@@ -60,6 +63,8 @@ func (c Condition) maxGap() time.Duration {
 	switch {
 	case c.Kind == Untyped:
 		return time.Hour
+	case c.Kind == HeldInMemory: // two writes, so that occasional short waits form no streak
+		return 20 * time.Second
 	case c.Reason != "" && (c.Kind == NoEffect || c.Kind == Refused), c.Reason == NoKey:
 		return 0
 	}
@@ -90,7 +95,7 @@ type alarms struct {
 	// streaks keeps its entries after a write, so that a message allocates nothing.
 	streaks map[Condition]*streak
 
-	// standing holds the detail of each open call of [Recorder.Alarm].
+	// standing holds the detail of each open call of [Recorder.Alarm] or [Recorder.Wait].
 	standing map[*Condition]string
 
 	// unwritten is set if the next write has rows.
@@ -164,11 +169,7 @@ func (r *Recorder) Note(ctx context.Context, c Condition, err error) {
 // The subject says where the condition holds, and may be empty. Alarm does not log.
 func (r *Recorder) Alarm(kind, subject string, err error) (end func()) {
 	c, detail := &Condition{Kind: kind, Subject: storable(subject, maxNameBytes), Reason: kind}, errorText(err)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.alarms.standing[c] = detail
-	r.alarms.note(time.Now(), *c, detail)
-	r.schedule(r.interval)
+	r.stand(c, detail)
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -178,6 +179,26 @@ func (r *Recorder) Alarm(kind, subject string, err error) (end func()) {
 			r.schedule(r.interval)
 		}
 	}
+}
+
+// Wait reports that a message waits for a breaker, until the caller calls end. Unlike with
+// [Recorder.Alarm], the end is no success, because other messages may still wait.
+func (r *Recorder) Wait(kind, breakerName string) (end func()) {
+	c, detail := &Condition{Kind: kind, Reason: kind}, storable(breakerName, maxNameBytes)
+	r.stand(c, detail)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.alarms.standing, c)
+	}
+}
+
+func (r *Recorder) stand(c *Condition, detail string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.alarms.standing[c] = detail
+	r.alarms.note(time.Now(), *c, detail)
+	r.schedule(r.interval)
 }
 
 // HasAlarms reports whether the recorder has ever noted a condition.

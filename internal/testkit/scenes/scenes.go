@@ -50,6 +50,7 @@ func All() []Scene {
 		{"MessagesHaveNoType", MessagesHaveNoType, []health.Kind{health.Untyped}, []string{"have no type"}},
 		{"MessagesHaveNoKey", MessagesHaveNoKey, []health.Kind{health.Unordered}, []string{"Strict orders nothing"}},
 		{"EveryWebhookRefused", EveryWebhookRefused, []health.Kind{health.Refused}, []string{"stripe", "signature is wrong"}},
+		{"OneLimitedAccount", OneLimitedAccount, []health.Kind{health.Held}, []string{LimitedAccount}},
 		{"Healthy", Healthy, nil, nil},
 	}
 }

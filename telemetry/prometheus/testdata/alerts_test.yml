@@ -139,6 +139,17 @@ tests:
         eval_time: 3m
         exp_samples: []
 
+  - name: a long wait for an account raises its alert
+    interval: 1m
+    input_series:
+      - {series: 'semel_backlog_up{job="shop", table="concerns"}', values: 1x1}
+      - {series: 'semel_concerns{job="shop", kind="held", subject="billing"}', values: 1x1}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertname="SemelAccountsWait", alertstate="firing", severity="warning", job="shop", consumer="billing", kind="held"}'}
+
   - name: an old snapshot raises the alert of the vacuum
     interval: 1m
     input_series:

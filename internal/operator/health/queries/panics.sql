@@ -1,5 +1,5 @@
 -- Counts the messages of consumer $1, named $2, that began to fail after its last success, and whose
--- handler has panicked. It returns one of their errors. Among the $3 messages that are ready last, it
+-- handler has panicked. It returns one of their errors. Among the candidates that $3 bounds, it
 -- reads at most 100 errors, because those hold stacks.
 -- Successes are written later than failures. So a message counts only when each live process has
 -- reported since. The last success must be 5 seconds older than that, because a report takes time.
@@ -16,11 +16,7 @@ WITH known AS MATERIALIZED (
     WHERE p.consumer_id = $1::int
 ), scanned AS (
     SELECT i.first_failed_at, i.errors
-    FROM semel.inbox_messages AS i
-    WHERE i.consumer_id = $1::int
-        AND i.ready_at IS NOT NULL
-    ORDER BY i.ready_at DESC
-    LIMIT $3::bigint
+    FROM /* states/retry_candidates.sql */ AS i
 ), failed AS (
     SELECT left(l.errors[1], 1000) AS error
     FROM known AS k

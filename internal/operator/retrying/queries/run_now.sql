@@ -5,7 +5,7 @@
 -- A message behind its key has no ready time, so the order of each key stays.
 -- Locks: the changed rows; it passes over those that others hold. Index: inbox_messages_pkey.
 WITH step AS MATERIALIZED (
-    SELECT message_id, ready_at, lease_owner, parked_at, stored_at, last_failed_at, message_type, dead_letter_id, errors
+    SELECT message_id, ready_at, lease_owner, parked_at, stored_at, last_failed_at, message_type, dead_letter_id, errors, waits_for
     FROM semel.inbox_messages
     WHERE consumer_id = $1::int
         AND message_id >= coalesce($3::uuid, '00000000-0000-0000-0000-000000000000')
@@ -19,6 +19,7 @@ WITH step AS MATERIALIZED (
     WHERE i.ready_at > now()
         AND i.lease_owner IS NULL
         AND i.parked_at IS NULL
+        AND i.waits_for IS NULL
         AND coalesce(i.last_failed_at, i.stored_at) <= $6::timestamptz
         AND c.group_id = $5::text
         /* search.sql */

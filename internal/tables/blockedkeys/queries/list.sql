@@ -1,13 +1,14 @@
 -- Finds the keys of consumer $1 whose first message has been failing, postponed or
--- parked for $2. A backlog without an error does not count. It reads at most $3 ready,
--- $3 delayed and $3 parked rows, and returns the $4 keys that hold up the most messages.
+-- parked for $2. A backlog without an error does not count, nor does a wait in a line. It reads at most $3 ready
+-- and $3 parked rows, and the delayed candidates. It returns the $4 keys that hold up the most messages.
 -- To rank a key it counts 100 of those messages, and estimates the rest from their places.
 -- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx,
 -- inbox_messages_dead_letter_id_idx, inbox_messages_consumer_id_key_hash_seq_idx.
 WITH candidates AS MATERIALIZED (
     (
         SELECT i.seq, i.place, i.key, i.key_hash, 0::bigint AS letter,
-            coalesce(i.first_failed_at, CASE WHEN cardinality(i.errors) > 0 THEN i.stored_at END) AS since
+            coalesce(i.first_failed_at, CASE WHEN cardinality(i.errors) > 0 THEN i.stored_at END) AS since,
+            /* states/only_waits.sql */ AS only_waits
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
             AND i.ready_at <= statement_timestamp()
@@ -17,16 +18,14 @@ WITH candidates AS MATERIALIZED (
     UNION ALL
     (
         SELECT i.seq, i.place, i.key, i.key_hash, 0,
-            coalesce(i.first_failed_at, CASE WHEN cardinality(i.errors) > 0 THEN i.stored_at END)
-        FROM semel.inbox_messages AS i
-        WHERE i.consumer_id = $1
-            AND i.ready_at > statement_timestamp()
-        ORDER BY i.ready_at DESC
-        LIMIT $3
+            coalesce(i.first_failed_at, CASE WHEN cardinality(i.errors) > 0 THEN i.stored_at END),
+            /* states/only_waits.sql */
+        FROM /* states/retry_candidates.sql */ AS i
+        WHERE i.ready_at > statement_timestamp()
     )
     UNION ALL
     (
-        SELECT i.seq, i.place, i.key, i.key_hash, i.dead_letter_id, least(i.first_failed_at, i.parked_at)
+        SELECT i.seq, i.place, i.key, i.key_hash, i.dead_letter_id, least(i.first_failed_at, i.parked_at), false
         FROM semel.inbox_messages AS i
         WHERE i.consumer_id = $1
             AND i.dead_letter_id IS NOT NULL
@@ -50,6 +49,7 @@ WITH candidates AS MATERIALIZED (
         ) AS counted
     ) AS behind
     WHERE c.since <= statement_timestamp() - $2::interval
+        AND NOT c.only_waits
         AND c.seq = (
             SELECT min(f.seq)
             FROM semel.inbox_messages AS f

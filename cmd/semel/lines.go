@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
+)
+
+// This file shows the messages that wait in the line of a breaker.
+
+// printLines prints a table for each consumer that has lines.
+func printLines(w io.Writer, o *health.Overview) error {
+	for _, c := range o.Consumers {
+		shown := c.Lines.Oldest()
+		if len(shown) == 0 {
+			continue
+		}
+		fmt.Fprintln(w)
+		t := output.NewTable(w, "CONSUMER", "WAITS FOR", "MESSAGES", "SINCE")
+		t.Fit(output.Shares{"CONSUMER": 1, "WAITS FOR": 2})
+		for _, l := range shown {
+			t.Row(c.Name, l.Breaker, l.Messages, output.Time(l.Since))
+		}
+		if err := t.Flush(); err != nil {
+			return err
+		}
+		if len(shown) < len(c.Lines.List) {
+			fmt.Fprintf(w, "these are the longest waits among %s breakers: -json lists the others\n", c.Lines.Count())
+		}
+	}
+	return nil
+}
+
+// putLines sets null if the lines are unknown.
+func putLines(out output.Object, o *health.Overview, lines *health.Lines) {
+	out["lines"] = nil
+	if o.Knows(health.PartMessages) {
+		out["lines"] = output.Objects(lines.List, lineObject)
+	}
+	if lines.HasMore {
+		out["lines_at_least"] = true
+	}
+}
+
+func lineObject(l health.Line) output.Object {
+	out := output.Object{}
+	putWait(out, l.Breaker, l.Since)
+	putCount(out, "messages", l.Messages)
+	return out
+}
+
+// putWait sets nothing for a message in no line. The name of a breaker may be empty.
+func putWait(out output.Object, breaker string, since time.Time) {
+	if !since.IsZero() {
+		out["waits_for"] = breaker
+		out.PutTime("waits_since", since)
+	}
+}
+
+func waitText(breaker string, since time.Time) string {
+	return fmt.Sprintf("waits for %q since %s", breaker, output.Time(since))
+}
+
+// waitsForItsTurn reports whether the ready time of a message is only the latest one.
+func waitsForItsTurn(r *inbox.Record) bool {
+	return r.State == inbox.StateDelayed && !r.WaitsSince.IsZero()
+}

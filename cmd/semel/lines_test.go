@@ -1,0 +1,189 @@
+package main_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/transports/memory"
+)
+
+type shownWait struct {
+	For      string    `json:"waits_for"`
+	Since    time.Time `json:"waits_since"`
+	Messages int
+}
+
+func linesOf(t *testing.T, db *pgtest.DB) []shownWait {
+	t.Helper()
+	var status struct{ Consumers []struct{ Lines []shownWait } }
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, db, "status", "-json")), &status))
+	return status.Consumers[0].Lines
+}
+
+// awaitOutput repeats a command, because a message is taken for a moment in each turn of its line.
+func awaitOutput(t *testing.T, db *pgtest.DB, want string, args ...string) {
+	t.Helper()
+	testkit.Await(t, want, func() bool { return strings.Contains(mustRun(t, db, args...), want) })
+}
+
+// A provider limits one account. Each command names it, also for the messages behind their key,
+// and none reports a failure.
+func TestLines_WhoWaitsForWhat(t *testing.T) {
+	t.Parallel()
+
+	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
+		t.Run(ordering.String(), func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			provider := scenes.NewProvider(t, httpbreaker.Config{})
+			scenes.HoldOrders(t, db, provider.Consumer(t, db, inbox.Config{Ordering: ordering, Held: inbox.HeldInInbox}))
+			const waits = `waits for "acct_7" since 2`
+
+			require.Regexp(t, `(?s)nothing needs a person.*runs, some messages wait.*\nshipping +acct_7 +12 +2`, mustRun(t, db, "status"))
+			lines := linesOf(t, db)
+			require.Len(t, lines, 1)
+			require.Equal(t, shownWait{"acct_7", lines[0].Since, 12}, lines[0])
+			require.WithinDuration(t, time.Now(), lines[0].Since, 10*time.Minute)
+			require.Equal(t, 12, strings.Count(mustRun(t, db, "inbox", "list"), waits))
+			require.Equal(t, 12, strings.Count(mustRun(t, db, "inbox", "list", "-json"), `"waits_for": "acct_7"`))
+			awaitOutput(t, db, "in its turn", "inbox", "list")
+			awaitOutput(t, db, waits, "show", "evt-5")
+			require.Regexp(t, waits+`.*, behind evt-1\n`, mustRun(t, db, "show", "evt-12"))
+			require.Contains(t, mustRun(t, db, "show", "evt-12", "-json"), `"waits_for": "acct_7"`)
+			require.Contains(t, mustRun(t, db, "inbox", "show", "-consumer", "shipping", "evt-5"), waits)
+			require.NotContains(t, mustRun(t, db, "show", "evt-13", "-json"), "waits_for")
+			require.Contains(t, mustRun(t, db, "inbox", "groups"), "no matching message waits for a retry")
+			require.Contains(t, mustRun(t, db, "inbox", "status", "-json"), `"next_due": null`)
+		})
+	}
+}
+
+// Running a held message now costs it no attempt and no place. A pause stops its line, and the
+// removal of a key's first message lets the others follow.
+func TestLines_Actions(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
+		t.Run(ordering.String(), func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			provider := scenes.NewProvider(t, httpbreaker.Config{})
+			provider.RetryAfter.Store(2)
+			in := provider.Consumer(t, db, inbox.Config{Ordering: ordering, Held: inbox.HeldInInbox})
+			scenes.HoldOrders(t, db, in)
+			text := func(sql string) (s string) {
+				require.NoError(t, db.Pool.QueryRow(t.Context(), sql).Scan(&s))
+				return s
+			}
+			runNow := func(id string) result {
+				return semel(t, db.URL, "inbox", "run-now", "-consumer", "shipping", id, "-yes", "-schema", db.Schema)
+			}
+			const place = `SELECT (seq, attempts, waits_since)::text FROM inbox_messages WHERE message_text = 'evt-9'`
+			before := text(place)
+
+			testkit.Await(t, "a message that is not taken", func() bool { return runNow("evt-9").code == 0 })
+			awaitOutput(t, db, "in its turn", "inbox", "list", "-key", "order-9")
+			require.Equal(t, before, text(place))
+			follower := runNow("evt-12")
+			require.Contains(t, follower.stdout+follower.stderr, "it waits for message evt-1 of its key")
+
+			mustRun(t, db, "consumer", "pause", "shipping", "-why", "test", "-yes")
+			testkit.Await(t, "the pause", func() bool { return len(in.Stats().PausedBy) > 0 && in.Stats().Running == 0 })
+			provider.RetryAfter.Store(0)
+			require.Never(t, func() bool { return in.Stats().Processed > 3 }, 4*time.Second, tick)
+			require.Equal(t, 12, linesOf(t, db)[0].Messages)
+
+			mustRun(t, db, "inbox", "remove", "-consumer", "shipping", "evt-1", "-yes")
+			mustRun(t, db, "consumer", "resume", "shipping", "-yes")
+			testkit.Await(t, "all other messages", func() bool { return in.Stats().Processed == 14 })
+			require.Equal(t, "evt-11 evt-12", text(`
+				SELECT string_agg(message_text, ' ' ORDER BY processed_at) FROM processed_messages
+				WHERE outcome = 1 AND message_text IN ('evt-1', 'evt-11', 'evt-12')`))
+			require.Empty(t, linesOf(t, db))
+		})
+	}
+}
+
+// Accounts delay each other for want of a setting, and semel check names that setting.
+func TestLines_CheckNamesTheSetting(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name        string
+		cfg         inbox.Config
+		maxBreakers int
+		want        string
+		code        int
+	}{
+		{"SharedLine", inbox.Config{Held: inbox.HeldInInbox}, 2, "httpbreaker.Config.MaxBreakers", 2},
+		{"SharedInMemory", inbox.Config{Held: inbox.HeldInMemory}, 2, "httpbreaker.Config.MaxBreakers", 2},
+		{"KeyedFromABroker", inbox.Config{}, 0, "inbox.Config.Held to HeldInInbox", 0},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			db := pgtest.New(t)
+			in := scenes.NewProvider(t, httpbreaker.Config{MaxBreakers: tt.maxBreakers}).Consumer(t, db, tt.cfg)
+			msgs, queue := scenes.Orders(6), memory.NewQueue("orders")
+			for i, msg := range msgs {
+				msg.Source = fmt.Sprint("limited_", i)
+			}
+			require.NoError(t, errors.Join(queue.Publish(t.Context(), msgs)...))
+			scenes.Run(t, func(ctx context.Context) error { return in.Run(ctx, memory.NewSource(queue)) })
+
+			var r result
+			testkit.Await(t, tt.want, func() bool {
+				require.NoError(t, in.FlushActivity(t.Context()))
+				r = semel(t, db.URL, "check", "-schema", db.Schema)
+				return strings.Contains(unwrapped(r.stdout), tt.want)
+			})
+
+			require.Equal(t, tt.code, r.code, r.stdout)
+		})
+	}
+}
+
+// The name of an account comes from a customer. It must not reach a terminal as a code or as a new line.
+func TestLines_NamesAreText(t *testing.T) {
+	t.Parallel()
+
+	const name = "a\x1b[2J\u202e\nforged %s"
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		WITH registered AS (INSERT INTO consumers (id, name) VALUES (consumer_id('billing'), 'billing'))
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, ready_at, waits_for, waits_since)
+		SELECT consumer_id('billing'), message_id(n::text), n, now() + interval '1 h',
+			CASE n WHEN 1 THEN $1 WHEN 2 THEN '' ELSE n::text END, now() - interval '1 min' / n
+		FROM generate_series(1, 25) AS n`, name)
+	require.NoError(t, err)
+
+	for _, command := range []string{"status", "check", "show 1", "inbox list", "inbox show -consumer billing 1"} {
+		for _, format := range []string{"", " -json"} {
+			out := mustRun(t, db, strings.Fields(command+format)...)
+			require.Contains(t, out, "forged", command)
+			require.NotRegexp(t, "\x1b|\u202e|\nforged|%!", out, command)
+		}
+	}
+	lines := linesOf(t, db)
+	require.Len(t, lines, 25)
+	require.Equal(t, name, lines[0].For)
+	require.Contains(t, mustRun(t, db, "status"), "the longest waits among 25 breakers")
+	require.Contains(t, mustRun(t, db, "show", "2"), `waits for "" since`)
+}

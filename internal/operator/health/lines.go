@@ -1,0 +1,143 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/story"
+)
+
+// maxShownLines bounds [Lines.Oldest].
+const maxShownLines = 20
+
+// Line is the stored messages of a consumer that wait for one breaker, because it is open or
+// its provider limits the rate. It includes the messages that wait behind them in their keys.
+type Line struct {
+	// Breaker is the application's name for it, often that of an account. It may be any text, also empty.
+	Breaker string
+
+	Messages Count
+
+	// Since is the start of the longest wait. It advances while the line moves.
+	Since time.Time
+}
+
+// Lines holds the lines of a consumer.
+type Lines struct {
+	// List has the longest wait first.
+	List []Line
+
+	// HasMore is set if reading stopped at 10,000 lines.
+	HasMore bool
+}
+
+// Oldest returns the lines that a table has room for.
+func (ls *Lines) Oldest() []Line { return ls.List[:min(len(ls.List), maxShownLines)] }
+
+// Count counts the lines.
+func (ls *Lines) Count() Count { return Count{N: int64(len(ls.List)), AtLeast: ls.HasMore} }
+
+// Messages counts the messages of all lines.
+func (ls *Lines) Messages() Count {
+	total := Count{AtLeast: ls.HasMore}
+	for _, l := range ls.List {
+		total.N += l.Messages.N
+		total.AtLeast = total.AtLeast || l.Messages.AtLeast
+	}
+	return total
+}
+
+// Of returns the line in which messages wait for the end of an outage, or nil. The outage may be nil.
+func (ls *Lines) Of(outage *story.Pause) *Line {
+	if outage == nil || outage.Cause != story.PauseDependency {
+		return nil
+	}
+	return ls.named(outage.Dependency)
+}
+
+func (ls *Lines) named(breaker string) *Line {
+	i := slices.IndexFunc(ls.List, func(l Line) bool { return l.Breaker == breaker })
+	if i < 0 {
+		return nil
+	}
+	return &ls.List[i]
+}
+
+func (r *reading) readLines(ctx context.Context, c *Consumer) error {
+	var l Line
+	var since pgtype.Timestamptz
+	targets := []any{&l.Breaker, &l.Messages.N, &l.Messages.AtLeast, pgscan.Time(&since), &c.Lines.HasMore}
+	// The planner overrates the limits that it cannot see, and would compile the statement.
+	options := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off"}
+	return pgx.BeginTxFunc(ctx, r.db, options, func(tx pgx.Tx) error {
+		return pgscan.Each(ctx, tx, targets, func() {
+			l.Since = msgrow.UTC(since)
+			c.Lines.List = append(c.Lines.List, l)
+		}, r.sql("lines"), pgx.QueryExecModeExec, c.Stored.ConsumerID, min(r.limit, maxExamined), min(r.limit, maxScanned))
+	})
+}
+
+// lines judges the longest wait. The time of a pause does not count, because no line moves during it.
+func (j *judge) lines(c *Consumer) {
+	all := c.Lines.List
+	if len(all) == 0 {
+		return
+	}
+	lasts := j.hasLasted(latest(all[0].Since, c.resumedAt()), heldAfter)
+	isShownAsOutage := len(all) == 1 && c.Lines.Of(c.Outage()) != nil
+	if lasts || !isShownAsOutage {
+		j.add(personIf(lasts), held(c))
+	}
+}
+
+// sharedBreaker finds the breaker that a transport uses beyond its MaxBreakers.
+func (j *judge) sharedBreaker(c *Consumer) {
+	if l := c.Lines.named(ratelimit.SharedName); l != nil {
+		j.add(NeedsPerson, shared(c, l.Messages, l.Since))
+		return
+	}
+	inMemory := slices.IndexFunc(c.Alarms, func(a Alarm) bool { return a.Kind == activity.SharedBreaker && j.stands(&a) })
+	if inMemory >= 0 {
+		j.add(NeedsPerson, shared(c, Count{Unknown: true}, c.Alarms[inMemory].BeganAt))
+	}
+}
+
+func held(c *Consumer) Concern {
+	oldest := c.Lines.List[0]
+	found := Concern{
+		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: c.Lines.Messages(), Unit: "waiting",
+		Summary: fmt.Sprintf("messages of %s wait for %.255q", c.Name, oldest.Breaker),
+		Action:  "if the wait is too long, check that account at its provider, or have its rate limit raised; waiting uses no attempt",
+	}
+	if n := c.Lines.Count(); n.N > 1 {
+		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.Name, n.of("breaker"), oldest.Breaker)
+	}
+	return found
+}
+
+func heldInMemory(c *Consumer, a *Alarm) Concern {
+	found := Concern{Kind: HeldInMemory, Consumer: c.Name, Since: a.BeganAt, Count: Count{Unknown: true}, Unit: "waiting", Growing: true}
+	found.Summary = "messages of " + c.Name + " wait in memory, and can hold up other accounts"
+	if a.Detail != "" {
+		found.Summary = fmt.Sprintf("messages of %s wait in memory for %.255q, and can hold up other accounts", c.Name, a.Detail)
+	}
+	found.Action = "when all its processes are upgraded, set inbox.Config.Held to HeldInInbox; HeldInMemory accepts the delay"
+	return found
+}
+
+func shared(c *Consumer, waiting Count, since time.Time) Concern {
+	return Concern{
+		Kind: SharedBreaker, Consumer: c.Name, Since: since, Count: waiting, Unit: "waiting", Growing: true,
+		Summary: "accounts of " + c.Name + " share one breaker, and delay each other",
+		Action:  "raise httpbreaker.Config.MaxBreakers above the number of accounts that are limited or unavailable at once",
+	}
+}

@@ -1,0 +1,137 @@
+package health_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/story"
+)
+
+// A wait needs a person only if it lasts. One account's outage is not that of the consumer, and hides no other concern.
+func TestJudge_Lines(t *testing.T) {
+	t.Parallel()
+
+	type consumer = health.Consumer
+	line := func(name string, minutes float64) health.Lines {
+		return health.Lines{List: []health.Line{{Breaker: name, Messages: health.Count{N: 7}, Since: ago(minutes)}}}
+	}
+	open := func(minutes float64, err string) []story.Pause {
+		return []story.Pause{{Cause: story.PauseDependency, Dependency: "a", BeganAt: ago(minutes), Error: err}}
+	}
+	inMemory := func(began, seen float64) []health.Alarm {
+		return []health.Alarm{{Condition: activity.Condition{Kind: activity.HeldInMemory}, BeganAt: ago(began), SeenAt: ago(seen)}}
+	}
+	database := story.Pause{Cause: story.PauseDatabase, BeganAt: ago(6)}
+	const some = "runs, some messages wait"
+	tests := []struct {
+		name            string
+		c               consumer
+		want, condition string
+	}{
+		{"Burst", consumer{Lines: line("a", 59)}, "[held]", some},
+		{"Lasts", consumer{Lines: line("a", 60)}, "[held!]", some},
+		{"AfterAPause", consumer{Lines: line("a", 90), Operator: consumerpause.State{ResumedAt: ago(9)}}, "[held]", some},
+		{"Shared", consumer{Lines: line("(others)", 0)}, "[shared_breaker! held]", some},
+		{"Open", consumer{Lines: line("a", 4), Outages: open(4, "")}, "[outage]", some},
+		{"StaysOpen", consumer{Lines: line("a", 5), Outages: open(5, "")}, "[outage!]", some},
+		{"Rejected", consumer{Lines: line("a", 1), Outages: open(1, "401 Unauthorized")}, "[rejected!]", some},
+		{"BesideTheDatabase", consumer{Lines: line("a", 9), Outages: append(open(9, ""), database)}, "[outage!]", "waits for the database"},
+		{"BesideAnUnknownType", consumer{Lines: line("a", 4), Outages: open(4, ""), Failures: health.Failures{PostponedSince: ago(4)}}, "[failing! outage]", "messages keep failing"},
+		{"InMemory", consumer{Alarms: inMemory(4, 0)}, "[held_in_memory]", "runs"},
+		{"LongInMemory", consumer{Alarms: inMemory(5, 0)}, "[held_in_memory!]", "runs"},
+		{"NoLongerInMemory", consumer{Alarms: inMemory(9, 1)}, "[]", "runs"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			tt.c.Name, tt.c.Running = "billing", true
+			state := &health.State{Consumers: []*consumer{&tt.c}}
+
+			require.Equal(t, tt.want, fmt.Sprint(judged(t, state)))
+			o := health.Summarize(state)
+			require.Equal(t, tt.condition, o.Summaries[0].Condition())
+			if tt.condition == some {
+				require.Equal(t, health.Count{N: 7}, o.Concerns[0].Count)
+			}
+		})
+	}
+}
+
+// hold adds messages to the line of an account. They have waited for so many minutes.
+func hold(t *testing.T, b *inboxkit.Bundle, account string, messages, minutes int) {
+	t.Helper()
+	b.Exec(t, `
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at, waits_for, waits_since)
+		SELECT 7, gen_random_uuid(), clock_timestamp() + interval '1 h', $1, now() - $3::int * interval '1 min' FROM generate_series(1, $2::int)`,
+		account, messages, minutes)
+}
+
+// failedKey is a message that failed its quick attempts 20 minutes ago, with another behind it.
+const failedKey = `
+	INSERT INTO inbox_messages (consumer_id, message_id, key, key_hash, ready_at, attempts, errors, first_failed_at, last_failed_at)
+	VALUES (7, gen_random_uuid(), 'k', 1, now() + interval '9 min', 3, '{timeout}', now() - interval '20 min', now() - interval '20 min');
+	INSERT INTO inbox_messages (consumer_id, message_id, key, key_hash) VALUES (7, gen_random_uuid(), 'k', 1)`
+
+// A message failed briefly, and then met a rate limit. Its wait made it look like a lasting failure that blocks its key.
+func TestRead_WaitIsNoFailure(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, failedKey)
+	retries := retrying.NewStore(b.Schema)
+	survey, err := retries.Survey(t.Context(), b.Pool, retrying.Filter{})
+	require.NoError(t, err)
+	b.Exec(t, `UPDATE inbox_messages SET waits_for = 'a', waits_since = last_failed_at WHERE attempts > 0`)
+
+	require.Empty(t, needed(read(t, b.DB)))
+	ran, err := retries.RunNow(t.Context(), b.Pool, retrying.Selection{ConsumerID: 7, Group: survey.Groups[0].ID, At: survey.At}, "ann", nil)
+	require.NoError(t, err)
+	require.Zero(t, ran, "it has left its group of retries")
+
+	b.Exec(t, `UPDATE inbox_messages SET last_failed_at = now() WHERE attempts > 0`)
+	require.Equal(t, []health.Kind{health.BlockedKeys, health.Failing}, needed(read(t, b.DB)), "it fails between its waits")
+}
+
+// The search for failures reads the messages that are due last. A long line took all those places.
+func TestRead_LongLineHidesNoFailure(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, failedKey)
+	hold(t, b, "a", 10_001, 1)
+
+	require.Equal(t, []health.Kind{health.BlockedKeys, health.Failing}, needed(read(t, b.DB)))
+}
+
+// Counting stops in long lines and after many lines, and says so. A long line hides no older one.
+func TestRead_LinesAreBounded(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	lines := func() *health.Lines {
+		state := health.NewStore(b.Schema).WithLimit(60).Read(t.Context(), b.Pool)
+		require.Empty(t, state.Unread)
+		return &state.Consumers[0].Lines
+	}
+	hold(t, b, "", 100, 2)
+	hold(t, b, "b", 100, 1)
+	hold(t, b, "c", 3, 90)
+
+	var shown []string
+	for _, l := range lines().List {
+		shown = append(shown, fmt.Sprintf("%s: %s", l.Breaker, l.Messages))
+	}
+	require.Equal(t, []string{"c: 3", ": at least 30", "b: at least 15"}, shown)
+	require.Equal(t, "3", lines().Count().String())
+
+	b.Exec(t, `UPDATE inbox_messages SET waits_for = seq`)
+	require.Equal(t, "at least 60", lines().Count().String())
+}
