@@ -25,6 +25,9 @@ func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Check: 20 * time.Minut
 // A lease expires after Rhythm.Every, so a running purge renews it more often.
 const renewalsPerLease = 4
 
+// leaseTimeout frees the connection of a loop whose table of leases is locked.
+const leaseTimeout = 10 * time.Second
+
 // Loop purges one table periodically. All fields are required.
 type Loop struct {
 	Rhythm
@@ -74,7 +77,7 @@ func (l Loop) Run(ctx context.Context) {
 }
 
 func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error) {
-	acquired, err = l.TakeLease(ctx, l.Every)
+	acquired, err = l.takeLease(ctx, l.Every)
 	switch {
 	case sqlstate.Is(err, sqlstate.Serialization): // above READ COMMITTED: another process has just taken the lease
 		return false, 0, nil
@@ -85,10 +88,16 @@ func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error
 	deleted, err = l.Purge(ctx, func(int64, float64) {
 		if time.Since(renewed) > l.Every/renewalsPerLease {
 			renewed = time.Now()
-			_, _ = l.TakeLease(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
+			_, _ = l.takeLease(ctx, 0) // a failed renewal only risks a concurrent purge, which is safe
 		}
 	})
 	return true, deleted, err
+}
+
+func (l Loop) takeLease(ctx context.Context, every time.Duration) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	return l.TakeLease(ctx, every)
 }
 
 func (l Loop) logFailure(ctx context.Context, err error) {

@@ -198,3 +198,24 @@ func TestLoop_RenewsLease(t *testing.T) {
 		require.LessOrEqual(t, len(b.renewed), 6)
 	})
 }
+
+// The table of leases is locked. Each loop once kept a connection of the pool until the lock had ended.
+func TestLoop_LockedLease(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		var longest time.Duration
+		wait := func(ctx context.Context, _ time.Duration) (bool, error) {
+			began := time.Now()
+			<-ctx.Done()
+			longest = max(longest, time.Since(began))
+			return false, ctx.Err()
+		}
+
+		purgeloop.Loop{Rhythm: purgeloop.Usual(), TakeLease: wait, Logger: slog.New(slog.DiscardHandler)}.Run(ctx)
+
+		require.Equal(t, 10*time.Second, longest)
+	})
+}
