@@ -35,7 +35,7 @@ type Inbox struct {
 	controlled
 
 	pool     *pgxpool.Pool
-	watched  *primary.Pool // watched is pool, for the statements that a silent primary must not hold up.
+	watched  *primary.Pool // watched is the schema's share of pool. A silent primary does not hold up its statements.
 	consumer string
 	cfg      Config
 
@@ -99,7 +99,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	}
 	in := &Inbox{
 		pool:       pool,
-		watched:    primary.Watch(pool),
+		watched:    primary.Watch(pool).ShareOf(cfg.Schema),
 		consumer:   consumer,
 		cfg:        cfg,
 		schedule:   schedule.New(cfg.Workers),

@@ -177,7 +177,7 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	}
 	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
-	worst, total, err := in.store.BlockedKeys(timed, in.pool, in.consumer)
+	worst, total, err := in.store.BlockedKeys(timed, in.watched, in.consumer)
 	b.checked = time.Now()
 	if err != nil { // the worker reports an unavailable database
 		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))

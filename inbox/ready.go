@@ -2,7 +2,10 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
+
+	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 // Ready returns nil if the start checks have passed and the database accepts the engine's
@@ -22,4 +25,10 @@ func (in *Inbox) Ready(ctx context.Context) error {
 		return fmt.Errorf("check consumer %q: %w: %w", in.consumer, ErrOutage, err)
 	}
 	return nil
+}
+
+// suggestsOutage reports whether the error of a poll calls for a probe. Beside other schemas each
+// error does, because their service stays ready, and only the outage tells an operator.
+func (in *Inbox) suggestsOutage(ctx context.Context, err error) bool {
+	return errors.Is(err, primary.ErrSilent) || in.watched.IsLimited() && ctx.Err() == nil
 }

@@ -94,7 +94,7 @@ func (in *Inbox) enqueue(ctx context.Context, letter *dlq.Letter, row *stored.Ro
 
 // load reads a dead letter whose message is to be handled.
 func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
-	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.pool, id)
+	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.watched, id)
 	if err == nil && letter.Encoded {
 		err = fmt.Errorf("%w: the payload of dead letter %d is encoded under key id %q: set Config.Codec to the codec that encoded it", handler.ErrCodec, id, letter.KeyID)
 	}
@@ -113,7 +113,7 @@ func (in *Inbox) loadAhead(ctx context.Context, rows []*stored.Row) (letters map
 	if len(ids) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 		defer cancel()
-		letters, _ = in.store.t.letters.LoadReplaying(ctx, in.pool, in.cfg.MaxInFlightBytes/len(rows), ids...)
+		letters, _ = in.store.t.letters.LoadReplaying(ctx, in.watched, in.cfg.MaxInFlightBytes/len(rows), ids...)
 	}
 	return letters
 }

@@ -175,7 +175,7 @@ func (r *run) followsStored(ctx context.Context, t *task) bool {
 	if r.hasDelivery(t.entry.Key) { // that delivery is about to be stored
 		return true
 	}
-	if waits, err := r.in.rows.HasKey(ctx, r.in.pool, t.Message.Key); waits || err != nil {
+	if waits, err := r.in.rows.HasKey(ctx, r.in.watched, t.Message.Key); waits || err != nil {
 		return true
 	}
 	r.storedKeys.Delete(t.entry.Key)

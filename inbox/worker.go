@@ -215,7 +215,7 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	if err != nil {
 		w.warnOfPoll(ctx, err)
 	}
-	if errors.Is(err, primary.ErrSilent) {
+	if err != nil && in.suggestsOutage(ctx, err) {
 		in.intake.noticeOutage(ctx)
 	}
 	next = w.delayAfter(len(rows), n, due)

@@ -132,13 +132,17 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 // it is the wait for another consumer's handler, and no outage.
 func (tx *transaction) connect(ctx context.Context) result.Result {
 	r := tx.runner
-	if r.permits != nil && tx.parts[0].Plan.Work == result.Handle {
+	pool, handles := r.cfg.Pool, tx.parts[0].Plan.Work == result.Handle
+	if handles { // the workers limit these transactions
+		pool = pool.Whole()
+	}
+	if handles && r.permits != nil {
 		if err := r.permits.Acquire(ctx, 1); err != nil {
 			return engineFailed(ctx, "wait for the handlers of other consumers", err)
 		}
 		tx.hasPermit = true
 	}
-	conn, res := r.acquire(ctx)
+	conn, res := r.acquireFrom(ctx, pool)
 	if res.Kind != 0 {
 		tx.disconnect()
 		return res
@@ -156,11 +160,15 @@ func (tx *transaction) disconnect() {
 	}
 }
 
-// acquire waits for a limited time, because an exhausted pool is an outage too.
 func (r *Runner) acquire(ctx context.Context) (*primary.Conn, result.Result) {
+	return r.acquireFrom(ctx, r.cfg.Pool)
+}
+
+// acquireFrom waits for a limited time, because an exhausted pool is an outage too.
+func (r *Runner) acquireFrom(ctx context.Context, pool *primary.Pool) (*primary.Conn, result.Result) {
 	timed, cancel := r.timed(ctx)
 	defer cancel()
-	conn, err := r.cfg.Pool.Acquire(timed)
+	conn, err := pool.Acquire(timed)
 	return conn, engineFailed(ctx, "acquire a connection from the pool", err)
 }
 

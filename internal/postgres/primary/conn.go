@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -23,6 +24,10 @@ type Conn struct {
 
 	// silent reports that the server accepted no new connection while this one was held.
 	silent atomic.Bool
+
+	// share, if set, has counted the connection since that time.
+	share *share
+	since time.Time
 }
 
 // Explain marks a statement's error with [ErrSilent] if the connection's server was found silent.
@@ -35,6 +40,7 @@ func (c *Conn) Explain(err error) error {
 
 // Release is [pgxpool.Conn.Release], or [Release] for a watched connection.
 func (c *Conn) Release() {
+	defer c.leaveShare()
 	if c.unwatch() {
 		Release(c.acquired)
 	} else {
@@ -53,6 +59,7 @@ func (c *Conn) ReleaseAfter(ctx context.Context, err error) {
 
 // Hijack is [pgxpool.Conn.Hijack].
 func (c *Conn) Hijack() *pgx.Conn {
+	c.leaveShare()
 	c.unwatch()
 	return c.acquired.Hijack()
 }

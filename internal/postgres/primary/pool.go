@@ -7,6 +7,8 @@
 // A [Pool] notices a connection that is held for long, and tests its server. If that server is
 // silent and another one is the primary, the pool closes the connections to the silent one.
 // Their transactions are then in doubt, as after any lost connection.
+//
+// A Pool also keeps one locked schema from holding the connections of the others: see [Pool.ShareOf].
 package primary
 
 import (
@@ -14,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -35,9 +38,24 @@ var ErrReadOnly = errors.New("the server is read-only")
 // It is safe for concurrent use.
 type Pool struct {
 	*pgxpool.Pool
+	*common
+
+	// share is nil in the whole pool.
+	share func() *share
+}
+
+// common is the state that a pool and its shares have in common.
+type common struct {
+	whole   *Pool
 	watches func() bool
 
+	// isShared reports that several schemas have a share.
+	isShared atomic.Bool
+
 	mu sync.Mutex // guards the fields below
+
+	// shares builds the share of each schema at its first use.
+	shares map[string]func() *share
 
 	// held has the watched connections that are in use, or that a caller waits for.
 	held map[*Conn]hold
@@ -58,14 +76,20 @@ func Watch(pool *pgxpool.Pool) *Pool {
 }
 
 func newPool(pool *pgxpool.Pool) *Pool {
-	return &Pool{Pool: pool, held: map[*Conn]hold{}, watches: sync.OnceValue(func() bool {
+	c := &common{held: map[*Conn]hold{}, shares: map[string]func() *share{}}
+	c.watches = sync.OnceValue(func() bool {
 		config := pool.Config().ConnConfig
 		return config.ValidateConnect != nil && config.ConnectTimeout > 0
-	})}
+	})
+	c.whole = &Pool{Pool: pool, common: c}
+	return c.whole
 }
 
 // Acquire is [pgxpool.Pool.Acquire].
 func (p *Pool) Acquire(ctx context.Context) (*Conn, error) {
+	if p.IsLimited() {
+		return p.acquireInShare(ctx)
+	}
 	if p.watches() {
 		return p.acquireWatched(ctx)
 	}
@@ -140,7 +164,7 @@ func (f rowFunc) Scan(targets ...any) error { return f(targets...) }
 
 // SendBatch is [pgxpool.Pool.SendBatch]. The batch must end any transaction that it begins.
 func (p *Pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	if !p.watches() {
+	if !p.watches() && !p.IsLimited() {
 		return p.Pool.SendBatch(ctx, b)
 	}
 	c, err := p.Acquire(ctx)

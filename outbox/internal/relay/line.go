@@ -56,6 +56,7 @@ func (ls *lines) join(ctx context.Context, run *env, sub *subscriber) *line {
 		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), deaf: make(chan struct{}),
 		subscribers: make(map[string][]*subscriber),
 	}
+	l.db.pool = run.db.pool.Whole() // The line must not wait for the statements of one schema.
 	l.add(sub)
 	ls.open = append(ls.open, l)
 	go l.run(ctx)

@@ -62,7 +62,7 @@ func New(pool *pgxpool.Pool, publisher handler.Publisher, cfg Config) *Relay {
 	return &Relay{
 		env: &env{
 			cfg:      cfg,
-			db:       database{pool: primary.Watch(pool)},
+			db:       database{pool: primary.Watch(pool).ShareOf(cfg.Schema)},
 			sql:      sqlfiles.Load(queryFiles, cfg.Schema),
 			log:      cfg.Logger.With(slog.String("relay", cfg.Name)),
 			counters: &counters{},

@@ -1,0 +1,160 @@
+package primary
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A statement on a locked table holds its connection until its timeout. One schema has a dozen
+// loops and any number of webhooks, so it would soon hold the whole pool. Therefore each of several
+// schemas on a pool has a share: half of the connections, and fewer while its statements are slow.
+
+const (
+	// minShare lets one statement pass another that waits. A service leaves as many connections free.
+	minShare = 2
+
+	// Each use of a connection that lasts for slowAfter shrinks the share by one.
+	slowAfter = time.Second
+
+	// restoreAfter is the time without a slow use that restores the share. It outlasts the default
+	// timeout of a statement, so the share stays small for as long as a lock lasts.
+	restoreAfter = 15 * time.Second
+)
+
+// ShareOf returns the pool for the short statements of a schema. Once a second schema has asked,
+// its Acquire, Exec, Query, QueryRow and SendBatch keep to that schema's share. It does no I/O.
+//
+// The holder of such a connection must not wait for another. So handlers use [Pool.Whole].
+func (p *Pool) ShareOf(schema string) *Pool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.shares[schema] == nil {
+		p.shares[schema] = sync.OnceValue(func() *share { return newShare(schema, int(p.Config().MaxConns)) })
+		p.isShared.Store(len(p.shares) > 1)
+	}
+	return &Pool{Pool: p.Pool, common: p.common, share: p.shares[schema]}
+}
+
+// Whole returns the pool without the limit of a share.
+func (p *Pool) Whole() *Pool { return p.whole }
+
+// IsLimited reports whether p is the share of one of several schemas.
+func (p *Pool) IsLimited() bool { return p.share != nil && p.isShared.Load() }
+
+func (p *Pool) acquireInShare(ctx context.Context) (*Conn, error) {
+	s := p.share()
+	if err := s.enter(ctx); err != nil {
+		return nil, err
+	}
+	c, err := p.whole.Acquire(ctx)
+	if err != nil {
+		s.leave(0)
+		return nil, err
+	}
+	c.share, c.since = s, time.Now()
+	return c, nil
+}
+
+// leaveShare may be called repeatedly.
+func (c *Conn) leaveShare() {
+	if c.share != nil {
+		c.share.leave(time.Since(c.since))
+		c.share = nil
+	}
+}
+
+// share limits the connections of one schema. It is safe for concurrent use.
+type share struct {
+	schema string
+
+	// places has an element for each connection that is in use, awaited or withheld.
+	places chan struct{}
+
+	mu       sync.Mutex // guards the fields below
+	withheld int
+	lastSlow time.Time
+}
+
+func newShare(schema string, maxConns int) *share {
+	return &share{schema: schema, places: make(chan struct{}, max(maxConns/2, minShare))}
+}
+
+// enter waits for a place, for half of the time that ctx has left. Otherwise each caller in a long
+// queue would start just before its deadline, and pgx would close one connection for each.
+func (s *share) enter(ctx context.Context) error {
+	select {
+	case s.places <- struct{}{}:
+		return nil
+	default:
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	select {
+	case s.places <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for other statements of schema %q: %w", s.schema, ctx.Err())
+	}
+}
+
+// leave ends the use of a place whose connection was held for that long.
+func (s *share) leave(held time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	freed := 1
+	switch {
+	case held >= slowAfter:
+		s.lastSlow = time.Now()
+		if cap(s.places)-s.withheld > minShare {
+			freed, s.withheld = 0, s.withheld+1
+		}
+	case time.Since(s.lastSlow) >= restoreAfter:
+		freed, s.withheld = 1+s.withheld, 0
+	}
+	for range freed {
+		<-s.places
+	}
+}
+
+// Query is [pgxpool.Pool.Query].
+func (p *Pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	if !p.IsLimited() {
+		return p.Pool.Query(ctx, sql, args...)
+	}
+	c, err := p.Acquire(ctx)
+	if err != nil {
+		return pgx.FailedBatchResults(&pgx.Batch{}, err).Query() // callers may leave the error to the rows
+	}
+	rows, err := c.Query(ctx, sql, args...)
+	held := heldRows{rows, c}
+	if err != nil {
+		held.Close()
+	}
+	return held, err
+}
+
+// heldRows release their connection when they end.
+type heldRows struct {
+	pgx.Rows
+	conn *Conn
+}
+
+func (r heldRows) Next() bool {
+	more := r.Rows.Next()
+	if !more {
+		r.Close()
+	}
+	return more
+}
+
+func (r heldRows) Close() {
+	r.Rows.Close()
+	r.conn.Release()
+}
