@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -96,15 +97,9 @@ func (c Config) withDefaults(maxConns int32) Config {
 	return c
 }
 
-// handlerConns returns how many connections the handlers of all consumers may hold.
-//
-// Only a handler holds a connection for long, or while it waits for a second one. Relays,
-// webhooks, probes and the ledger run short statements, so they can queue for the other two.
-func handlerConns(maxConns int32) int { return max(int(maxConns)-2, 1) }
-
 // defaultWorkers divides the connections, so that a slow consumer cannot hold those of the others.
 func (c Config) defaultWorkers(maxConns int32) int {
-	left, sharing := handlerConns(maxConns), 0
+	left, sharing := control.HandlerConns(maxConns), 0
 	for _, consumer := range c.Consumers {
 		left -= max(consumer.Config.Workers, 0)
 		if consumer.Config.Workers == 0 {

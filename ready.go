@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -31,9 +33,13 @@ var (
 // part is ready. Only the database counts: a webhook is stored and an event is written
 // without brokers and gates. It returns an error if ctx ends before the database answers.
 //
-// A call costs one read for each part. Every 10 s it also commits once for each consumer,
+// With several schemas, the parts of one are enough. A locked schema fails in all processes, which
+// would take every tenant offline. Ready checks the schema that passed last, and the others only
+// if that fails. The consumers and relays of an unavailable schema report it themselves.
+//
+// A call costs one read for each checked part. Every 10 s it also commits once for each consumer,
 // because a read reveals neither a full disk nor an absent standby.
-// Concurrent calls share that work, and use one connection of the pool.
+// Concurrent calls share that work, and use one connection of the pool for each checked schema.
 //
 // A busy pool is no outage. If that work takes over 0.2 s, Ready asks the database on a
 // temporary connection. If it answers as a primary or has no connection to spare, and the last
@@ -98,6 +104,7 @@ func (r *run) askOutsidePool(ctx context.Context) error {
 // answerChecks makes the checks of [Service.Ready] until ctx ends. A check outlasts an impatient
 // caller, because pgx closes the connection of a cancelled statement.
 func (r *run) answerChecks(ctx context.Context) error {
+	asked := r.tenants[0]
 	for {
 		var waiting []chan<- error
 		select {
@@ -106,7 +113,8 @@ func (r *run) answerChecks(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		err := r.checkParts(ctx)
+		var err error
+		asked, err = r.findReady(ctx, asked)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -129,18 +137,23 @@ func (r *run) otherChecks() (waiting []chan<- error) {
 	}
 }
 
-func (r *run) checkParts(ctx context.Context) error {
-	for _, in := range r.inboxes {
-		if err := in.Ready(ctx); err != nil {
-			return err
-		}
+// findReady returns a tenant that is ready, or first with its error. If first fails, it checks all
+// others at once, because their timeouts would add up.
+func (r *run) findReady(ctx context.Context, first *tenant) (*tenant, error) {
+	err := first.ready(ctx)
+	if err == nil || affectsAll(err) {
+		return first, err
 	}
-	for _, relay := range r.relays {
-		if err := relay.Ready(ctx); err != nil {
-			return err
-		}
+	passed := make([]bool, len(r.tenants))
+	var checks sync.WaitGroup
+	for i, t := range r.tenants {
+		checks.Go(func() { passed[i] = t != first && t.ready(ctx) == nil })
 	}
-	return nil
+	checks.Wait()
+	if i := slices.Index(passed, true); i >= 0 {
+		return r.tenants[i], nil
+	}
+	return first, err
 }
 
 // ServeReady answers a readiness probe within a second: 200, or 503 if [Service.Ready] fails.

@@ -21,6 +21,10 @@ import (
 // relays and tasks. It waits out an outage, however long. Refused credentials, a missing
 // database, a port in use and a failed start check are errors.
 //
+// If only some schemas are unavailable, the others and the tasks start without them. Each such
+// schema delays that by up to three times its StatementTimeout. Run still waits for all
+// migrations, and until it can read the buckets of each Kafka source.
+//
 // A task must return soon after its context ends. If it returns nil earlier, the service
 // goes on. Its error or panic shuts the service down. At shutdown, it may return the error of
 // its context. The Run of an outbox.Notifier is such a task.
@@ -66,7 +70,9 @@ type run struct {
 	// The stages stop in this order. Intake has the servers, the tasks and the sources.
 	intake, working, relaying, closing *stage
 
-	// started is closed when all parts have passed their start checks. Starter makes them.
+	tenants tenants
+
+	// started is closed when the available tenants have passed their start checks. Starter makes them.
 	started chan struct{}
 	starter *member
 
@@ -85,7 +91,7 @@ type run struct {
 
 func (s *Service) newRun(ctx context.Context) *run {
 	r := &run{
-		Service: s, log: s.cfg.Logger,
+		Service: s, log: s.cfg.Logger, tenants: s.newTenants(),
 		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
 	}
 	lasting := context.WithoutCancel(ctx)
@@ -103,29 +109,35 @@ func (r *run) launch(tasks []func(context.Context) error) {
 	}
 	r.intake.spawn("readiness check", r.answerChecks)
 	r.starter = r.working.spawn("start", r.start)
+	for _, t := range r.tenants {
+		late := func(ctx context.Context) error { return r.startLate(ctx, t) }
+		r.intake.spawn(fmt.Sprintf("start of schema %q", t.schema), after(r.started, late))
+	}
 	for i, task := range tasks {
-		r.intake.spawn(fmt.Sprintf("task %d", i+1), r.afterStart(task))
+		r.intake.spawn(fmt.Sprintf("task %d", i+1), after(r.started, task))
 	}
 	for i, in := range r.inboxes {
 		name := fmt.Sprintf("consumer %q", in.Consumer())
+		started := r.tenants.of(r.cfg.Consumers[i].Config.Schema).started
 		// Work outlasts the source, because stored messages are handled during the shutdown.
-		r.working.spawn(name, r.afterStart(in.Work))
+		r.working.spawn(name, after(started, in.Work))
 		if source := r.cfg.Consumers[i].Source; source != nil {
 			consume := control.Of[control.Inbox](in).Consume
-			r.intake.spawn("source of "+name, r.afterStart(func(ctx context.Context) error { return consume(ctx, source) }))
+			r.intake.spawn("source of "+name, after(started, func(ctx context.Context) error { return consume(ctx, source) }))
 		}
 	}
 	for i, relay := range r.relays {
 		name := fmt.Sprintf("relay of schema %q", r.cfg.Relays[i].Config.Schema)
-		r.relaying.spawn(name, r.afterStart(func(ctx context.Context) error { return r.retryInOutage(ctx, relay.Run) }))
+		started := r.tenants.of(r.cfg.Relays[i].Config.Schema).started
+		r.relaying.spawn(name, after(started, func(ctx context.Context) error { return r.retryInOutage(ctx, relay.Run) }))
 	}
 }
 
-// afterStart returns a function that calls f once the service has started.
-func (r *run) afterStart(f func(context.Context) error) func(context.Context) error {
+// after returns a function that calls f once started is closed.
+func after(started <-chan struct{}, f func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		select {
-		case <-r.started:
+		case <-started:
 			return f(ctx)
 		case <-ctx.Done():
 			return nil

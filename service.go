@@ -62,7 +62,7 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("make service: %w", err)
 	}
-	s.permits = semaphore.NewWeighted(int64(handlerConns(maxConns)))
+	s.permits = semaphore.NewWeighted(int64(control.HandlerConns(maxConns)))
 	for _, in := range s.inboxes {
 		control.Of[control.Inbox](in).SharePermits(s.permits)
 	}

@@ -30,22 +30,59 @@ const (
 	logOutageEvery = time.Minute
 )
 
-// start migrates and waits until all parts are ready. Then it lets them run.
+// start migrates and waits until a tenant is ready. Then it lets all ready tenants run.
 func (r *run) start(ctx context.Context) error {
-	err := r.retryInOutage(ctx, func(ctx context.Context) error {
+	var ready tenants
+	err := r.retryInOutage(ctx, func(ctx context.Context) (err error) {
 		if err := r.migrate(ctx); err != nil {
 			return err
 		}
-		if err := r.checkParts(ctx); err != nil {
+		ready, err = r.checkTenants(ctx)
+		if err != nil {
 			return err
 		}
 		return r.checkSources(ctx)
 	})
-	if err == nil && ctx.Err() == nil {
-		r.log.InfoContext(ctx, "service started")
-		close(r.started)
+	if err != nil || ctx.Err() != nil {
+		return err
 	}
-	return err
+	r.log.InfoContext(ctx, "service started")
+	for _, t := range ready {
+		close(t.started)
+	}
+	close(r.started)
+	return nil
+}
+
+// checkTenants returns the tenants that pass their start checks, or an error if none may start.
+func (r *run) checkTenants(ctx context.Context) (ready tenants, err error) {
+	for _, t := range r.tenants {
+		err = t.check(ctx)
+		switch {
+		case err == nil:
+			ready = append(ready, t)
+		case !isOutage(err) || affectsAll(err):
+			return nil, err
+		}
+	}
+	if len(ready) == 0 {
+		return nil, err
+	}
+	return ready, nil
+}
+
+// startLate waits for a tenant, if the service has started without it.
+func (r *run) startLate(ctx context.Context, t *tenant) error {
+	if isClosed(t.started) {
+		return nil
+	}
+	r.log.ErrorContext(ctx, "service started without a schema", slog.String("schema", t.schema))
+	if err := r.retryInOutage(ctx, t.check); err != nil || ctx.Err() != nil {
+		return err
+	}
+	r.log.InfoContext(ctx, "service started a schema late", slog.String("schema", t.schema))
+	close(t.started)
+	return nil
 }
 
 // checkSources runs before any part does. A database that refuses the buckets of a source may be

@@ -6,6 +6,12 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
+// HandlerConns returns the number of a service's permits: the connections that all its handlers may hold.
+//
+// Only a handler holds a connection for long, or while it waits for a second one. Relays,
+// webhooks, probes and the ledger run short statements, so they can queue for the other two.
+func HandlerConns(maxConns int32) int { return max(int(maxConns)-2, 1) }
+
 // permitsKey is generic so that a transport, which imports this package, compiles no pool.
 type permitsKey[Pool any] struct{ pool *Pool }
 

@@ -1,0 +1,74 @@
+package semel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+)
+
+// tenant holds the parts of one schema. They start together, and are ready together.
+type tenant struct {
+	schema string
+
+	// checks has the method Ready of each part.
+	checks []func(context.Context) error
+
+	// started is closed when the parts may run.
+	started chan struct{}
+}
+
+// tenants has one element for each schema of a service.
+type tenants []*tenant
+
+func (s *Service) newTenants() (all tenants) {
+	for _, name := range s.cfg.schemas() {
+		all = append(all, &tenant{schema: name, started: make(chan struct{})})
+	}
+	for i, consumer := range s.cfg.Consumers {
+		t := all.of(consumer.Config.Schema)
+		t.checks = append(t.checks, s.inboxes[i].Ready)
+	}
+	for i, relay := range s.cfg.Relays {
+		t := all.of(relay.Config.Schema)
+		t.checks = append(t.checks, s.relays[i].Ready)
+	}
+	return all
+}
+
+func (ts tenants) of(schema string) *tenant {
+	return ts[slices.IndexFunc(ts, func(t *tenant) bool { return t.schema == schema })]
+}
+
+// check returns the error of the first part that is not ready.
+func (t *tenant) check(ctx context.Context) error {
+	for _, check := range t.checks {
+		switch err := check(ctx); {
+		case sqlstate.IsTimeout(err) && !isOutage(err): // the session's own timeout has ended the wait for a lock
+			return fmt.Errorf("%w: %w", inbox.ErrOutage, err)
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+// ready is check, but fails until the parts run.
+func (t *tenant) ready(ctx context.Context) error {
+	if !isClosed(t.started) {
+		return fmt.Errorf("schema %q has not started", t.schema)
+	}
+	return t.check(ctx)
+}
+
+// affectsAll reports whether a check has failed for the server, so that no other tenant needs one.
+func affectsAll(err error) bool {
+	return errors.As(err, new(*pgconn.ConnectError)) || errors.Is(err, primary.ErrReadOnly) || errors.Is(err, durable.ErrUnconfirmed)
+}

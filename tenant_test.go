@@ -1,0 +1,189 @@
+package semel_test
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/transports/webhook"
+)
+
+// setupTenants returns n tenants in the order of their schemas. The service of the first has the
+// parts of all. Each consumer has the name of its schema.
+func setupTenants(t *testing.T, n int, statementTimeout time.Duration) (all []*testBundle) {
+	t.Helper()
+	for range n {
+		b := setup(t)
+		b.cfg.Consumers[0].Name = b.db.Schema
+		b.cfg.Consumers[0].Config.StatementTimeout, b.cfg.Relays[0].Config.StatementTimeout = statementTimeout, statementTimeout
+		all = append(all, b)
+	}
+	slices.SortFunc(all, func(a, b *testBundle) int { return strings.Compare(a.db.Schema, b.db.Schema) })
+	cfg := &all[0].cfg
+	for _, other := range all[1:] {
+		cfg.Consumers, cfg.Relays = append(cfg.Consumers, other.cfg.Consumers...), append(cfg.Relays, other.cfg.Relays...)
+	}
+	return all
+}
+
+// lock locks a table of the tenant, as VACUUM FULL does. Unlock may be called repeatedly.
+func (b *testBundle) lock(t *testing.T, table string) (unlock func()) {
+	t.Helper()
+	tx, err := b.db.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	_, err = tx.Exec(t.Context(), "LOCK TABLE "+table)
+	require.NoError(t, err)
+	return func() { _ = tx.Rollback(context.Background()) }
+}
+
+// hook sends a webhook to the tenant, and returns the status of the answer.
+func (b *testBundle) hook(t *testing.T, r *running, id string, timeout time.Duration) int {
+	preset := webhook.StandardWebhooks(secret)
+	hook, err := webhook.NewHandler(r.Inbox(b.db.Schema), preset, webhook.Config{Timeout: timeout, Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	req, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"type": "paid"}`)), httptest.NewRecorder()
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Webhook-Id", id)
+	require.NoError(t, preset.Sign(req, time.Now()))
+	hook.ServeHTTP(w, req)
+	return w.Code
+}
+
+// requireServed follows one webhook of the tenant to its published event.
+func (b *testBundle) requireServed(t *testing.T, r *running) {
+	t.Helper()
+	testkit.Await(t, "a stored webhook", func() bool { return b.hook(t, r, "served", 5*time.Second) == http.StatusOK })
+	testkit.Await(t, "its event", func() bool { return len(b.broker.payloads()) == 1 })
+}
+
+// failLockWaits makes the server end the service's waits for locks soon. A short StatementTimeout
+// would also fail healthy statements on a slow machine.
+func (b *testBundle) failLockWaits(t *testing.T) {
+	t.Helper()
+	b.connect(t, func(config *pgxpool.Config) { config.ConnConfig.RuntimeParams["lock_timeout"] = "100ms" })
+}
+
+// The inbox of one of four tenants is locked. Its webhooks once took every connection of the pool.
+func TestTenant_LockedLeavesThePool(t *testing.T) {
+	t.Parallel()
+
+	all := setupTenants(t, 4, time.Hour)
+	locked := all[0]
+	r := locked.start(t)
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	unlock := locked.lock(t, "inbox_messages")
+	defer unlock()
+
+	for _, id := range numbered("evt_", 20) {
+		senders.Go(func() { locked.hook(t, r, id, 5*time.Minute) })
+	}
+	testkit.Await(t, "waiting statements", func() bool {
+		return locked.count(t, "pg_locks WHERE relation = 'inbox_messages'::regclass AND NOT granted") >= 2
+	})
+
+	for _, other := range all[1:] {
+		other.requireServed(t, r)
+	}
+	unlock()
+	testkit.Await(t, "the events of the delayed webhooks", func() bool { return len(locked.broker.payloads()) == 20 })
+}
+
+// One locked tenant once failed the probe of every replica, which took all tenants offline.
+func TestTenant_ReadyUntilAllFail(t *testing.T) {
+	t.Parallel()
+
+	all := setupTenants(t, 2, time.Hour)
+	b := all[0]
+	b.failLockWaits(t)
+	r := b.start(t)
+	awaitOutage := func(tenant *testBundle) {
+		testkit.Await(t, "a log that names the tenant", func() bool { return b.log.Has("ERROR", "database unavailable", tenant.db.Schema) })
+	}
+	unlock := b.lock(t, "inbox_messages")
+	defer unlock()
+	awaitOutage(b)
+	require.NoError(t, r.Ready(t.Context()))
+
+	defer all[1].lock(t, "inbox_messages")()
+	awaitOutage(all[1])
+	testkit.Await(t, "an unready service", func() bool { return r.Ready(t.Context()) != nil })
+
+	unlock()
+	r.awaitReady(t)
+}
+
+// With the default timeouts, the service stays ready, and the operator's views name the locked tenant.
+func TestTenant_LockedRaisesAConcern(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	all := setupTenants(t, 2, 0)
+	b := all[0]
+	r := b.start(t)
+	defer b.lock(t, "inbox_messages")()
+
+	_, err := r.Inbox(b.db.Schema).Store(t.Context(), &handler.Message{ID: "refused"})
+	require.ErrorIs(t, err, inbox.ErrOutage)
+	testkit.Await(t, "the outage", func() bool { return r.Inbox(b.db.Schema).Stats().Paused })
+	testkit.Await(t, "the concern", func() bool {
+		require.NoError(t, r.Ready(t.Context()))
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		concerns := health.Judge(health.NewStore(b.db.Schema).Read(ctx, b.db.Pool))
+		return slices.ContainsFunc(concerns, func(c health.Concern) bool { return c.Kind == health.Outage && c.Consumer == b.db.Schema })
+	})
+	all[1].requireServed(t, r)
+}
+
+// A process restarts while one tenant is locked. It once served no tenant until the lock had ended.
+func TestTenant_LockedStartsLate(t *testing.T) {
+	t.Parallel()
+
+	for _, table := range []string{"inbox_messages", "consumers"} {
+		t.Run(table, func(t *testing.T) {
+			t.Parallel()
+
+			all := setupTenants(t, 2, time.Hour)
+			b := all[0]
+			b.cfg.Migrate = true
+			b.failLockWaits(t)
+			unlock := b.lock(t, table)
+			defer unlock()
+
+			r := b.start(t)
+
+			all[1].requireServed(t, r)
+			testkit.Await(t, "the log", func() bool { return b.log.Has("ERROR", "service started without a schema", b.db.Schema) })
+			require.Zero(t, b.count(t, "relays"))
+			unlock()
+			b.requireServed(t, r)
+			require.NoError(t, r.stop(t))
+		})
+	}
+}
+
+// Missing tables are a mistake in the deployment, so the healthy tenant does not start either.
+func TestTenant_MissingTablesEndTheStart(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.cfg.Relays[0].Config.Schema = "z_never_migrated"
+
+	require.Error(t, run(t, b.newService(t)).wait(t))
+	require.False(t, b.log.Has("service started"))
+}
