@@ -27,10 +27,11 @@ const (
 func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), k.cfg.Timeout)
 	defer cancel()
-	req := &request{original: r}
+	req := &request{original: r, reserved: reservation{memory: &k.memory}}
+	defer req.reserved.release()
 	defer req.removeUploads()
 	outcome := &k.requests.Failed // also after a panic
-	defer func() { outcome.Add(1) }()
+	defer func() { req.count(outcome) }()
 
 	resp, err := k.answer(ctx, w, req, h)
 	switch {
@@ -113,6 +114,8 @@ func (k *Keys) failure(ctx context.Context, req *request, err error) *response {
 	switch refusal, refused := errors.AsType[*refusalError](err); {
 	case refused:
 		resp = refusal.response
+	case errors.Is(err, errOverloaded):
+		resp = problem(http.StatusServiceUnavailable, "Too many requests are in progress. This one has not run: repeat it later.")
 	case req.keyless: // clients and proxies repeat after a 503, which could double the effect
 		resp = problem(http.StatusInternalServerError, "The request may have taken effect. Only a request with an Idempotency-Key is safe to repeat.")
 	case ctx.Err() != nil || isUnavailable(err):

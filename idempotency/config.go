@@ -34,7 +34,7 @@ type Config struct {
 
 	// AllowMissingKey lets a request without a key run, in a transaction like any other. Each of
 	// its repeats takes effect again, and its response is not stored. It still needs a Scope.
-	// It gets 500 in place of this package's 503, which would invite a repeat. An empty header
+	// Once admitted, it gets 500 in place of a 503, which would invite a repeat. An empty header
 	// Idempotency-Key or an invalid key still gets 400. Defaults to false.
 	AllowMissingKey bool
 
@@ -62,9 +62,18 @@ type Config struct {
 	Timeout time.Duration
 
 	// MaxConcurrent is the number of requests that may have a transaction at once. Others wait
-	// without a connection, until Timeout. Defaults to half of the pool's size, and at least 2,
-	// so that a burst of requests leaves connections for consumers and relays. See also [Keys.Run].
+	// without a connection, until Timeout. The last place is reserved for an account that has no
+	// transaction. So one account gets one place less, but at least 1.
+	//
+	// Defaults to half of the pool's size, and at least 2, plus the reserved place if another
+	// connection remains for consumers. See also [Keys.Run].
 	MaxConcurrent int
+
+	// MaxBuffered limits the memory of the requests that wait or run, in bytes. Each counts with its
+	// body and 16 KiB. One account may use half, not counting bodies that are still arriving.
+	// A further request does not run, and gets 503 with Retry-After as soon as it has arrived.
+	// It must have room for two requests of MaxBody. Defaults to 128 MiB, or 16 times MaxBody if that is more.
+	MaxBuffered int
 
 	// MaxBody limits the body of a request, in bytes. Defaults to 1 MiB, and is at most 64 MiB.
 	MaxBody int
@@ -80,15 +89,25 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-func (c Config) withDefaults(maxConns int32) Config {
+func (c Config) withDefaults() Config {
 	c.Schema = cmp.Or(c.Schema, schema.Default)
 	c.Retention = cmp.Or(c.Retention, dedup.MinRetention)
 	c.Timeout = cmp.Or(c.Timeout, 30*time.Second)
-	c.MaxConcurrent = cmp.Or(c.MaxConcurrent, max(int(maxConns)/2, 2))
 	c.MaxBody = cmp.Or(c.MaxBody, 1<<20)
+	c.MaxBuffered = cmp.Or(c.MaxBuffered, max(128<<20, 16*c.MaxBody))
 	c.MaxResponse = cmp.Or(c.MaxResponse, 1<<20)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
+}
+
+// concurrency returns the number of permits, if handlers may hold usable of the pool's connections.
+// It never exceeds those, because the reserved permit would then have no connection.
+func (c Config) concurrency(maxConns, usable int) int {
+	byDefault := max(maxConns/2, 2)
+	if byDefault+1 < usable {
+		byDefault++
+	}
+	return min(cmp.Or(c.MaxConcurrent, byDefault), usable)
 }
 
 func (c Config) validate() error {
@@ -103,11 +122,14 @@ func (c Config) validate() error {
 	if c.Timeout < time.Millisecond || c.Timeout > time.Hour {
 		refuse("Timeout is %s; it must be between 1ms and 1h", c.Timeout)
 	}
-	if c.MaxConcurrent < 1 {
+	if c.MaxConcurrent < 0 {
 		refuse("MaxConcurrent is %d; it must be at least 1", c.MaxConcurrent)
 	}
 	if c.MaxBody < 1 || c.MaxBody > maxSize {
 		refuse("MaxBody is %d; it must be between 1 and %d", c.MaxBody, maxSize)
+	}
+	if least := 2 * (c.MaxBody + requestOverhead); c.MaxBuffered < least {
+		refuse("MaxBuffered is %d; it must be at least %d, for two requests of MaxBody", c.MaxBuffered, least)
 	}
 	if c.MaxResponse < 1 || c.MaxResponse > maxSize {
 		refuse("MaxResponse is %d; it must be between 1 and %d", c.MaxResponse, maxSize)

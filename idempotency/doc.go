@@ -22,7 +22,7 @@
 //	413  the body is larger than Config.MaxBody
 //	422  the key was used with another method, path, query or body; see Config.Fingerprint
 //	500  the handler or Config.Scope failed, or the stored response is unreadable
-//	503  the database is unavailable, or the time is up; the outcome may be unknown
+//	503  the database is unavailable, the time is up, or Config.MaxBuffered is reached; the outcome may be unknown
 //
 // After 408, 409, 500, 503 or no answer, a client repeats the request with the same key. This 409
 // has the header Retry-After, which tells it from a 409 that the handler has stored.
@@ -45,5 +45,6 @@
 // # Resources
 //
 // Responses are stored in the table responses. A request holds one connection while its handler
-// runs, and a waiting request holds its body in memory. PgBouncer's transaction mode works.
+// runs, and a waiting request holds its body in memory, within [Config.MaxBuffered].
+// PgBouncer's transaction mode works.
 package idempotency

@@ -39,8 +39,9 @@ type Keys struct {
 	warnings warnings
 	requests control.Requests
 
-	// permits has one unit for each of Config.MaxConcurrent.
-	permits *semaphore.Weighted
+	memory  memory
+	permits *permits
+	trials  trials
 
 	// shared holds the permits of a service's handlers, once that service calls Run on the same pool.
 	shared atomic.Pointer[semaphore.Weighted]
@@ -54,15 +55,19 @@ func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 	if pool == nil {
 		return nil, fmt.Errorf("make the idempotency keys of %.64q: pool is nil", api)
 	}
-	cfg = cfg.withDefaults(pool.Config().MaxConns)
+	cfg = cfg.withDefaults()
 	if err := errors.Join(dedup.CheckConsumer(api), cfg.validate()); err != nil {
 		return nil, fmt.Errorf("make the idempotency keys of %.64q: %w", api, err)
 	}
+	maxConns := int(pool.Config().MaxConns)
 	log := cfg.Logger.With(slog.String("api", api))
 	return &Keys{
 		api: api, cfg: cfg, log: log, warnings: warnings{log: log}, requests: control.Requests{API: api},
 		pool: primary.Watch(pool), sql: sqlfiles.Load(queryFiles, cfg.Schema),
-		barrier: durable.NewBarrier(pool, endTimeout), permits: semaphore.NewWeighted(int64(cfg.MaxConcurrent)),
+		barrier: durable.NewBarrier(pool, endTimeout),
+		memory:  memory{limit: cfg.MaxBuffered, byAccount: map[string]int{}},
+		permits: newPermits(cfg.concurrency(maxConns, maxConns)),
+		trials:  trials{turn: semaphore.NewWeighted(1)},
 	}, nil
 }
 
@@ -96,6 +101,9 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // tx has the pool's default isolation level. After a serialization failure or a deadlock, h
 // runs again, up to 10 times in all. If the client disconnects or [Config.Timeout] passes
 // before h returns, the request's context ends and nothing is kept.
+//
+// If h still runs a second after Timeout, it is logged as stuck. Its connection is closed, which
+// frees its key and its place for other requests. Its client gets an answer only when h returns.
 //
 // h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return an
 // error, and a COMMIT in SQL fails. Writes on tx.Conn() after a ROLLBACK cannot be prevented, nor

@@ -27,9 +27,9 @@ func TestNew_Refused(t *testing.T) {
 	require.ErrorContains(t, err, "pool is nil")
 
 	_, err = idempotency.New(b.Pool, " ", idempotency.Config{
-		Schema: "a\x00", Retention: time.Hour, Timeout: -1, MaxConcurrent: -1, MaxBody: 1 << 30, MaxResponse: -1,
+		Schema: "a\x00", Retention: time.Hour, Timeout: -1, MaxConcurrent: -1, MaxBody: 1 << 30, MaxResponse: -1, MaxBuffered: 1,
 	})
-	for _, finding := range []string{"it is empty", "schema", "Scope", "Retention", "Timeout", "MaxConcurrent", "MaxBody", "MaxResponse"} {
+	for _, finding := range []string{"it is empty", "schema", "Scope", "Retention", "Timeout", "MaxConcurrent", "MaxBody is", "MaxResponse", "MaxBuffered"} {
 		require.ErrorContains(t, err, finding)
 	}
 	keys := b.keys(t, idempotency.Config{})

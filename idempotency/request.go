@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
@@ -21,6 +23,8 @@ const maxKey, maxScope = 255, 255
 type request struct {
 	original *http.Request
 	body     []byte
+	reserved reservation
+	counted  sync.Once
 
 	// form stands for the body, if outer middleware has consumed that by parsing a form.
 	form []byte
@@ -49,9 +53,10 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	if err != nil {
 		return err
 	}
-	req.body, err = readBody(ctx, w, r, int64(k.cfg.MaxBody))
+	req.body, err = req.readBody(ctx, w, int64(k.cfg.MaxBody))
 	if errors.Is(err, errConsumed) {
 		req.form, err = describeForm(r, int64(k.cfg.MaxBody))
+		err = cmp.Or(err, req.reserved.grow(int(max(r.ContentLength, 0))))
 	}
 	if err != nil {
 		return err
@@ -66,9 +71,15 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	if len(req.scope) == 0 || len(req.scope) > maxScope {
 		return fmt.Errorf("the result of Scope has %d bytes, but needs 1 to %d: authenticate requests before this handler", len(req.scope), maxScope)
 	}
+	if err := req.reserved.assign(string(req.scope)); err != nil {
+		return fmt.Errorf("account %q: %w", req.scope, err)
+	}
 	req.fingerprint, req.custom = req.defaultFingerprint(), k.customFingerprint(ctx, req)
 	return nil
 }
+
+// count adds the request to its first outcome. A stuck request has one before it ends.
+func (req *request) count(outcome *atomic.Int64) { req.counted.Do(func() { outcome.Add(1) }) }
 
 // copy returns the request with ctx and an unread body.
 func (req *request) copy(ctx context.Context) *http.Request {
@@ -99,7 +110,8 @@ func routeOf(r *http.Request) string {
 	return msgrow.MakeStorable(fmt.Sprintf("%.200s", cmp.Or(r.Pattern, r.Method)))
 }
 
-func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
+func (req *request) readBody(ctx context.Context, w http.ResponseWriter, limit int64) ([]byte, error) {
+	r := req.original
 	if r.ContentLength > limit {
 		return nil, bodyTooLarge(limit)
 	}
@@ -107,11 +119,13 @@ func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, limit
 		return nil, nil
 	}
 	defer interruptReads(ctx, w)()
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	body, err := req.reserved.readAll(http.MaxBytesReader(w, r.Body, limit))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, bodyTooLarge(tooLarge.Limit) // outer middleware may have a lower limit
 	}
 	switch {
+	case errors.Is(err, errOverloaded):
+		return nil, err
 	case errors.Is(err, http.ErrBodyReadAfterClose):
 		return nil, errConsumed
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):

@@ -35,7 +35,11 @@ const (
 // missing, too old or too new, or if the role lacks a privilege that requests need. It
 // also refuses tables that Citus distributes. Other errors, such as an outage, are logged and retried.
 func (k *Keys) Run(ctx context.Context) error {
-	k.shared.CompareAndSwap(nil, control.Permits(ctx, k.pool.Pool))
+	if shared := control.Permits(ctx, k.pool.Pool); shared != nil {
+		maxConns := k.pool.Config().MaxConns
+		k.permits.lower(k.cfg.concurrency(int(maxConns), control.HandlerConns(maxConns)))
+		k.shared.CompareAndSwap(nil, shared)
+	}
 	control.AddAPI(ctx, &k.requests)
 	store, checked := responses.NewStore(k.cfg.Schema), false
 	for {

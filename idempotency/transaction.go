@@ -43,30 +43,19 @@ type transaction struct {
 // run is the transaction that the promise rests on. It returns the response that it has
 // committed, or the record of an earlier request. It holds no connection afterwards.
 func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *record, err error) {
-	if err := t.keys.permits.Acquire(ctx, 1); err != nil {
-		return nil, nil, fmt.Errorf("wait for other handlers of the API: %w", err)
+	s := &session{keys: t.keys, req: t.req}
+	defer func() { s.release(ctx, err) }()
+	if err := s.open(ctx); err != nil {
+		return nil, nil, err
 	}
-	defer t.keys.permits.Release(1)
-	// Requests and consumers together must not hold the whole pool. A consumer's
-	// transaction may need a second connection while a request waits for its locks.
-	if shared := t.keys.shared.Load(); shared != nil {
-		if err := shared.Acquire(ctx, 1); err != nil {
-			return nil, nil, fmt.Errorf("wait for other handlers of the service: %w", err)
-		}
-		defer shared.Release(1)
-	}
-	conn, err := t.keys.pool.Acquire(ctx)
-	if err != nil {
-		return nil, nil, databaseError("connect", err)
-	}
-	defer func() { conn.ReleaseAfter(ctx, err) }()
-	t.tx, err = conn.Begin(ctx)
+	t.tx, err = s.conn.Begin(ctx)
 	if err != nil {
 		return nil, nil, databaseError("begin", err)
 	}
 	defer end(ctx, t.tx.Rollback) //nolint:errcheck // pgx closes the connection if it fails
 
 	claimed, err := t.claim(ctx)
+	s.noteClaim(ctx, err)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -74,14 +63,21 @@ func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *r
 		found, err := t.load(ctx)
 		return nil, found, err
 	}
-	resp, err := t.work(ctx, h)
+	resp, err := t.respond(ctx, s, h)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := t.store(ctx, resp); err != nil {
-		return nil, nil, err
-	}
 	return resp, nil, t.commit(ctx)
+}
+
+// respond has the steps that run user code: the handler, and the codec of its response.
+func (t *transaction) respond(ctx context.Context, s *session, h handlerFunc) (*response, error) {
+	defer s.watch(ctx)()
+	resp, err := t.work(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	return resp, t.store(ctx, resp)
 }
 
 // row returns the parameters with which claim.sql and store.sql begin.

@@ -1,0 +1,94 @@
+package idempotency
+
+import (
+	"context"
+	"slices"
+	"sync"
+)
+
+// permits limits the transactions of an API. The last permit goes only to an account that holds
+// none, so the requests that wait for one account's locked row cannot take them all.
+// It is safe for concurrent use.
+type permits struct {
+	mu    sync.Mutex // guards the fields below
+	limit int
+	taken int
+
+	// held counts the permits of each account that has any.
+	held map[string]int
+
+	// waiting has the oldest request first. Config.MaxBuffered bounds its length.
+	waiting []*waiter
+}
+
+type waiter struct {
+	account string
+	granted chan struct{}
+}
+
+func newPermits(limit int) *permits { return &permits{limit: limit, held: map[string]int{}} }
+
+// lower reduces the limit. Requests keep the permits that they hold.
+func (p *permits) lower(limit int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limit = min(p.limit, limit)
+}
+
+// acquire waits for a permit until ctx ends.
+func (p *permits) acquire(ctx context.Context, account string) error {
+	w := p.request(account)
+	select {
+	case <-w.granted:
+		return nil
+	case <-ctx.Done():
+	}
+	if !p.withdraw(w) {
+		p.release(account)
+	}
+	return ctx.Err()
+}
+
+func (p *permits) request(account string) *waiter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &waiter{account: account, granted: make(chan struct{})}
+	if !p.grant(w) {
+		p.waiting = append(p.waiting, w)
+	}
+	return w
+}
+
+// withdraw returns false if w has got its permit meanwhile.
+func (p *permits) withdraw(w *waiter) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.waiting, w)
+	if i >= 0 {
+		p.waiting = slices.Delete(p.waiting, i, i+1)
+	}
+	return i >= 0
+}
+
+func (p *permits) release(account string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.taken--
+	p.held[account]--
+	if p.held[account] == 0 {
+		delete(p.held, account)
+	}
+	p.waiting = slices.DeleteFunc(p.waiting, p.grant)
+}
+
+// grant gives w a permit if it may have one. The caller holds mu.
+func (p *permits) grant(w *waiter) bool {
+	free := p.limit - p.taken
+	if free < 1 || free == 1 && p.held[w.account] > 0 {
+		return false
+	}
+	p.taken++
+	p.held[w.account]++
+	close(w.granted)
+	return true
+}

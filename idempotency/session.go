@@ -1,0 +1,131 @@
+package idempotency
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+)
+
+const (
+	// watchdogGrace is the time in which a handler must return after its deadline.
+	watchdogGrace = time.Second
+
+	// cancelTimeout limits the request to cancel the statement of a stuck handler.
+	cancelTimeout = time.Second
+)
+
+// session holds the resources of a transaction that other requests and consumers need too.
+// A field is zero while its resource is not held.
+type session struct {
+	keys *Keys
+	req  *request
+
+	hasPermit bool
+	isTrial   bool
+	shared    *semaphore.Weighted
+	conn      *primary.Conn
+}
+
+// trials lets one request at a time try its claim, after a claim has run out of time. Otherwise the
+// requests to one tenant's locked table would hold the permits and connections of all tenants.
+type trials struct {
+	needed atomic.Bool
+	turn   *semaphore.Weighted
+}
+
+// open waits for the permits and the connection. Call release also after an error.
+func (s *session) open(ctx context.Context) (err error) {
+	k := s.keys
+	if err := k.permits.acquire(ctx, string(s.req.scope)); err != nil {
+		return fmt.Errorf("wait for other handlers of the API: %w", err)
+	}
+	s.hasPermit = true
+	if k.trials.needed.Load() {
+		if err := k.trials.turn.Acquire(ctx, 1); err != nil {
+			return databaseError("wait for the table of responses", err)
+		}
+		s.isTrial = true
+	}
+	// Requests and consumers together must not hold the whole pool. A consumer's
+	// transaction may need a second connection while a request waits for its locks.
+	if shared := k.shared.Load(); shared != nil {
+		if err := shared.Acquire(ctx, 1); err != nil {
+			return fmt.Errorf("wait for other handlers of the service: %w", err)
+		}
+		s.shared = shared
+	}
+	s.conn, err = k.pool.Acquire(ctx)
+	if err != nil {
+		return databaseError("connect", err)
+	}
+	return nil
+}
+
+// noteClaim records the end of the claim, with its error.
+func (s *session) noteClaim(ctx context.Context, err error) {
+	s.keys.trials.needed.Store(err != nil && (ctx.Err() != nil || sqlstate.IsTimeout(err)))
+	s.endTrial()
+}
+
+func (s *session) endTrial() {
+	if s.isTrial {
+		s.isTrial = false
+		s.keys.trials.turn.Release(1)
+	}
+}
+
+// release may be called repeatedly. The error is that of the transaction.
+func (s *session) release(ctx context.Context, err error) {
+	if s.conn != nil {
+		s.conn.ReleaseAfter(ctx, err)
+	}
+	if s.shared != nil {
+		s.shared.Release(1)
+	}
+	s.endTrial()
+	if s.hasPermit {
+		s.keys.permits.release(string(s.req.scope))
+	}
+	s.conn, s.shared, s.hasPermit = nil, nil, false
+}
+
+// watch abandons the session if user code outlasts the deadline of ctx. The caller must not use
+// s until stop has returned.
+//
+// Unlike a consumer's handler, this one stays on its caller's goroutine. Routers reuse their
+// context for another request as soon as ServeHTTP returns, and a stuck handler still refers to it.
+func (s *session) watch(ctx context.Context) (stop func()) {
+	deadline, _ := ctx.Deadline()
+	route, abandoned := slog.String("route", routeOf(s.req.original)), make(chan struct{})
+	watchdog := time.AfterFunc(time.Until(deadline)+watchdogGrace, func() {
+		defer close(abandoned)
+		s.abandon(ctx)
+		s.req.count(&s.keys.requests.Failed)
+		s.keys.log.ErrorContext(ctx, "handler is stuck: it ignores its cancelled context", route)
+	})
+	return func() {
+		if !watchdog.Stop() {
+			<-abandoned
+			s.keys.log.WarnContext(ctx, "stuck handler returned", route)
+		}
+	}
+}
+
+// abandon leaves the connection to user code that may still use it. Closing the socket makes the
+// server roll back. A session that waits for a lock would not notice that, so its statement is cancelled.
+func (s *session) abandon(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
+	defer cancel()
+	pg := s.conn.Hijack().PgConn()
+	s.conn = nil
+	_ = pg.CancelRequest(ctx)
+	_ = pg.Conn().Close()
+	s.release(ctx, nil)
+}
