@@ -134,6 +134,7 @@ func benchmarks() []benchmark {
 		{"webhook.store.vs_insert", atLeast(0.8), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", atMost(5), (*bench).webhookLatency},
 		{"tenants.ready_s", atMost(30), (*bench).manyTenants},
+		{"tenants.one_locked", atLeast(0.8), (*bench).lockedTenant},
 		{"size.event_300", noTarget(), eventSize(smallPayload)},
 		{"size.event_2k", noTarget(), eventSize(largePayload)},
 		{"size.stored_300", noTarget(), storedSize(smallPayload)},

@@ -10,3 +10,5 @@ import (
 // build-old.sh selects this file for a library without semel.Service.
 
 func (*bench) manyTenants(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
+
+func (*bench) lockedTenant(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
