@@ -20,9 +20,9 @@ const (
 	// Each use of a connection that lasts for slowAfter shrinks the share by one.
 	slowAfter = time.Second
 
-	// restoreAfter is the time without a slow use that restores the share. It outlasts the default
-	// timeout of a statement, so the share stays small for as long as a lock lasts.
-	restoreAfter = 15 * time.Second
+	// restoreAfter is the number of quick uses in a row that restores the share. A busy schema makes
+	// them right after a stall or a failover. One whose statements queue for a lock does not.
+	restoreAfter = 100
 )
 
 // ShareOf returns the pool for the short statements of a schema. Once a second schema has asked,
@@ -52,7 +52,7 @@ func (p *Pool) acquireInShare(ctx context.Context) (*Conn, error) {
 	}
 	c, err := p.whole.Acquire(ctx)
 	if err != nil {
-		s.leave(0)
+		<-s.places
 		return nil, err
 	}
 	c.share, c.since = s, time.Now()
@@ -76,7 +76,7 @@ type share struct {
 
 	mu       sync.Mutex // guards the fields below
 	withheld int
-	lastSlow time.Time
+	quick    int // quick counts the uses since the last slow one, up to restoreAfter.
 }
 
 func newShare(schema string, maxConns int) *share {
@@ -111,11 +111,13 @@ func (s *share) leave(held time.Duration) {
 	freed := 1
 	switch {
 	case held >= slowAfter:
-		s.lastSlow = time.Now()
+		s.quick = 0
 		if cap(s.places)-s.withheld > minShare {
 			freed, s.withheld = 0, s.withheld+1
 		}
-	case time.Since(s.lastSlow) >= restoreAfter:
+	case s.quick < restoreAfter:
+		s.quick++
+	default:
 		freed, s.withheld = 1+s.withheld, 0
 	}
 	for range freed {

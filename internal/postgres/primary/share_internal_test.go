@@ -28,19 +28,25 @@ func fill(ctx context.Context, s *share, held time.Duration) (n int) {
 func TestShare_ShrinksWhileSlow(t *testing.T) {
 	t.Parallel()
 
-	synctest.Test(t, func(t *testing.T) {
-		s := newShare("acme", 20)
-		require.Equal(t, 10, fill(t.Context(), s, 0))
-		require.Equal(t, 10, fill(t.Context(), s, slowAfter))
-		for range 3 {
-			time.Sleep(10 * time.Second)
-			require.Equal(t, 2, fill(t.Context(), s, 0))
-			require.Equal(t, 2, fill(t.Context(), s, slowAfter))
-		}
-		time.Sleep(restoreAfter)
+	s := newShare("acme", 20)
+	require.Equal(t, 10, fill(t.Context(), s, 0))
+	require.Equal(t, 10, fill(t.Context(), s, slowAfter))
+	for range restoreAfter {
+		require.Equal(t, 2, fill(t.Context(), s, 0))
+		require.Equal(t, 2, fill(t.Context(), s, slowAfter))
+	}
+}
+
+// The server stalls for a second. A busy schema needs its connections for the backlog.
+func TestShare_RecoversAfterAStall(t *testing.T) {
+	t.Parallel()
+
+	s := newShare("acme", 20)
+	fill(t.Context(), s, slowAfter)
+	for range restoreAfter {
 		fill(t.Context(), s, 0)
-		require.Equal(t, 10, fill(t.Context(), s, 0))
-	})
+	}
+	require.Equal(t, 10, fill(t.Context(), s, 0))
 }
 
 // A statement that starts just before its deadline would cost the pool a connection.
