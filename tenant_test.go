@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
@@ -101,6 +103,46 @@ func TestTenant_LockedLeavesThePool(t *testing.T) {
 	}
 	unlock()
 	testkit.Await(t, "the events of the delayed webhooks", func() bool { return len(locked.broker.payloads()) == 20 })
+}
+
+// Slow statements fill the share of a tenant, while the pool has room. Its leases must not expire.
+func TestTenant_FullShareKeepsLeases(t *testing.T) {
+	t.Parallel()
+
+	for name, lease := range map[string]struct{ table, end, owner string }{
+		"Inbox": {"inbox_messages", "ready_at", "lease_owner"},
+		"Relay": {"relay_leases", "expires_at", "owner"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setupTenants(t, 2, 0)[0]
+			finish := make(chan struct{})
+			defer close(finish)
+			b.cfg.Consumers[0].Config.Workers = 1
+			b.cfg.Consumers[0].Handler = func(context.Context, pgx.Tx, *handler.Message) error {
+				<-finish
+				return nil
+			}
+			r := b.start(t)
+			for _, id := range []string{"runs", "waits"} {
+				_, err := r.Inbox(b.db.Schema).Store(t.Context(), &handler.Message{ID: id})
+				require.NoError(t, err)
+			}
+			leased := lease.table + " WHERE " + lease.owner + " IS NOT NULL"
+			testkit.Await(t, "the leases", func() bool { return b.count(t, leased) >= 2 })
+
+			for range defaultConns / 2 {
+				conn, err := primary.Watch(b.pool).ShareOf(b.db.Schema).Acquire(t.Context())
+				require.NoError(t, err)
+				defer conn.Release()
+			}
+
+			var end string
+			require.NoError(t, b.db.Pool.QueryRow(t.Context(), "SELECT max("+lease.end+")::text FROM "+leased).Scan(&end))
+			testkit.Await(t, "a renewal", func() bool { return b.count(t, leased+" AND "+lease.end+" > '"+end+"'") > 0 })
+		})
+	}
 }
 
 // One locked tenant once failed the probe of every replica, which took all tenants offline.

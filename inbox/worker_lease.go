@@ -94,7 +94,7 @@ func (w *worker) renewAll(ctx context.Context) {
 
 func (w *worker) renew(ctx context.Context) error {
 	for lease, ids := range w.dueForRenewal() {
-		if err := w.in.rows.Renew(ctx, w.in.watched, w.owner, lease, ids...); err != nil {
+		if err := w.in.rows.Renew(ctx, w.in.watched.ForLeases(), w.owner, lease, ids...); err != nil {
 			return err
 		}
 		w.clock.noteSuccess()
@@ -147,7 +147,7 @@ func (t *task) hasShortLease() bool { return t.Row != nil && t.Row.Lease() < t.R
 func (in *Inbox) extend(ctx context.Context, row *stored.Row) {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
-	in.warnOfLease(ctx, in.rows.Extend(timed, in.watched, row))
+	in.warnOfLease(ctx, in.rows.Extend(timed, in.watched.ForLeases(), row))
 }
 
 // renewLease precedes a further attempt, because the worker cannot renew a row while an attempt locks it.
@@ -156,7 +156,7 @@ func (t *task) renewLease(ctx context.Context) {
 	if t.Failures.Attempts > 0 {
 		lease = t.Row.Terms.Full
 	}
-	t.in.warnOfLease(ctx, t.in.rows.Renew(ctx, t.in.watched, t.Row.Owner, lease, t.Row.ID))
+	t.in.warnOfLease(ctx, t.in.rows.Renew(ctx, t.in.watched.ForLeases(), t.Row.Owner, lease, t.Row.ID))
 }
 
 // releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections

@@ -27,6 +27,7 @@ type Conn struct {
 
 	// share, if set, has counted the connection since that time.
 	share *share
+	place <-chan struct{}
 	since time.Time
 }
 

@@ -42,6 +42,8 @@ type Pool struct {
 
 	// share is nil in the whole pool.
 	share func() *share
+
+	forLeases bool
 }
 
 // common is the state that a pool and its shares have in common.

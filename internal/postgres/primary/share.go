@@ -39,6 +39,12 @@ func (p *Pool) ShareOf(schema string) *Pool {
 	return &Pool{Pool: p.Pool, common: p.common, share: p.shares[schema]}
 }
 
+// ForLeases returns p for the renewals of leases. They may use one connection beyond the share,
+// because a lease must not expire behind the slow statements of its schema.
+func (p *Pool) ForLeases() *Pool {
+	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}
+}
+
 // Whole returns the pool without the limit of a share.
 func (p *Pool) Whole() *Pool { return p.whole }
 
@@ -47,22 +53,23 @@ func (p *Pool) IsLimited() bool { return p.share != nil && p.isShared.Load() }
 
 func (p *Pool) acquireInShare(ctx context.Context) (*Conn, error) {
 	s := p.share()
-	if err := s.enter(ctx); err != nil {
+	place, err := s.enter(ctx, p.forLeases)
+	if err != nil {
 		return nil, err
 	}
 	c, err := p.whole.Acquire(ctx)
 	if err != nil {
-		<-s.places
+		<-place
 		return nil, err
 	}
-	c.share, c.since = s, time.Now()
+	c.share, c.place, c.since = s, place, time.Now()
 	return c, nil
 }
 
 // leaveShare may be called repeatedly.
 func (c *Conn) leaveShare() {
 	if c.share != nil {
-		c.share.leave(time.Since(c.since))
+		c.share.leave(c.place, time.Since(c.since))
 		c.share = nil
 	}
 }
@@ -74,22 +81,30 @@ type share struct {
 	// places has an element for each connection that is in use, awaited or withheld.
 	places chan struct{}
 
+	// reserve is one more place, see [Pool.ForLeases].
+	reserve chan struct{}
+
 	mu       sync.Mutex // guards the fields below
 	withheld int
 	quick    int // quick counts the uses since the last slow one, up to restoreAfter.
 }
 
 func newShare(schema string, maxConns int) *share {
-	return &share{schema: schema, places: make(chan struct{}, max(maxConns/2, minShare))}
+	return &share{schema: schema, places: make(chan struct{}, max(maxConns/2, minShare)), reserve: make(chan struct{}, 1)}
 }
 
 // enter waits for a place, for half of the time that ctx has left. Otherwise each caller in a long
 // queue would start just before its deadline, and pgx would close one connection for each.
-func (s *share) enter(ctx context.Context) error {
+// It returns the channel that has the place.
+func (s *share) enter(ctx context.Context, forLeases bool) (<-chan struct{}, error) {
 	select {
 	case s.places <- struct{}{}:
-		return nil
+		return s.places, nil
 	default:
+	}
+	var reserve chan struct{}
+	if forLeases {
+		reserve = s.reserve
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -98,14 +113,20 @@ func (s *share) enter(ctx context.Context) error {
 	}
 	select {
 	case s.places <- struct{}{}:
-		return nil
+		return s.places, nil
+	case reserve <- struct{}{}:
+		return reserve, nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for other statements of schema %q: %w", s.schema, ctx.Err())
+		return nil, fmt.Errorf("wait for other statements of schema %q: %w", s.schema, ctx.Err())
 	}
 }
 
 // leave ends the use of a place whose connection was held for that long.
-func (s *share) leave(held time.Duration) {
+func (s *share) leave(place <-chan struct{}, held time.Duration) {
+	if place == s.reserve {
+		<-place
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	freed := 1

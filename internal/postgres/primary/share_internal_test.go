@@ -11,15 +11,20 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
+func enter(ctx context.Context, s *share) error {
+	_, err := s.enter(ctx, false)
+	return err
+}
+
 // fill takes all places of a share, holds them for a time, and returns their number.
 func fill(ctx context.Context, s *share, held time.Duration) (n int) {
 	ctx, cancel := context.WithCancel(ctx)
 	cancel()
-	for s.enter(ctx) == nil {
+	for enter(ctx, s) == nil {
 		n++
 	}
 	for range n {
-		s.leave(held)
+		s.leave(s.places, held)
 	}
 	return n
 }
@@ -57,10 +62,10 @@ func TestShare_LeavesTimeForTheStatement(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		s, began := newShare("acme", 4), time.Now()
-		require.NoError(t, s.enter(ctx))
-		require.NoError(t, s.enter(ctx))
+		require.NoError(t, enter(ctx, s))
+		require.NoError(t, enter(ctx, s))
 
-		require.ErrorIs(t, s.enter(ctx), context.DeadlineExceeded)
+		require.ErrorIs(t, enter(ctx, s), context.DeadlineExceeded)
 		require.Equal(t, 5*time.Second, time.Since(began))
 	})
 }
@@ -96,4 +101,11 @@ func TestShare_CountsConnections(t *testing.T) {
 	require.NoError(t, conn.Hijack().Close(ctx))
 
 	require.Empty(t, pool.share().places)
+
+	for range minShare {
+		require.NoError(t, enter(ctx, pool.share()))
+	}
+	_, err = pool.ForLeases().Exec(ctx, "SELECT 1")
+	require.NoError(t, err)
+	require.Empty(t, pool.share().reserve)
 }

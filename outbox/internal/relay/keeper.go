@@ -37,11 +37,13 @@ type keeper struct {
 }
 
 func newKeeper(env *env, shared *state, owner uuid.UUID, destination *relayhint.KnownDestination) *keeper {
+	own := *env
+	own.db.pool = env.db.pool.ForLeases()
 	return &keeper{
-		env:   env,
+		env:   &own,
 		state: shared,
 		owner: owner,
-		peers: peers{env: env, own: destination},
+		peers: peers{env: &own, own: destination},
 		term:  lease.NewTerm(env.cfg.ShortLease, env.cfg.Lease, time.Now()),
 	}
 }
