@@ -63,7 +63,8 @@ type Config struct {
 
 	// MaxConcurrent is the number of requests that may have a transaction at once. Others wait
 	// without a connection, until Timeout. The last place is reserved for an account that has no
-	// transaction. So one account gets one place less, but at least 1.
+	// transaction. So one account gets one place less, but at least 1. Of only two places, none is
+	// reserved until a second account has sent a request.
 	//
 	// Defaults to half of the pool's size, and at least 2, plus the reserved place if another
 	// connection remains for consumers. See also [Keys.Run].

@@ -1,6 +1,7 @@
 package idempotency
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -16,6 +17,10 @@ type permits struct {
 
 	// held counts the permits of each account that has any.
 	held map[string]int
+
+	// first is the account of the first request. hasOthers is set once another account has asked.
+	first     string
+	hasOthers bool
 
 	// waiting has the oldest request first. Config.MaxBuffered bounds its length.
 	waiting []*waiter
@@ -52,6 +57,8 @@ func (p *permits) acquire(ctx context.Context, account string) error {
 func (p *permits) request(account string) *waiter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.first = cmp.Or(p.first, account)
+	p.hasOthers = p.hasOthers || account != p.first
 	w := &waiter{account: account, granted: make(chan struct{})}
 	if !p.grant(w) {
 		p.waiting = append(p.waiting, w)
@@ -81,10 +88,16 @@ func (p *permits) release(account string) {
 	p.waiting = slices.DeleteFunc(p.waiting, p.grant)
 }
 
+// mayTakeLast has one exception to the reserve: an API with a single account does not run its
+// requests one by one. The caller holds mu.
+func (p *permits) mayTakeLast(account string) bool {
+	return p.held[account] == 0 || p.held[account] == 1 && !p.hasOthers
+}
+
 // grant gives w a permit if it may have one. The caller holds mu.
 func (p *permits) grant(w *waiter) bool {
 	free := p.limit - p.taken
-	if free < 1 || free == 1 && p.held[w.account] > 0 {
+	if free < 1 || free == 1 && !p.mayTakeLast(w.account) {
 		return false
 	}
 	p.taken++

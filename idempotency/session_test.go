@@ -2,6 +2,7 @@ package idempotency_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -128,6 +129,8 @@ func TestPermits_LockedAccount(t *testing.T) {
 			keys := b.keysOn(t, pool, idempotency.Config{MaxConcurrent: tt.maxConcurrent, Timeout: time.Hour})
 			if tt.inService {
 				b.join(t, pool, keys)
+				refuse := func(http.ResponseWriter, *http.Request, pgx.Tx) error { return errors.ErrUnsupported }
+				postAs(keys.Handler(refuse), "bob", "earlier", testkit.Timeout) // the API has several accounts
 			}
 			var runs atomic.Int32
 			h := keys.Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
@@ -160,6 +163,27 @@ func TestPermits_LockedAccount(t *testing.T) {
 			require.Equal(t, 10, b.count(t, "orders"))
 		})
 	}
+}
+
+// All requests have one account, and the service has pgx's default pool. A slow request must not
+// hold up all others, nor the 409 of its own repeat.
+func TestPermits_SingleAccount(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	pool := b.NewPool(t, 4)
+	keys := b.keysOn(t, pool, idempotency.Config{Timeout: time.Hour})
+	b.join(t, pool, keys)
+	var meanwhile []int
+	slow := keys.Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
+		for _, key := range []string{"slow", "other"} {
+			meanwhile = append(meanwhile, postAs(keys.Handler(placeOrder), "ann", key, testkit.Timeout/2).Status)
+		}
+		return placeOrder(w, r, tx)
+	})
+
+	require.Equal(t, 201, postAs(slow, "ann", "slow", time.Hour).Status)
+	require.Equal(t, []int{409, 201}, meanwhile)
 }
 
 // The table of responses is locked. Ever new requests once held all permits of the service.
