@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -76,6 +77,10 @@ func TestStuck_FreesItsConnection(t *testing.T) {
 	pool := b.NewPool(t, 4)
 	keys := b.keysOn(t, pool, idempotency.Config{Timeout: 2 * time.Second})
 	consume := b.join(t, pool, keys)
+	var apis control.APIs
+	t.Cleanup(start(t, func(ctx context.Context) error { return keys.Run(control.WithAPIs(ctx, &apis)) }))
+	testkit.Await(t, "the counts", func() bool { return len(apis.All()) == 1 })
+	failed := &apis.All()[0].Failed
 	defer b.hold(t, `LOCK TABLE stock`)()
 	call, endCall := context.WithCancel(t.Context())
 	defer endCall()
@@ -93,13 +98,16 @@ func TestStuck_FreesItsConnection(t *testing.T) {
 	}
 
 	testkit.Await(t, "the log", func() bool { return len(b.log.Lines("ERROR", "handler is stuck", "POST")) == 2 })
+	require.EqualValues(t, 2, failed.Load())
 	consume()
 	require.Equal(t, 201, repeat(t, keys.Handler(placeOrder), "k").Status)
 	testkit.Await(t, "the end of the statement", func() bool { return b.waitingFor(t, "stock") == 0 })
 
+	before := failed.Load()
 	endCall()
 	require.Equal(t, []int{503, 503}, []int{(<-answers).Status, (<-answers).Status})
 	require.Len(t, b.log.Lines("stuck handler returned"), 2)
+	require.Equal(t, before, failed.Load())
 	require.Equal(t, 1, b.count(t, "orders"))
 }
 
