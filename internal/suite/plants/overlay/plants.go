@@ -30,7 +30,7 @@ func plants() map[string]Plant {
 		"no-lanes":         {{"inbox/task.go", "msg.Key) | 1", "msg.Key) & 0"}},
 		"settle-unhandled": {{"inbox/engine.go", "t.delivery.Returned(err)", "t.delivery.Settled()"}},
 		"not-lowest-seq": {
-			{"inbox/internal/stored/queries/take.sql", "i.ready_at <= now()", "(i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
+			{"inbox/internal/stored/queries/take.sql", "AND i.ready_at <= now()", "AND (i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
 			{"inbox/internal/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
 			{"inbox/internal/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
 		},
