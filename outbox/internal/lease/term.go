@@ -20,8 +20,8 @@ type Term struct {
 }
 
 // NewTerm returns the term of a relay that starts now. If short equals long, the length is fixed.
-func NewTerm(short, long time.Duration, now time.Time) Term {
-	return Term{short: short, long: long, length: short, answered: now}
+func NewTerm(short, long time.Duration, now time.Time) *Term {
+	return &Term{short: short, long: long, length: short, answered: now}
 }
 
 // Length returns the length of a lease that begins now.
@@ -58,6 +58,9 @@ func (t *Term) Renewed(length time.Duration, began, now time.Time) {
 	t.Answered(now)
 	t.length, t.renewed = length, began
 }
+
+// Left records that the relay has given up its registration, so the next heartbeat must renew.
+func (t *Term) Left() { t.renewed = time.Time{} }
 
 // MayTakeExpired reports whether the relay may take the expired leases of others. A database
 // outage lets all short leases expire. So the first relay to return gives the others time to renew.

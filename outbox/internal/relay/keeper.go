@@ -30,21 +30,21 @@ type keeper struct {
 	state *state
 	owner uuid.UUID
 	peers peers
-	term  lease.Term
+	term  *lease.Term
 
 	// waiting is active while other relays hold leases of the share.
 	waiting trouble
 }
 
-func newKeeper(env *env, shared *state, owner uuid.UUID, destination *relayhint.KnownDestination) *keeper {
+func newKeeper(env *env, shared *state, self member, destination *relayhint.KnownDestination) *keeper {
 	own := *env
 	own.db.pool = env.db.pool.ForLeases()
 	return &keeper{
 		env:   &own,
 		state: shared,
-		owner: owner,
+		owner: self.id,
 		peers: peers{env: &own, own: destination},
-		term:  lease.NewTerm(env.cfg.ShortLease, env.cfg.Lease, time.Now()),
+		term:  self.term,
 	}
 }
 
@@ -248,6 +248,7 @@ func (k *keeper) leave(ctx context.Context) {
 	k.state.mu.Lock()
 	k.state.giveUp(k.state.leases.Held())
 	k.state.mu.Unlock()
+	k.term.Left()
 	if err := k.db.exec(ctx, k.sql("leave"), k.owner); err != nil {
 		k.log.WarnContext(ctx, "relay could not release its leases: other relays take over when they expire", slog.Any("error", err))
 	}

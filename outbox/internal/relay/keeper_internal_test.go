@@ -137,3 +137,25 @@ func TestHeartbeat_RenewalCostsNoStatement(t *testing.T) {
 	b.renew(t)
 	require.Len(t, b.state.wakeReader, 1, "an overdue lease is readable again")
 }
+
+// A failover of 30 s lets all leases expire, and ends the run. The next run forgot the outage,
+// and took the shards of a relay that had confirmed events to record. They were published twice.
+func TestKeeper_SparesLeasesAfterAFailover(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	other := b.owner(t)
+	_, err := b.db.Pool.Exec(t.Context(), `UPDATE relay_leases SET expires_at = now() - interval '20 s'`)
+	require.NoError(t, err)
+	relay := New(b.db.Pool, noPublisher{}, b.cfg)
+	self := relay.newMember()
+	before := relay.newRun(b.reader.table, self).keeper
+	*before.term = *lease.NewTerm(time.Hour, 2*time.Hour, time.Now().Add(-30*time.Second))
+	require.NoError(t, before.maintain(t.Context()))
+	before.leave(t.Context())
+
+	require.NoError(t, relay.newRun(b.reader.table, self).keeper.maintain(t.Context()))
+
+	require.Equal(t, other, b.owner(t))
+	require.NoError(t, b.db.Pool.QueryRow(t.Context(), `SELECT FROM relays WHERE id = $1`, self.id).Scan(), "the run registers at once")
+}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
 // member is a relay as other relays and operators know it.
@@ -18,13 +20,17 @@ import (
 type member struct {
 	id uuid.UUID
 
+	// term remembers the outage of a failover, which ends a run.
+	term *lease.Term
+
 	// activity records the relay's starts, its outages and the backlog for package story.
 	activity *activity.Recorder
 }
 
 func (r *Relay) newMember() member {
 	env, id := r.env, uuid.Must(uuid.NewV7())
-	return member{id: id, activity: activity.New(activity.Config{
+	term := lease.NewTerm(env.cfg.ShortLease, env.cfg.Lease, time.Now())
+	return member{id: id, term: term, activity: activity.New(activity.Config{
 		Pool: env.db.pool.Pool, Schema: env.cfg.Schema, Name: env.cfg.Name, Retention: activity.DefaultRetention, Logger: env.log,
 		ID: id, Destination: relayhint.DestinationOf(r.publisher).Record(),
 	})}
@@ -50,7 +56,7 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	reader := newReader(env, shared, outbox, sender, r.written)
 	return &run{
 		env:      env,
-		keeper:   newKeeper(env, shared, self.id, relayhint.DestinationOf(r.publisher)),
+		keeper:   newKeeper(env, shared, self, relayhint.DestinationOf(r.publisher)),
 		listener: listener{env: env, written: r.written, hinted: reader.hinted},
 		hints:    &hintReceiver{env: env, state: shared, reader: reader.hinted, forward: newSignal()},
 		reader:   reader,
