@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// The events of a killed relay wait until its lease expires, by default after a
-// minute. An attempt may take at most half the lease.
+// The events of a killed relay wait until its lease expires, by default after
+// 12 seconds. An attempt may take at most half the lease.
 const (
 	lease          = 10 * time.Second
 	attemptTimeout = lease / 2

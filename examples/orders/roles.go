@@ -59,7 +59,7 @@ func runIntake(ctx context.Context, c childConfig) error {
 }
 
 // A restarted relay waits until the killed one's lease expires. The default
-// lease is a minute.
+// lease is 12 seconds.
 const (
 	attemptTimeout = time.Second
 	lease          = 3 * time.Second

@@ -226,7 +226,7 @@ func (r *reader) run(t *testing.T, s step, want string) {
 	}
 }
 
-// endLeases skips the minute for which the reader waits after the kill.
+// endLeases skips the time for which the reader waits after the kill.
 func (r *reader) endLeases(t *testing.T) {
 	t.Helper()
 	db := connect(t, r.database)
