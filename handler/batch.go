@@ -6,8 +6,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/internal/batchctx"
 )
 
 // BatchFunc handles one or more messages in one transaction, usually with set-based SQL.
@@ -57,11 +55,13 @@ func Batch(f BatchFunc) Func {
 	}
 }
 
+type causesKey struct{}
+
 // ContextOf returns the context of a [BatchFunc] with the [Cause] of one of its messages.
 // An outbox event written with it inherits that message's correlation and trace. For any
 // other context or message it returns ctx.
 func ContextOf(ctx context.Context, msg *Message) context.Context {
-	if causes, _ := ctx.Value(batchctx.CausesKey{}).(map[*Message]*Cause); causes[msg] != nil {
+	if causes, _ := ctx.Value(causesKey{}).(map[*Message]*Cause); causes[msg] != nil {
 		return WithCause(ctx, causes[msg])
 	}
 	return ctx
@@ -72,7 +72,7 @@ func (f BatchFunc) run(ctx context.Context, tx pgx.Tx, msgs []*Message, causes [
 	for i, msg := range msgs {
 		byMessage[msg] = causes[i]
 	}
-	err := f(context.WithValue(WithCause(ctx, nil), batchctx.CausesKey{}, byMessage), tx, msgs)
+	err := f(context.WithValue(WithCause(ctx, nil), causesKey{}, byMessage), tx, msgs)
 
 	each, ok := err.(BatchErrors) //nolint:errorlint // a wrapped list is a failure, even if it is empty
 	switch {

@@ -1,9 +1,6 @@
 package handler
 
-import (
-	"context"
-	"sync"
-)
+import "context"
 
 // Cause identifies the message and the attempt that a handler runs for. The
 // engine puts it into the context of the handler and of the inbox's
@@ -78,27 +75,16 @@ func (c *Cause) Outcome() Outcome {
 // The rollback of a savepoint from tx.Begin drops the functions registered since that savepoint. A
 // savepoint in SQL, such as that of GORM's Transaction, drops none. So register f after such a
 // savepoint has succeeded.
-func (c *Cause) AfterCommit(f func()) {
-	afterCommitMu.Lock()
-	defer afterCommitMu.Unlock()
-	c.afterCommit = append(c.afterCommit, f)
-}
-
-// afterCommitMu guards that field of all causes, which are copied by value. Each write to the outbox
-// registers a function, also if a handler's goroutines write in transactions of their own.
-var afterCommitMu sync.Mutex
+func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
 
 // Committed runs the functions registered with [Cause.AfterCommit].
 //
 // Not for applications: it serves the engine of package inbox. A handler must not call it.
 func (c *Cause) Committed() {
-	afterCommitMu.Lock()
-	registered := c.afterCommit
-	c.afterCommit = nil
-	afterCommitMu.Unlock()
-	for _, f := range registered {
+	for _, f := range c.afterCommit {
 		f()
 	}
+	c.afterCommit = nil
 }
 
 type causeKey struct{}

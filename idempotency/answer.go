@@ -70,6 +70,7 @@ func (k *Keys) answer(ctx context.Context, w http.ResponseWriter, req *request, 
 func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*response, error) {
 	t := &transaction{keys: k, req: req}
 	resp, found, err := t.run(ctx, h)
+	t.txEnd.Reach()
 	if err != nil {
 		return nil, err
 	}

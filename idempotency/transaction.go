@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
@@ -38,6 +39,9 @@ type transaction struct {
 
 	// cause collects the functions that the handler wants to run after the commit.
 	cause handler.Cause
+
+	// txEnd is the context of the handler.
+	txEnd control.TxEnd
 }
 
 // run is the transaction that the promise rests on. It returns the response that it has
@@ -127,7 +131,8 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 // work runs the handler, and returns its response if that may commit.
 func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error) {
 	w := &recorder{header: http.Header{}, limit: t.keys.cfg.MaxResponse}
-	err := h(w, t.req.copy(handler.WithCause(ctx, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause})
+	t.txEnd.Context = ctx
+	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause})
 	resp, tooLarge := w.finish()
 	switch pg := t.tx.Conn().PgConn(); {
 	case tooLarge != nil:

@@ -10,10 +10,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/relay"
 )
 
-// Notifier wakes relays in other processes before their next poll. A process that runs
-// a relay needs none, see [Writer]. Create one
+// Notifier wakes relays in other processes before their next poll. Create one
 // with [NewNotifier] and run it. Call Wake after each commit, or use
-// [Writer.AfterCommit].
+// [Writer.AfterCommit]. A process that runs a relay usually needs none, see [Writer].
 //
 // It notifies on a separate connection, at most every 10 ms. NOTIFY inside the
 // writers' transactions would serialize their commits. A lost notification only

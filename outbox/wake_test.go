@@ -3,7 +3,6 @@ package outbox_test
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"testing"
 	"time"
 
@@ -110,24 +109,14 @@ func requireRelayPolls(t *testing.T, b *testBundle, url string) {
 	require.NotContains(t, log.String(), slog.LevelError.String())
 }
 
-// A handler's goroutines write with its context, each for a transaction of its own. Their
-// wake-ups must not race for the handler's cause.
+// A handler's goroutines write with its context, each for a transaction of its own. A change
+// of the cause would race with the handler's savepoints, which copy it.
 func TestWriter_SharedCause(t *testing.T) {
 	t.Parallel()
 
 	var cause handler.Cause
-	var writers sync.WaitGroup
-	ctx, woken := handler.WithCause(t.Context(), &cause), 0
-	w := outbox.Writer{}.AfterCommit(func() { woken++ })
-	for range 4 {
-		writers.Go(func() {
-			for range 10_000 {
-				_ = w.Queue(ctx, &pgx.Batch{}, order("1", 1)) // An error shows in the count.
-			}
-		})
-	}
-	writers.Wait()
-	cause.Committed()
 
-	require.Equal(t, 40_000, woken)
+	require.NoError(t, outbox.Writer{}.Queue(handler.WithCause(t.Context(), &cause), &pgx.Batch{}, order("1", 1)))
+
+	require.Zero(t, cause)
 }

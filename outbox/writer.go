@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/batchctx"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/outbox/internal/relay"
@@ -21,13 +21,11 @@ import (
 // # Waking relays
 //
 // A writer wakes the relays of its schema that run in its process, and they notify the others.
-// With the context of a handler of package inbox or idempotency, it does so after that handler's commit.
+// With the context of a handler of package inbox or idempotency, it does so when that handler's transaction ends.
 // Otherwise it does so at once, and the relays poll at intervals that double from 25 ms.
 //
-// In these cases events wait up to [RelayConfig.Poll], unless you wake the relay, see [Writer.AfterCommit]:
-//
-//   - The process runs no relay, or more than four with this schema's name, as with a database for each tenant.
-//   - You write in your own transaction with the context of Prepare, or of a handler that does not commit.
+// It wakes none if the process runs more than four with this schema's name, as with a database for each
+// tenant. Events then wait up to [RelayConfig.Poll], unless you use [Writer.AfterCommit].
 type Writer struct {
 	// q is nil in the zero value, which uses the default schema.
 	q *writerQueries
@@ -56,6 +54,7 @@ func NewWriter(schemaName string) Writer {
 // AfterCommit returns a writer that calls wake after a handler's transaction
 // has committed its events. Pass [Relay.Wake] or [Notifier.Wake]. Outside a handler
 // of package inbox or idempotency, the writer cannot observe the commit, so call wake yourself.
+// In a batch handler, write with the context of [handler.ContextOf].
 //
 // It replaces the wake-up that [Writer] describes, so an empty function turns that off.
 func (w Writer) AfterCommit(wake func()) Writer {
@@ -126,26 +125,11 @@ func (w Writer) insert(rows []row) (statement string, args []any) {
 
 // wakeAfter arranges the wake-up of the relays. Only the transaction of a handler reports its commit.
 func (w Writer) wakeAfter(ctx context.Context) {
-	switch cause := committingCause(ctx); {
-	case cause != nil && w.wake != nil:
+	if w.wake == nil {
+		control.AtTxEnd(ctx, &w.queries().hint)
+	} else if cause := handler.CauseFrom(ctx); cause != nil {
 		cause.AfterCommit(w.wake)
-	case cause != nil:
-		cause.AfterCommit(w.queries().hint)
-	case w.wake == nil:
-		w.queries().hint()
 	}
-}
-
-// committingCause returns a cause that commits with the handler of ctx, or nil outside a handler.
-func committingCause(ctx context.Context) *handler.Cause {
-	if cause := handler.CauseFrom(ctx); cause != nil {
-		return cause
-	}
-	causes, _ := ctx.Value(batchctx.CausesKey{}).(map[*handler.Message]*handler.Cause)
-	for _, cause := range causes { // The messages of a batch commit together.
-		return cause
-	}
-	return nil
 }
 
 // WriteSQL is [Writer.Write] in a transaction of database/sql, with any

@@ -1,5 +1,6 @@
 // Package control gives semel.Service and webhook handlers the controls of inboxes and
 // relays that users do not need. It also carries facts from a source to the engine in a context.
+// Another context tells the outbox when the transaction of a handler ends.
 package control
 
 import (

@@ -60,6 +60,7 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).check); p != nil {
 		return p, res
 	}
+	defer tx.wakeRelays()
 	if p, res := tx.workAll(ctx); p != nil {
 		return p, res
 	}
@@ -135,6 +136,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	if !p.secondPass {
 		p.reach(ctx, Claimed)
 	}
+	p.txEnd.Context = ctx
 	p.causes[0] = &p.cause
 	p.state.causes = p.causes[:]
 	p.forHandler = handlerTx{Tx: tx.Tx, txState: &p.state}
@@ -152,7 +154,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 
 // call runs user code with its view of the transaction.
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
-	own, msg := handler.WithCause(ctx, &p.cause), p.ownMessage()
+	own, msg := handler.WithCause(&p.txEnd, &p.cause), p.ownMessage()
 	view.closed, view.pass.Unreserved = tx.runner.closedTx, tx.unreserved
 	if !tx.isBatch() {
 		return tx.afterCall(ctx, p, view, p.Hooks.Call(own, f, view, msg))

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -78,6 +79,9 @@ type part struct {
 
 	// causes backs the field of state with that name, which saves an allocation.
 	causes [1]*handler.Cause
+
+	// txEnd is the context of the handler, and of a function that it has postponed.
+	txEnd control.TxEnd
 
 	// ctx is set in a batch.
 	ctx batchContext
@@ -178,6 +182,13 @@ func (tx *transaction) end(ctx context.Context) {
 		tx.limit(tx.runner.cfg.StatementTimeout)
 		_ = tx.Rollback(context.WithoutCancel(ctx)) // after a failure the pool drops the connection
 		tx.release()
+	}
+}
+
+// wakeRelays tells the relays of the events that the handlers have written.
+func (tx *transaction) wakeRelays() {
+	for i := range tx.parts {
+		tx.parts[i].txEnd.Reach()
 	}
 }
 

@@ -61,6 +61,17 @@ func TestRelayWakes(t *testing.T) {
 			}).ServeHTTP(response, request)
 			require.Equal(t, http.StatusOK, response.Code)
 		},
+		"AfterTheHandler": func(t *testing.T, r *sleepingRelay) {
+			var write func(pgx.Tx) error
+			r.process(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+				write = func(tx pgx.Tx) error {
+					return outbox.NewWriter(r.schema).Write(context.WithoutCancel(ctx), tx, r.event)
+				}
+				return nil
+			})
+			require.NoError(t, r.awaitRest(t.Context()))
+			require.NoError(t, pgx.BeginFunc(t.Context(), r.pool, write))
+		},
 		"OwnTransaction": func(t *testing.T, r *sleepingRelay) {
 			require.NoError(t, r.awaitRest(t.Context()))
 			require.NoError(t, pgx.BeginFunc(t.Context(), r.pool, func(tx pgx.Tx) error {

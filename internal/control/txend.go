@@ -1,0 +1,51 @@
+package control
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// TxEnd is a handler's context that postpones the wake-up of the relays until its transaction ends.
+// Unlike a handler.Cause, it is safe for concurrent use, also by a goroutine that outlives the handler.
+// Its owner holds it by value, which saves an allocation.
+type TxEnd struct {
+	context.Context //nolint:containedctx // this type is a context
+
+	waiting atomic.Pointer[func()]
+	reached atomic.Bool
+}
+
+type txEndKey struct{}
+
+// Value implements [context.Context].
+func (e *TxEnd) Value(key any) any {
+	if key == (txEndKey{}) {
+		return e
+	}
+	return e.Context.Value(key)
+}
+
+// Reach runs the postponed function. The owner also calls it without a commit, because the handler
+// may have written in a transaction of its own.
+func (e *TxEnd) Reach() {
+	e.reached.Store(true)
+	if f := e.waiting.Swap(nil); f != nil {
+		(*f)()
+	}
+}
+
+// AtTxEnd runs f when the handler's transaction of ctx ends, or at once if none is open. Only the
+// last function waits: it runs a different one that it replaces. So f must tolerate an early call.
+func AtTxEnd(ctx context.Context, f *func()) {
+	e, ok := ctx.Value(txEndKey{}).(*TxEnd)
+	if !ok {
+		(*f)()
+		return
+	}
+	if earlier := e.waiting.Swap(f); earlier != nil && earlier != f {
+		(*earlier)()
+	}
+	if e.reached.Load() {
+		e.Reach()
+	}
+}
