@@ -123,7 +123,7 @@ func TestHeartbeat_RenewalCostsNoStatement(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	b.env.db.pool = primary.Watch(pool)
+	b.keeper.db.pool = primary.Watch(pool)
 	b.keeper.term = lease.NewTerm(time.Hour, time.Hour, time.Now())
 
 	members, err := b.keeper.heartbeat(t.Context())
