@@ -127,7 +127,7 @@ func (w *worker) dueForRenewal() map[time.Duration][]dedup.ID {
 // extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
 func (t *task) extendLease(ctx context.Context, action policy.Action) {
 	staysHere := action.Failed && action.Kind != policy.Write
-	if staysHere && t.hasShortLease() {
+	if staysHere && t.Row.HasShortLease() {
 		t.in.extend(ctx, t.Row)
 	}
 }
@@ -135,19 +135,22 @@ func (t *task) extendLease(ctx context.Context, action policy.Action) {
 // withShortLease lets the ledger extend the row's lease. The extension commits before the call's
 // intent, so a failover that keeps the intent keeps the lease too.
 func (t *task) withShortLease(ctx context.Context) context.Context {
-	if !t.hasShortLease() {
+	if !t.Row.HasShortLease() {
 		return ctx
 	}
 	in, row := t.in, t.Row
-	return twopass.WithShortLease(ctx, func(ctx context.Context) { in.extend(ctx, row) })
+	return twopass.WithShortLease(ctx, func(ctx context.Context) time.Duration { return in.extend(ctx, row) })
 }
 
-func (t *task) hasShortLease() bool { return t.Row != nil && t.Row.Lease() < t.Row.Terms.Full }
-
-func (in *Inbox) extend(ctx context.Context, row *stored.Row) {
+// extend returns the full lease if the row has not got it.
+func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Duration) {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
-	in.warnOfLease(ctx, in.rows.Extend(timed, in.watched.ForLeases(), row))
+	if err := in.rows.Extend(timed, in.watched.ForLeases(), row); err != nil {
+		in.warnOfLease(ctx, err)
+		return row.Terms.Full
+	}
+	return 0
 }
 
 // renewLease precedes a further attempt, because the worker cannot renew a row while an attempt locks it.

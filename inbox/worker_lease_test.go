@@ -236,3 +236,51 @@ func TestLease_CallDuringAnOutage(t *testing.T) {
 		})
 	}
 }
+
+// A call without a key runs inside the transaction, which a failover ends. Another worker takes the
+// message 30 s later. It made the call a dead letter, although the owner was about to record the answer.
+func TestLease_CallInTheTransaction(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema})
+	require.NoError(t, err)
+	outage, endOutage := context.WithCancel(t.Context())
+	defer endOutage()
+	var backend atomic.Uint32
+	var requests, tries atomic.Int64
+	pay := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		_, err := ledger.Do(ctx, msg, "pay", func(context.Context, string) ([]byte, error) {
+			backend.Store(tx.Conn().PgConn().PID())
+			requests.Add(1)
+			<-outage.Done()
+			return nil, nil
+		}, calls.Options{KeyTTL: -1})
+		tries.Add(1)
+		if err != nil {
+			return err
+		}
+		return effect(ctx, tx, msg)
+	}
+	work := func() *inbox.Inbox {
+		in, err := inbox.New(b.Pool, "shipping", pay, inbox.Config{Schema: b.Schema, Workers: 1, WorkAhead: 1})
+		require.NoError(t, err)
+		works(t, in)
+		return in
+	}
+	_, err = work().Store(t.Context(), keyed("pays", "a"))
+	require.NoError(t, err)
+	testkit.Await(t, "the request", func() bool { return requests.Load() == 1 })
+	b.Exec(t, `SELECT pg_terminate_backend($1)`, backend.Load())
+	b.Exec(t, `UPDATE calls SET lease_until = lease_until - interval '30 s', deadline = deadline - interval '30 s'`)
+	b.Exec(t, `UPDATE inbox_messages SET ready_at = now() - interval '30 s', lease_owner = gen_random_uuid()`) // the owner renews nothing
+
+	work()
+	testkit.Await(t, "the other worker", func() bool { return tries.Load() > 0 })
+	endOutage()
+
+	testkit.Await(t, "the outcome", func() bool { return b.InboxRows(t) == 0 })
+	require.Empty(t, b.Letters(t))
+	require.Equal(t, int64(1), requests.Load())
+	require.Equal(t, 1, b.Effects(t, "pays"))
+}

@@ -54,7 +54,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		}
 	}
 	if o.KeyTTL < 0 || o.AskFirst { // another worker could not repeat this call, so it must not take over early
-		twopass.ExtendLease(ctx)
+		t.lease = max(t.lease, twopass.ExtendLease(ctx))
 	}
 	result, err := l.run(ctx, t, call)
 	return result, t.markExpiry(err, l.cfg.Grace)

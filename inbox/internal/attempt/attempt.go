@@ -156,6 +156,9 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
 	own, msg := handler.WithCause(&p.txEnd, &p.cause), p.ownMessage()
 	view.closed, view.pass.Unreserved = tx.runner.closedTx, tx.unreserved
+	if p.Row.HasShortLease() {
+		view.pass.MissingLease = p.Row.Terms.Full
+	}
 	if !tx.isBatch() {
 		return tx.afterCall(ctx, p, view, p.Hooks.Call(own, f, view, msg))
 	}

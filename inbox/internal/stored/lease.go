@@ -77,6 +77,9 @@ func (r *Row) Lease() time.Duration {
 	return r.Terms.First
 }
 
+// HasShortLease reports whether the row was taken for less than the full lease. The row may be nil.
+func (r *Row) HasShortLease() bool { return r != nil && r.Lease() < r.Terms.Full }
+
 // MayBeLost reports whether an attempt must check the lease before it runs user code. That applies
 // to an abandoned row at once: its last attempt may have run in this worker, and ended the lease.
 //

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 )
 
 // ErrPending is the error of a handler that has asked for a step. Package handler exports it.
@@ -46,6 +47,9 @@ type Pass struct {
 
 	// Unreserved reports that the engine must commit a record before any call. See [Pass.BeforeCall].
 	Unreserved bool
+
+	// MissingLease is the full lease of a stored message that has only a short one. See [ExtendLease].
+	MissingLease time.Duration
 
 	mu       sync.Mutex // guards the fields below
 	request  Request
