@@ -136,7 +136,9 @@ func (r *Runner) queueChecks(b *pgx.Batch, j *Job, c *checks) {
 
 // queueLineCheck is one more such check. A batch makes it for all its messages at once.
 func (r *Runner) queueLineCheck(b *pgx.Batch, j *Job, c *checks) {
-	if j.FollowsLine {
+	// Such a row has run before, so it has already overtaken. Behind a line, its idempotency key could expire.
+	mayHaveCalled := j.Row != nil && (j.Row.NeedsRepeat || j.Failures.Attempts > 0)
+	if j.FollowsLine && !mayHaveCalled {
 		r.rows.QueueBehindLine(b, stored.KeyHash(j.Message.Key), j.seq(), &c.line)
 	}
 }

@@ -23,6 +23,9 @@ func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence
 		err = fmt.Errorf("%w after %s: %w", result.ErrHandlerTimeout, d.c.HandlerTimeout, err)
 	}
+	if _, ok := ratelimit.ExpiresIn(err); ok {
+		d.keyExpires = true
+	}
 	b, notSent := breaker.Of(err), errors.As(err, new(*breaker.OpenError))
 	refusedByBreaker := notSent && !d.r.Expired
 	limited := ratelimit.IsRefusal(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, ratelimit.ErrHeld)

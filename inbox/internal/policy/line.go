@@ -6,7 +6,6 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 // LineAccess says whether a held message may wait in the inbox, in the line of its breaker.
@@ -25,11 +24,10 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 
 // join stores the message in the line of b. The whole line waits for hold, and this message for delay.
 func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause error) Action {
-	_, keyExpires := ratelimit.ExpiresIn(cause)
 	d.Plan.Place = &result.Place{
 		Line: d.s.Breakers[b].Line, Breaker: b, Hold: hold,
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
-		NeedsRepeat: keyExpires || d.Stalls.limitWait > 0,
+		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,
 		Suspect:     d.s.Suspect,
 	}
@@ -58,7 +56,7 @@ func (d *decider) inMemory(b *breaker.Breaker, a Action) Action {
 func (d *decider) behindLine() Action {
 	switch {
 	case d.s.Stored, d.s.Lines == MayJoin:
-		d.Plan.Place = &result.Place{Line: d.r.Line, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
+		d.Plan.Place = &result.Place{Line: d.r.Line, NeedsRepeat: d.keyExpires, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
 		return d.store(0, nil)
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}

@@ -83,3 +83,17 @@ func TestDecide_RateLimitIsBounded(t *testing.T) {
 	}
 	require.Equal(t, result.DeadLetter, h.Plan.Work)
 }
+
+// A handler reads from its provider, and then makes a call, whose answer is lost. In the next attempt
+// the read is held, so the ledger cannot mark the error. The call must still pass the line's backlog.
+func TestDecide_HeldBeforeABegunCall(t *testing.T) {
+	t.Parallel()
+
+	b := breaker.New("bank", breaker.Config{})
+	s := Situation{Lines: MayJoin, Breakers: map[*breaker.Breaker]Breaker{b: {HasLine: true}}}
+	_, h := decideFully(t, History{}, ofHandler(ratelimit.Expiring(errors.New("no answer"), time.Hour)), s)
+
+	_, h = decideFully(t, h, ofHandler(heldFor(b, time.Second)), s)
+
+	require.True(t, h.Plan.Place.NeedsRepeat)
+}

@@ -96,6 +96,9 @@ type History struct {
 	// overruled counts the actions RunAnyway.
 	overruled int
 
+	// keyExpires reports that an attempt has left a call unfinished. A later one may be held before it gets there.
+	keyExpires bool
+
 	// inDoubt reports that a COMMIT got no answer. letter is the dead letter that it may have written.
 	inDoubt bool
 	letter  *dlq.Letter

@@ -145,8 +145,8 @@ type Place struct {
 	Breaker *breaker.Breaker
 	Hold    time.Duration
 
-	// Tried reports that the attempt has reached the provider. NeedsRepeat reports that the time
-	// for a repeat is limited. With either, the message passes the line's backlog.
+	// Tried reports that the attempt was not held back. NeedsRepeat reports that the time for a
+	// repeat is limited. With either, the message passes the line's backlog after its delay.
 	Tried, NeedsRepeat bool
 
 	// RefusedFor is the sum of the waits that a rate limit has asked of the message.

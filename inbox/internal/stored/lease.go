@@ -50,6 +50,9 @@ type Row struct {
 	// Suspect reports that it may have crashed a process before it joined that line.
 	Suspect bool
 
+	// NeedsRepeat reports that a provider has seen its call, and the time for a repeat is limited.
+	NeedsRepeat bool
+
 	// Server granted the lease.
 	Server durable.Server
 
@@ -117,7 +120,7 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 		refused      pgtype.Interval
 		tallies      pgtype.Text
 	)
-	own := []any{&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.replay), &r.Attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &r.Abandoned, &tallies, &r.Line, pgscan.Interval(&refused), &r.Suspect}
+	own := []any{&r.Seq, &id, &r.Key, &r.Fingerprint, &letter, pgscan.Bytes(&r.replay), &r.Attempts, pgscan.Interval(&failing), pgscan.Interval(&age), &r.Abandoned, &tallies, &r.Line, pgscan.Interval(&refused), &r.Suspect, &r.NeedsRepeat}
 	err := row.Scan(append(own, r.Content.Targets()...)...)
 	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(failing), 0), duration(age)
 	r.Attempts = min(max(r.Attempts, 0), 1<<30) // an operator may have written any number

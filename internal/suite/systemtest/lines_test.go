@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"os/exec"
 	"slices"
@@ -240,6 +241,33 @@ func TestLines_BacklogOutlastsKeyTTL(t *testing.T) {
 	}
 }
 
+// With PerKey, a message has overtaken an earlier one of its key and begun its call. The earlier one then
+// joins a line. Behind it, the call's idempotency key would expire.
+func TestLines_BegunCallWaitsForNoKey(t *testing.T) {
+	t.Parallel()
+
+	for trouble, status := range troubles {
+		t.Run(trouble, func(t *testing.T) {
+			t.Parallel()
+
+			b, p, sent := setupDatabase(t), newBank(t, "", status), behindHeld(1, 2)
+			_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).Store(t.Context(), sent[0])
+			require.NoError(t, err)
+			b.exec(t, `UPDATE inbox_messages SET ready_at = now() + interval '1 day'`)
+			cfg := inbox.Config{QuickAttempts: 1, Retry: inbox.Retry{Delay: time.Second, MaxDelay: time.Second}}
+			b.storeAndWork(t, b.payer(t, p), cfg, sent[1])
+			b.awaitRows(t, 1, `needs_repeat OR attempts > 0`)
+
+			b.exec(t, `UPDATE inbox_messages SET waits_for = 'held', waits_until = ready_at WHERE message_text = $1`, sent[0].ID)
+			_, before := p.seen()
+			testkit.Await(t, "further requests", func() bool { _, n := p.seen(); return n > before+1 })
+			p.recovers()
+
+			b.awaitEffects(t, 1)
+		})
+	}
+}
+
 // Each request under a new key starts that key's time. A long hold must not do so for ever more
 // messages, neither from its line nor among the new arrivals.
 func TestLines_BeginFewCalls(t *testing.T) {
@@ -387,6 +415,31 @@ func TestLines_UnreadableKeepsItsPlace(t *testing.T) {
 	p.recovers()
 
 	b.requireAllInOrder(t, sent)
+}
+
+// The key service fails for a whole line. Its backlog must not count as tried from then on.
+// It would begin all its calls, and each refused one would wait behind it.
+func TestLines_UnreadableBacklogStaysUntried(t *testing.T) {
+	t.Parallel()
+
+	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), payments("held", 30, 0)
+	for _, msg := range sent {
+		msg.Payload = []byte(`{"first":true}`)
+	}
+	codec := &failingForFirst{}
+	codec.failures.Store(math.MaxInt64)
+	cfg := inbox.Config{Codec: codec, Workers: 1, WorkAhead: 6, QuickDelay: time.Millisecond, OutageMaxDelay: time.Millisecond}
+	_, err := b.inbox(t, b.Pool, effect, cfg).StoreAll(t.Context(), sent)
+	require.NoError(t, err)
+	b.exec(t, `UPDATE inbox_messages SET waits_for = 'held'`)
+	b.storeAndWork(t, b.payer(t, p), cfg)
+	b.awaitRows(t, len(sent), `errors IS NOT NULL`)
+
+	codec.failures.Store(0)
+
+	b.awaitRows(t, len(sent), `needs_repeat OR waits_until IS NULL`)
+	begun, _ := p.seen()
+	require.Less(t, begun, len(sent))
 }
 
 type failingForFirst struct{ failures atomic.Int64 }

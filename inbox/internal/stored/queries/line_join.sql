@@ -1,4 +1,5 @@
 -- Puts a message into line $8, behind any earlier one of its key that is in a line.
+-- One that needs a repeat ($11) has already overtaken those, and stays ahead of the backlog too.
 -- If it was tried ($10), it gets no turn for $4. After a further $9 it is ready without a turn.
 -- $3 is NULL for a row that this transaction has inserted. If that is behind its key, it stays so.
 -- A leased row without failures could only lose its place, so its commit does not wait for the disk.
@@ -6,7 +7,7 @@
 -- Locks: the row. Index: inbox_messages_pkey, inbox_messages_line_key_idx.
 UPDATE semel.inbox_messages AS i
 SET ready_at = CASE
-        WHEN (
+        WHEN NOT $11::boolean AND i.needs_repeat IS NOT TRUE AND (
             SELECT b.seq
             FROM semel.inbox_messages AS b
             WHERE b.consumer_id = $1
@@ -26,7 +27,10 @@ SET ready_at = CASE
     errors = CASE WHEN $5 > 0 AND $5 = i.attempts THEN i.errors ELSE $7::text[] END,
     waits_for = $8::text,
     waits_since = coalesce(i.waits_since, clock_timestamp()),
-    waits_until = CASE WHEN $10::boolean OR $11::boolean AND i.waits_until IS NULL THEN clock_timestamp() + $4 ELSE i.waits_until END,
+    waits_until = CASE
+        WHEN $10::boolean THEN clock_timestamp() + $4
+        WHEN $11 OR i.needs_repeat THEN coalesce(i.waits_until, clock_timestamp() + $4)
+    END,
     needs_repeat = $11 OR i.needs_repeat IS TRUE,
     refused_for = $12::interval,
     is_suspect = $13::boolean
