@@ -367,6 +367,8 @@ func (o Ordering) String() string {
 //   - [Retry.MaxAge] ends no wait. But it keeps running for a message that has failed before.
 //   - A call of package calls that a 429 would leave unknown first sleeps in its worker, for up to 2.5 s.
 //     That applies without keys and without RateLimitMeansNotDone.
+//   - Each process has its own breakers. Until its breaker opens too, messages of the line can fail there.
+//     With [PerKey], a message that is stored for a retry loses its place, as always.
 //   - A process serves 10,000 lines at a time.
 //
 // A call that the provider has seen passes the line's backlog, because its idempotency key expires.

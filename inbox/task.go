@@ -191,6 +191,7 @@ func (t *task) situation(res result.Result) policy.Situation {
 	}
 	if t.Row != nil {
 		s.Stored, s.StoredFor, s.RefusedFor = true, t.Row.Age, t.Row.RefusedFor
+		s.InLine, s.Line = t.Row.Line.Valid, t.Row.Line.String
 	}
 	if t.run != nil {
 		s.Draining, s.InterruptedByStall = isClosed(t.run.drain.begun), t.run.interruptions.byStall.Load()

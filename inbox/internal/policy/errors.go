@@ -102,6 +102,7 @@ func (d *decider) permanent(err error) Action {
 			d.spend()
 		}
 		d.note = LeftToOthers
+		d.stayInLine()
 		return d.store(othersDelay+d.backoff(othersDelay, othersDelay, 1), err)
 	case d.blamed != nil:
 		return d.waitForDependency(d.blamed, err)

@@ -34,6 +34,13 @@ func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause erro
 	return d.storeWaiting(delay, cause)
 }
 
+// stayInLine keeps the place of a message that is postponed, so that the later ones of its key go on waiting.
+func (d *decider) stayInLine() {
+	if d.s.InLine {
+		d.Plan.Place = &result.Place{Line: d.s.Line, Tried: true, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
+	}
+}
+
 // storeWaiting stores a message that has not failed this time.
 func (d *decider) storeWaiting(delay time.Duration, cause error) Action {
 	if d.Failures.Attempts == 0 {

@@ -176,6 +176,10 @@ type Situation struct {
 	Replay bool
 	Lines  LineAccess
 
+	// InLine reports that the message's row is in Line.
+	InLine bool
+	Line   string
+
 	// Suspect reports that the message may have crashed a process.
 	Suspect bool
 

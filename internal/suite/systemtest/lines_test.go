@@ -442,6 +442,30 @@ func TestLines_UnreadableBacklogStaysUntried(t *testing.T) {
 	require.Less(t, begun, len(sent))
 }
 
+// In a rolling deploy, the first message of a line goes to a process without its handler. That is
+// no failure, so the later messages of its key go on waiting.
+func TestLines_UnknownTypeKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+
+	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 3)
+	sent[0].Type = "new"
+	_, stop := b.storeAndWork(t, b.payer(t, p), inbox.Config{}, sent...)
+	b.awaitRows(t, len(sent), `waits_for = 'held'`)
+	stop()
+
+	_, stop = b.storeAndWork(t, handler.Mux(map[string]handler.Func{sent[1].Type: effect}, nil), inbox.Config{})
+	b.awaitRows(t, 1, `errors IS NOT NULL`)
+	_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), payments("other", 1, 0))
+	require.NoError(t, err)
+	testkit.Await(t, "a later poll", func() bool { return b.effects(t)["other/000"] > 0 })
+	stop()
+	require.Len(t, b.effects(t), 1)
+
+	b.exec(t, `UPDATE inbox_messages SET ready_at = now() WHERE errors IS NOT NULL`)
+	b.storeAndWork(t, effect, inbox.Config{})
+	b.awaitEffects(t, len(sent)+1)
+}
+
 type failingForFirst struct{ failures atomic.Int64 }
 
 func (*failingForFirst) Encode(_ context.Context, payload []byte) (stored []byte, keyID string, err error) {
