@@ -466,6 +466,34 @@ func TestLines_UnknownTypeKeepsItsPlace(t *testing.T) {
 	b.awaitEffects(t, len(sent)+1)
 }
 
+// An operator replays dead letters while their account is held. They wait in its line, and keep their keys' order.
+func TestLines_Replays(t *testing.T) {
+	t.Parallel()
+
+	for _, ordering := range allOrderings {
+		t.Run(ordering.String(), func(t *testing.T) {
+			t.Parallel()
+
+			b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusBadRequest), payments("held", 6, 3)
+			in, _ := b.storeAndWork(t, b.payer(t, p), inbox.Config{Ordering: ordering}, sent[:3]...)
+			testkit.Await(t, "dead letters", func() bool { return len(b.letters(t)) == 3 })
+			p.answer(func(string) int { return http.StatusTooManyRequests })
+
+			for _, letter := range b.letters(t) {
+				require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
+			}
+			_, err := in.StoreAll(t.Context(), sent[3:])
+			require.NoError(t, err)
+
+			b.awaitRows(t, 3, `dead_letter_id IS NOT NULL AND waits_for = 'held' AND attempts = 0`)
+			b.awaitRows(t, 3, `ready_at IS NULL`)
+			p.recovers()
+			b.requireAllInOrder(t, sent)
+			b.awaitRows(t, 0, "true")
+		})
+	}
+}
+
 type failingForFirst struct{ failures atomic.Int64 }
 
 func (*failingForFirst) Encode(_ context.Context, payload []byte) (stored []byte, keyID string, err error) {
