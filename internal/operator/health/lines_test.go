@@ -100,6 +100,17 @@ func TestRead_WaitIsNoFailure(t *testing.T) {
 	require.Equal(t, []health.Kind{health.BlockedKeys, health.Failing}, needed(read(t, b.DB)), "it fails between its waits")
 }
 
+// A message in a line cannot be read, or has no handler. It keeps its place there, but no account causes its wait.
+func TestRead_LineHidesNoUnreadableMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	hold(t, b, "a", 1, 20)
+	b.Exec(t, `UPDATE inbox_messages SET stored_at = waits_since, errors = '{unknown key}'`)
+
+	require.Equal(t, []health.Kind{health.Failing}, needed(read(t, b.DB)))
+}
+
 // The search for failures reads the messages that are due last. A long line took all those places.
 func TestRead_LongLineHidesNoFailure(t *testing.T) {
 	t.Parallel()
