@@ -158,14 +158,19 @@ func (r *Runner) findCalls(ctx context.Context, db stored.DB, j *Job, a *aliasRe
 		"check that call first, because a replay calls again with a new key", result.ErrAmbiguousID, j.Message.ID, a.name)}
 }
 
-// hasCalls reports whether the ledger has a call under id. A role that cannot read the ledger makes no calls.
-func (r *Runner) hasCalls(ctx context.Context, db stored.DB, id dedup.ID) (called bool, err error) {
+// hasCalls reports whether the ledger has a call under id.
+func (r *Runner) hasCalls(ctx context.Context, db stored.DB, id dedup.ID) (bool, error) {
+	return r.findCall(ctx, db, r.sql("alias_called"), id)
+}
+
+// findCall runs a query about the calls under id. A role that cannot read the ledger makes no calls.
+func (r *Runner) findCall(ctx context.Context, db stored.DB, query string, id dedup.ID) (called bool, err error) {
 	timed, cancel := r.timed(ctx)
 	defer cancel()
 	var readable bool
 	err = db.QueryRow(timed, `SELECT has_table_privilege($1::text, 'SELECT')`, pgx.Identifier{r.cfg.Schema, "calls"}.Sanitize()).Scan(&readable)
 	if err == nil && readable {
-		err = db.QueryRow(timed, r.sql("alias_called"), r.consumer, id).Scan(&called)
+		err = db.QueryRow(timed, query, r.consumer, id).Scan(&called)
 	}
 	return called, err
 }

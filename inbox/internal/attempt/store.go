@@ -23,6 +23,9 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	if res := r.auditEarlier(ctx, j); res.Kind != 0 {
 		return res
 	}
+	if res := r.checkPlace(ctx, j); res.Kind != 0 {
+		return res
+	}
 	if j.Row != nil {
 		ctx = context.WithoutCancel(ctx)
 		if place := j.Plan.Place; place != nil {
@@ -58,6 +61,23 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	res = tx.commit(ctx)
 	res.Outcome, res.Readied = handler.Stored, p.put.Ready
 	return res
+}
+
+// checkPlace asks the ledger whether a held message must pass the backlog of its line. Its error cannot
+// tell of a call that an earlier run has begun. And the reason for passing another line may have ended.
+func (r *Runner) checkPlace(ctx context.Context, j *Job) result.Result {
+	place := j.Plan.Place
+	if place == nil || place.Breaker == nil || place.Tried && place.NeedsRepeat {
+		return result.Result{}
+	}
+	changesLine := j.Row != nil && j.Row.Line.Valid && j.Row.Line.String != place.Line
+	hasRun := j.Failures.Attempts > 0 || place.Suspect || j.Message.Origin.Redelivered
+	if !changesLine && (place.NeedsRepeat || !hasRun) {
+		return result.Result{}
+	}
+	var err error
+	place.NeedsRepeat, err = r.findCall(context.WithoutCancel(ctx), r.cfg.Pool, r.sql("call_unfinished"), j.ID)
+	return engineFailed(ctx, "read the message's calls", err)
 }
 
 func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) result.Result {

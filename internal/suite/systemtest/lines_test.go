@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -264,6 +265,42 @@ func TestLines_BegunCallWaitsForNoKey(t *testing.T) {
 			p.recovers()
 
 			b.awaitEffects(t, 1)
+		})
+	}
+}
+
+// A request for a token is held, so the attempt never reaches the ledger. A call that another process
+// had begun then waited behind the backlog. And a message that had passed one line passed all later ones.
+func TestLines_LedgerDecidesWhoPasses(t *testing.T) {
+	t.Parallel()
+
+	const fromOtherLine = `UPDATE inbox_messages SET attempts = 0, waits_for = 'bank', needs_repeat = true, refused_for = '1 s';`
+	tests := []struct {
+		name, before string
+		passes       bool
+	}{
+		{name: "AfterARetry", passes: true},
+		{name: "FromOtherLine", before: fromOtherLine, passes: true},
+		{name: "CallIsDone", before: fromOtherLine + `UPDATE calls SET state = 2;`},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, p := setupDatabase(t), newBank(t, "", http.StatusServiceUnavailable)
+			cfg := inbox.Config{QuickAttempts: 1, Retry: inbox.Retry{Delay: time.Hour, MaxDelay: time.Hour}}
+			_, stop := b.storeAndWork(t, b.payer(t, p), cfg, payments("bank", 1, 0)...)
+			b.awaitRows(t, 1, `attempts > 0 AND lease_owner IS NULL`)
+			stop()
+			b.exec(t, tt.before+`UPDATE inbox_messages SET ready_at = now()`)
+
+			held := &breaker.OpenError{Breaker: breaker.New("tokens", breaker.Config{}), RetryIn: time.Hour}
+			b.storeAndWork(t, func(context.Context, pgx.Tx, *handler.Message) error { return held }, cfg)
+
+			b.awaitRows(t, 1, `waits_for = 'tokens'`)
+			var passes bool
+			require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT waits_until IS NOT NULL FROM inbox_messages`).Scan(&passes))
+			require.Equal(t, tt.passes, passes)
 		})
 	}
 }

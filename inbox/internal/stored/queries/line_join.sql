@@ -1,5 +1,6 @@
 -- Puts a message into line $8, behind any earlier one of its key that is in a line.
 -- One that needs a repeat ($11) has already overtaken those, and stays ahead of the backlog too.
+-- That mark stays for as long as the message is in the same line.
 -- If it was tried ($10), it gets no turn for $4. After a further $9 it is ready without a turn.
 -- $3 is NULL for a row that this transaction has inserted. If that is behind its key, it stays so.
 -- A leased row without failures could only lose its place, so its commit does not wait for the disk.
@@ -7,7 +8,7 @@
 -- Locks: the row. Index: inbox_messages_pkey, inbox_messages_line_key_idx.
 UPDATE semel.inbox_messages AS i
 SET ready_at = CASE
-        WHEN NOT $11::boolean AND i.needs_repeat IS NOT TRUE AND (
+        WHEN NOT $11::boolean AND (i.needs_repeat AND i.waits_for = $8::text) IS NOT TRUE AND (
             SELECT b.seq
             FROM semel.inbox_messages AS b
             WHERE b.consumer_id = $1
@@ -29,9 +30,9 @@ SET ready_at = CASE
     waits_since = coalesce(i.waits_since, clock_timestamp()),
     waits_until = CASE
         WHEN $10::boolean THEN clock_timestamp() + $4
-        WHEN $11 OR i.needs_repeat THEN coalesce(i.waits_until, clock_timestamp() + $4)
+        WHEN $11 OR i.needs_repeat AND i.waits_for = $8 THEN coalesce(i.waits_until, clock_timestamp() + $4)
     END,
-    needs_repeat = $11 OR i.needs_repeat IS TRUE,
+    needs_repeat = $11 OR (i.needs_repeat AND i.waits_for = $8) IS TRUE,
     refused_for = $12::interval,
     is_suspect = $13::boolean
 WHERE i.consumer_id = $1
