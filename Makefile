@@ -211,7 +211,7 @@ test-loops: services-up tools ## test and lint the examples for other broker cli
 
 # Not in make test-suites: it would download and run Debezium.
 .PHONY: test-debezium
-test-debezium: services-up ## publish 10,000 events with Debezium, configured from docs/guides/outbox.md
+test-debezium: services-up ## publish 10,000 events with Debezium, configured from docs/guides/debezium.md
 	@classpath=$$(scripts/debezium.sh) && $(with_services) SEMEL_TEST_DEBEZIUM="$$classpath" RERUN=0 \
 		env -C examples ../scripts/gotest.sh ./orders -run '^TestDebezium$$' -count=1 -timeout $(TIMEOUT)
 

@@ -96,7 +96,7 @@ func (m *slotMarking) noStartError() error {
 	return fmt.Errorf("the slot has no start time, because it is new or the server crashed or failed over: "+
 		"run SELECT pg_stat_reset_replication_slot('%[1]s') FROM pg_replication_slots "+
 		"WHERE slot_name = '%[1]s' AND confirmed_flush_lsn IS NOT NULL; "+
-		"docs/guides/outbox.md has the steps for older events, and for a server without a superuser", m.slot)
+		"docs/guides/debezium.md has the steps for older events, and for a server without a superuser", m.slot)
 }
 
 // await returns when the slot has confirmed a position after all commits so far.

@@ -83,7 +83,7 @@ func (w *slotWatcher) Query(ctx context.Context, sql string, args ...any) (pgx.R
 // documentedStart returns the manual's statement that sets the start time of a slot.
 func documentedStart(t *testing.T, slot string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/guides/outbox.md")
+	page, err := os.ReadFile("../docs/guides/debezium.md")
 	require.NoError(t, err)
 	statement := regexp.MustCompile(`SELECT pg_stat_reset_replication_slot[^;]*;`).Find(page)
 	require.NotNil(t, statement)

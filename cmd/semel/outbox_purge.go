@@ -123,7 +123,7 @@ func checkPublisher(c *invocation, f *publisherFlags) (err error) {
 func markPublished(ctx context.Context, c *invocation, conn *pgx.Conn, f *publisherFlags) (marked int64, err error) {
 	result, err := outbox.NewStore(c.schema).MarkPublished(ctx, conn, f.slot, f.cfg)
 	if result.Older > 0 {
-		fmt.Fprintf(c.stderr, "not marked: %s from before the slot's start time; see -trust-slot, or docs/guides/outbox.md to publish them in order\n", display.Count(result.Older, "event"))
+		fmt.Fprintf(c.stderr, "not marked: %s from before the slot's start time; see -trust-slot, or docs/guides/debezium.md to publish them in order\n", display.Count(result.Older, "event"))
 	}
 	return result.Marked, err
 }

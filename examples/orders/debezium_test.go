@@ -35,7 +35,7 @@ const debeziumVariable = "SEMEL_TEST_DEBEZIUM"
 
 const heartbeatTopic = "__debezium-heartbeat.semel"
 
-// Debezium replaces the relay, configured from docs/guides/outbox.md. Only the
+// Debezium replaces the relay, configured from docs/guides/debezium.md. Only the
 // names of slot, schema and topics differ, because the servers are shared.
 //
 // The manual started the connector before the relay, so version 2 overtook
@@ -198,10 +198,10 @@ func (d *debezium) takeOver(t *testing.T) (kill func()) {
 	return kill
 }
 
-// documented returns a part of docs/guides/outbox.md, with the names of this run.
+// documented returns a part of docs/guides/debezium.md, with the names of this run.
 func (d *debezium) documented(t *testing.T, pattern string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/guides/outbox.md")
+	page, err := os.ReadFile("../../docs/guides/debezium.md")
 	require.NoError(t, err)
 	match := regexp.MustCompile(pattern).FindStringSubmatch(string(page))
 	require.NotNil(t, match, pattern)

@@ -47,7 +47,7 @@ func unservedSlots(ctx context.Context, db DB, schemaName string, served []strin
 			Check: slotCheck, Object: name, Level: Warning,
 			Found: "its publication is missing or omits the outbox",
 			Why:   "the slot sends no events, and the server keeps WAL for it until its reader confirms",
-			Do: "ignore this if another tool reads the slot; if Debezium publishes the outbox, follow docs/guides/outbox.md to set it up again; " +
+			Do: "ignore this if another tool reads the slot; if Debezium publishes the outbox, follow docs/guides/debezium.md to set it up again; " +
 				"if the slot is unused, run " + dropSlot(name),
 		})
 	}
@@ -75,7 +75,7 @@ func Slot(s outbox.SlotStatus) Finding {
 		f.Level, f.Why, f.Do = Warning, "its reader needs a new slot", "restart the reader if the slot remains"
 	case s.WALStatus == "lost":
 		f.Level, f.Why = Problem, "its reader receives no more changes; if it publishes the outbox, the events stay pending"
-		f.Do = "run " + drop + "; for Debezium, follow docs/guides/outbox.md to create it again and publish the pending events"
+		f.Do = "run " + drop + "; for Debezium, follow docs/guides/debezium.md to create it again and publish the pending events"
 	case s.WALStatus == "unreserved" || s.SafeBytes == 0:
 		f.Level, f.Why, f.Do = Problem, expires, "raise max_slot_wal_keep_size if the disk has room, and "+remedy
 	case s.WALStatus == "extended" && !limited:
