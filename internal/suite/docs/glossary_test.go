@@ -10,8 +10,8 @@ import (
 
 var glossaryItem = regexp.MustCompile(`(?m)^//   - (.+?): (.+)$`)
 
-// Readers of the manual and of go doc get the same terms, with the same meanings.
-func TestGlossary_EqualsPackageDocumentation(t *testing.T) {
+// The glossary has only the terms that a newcomer needs. Each has the same meaning in go doc, which lists all.
+func TestGlossary_AgreesWithPackageDocumentation(t *testing.T) {
 	t.Parallel()
 
 	_, terms, found := strings.Cut(read(t, "doc.go"), "// # Terms\n")
@@ -24,6 +24,6 @@ func TestGlossary_EqualsPackageDocumentation(t *testing.T) {
 
 	got := tableRows(section(t, read(t, "docs/start/concepts.md"), "Glossary"))
 
-	require.NotEmpty(t, want)
-	require.Equal(t, want, got, "copy the terms of doc.go into the glossary of docs/start/concepts.md")
+	require.NotEmpty(t, got)
+	require.Subset(t, want, got, "copy the meanings in doc.go into the glossary of docs/start/concepts.md")
 }
