@@ -159,7 +159,7 @@ check_telemetry() {
 	tidy_and_build "$required"
 }
 
-# check_together follows the README, with all modules.
+# check_together installs all modules by their addresses, and runs the programs of the manual.
 check_together() {
 	local source=$1 module
 	new_module "$source-all"

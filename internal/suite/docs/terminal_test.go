@@ -56,7 +56,7 @@ func openTerminal(t *testing.T, dir string, env ...string) *terminal {
 	term.shell.Dir, term.shell.Stdout, term.shell.Stderr = dir, &term.output, &term.output
 	term.shell.Env = append(os.Environ(), "DATABASE_URL=", "GOWORK=off", "LC_ALL=C", "PSQLRC="+os.DevNull)
 	term.shell.Env = append(term.shell.Env, "GOTMPDIR="+t.TempDir()) // a killed go command leaves its files
-	term.shell.Env = append(term.shell.Env, env...)
+	term.shell.Env = slices.Concat(term.shell.Env, unpublished, env)
 	term.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	input, err := term.shell.StdinPipe()
 	require.NoError(t, err)

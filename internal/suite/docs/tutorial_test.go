@@ -21,7 +21,6 @@ const (
 
 	// These texts of the page are replaced, because they depend on the reader's machine.
 	pageDatabase = "postgres://user:password@localhost:5432/shop"
-	pageInstall  = "go get github.com/semel-go/semel/cmd/semel"
 	pageConsole  = "127.0.0.1:8642"
 )
 
@@ -145,8 +144,7 @@ type reader struct {
 	terminals               map[string]*terminal
 }
 
-// localize gives the page a private database and free ports. In place of a download,
-// the module gets this checkout and its requirements.
+// localize gives the page a private database, free ports and this checkout.
 func (r *reader) localize(t *testing.T, page string) string {
 	t.Helper()
 	var addresses []string
@@ -156,15 +154,9 @@ func (r *reader) localize(t *testing.T, page string) string {
 		}
 	}
 	r.console = "http://" + addresses[2] + "/"
-	checkout, err := filepath.Abs(root)
-	require.NoError(t, err)
-	const module = "github.com/semel-go/semel"
-	install := "cp " + quote(checkout) + "/go.{mod,sum} . && go mod edit -module shop" +
-		" -require " + module + "@v0.0.0 -replace " + quote(module+"="+checkout)
 
 	replacements := []string{
 		pageDatabase, `"$TUTORIAL_DATABASE"`, // keeps the password out of the log
-		pageInstall, install,
 		"127.0.0.1:8080", addresses[0],
 		"127.0.0.1:8081", addresses[1],
 		pageConsole, addresses[2],
@@ -173,7 +165,7 @@ func (r *reader) localize(t *testing.T, page string) string {
 	for pair := range slices.Chunk(replacements, 2) {
 		require.Contains(t, page, pair[0])
 	}
-	return strings.NewReplacer(replacements...).Replace(page)
+	return strings.NewReplacer(replacements...).Replace(useCheckout(t, page))
 }
 
 func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
