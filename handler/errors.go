@@ -38,6 +38,24 @@ func IsUnavailable(err error) bool {
 	return errors.As(err, &u)
 }
 
+// BrokerDown marks err as an outage of the broker that no message can have caused, such as
+// a refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
+//
+// It is for the errors of a [Publisher] and a [BacklogSource]. A relay retries such an event without
+// limit, and spends no attempt. So use Unavailable for a timeout, which a large message can cause.
+func BrokerDown(err error) error {
+	if err == nil {
+		return nil
+	}
+	return Unavailable(&brokerDownError{err})
+}
+
+// IsBrokerDown reports whether err, or an error it wraps, was marked by [BrokerDown].
+func IsBrokerDown(err error) bool {
+	var b *brokerDownError
+	return errors.As(err, &b)
+}
+
 // RetryAfter marks err as a failed attempt that must not be retried before
 // delay has passed, like an HTTP Retry-After header. The delay may exceed the
 // consumer's maximum retry delay; the message waits in the inbox. RetryAfter(d,
@@ -83,7 +101,7 @@ func IsInFlight(err error) bool {
 // Outage marks err as the failure of a statement on Semel's own tables.
 //
 // Not for applications: it serves Semel's own packages. For a failed call to another
-// service, use [Unavailable].
+// service, use [Unavailable]. A transport uses [BrokerDown].
 //
 // If a probe finds the database unavailable, the message waits and spends no
 // attempt. It also waits after a failover, or if a table or a privilege is missing,
@@ -117,6 +135,11 @@ type unavailableError struct{ err error }
 
 func (e *unavailableError) Error() string { return e.err.Error() }
 func (e *unavailableError) Unwrap() error { return e.err }
+
+type brokerDownError struct{ err error }
+
+func (e *brokerDownError) Error() string { return e.err.Error() }
+func (e *brokerDownError) Unwrap() error { return e.err }
 
 type retryAfterError struct {
 	err   error

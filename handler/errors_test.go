@@ -21,6 +21,7 @@ func TestErrorKinds(t *testing.T) {
 		err         error
 		permanent   bool
 		unavailable bool
+		brokerDown  bool
 		delay       time.Duration
 		hasDelay    bool
 	}{
@@ -31,6 +32,7 @@ func TestErrorKinds(t *testing.T) {
 		{name: "PermanentJoined", err: errors.Join(errors.New("close"), handler.Permanent(errCause)), permanent: true},
 		{name: "Unavailable", err: handler.Unavailable(errCause), unavailable: true},
 		{name: "UnavailableWrapped", err: fmt.Errorf("pay: %w", handler.Unavailable(errCause)), unavailable: true},
+		{name: "BrokerDownWrapped", err: fmt.Errorf("send: %w", handler.BrokerDown(errCause)), unavailable: true, brokerDown: true},
 		{name: "RetryAfter", err: handler.RetryAfter(time.Minute, errCause), delay: time.Minute, hasDelay: true},
 		{name: "RetryAfterWrapped", err: fmt.Errorf("pay: %w", handler.RetryAfter(time.Minute, errCause)), delay: time.Minute, hasDelay: true},
 		{name: "RetryAtOnce", err: handler.RetryAfter(0, errCause), hasDelay: true},
@@ -44,6 +46,7 @@ func TestErrorKinds(t *testing.T) {
 
 			require.Equal(t, tt.permanent, handler.IsPermanent(tt.err))
 			require.Equal(t, tt.unavailable, handler.IsUnavailable(tt.err))
+			require.Equal(t, tt.brokerDown, handler.IsBrokerDown(tt.err))
 			delay, ok := handler.RetryDelay(tt.err)
 			require.Equal(t, tt.hasDelay, ok)
 			require.Equal(t, tt.delay, delay)
@@ -61,6 +64,7 @@ func TestErrorKinds_NilStaysNil(t *testing.T) {
 
 	require.NoError(t, handler.Permanent(nil))
 	require.NoError(t, handler.Unavailable(nil))
+	require.NoError(t, handler.BrokerDown(nil))
 	require.NoError(t, handler.RetryAfter(time.Minute, nil))
 }
 

@@ -18,6 +18,11 @@ import (
 // redeliver a returned message: immediately if possible, otherwise through the
 // broker's redelivery.
 //
+// Some brokers lease a message: they redeliver it after a visibility timeout or an
+// acknowledgement deadline. Run must renew that lease from the receipt until the delivery is
+// settled or returned, which can take hours. This also holds while Deliver blocks, during a pause,
+// and after ctx has ended. Otherwise a waiting message reaches the broker's delivery limit, and is lost.
+//
 // To wrap a source, embed its concrete type. An embedded Source hides its other
 // methods, such as those of [Pauser]; for Kafka and RabbitMQ, the inbox then warns.
 type Source interface {
@@ -66,7 +71,8 @@ type Delivery struct {
 
 	// Revoked, once closed, tells the engine not to start this delivery. A running
 	// delivery may finish. Nil means never revoked. All deliveries of one
-	// assignment share one channel.
+	// assignment share one channel. The engine watches each channel until it is closed or Run
+	// returns, so close a channel that is no longer used.
 	Revoked <-chan struct{}
 
 	// NearLimit reports that the broker may drop the message after a few more
@@ -120,6 +126,20 @@ type OrderedSource interface {
 	KeepsOrder() error
 }
 
+// BacklogSource is a [Source] that reports its backlog and its outages to operators.
+//
+// Backlog returns the number of messages that wait in the broker, by queue or partition.
+// Processes that share a queue must use the same name for it, so that it is counted once.
+// While the source cannot receive, Backlog must return an error marked by [BrokerDown].
+// Any other error means only that the number is unknown.
+//
+// The inbox calls Backlog about every 10 seconds, with a deadline of 2 seconds, unless it records no
+// activity. Backlog must be safe for concurrent use, also before and after Run and during a pause.
+type BacklogSource interface {
+	Source
+	Backlog(ctx context.Context) (map[string]int64, error)
+}
+
 // Publisher sends messages to a broker.
 //
 // Publish returns one result for each message, in the same order. A result is
@@ -127,6 +147,9 @@ type OrderedSource interface {
 // cannot fix an error for which [IsPermanent] is true. After any other error
 // the broker may or may not have the message; publish it again under the same
 // id. Publish is safe for concurrent use.
+//
+// Publish marks a certain outage with [BrokerDown], and a possible one with [Unavailable].
+// After the latter, a relay tries other events to find out whether the message is the cause.
 //
 // To wrap a publisher, embed its concrete type. An embedded Publisher hides its
 // limits, its Close, and the destination by which relays notice that they disagree.

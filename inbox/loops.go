@@ -39,6 +39,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	case <-ctx.Done():
 		return
 	}
+	defer in.activity.Attend(nil)()
 	w := newWorker(in)
 	in.serve(ctx, w, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })

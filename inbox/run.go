@@ -84,6 +84,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	consuming, stop := context.WithCancel(ctx)
 	defer stop()
 	helpers.Go(func() { beside(consuming) })
+	defer in.activity.Attend(src)()
 	pauser, _ := src.(handler.Pauser)
 	var err error
 	in.serve(ctx, pauser, in.observe, func(r *run) { err = src.Run(control.WithConsumer(ctx, &sourceLink{run: r, given: src}), r) })
@@ -116,7 +117,6 @@ func unlessEnded(ctx context.Context, err error) error {
 
 // serve handles the messages that deliver brings, and drains when ctx ends or deliver returns.
 func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining ObserverFunc, deliver func(*run)) {
-	defer in.activity.Attend(pauser)()
 	handlers, cancelHandlers := context.WithCancelCause(context.WithoutCancel(ctx)) // they outlive ctx
 	defer cancelHandlers(nil)
 	r := &run{

@@ -86,7 +86,7 @@ func (l *sourceLink) WarnIfHidden(ctx context.Context, src handler.Source) {
 	if hides[handler.RecallingPauser](l.given, src) {
 		off = append(off, "the use of held messages as trials")
 	}
-	if hides[activity.BacklogSource](l.given, src) {
+	if hides[handler.BacklogSource](l.given, src) {
 		off = append(off, "the alarms for the broker's lag and outages")
 	}
 	owned, _, _ := buckets.Declared(src)

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -134,7 +133,7 @@ func TestRelay_SuspendedBeforeAParkedEvent(t *testing.T) {
 	var failed atomic.Bool
 	p := &recorder{ordered: true, answer: func(_ context.Context, msg *handler.Message) error {
 		if string(msg.Key) == "a" && failed.CompareAndSwap(false, true) {
-			return relayhint.Outage(handler.Unavailable(errNo))
+			return handler.BrokerDown(errNo)
 		}
 		return nil
 	}}

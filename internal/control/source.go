@@ -6,14 +6,6 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// SourceDownError is the error of a source's method Backlog while the source cannot get all
-// its messages. Any other error of that method says only that the count has failed.
-type SourceDownError struct{ Err error }
-
-func (e *SourceDownError) Error() string { return e.Err.Error() }
-
-func (e *SourceDownError) Unwrap() error { return e.Err }
-
 // Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
 // It also has the optional interfaces of the inbox's sink; see [SinkAs].

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -269,7 +268,7 @@ func TestFailover_SequencePassesTheReader(t *testing.T) {
 			b := setupRestorable(t, tt.engine)
 			b.exec(t, insertMany, 50)
 			b.requirePublished(t)
-			b.broker.answerWith(func(*handler.Message) error { return handler.Unavailable(relayhint.Outage(errors.New("away"))) })
+			b.broker.answerWith(func(*handler.Message) error { return handler.BrokerDown(errors.New("away")) })
 			b.write(t, "0")
 			b.running.awaitLog(t, "relay could not publish")
 			failures := strings.Count(b.running.logged(), "relay cannot read")

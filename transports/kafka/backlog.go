@@ -6,7 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/semel-go/semel/handler"
 )
+
+var _ handler.BacklogSource = (*Source)(nil)
 
 // The special timestamps of a ListOffsets request.
 const (
@@ -17,7 +21,7 @@ const (
 // Backlog returns the distance from the first unsettled record to the end of each
 // assigned partition, by "topic/partition". Compaction and transaction markers make it
 // higher than the number of messages. It asks the brokers, so it also works during a
-// pause. Outside of Run it returns no partitions. It returns an error while the brokers
+// pause. Outside of Run it returns no partitions. It returns a [handler.BrokerDown] while the brokers
 // cannot be reached, or a topic is missing.
 //
 // The inbox records the result; see package story.
@@ -28,8 +32,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if m == nil {
 		return nil, nil
 	}
-	if down := m.down.Load(); down != nil {
-		return nil, down
+	if down := m.down.Load(); down != nil && *down != nil {
+		return nil, handler.BrokerDown(*down)
 	}
 	positions := make(map[partition]int64)
 	for _, a := range m.all() {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -46,7 +46,7 @@ func TestSource_BacklogOfAMissingTopic(t *testing.T) {
 	start(t, source, transporttest.SinkConfig{})
 	isDown := func() bool {
 		_, err := source.Backlog(t.Context())
-		return errors.As(err, new(*control.SourceDownError)) && errors.Is(err, kerr.UnknownTopicOrPartition)
+		return handler.IsBrokerDown(err) && errors.Is(err, kerr.UnknownTopicOrPartition)
 	}
 	testkit.Await(t, "a source that is down", isDown)
 

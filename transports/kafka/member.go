@@ -43,8 +43,8 @@ type member struct {
 	// it.
 	partitionCounts map[string]int
 
-	// down is the result of watch's last check of the topics, or nil if it passed.
-	down atomic.Pointer[control.SourceDownError]
+	// down is the result of watch's last check of the topics. It is nil before the first.
+	down atomic.Pointer[error]
 
 	// otherConsumers holds the consumers in the same group that were already
 	// logged. Only watch uses it.

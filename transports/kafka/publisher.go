@@ -274,7 +274,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	case ctx.Err() != nil: // the client would also fail other callers' records
 		err = publishError(msg, context.Cause(ctx))
 	case !c.hasProducerID(ctx):
-		err = handler.Unavailable(relayhint.Outage(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, c.noProducerID)))
+		err = handler.BrokerDown(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, c.noProducerID))
 	default:
 		return r
 	}
@@ -409,7 +409,7 @@ func publishError(msg *handler.Message, err error) error {
 	}
 	// A partition without a leader is an outage, even while other partitions
 	// work.
-	return handler.Unavailable(relayhint.Outage(err))
+	return handler.BrokerDown(err)
 }
 
 // isBatchError reports whether another record in the batch may have caused err.

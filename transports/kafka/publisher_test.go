@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -176,7 +175,7 @@ func TestPublisher_ClientRefused(t *testing.T) {
 
 			require.ErrorIs(t, err, refusal)
 			require.False(t, handler.IsPermanent(err))
-			require.True(t, handler.IsUnavailable(err) && relayhint.IsOutage(err))
+			require.True(t, handler.IsBrokerDown(err))
 		})
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/semel-go/semel/internal/control"
 )
 
 const (
@@ -37,7 +35,7 @@ func (m *member) watch(ctx context.Context) {
 		}
 		wasHealthy := healthy
 		down := m.checkTopics(ctx)
-		m.down.Store(down)
+		m.down.Store(&down)
 		healthy = down == nil
 		if !first {
 			// The client alone finds new topics and partitions after minutes. As the
@@ -58,7 +56,7 @@ func (m *member) watch(ctx context.Context) {
 }
 
 // checkTopics returns nil if all topics are available. It logs all problems, and returns the last.
-func (m *member) checkTopics(ctx context.Context) (down *control.SourceDownError) {
+func (m *member) checkTopics(ctx context.Context) (down error) {
 	requestCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	topics, err := fetchMetadata(requestCtx, m.client, m.source.config.Topics)
@@ -68,11 +66,11 @@ func (m *member) checkTopics(ctx context.Context) (down *control.SourceDownError
 		return nil // errors during shutdown are irrelevant
 	case isFatal:
 		m.fail(fmt.Errorf("fetch topic metadata: %w: %s", err, todo))
-		return &control.SourceDownError{Err: err}
+		return err
 	case err != nil:
 		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers run, and that kgo.SeedBrokers, TLS and SASL match them",
 			slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers)))
-		return &control.SourceDownError{Err: err}
+		return err
 	}
 	for i := range topics {
 		name := ""
@@ -84,16 +82,16 @@ func (m *member) checkTopics(ctx context.Context) (down *control.SourceDownError
 			m.countPartitions(ctx, name, len(topics[i].Partitions))
 			continue
 		}
-		down = &control.SourceDownError{Err: fmt.Errorf("fetch metadata of topic %q: %w", name, err)}
+		down = fmt.Errorf("fetch metadata of topic %q: %w", name, err)
 		todo, isFatal := classify(err)
 		switch {
 		case isFatal:
-			m.fail(fmt.Errorf("%w: %s", down.Err, todo))
+			m.fail(fmt.Errorf("%w: %s", down, todo))
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			m.countPartitions(ctx, name, 0)
-			m.report.problem("a topic does not exist; waiting for it", down.Err, "create the topic, or correct SourceConfig.Topics")
+			m.report.problem("a topic does not exist; waiting for it", down, "create the topic, or correct SourceConfig.Topics")
 		default:
-			m.report.problem("a topic is not available; waiting for it", down.Err, "check the brokers' health")
+			m.report.problem("a topic is not available; waiting for it", down, "check the brokers' health")
 		}
 	}
 	return down

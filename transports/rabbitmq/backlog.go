@@ -8,8 +8,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/handler"
 )
+
+var _ handler.BacklogSource = (*Source)(nil)
 
 var errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
 
@@ -28,7 +30,7 @@ type counter struct {
 // The inbox records the result; see package story.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if stats := s.status.snapshot(); stats.State == Connecting && stats.LastError != nil {
-		return nil, &control.SourceDownError{Err: fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError)}
+		return nil, handler.BrokerDown(fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError))
 	}
 	q, err := s.counter.Load().count(ctx, s.config.Queue)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -49,7 +49,7 @@ func TestSource_BacklogWithoutABroker(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 	isDown := func() bool {
 		_, err := r.source.Backlog(t.Context())
-		return errors.As(err, new(*control.SourceDownError))
+		return handler.IsBrokerDown(err)
 	}
 	require.Eventually(t, isDown, waitTimeout, tick)
 

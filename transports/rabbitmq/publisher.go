@@ -188,7 +188,7 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 		case <-p.closing:
 			err = ErrPublisherClosed
 		case <-ctx.Done():
-			err = handler.Unavailable(relayhint.Outage(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx))))
+			err = handler.BrokerDown(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx)))
 		}
 	}
 	switch {

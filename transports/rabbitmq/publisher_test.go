@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -167,7 +166,7 @@ func TestPublisher_Blocked(t *testing.T) {
 	err := publishOne(ctx, p, &handler.Message{ID: "b"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "it blocks publishers")
-	require.True(t, relayhint.IsOutage(err), "a relay must not blame an unsent event")
+	require.True(t, handler.IsBrokerDown(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 
 	result := make(chan error, 1)
@@ -206,7 +205,7 @@ func TestPublisher_BrokerUnavailable(t *testing.T) {
 	err := publishOne(ctx, p, &handler.Message{ID: "a"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, errNetworkDown.Error(), "the error includes the cause of the outage")
-	require.True(t, relayhint.IsOutage(err), "a relay must not blame an unsent event")
+	require.True(t, handler.IsBrokerDown(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 
 	l.restore()

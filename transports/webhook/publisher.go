@@ -151,11 +151,11 @@ func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 		return publishError(msg, handler.Permanent(err))
 	}
 	if err := p.acquireSlot(ctx); err != nil {
-		return publishError(msg, unsent(err))
+		return publishError(msg, handler.BrokerDown(err))
 	}
 	defer func() { <-p.slots }()
 	if wait := p.health.remainingPause(time.Now()); wait > 0 {
-		return publishError(msg, unsent(handler.RetryAfter(wait,
+		return publishError(msg, handler.BrokerDown(handler.RetryAfter(wait,
 			fmt.Errorf("%s asked for a pause, which ends in %s: nothing was sent", p.to.redacted, wait.Round(time.Millisecond)))))
 	}
 	return publishError(msg, p.send(ctx, r, msg))

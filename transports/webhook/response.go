@@ -66,17 +66,17 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	}
 	var open *breaker.OpenError
 	if errors.Is(err, breaker.ErrBudget) {
-		return unsent(err)
+		return handler.BrokerDown(err)
 	}
 	if errors.As(err, &open) {
-		return unsent(fmt.Errorf("%w (%w): check that the secret matches the endpoint's", err, open.Breaker.Cause()))
+		return handler.BrokerDown(fmt.Errorf("%w (%w): check that the secret matches the endpoint's", err, open.Breaker.Cause()))
 	}
 	if lost, ok := asRequestError(err); ok {
 		err = relayhint.WithSymptom(relayhint.NoAnswer, withoutContextError(lost))
 		unavailable := p.health.failed(msg.ID, 0, time.Now())
 		switch {
 		case lost.NotSent():
-			return unsent(err)
+			return handler.BrokerDown(err)
 		case unavailable:
 			return handler.Unavailable(err)
 		}
@@ -107,9 +107,6 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	}
 	return err
 }
-
-// unsent marks the error of a message that never reached the endpoint.
-func unsent(err error) error { return handler.Unavailable(relayhint.Outage(err)) }
 
 // asRequestError finds the error of a request that got no response.
 func asRequestError(err error) (lost *httpbreaker.RequestError, ok bool) {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
@@ -223,8 +222,9 @@ func TestRead_SourceIsDown(t *testing.T) {
 }
 
 // downSource is a source without its broker. Afterwards it may only not count.
+// It cannot pause: the inbox once asked only a Pauser for its backlog.
 type downSource struct {
-	*memory.Source
+	handler.Source
 	isBack atomic.Bool
 }
 
@@ -232,7 +232,7 @@ func (s *downSource) Backlog(context.Context) (map[string]int64, error) {
 	if s.isBack.Load() {
 		return nil, errors.New("access refused")
 	}
-	return nil, &control.SourceDownError{Err: errors.New("no such topic")}
+	return nil, handler.BrokerDown(errors.New("no such topic"))
 }
 
 func setup(t *testing.T) *inboxkit.Bundle {

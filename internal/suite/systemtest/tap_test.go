@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // rowHeader names a test message whose id is unusable.
@@ -57,9 +56,9 @@ func (tp *tap) PauseRecalls() bool {
 	return ok && r.PauseRecalls()
 }
 
-// Backlog implements [activity.BacklogSource].
+// Backlog implements [handler.BacklogSource].
 func (tp *tap) Backlog(ctx context.Context) (map[string]int64, error) {
-	if src, ok := tp.Source.(activity.BacklogSource); ok {
+	if src, ok := tp.Source.(handler.BacklogSource); ok {
 		return src.Backlog(ctx)
 	}
 	return nil, errors.ErrUnsupported

@@ -198,17 +198,37 @@ func TestRecorder_BrokerPauses(t *testing.T) {
 	require.Equal(t, "(order,t) (stock,f) (moved,f)", b.text(t, `SELECT string_agg((dependency, ended_at IS NULL)::text, ' ' ORDER BY number) FROM activity_pauses`))
 }
 
-type fixedBacklog map[string]int64
+type fixedBacklog struct {
+	handler.Source
+	counts map[string]int64
+	err    error
+}
 
-func (f fixedBacklog) Backlog(context.Context) (map[string]int64, error) { return f, nil }
+func (f fixedBacklog) Backlog(context.Context) (map[string]int64, error) { return f.counts, f.err }
+
+// The recorder stopped at the first source that could not count, and so ended the outage of another.
+func TestRecorder_FailedCountHidesNoOutage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	r := b.recorder(time.Hour)
+	defer r.Attend(fixedBacklog{err: handler.BrokerDown(errors.New("no connection"))})()
+	for range 7 {
+		defer r.Attend(fixedBacklog{err: errors.New("access refused")})()
+	}
+	for range 5 { // the order of the sources is random
+		require.NoError(t, r.Flush(t.Context()))
+		require.Equal(t, "(1,0)", b.text(t, `SELECT (count(*), count(ended_at)) FROM activity_pauses`))
+	}
+}
 
 func TestRecorder_CountsASharedQueueOnce(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	for _, backlog := range []fixedBacklog{{"queue": 100, "topic/0": 20}, {"queue": 100, "topic/1": 3}} {
+	for _, backlog := range []map[string]int64{{"queue": 100, "topic/0": 20}, {"queue": 100, "topic/1": 3}} {
 		r := b.recorder(time.Hour)
-		defer r.Attend(backlog)()
+		defer r.Attend(fixedBacklog{counts: backlog})()
 		require.NoError(t, r.Flush(t.Context()))
 	}
 

@@ -2,12 +2,11 @@ package activity
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"time"
 
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -25,12 +24,7 @@ const (
 )
 
 // run is one call of [Recorder.Attend].
-type run struct{ source BacklogSource }
-
-// BacklogSource is a source that knows the number of messages in each of its queues or partitions.
-type BacklogSource interface {
-	Backlog(ctx context.Context) (map[string]int64, error)
-}
+type run struct{ source handler.BacklogSource }
 
 // scheduledWrite is a timer, and the write that it starts.
 type scheduledWrite struct {
@@ -42,12 +36,12 @@ type scheduledWrite struct {
 // Attend records a start, and keeps writing while the recorder is idle. The last call of
 // leave writes the rest and records the shutdown. No write is in progress afterwards.
 // The source may be nil.
-func (r *Recorder) Attend(source any) (leave func()) {
+func (r *Recorder) Attend(source handler.Source) (leave func()) {
 	if r.cfg.Off {
 		return func() {}
 	}
 	this := &run{}
-	this.source, _ = source.(BacklogSource)
+	this.source, _ = source.(handler.BacklogSource)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.runs[this], r.hasRun = true, true
@@ -175,7 +169,7 @@ func (r *Recorder) take() *report {
 // pause while a source is down.
 func (r *Recorder) watchBroker(ctx context.Context) map[string]int64 {
 	backlog, err := r.brokerBacklog(ctx)
-	if errors.As(err, new(*control.SourceDownError)) {
+	if handler.IsBrokerDown(err) {
 		r.BrokerFailed(ownBroker, err)
 	} else {
 		r.BrokerConfirmed(ownBroker)
@@ -183,7 +177,8 @@ func (r *Recorder) watchBroker(ctx context.Context) map[string]int64 {
 	return backlog
 }
 
-// brokerBacklog asks the sources. It returns no incomplete answer.
+// brokerBacklog asks the sources. It returns no incomplete answer. An outage takes
+// precedence over the failed count of another source.
 func (r *Recorder) brokerBacklog(ctx context.Context) (map[string]int64, error) {
 	r.mu.Lock()
 	runs := maps.Clone(r.runs)
@@ -191,17 +186,24 @@ func (r *Recorder) brokerBacklog(ctx context.Context) (map[string]int64, error) 
 	ctx, cancel := context.WithTimeout(ctx, backlogTimeout)
 	defer cancel()
 	all := make(map[string]int64)
+	var uncounted error
 	for run := range runs {
 		if run.source == nil {
 			continue
 		}
 		backlog, err := run.source.Backlog(ctx)
-		if err != nil {
+		if handler.IsBrokerDown(err) {
 			return nil, err
+		}
+		if err != nil {
+			uncounted = err
 		}
 		for place, n := range backlog {
 			all[storable(place, maxNameBytes)] = n
 		}
+	}
+	if uncounted != nil {
+		return nil, uncounted
 	}
 	return all, nil
 }

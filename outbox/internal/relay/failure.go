@@ -46,7 +46,7 @@ func (o *outcome) noteOutage(err error) {
 // fail handles a failed event. Afterwards either its aggregate is blocked, or the reader
 // returns to the event. Both keep the later events of the aggregate back.
 func (s *sender) fail(o *outcome, e *event, err error) {
-	certainOutage := claimsOutage(err) && relayhint.IsOutage(err)
+	certainOutage := claimsOutage(err) && handler.IsBrokerDown(err)
 	switch {
 	case o.failed[e.aggregate] || errors.Is(err, errHeldBack):
 		s.dropSuccessor(e)
