@@ -17,7 +17,8 @@
 //	}
 //
 // Leave unsupported [Features] unset. Subtests that need them are skipped and
-// name the missing feature.
+// name the missing feature. Features also takes the limits of a broker, to which the subtests adapt.
+// docs/guides/sources.md shows how to write a source.
 //
 // The suite does not detect leaked goroutines. Use goleak.VerifyTestMain in
 // your package. The suite's [Sink] is exported for a transport's own tests.

@@ -1,5 +1,20 @@
 package transporttest
 
+import (
+	"testing"
+	"testing/synctest"
+)
+
+// RunOnFakeClock is like [Run], but its waits take no time, and a slow machine expires no lease.
+func RunOnFakeClock(t *testing.T, newTransport func(t *testing.T) Transport, features Features) {
+	for _, r := range rules() {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { r.run(t, newTransport, features) })
+		})
+	}
+}
+
 // Sentences returns the sentence of each subtest of the suite, by name.
 func Sentences() map[string]string {
 	sentences := map[string]string{}

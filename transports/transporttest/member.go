@@ -18,7 +18,8 @@ var errTestOver = errors.New("the test is over")
 type member struct {
 	Member
 	sink     *Sink
-	deadline time.Duration
+	features Features
+	copies   *copyFilter
 	cancel   context.CancelFunc
 
 	// ended is closed when Run has returned. After that, err holds its result.
@@ -38,18 +39,22 @@ func (b *bundle) run(t *testing.T, m Member, config SinkConfig) *member {
 	t.Helper()
 	config.Deadline = b.features.Deadline
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context())) // the test decides when it ends
-	running := &member{Member: m, sink: NewSink(config), deadline: b.features.Deadline, cancel: cancel, ended: make(chan struct{})}
+	running := &member{Member: m, sink: NewSink(config), features: b.features, copies: &b.copies, cancel: cancel, ended: make(chan struct{})}
+	var sink handler.Sink = running.sink
+	if b.features.Duplicates {
+		sink = filteredSink{filter: &b.copies, sink: running.sink}
+	}
 	go func() {
 		defer close(running.ended)
-		running.err = m.Source.Run(ctx, running.sink)
+		running.err = m.Source.Run(ctx, sink)
 		running.sink.RunReturned()
 	}()
 	t.Cleanup(func() {
 		running.sink.Refuse(errTestOver)
 		cancel()
 		running.sink.ReturnAll(errTestOver)
-		if !running.hasEnded(running.deadline) {
-			t.Errorf("Run did not return within %s after the end of its context", running.deadline)
+		if !running.hasEnded(running.features.Deadline) {
+			t.Errorf("Run did not return within %s after the end of its context", running.features.Deadline)
 		}
 		running.sink.RequireNoFault(t)
 	})
@@ -60,6 +65,50 @@ func (b *bundle) run(t *testing.T, m Member, config SinkConfig) *member {
 func (m *member) next(t *testing.T) *handler.Delivery {
 	t.Helper()
 	return m.sink.next(t, m.ended)
+}
+
+// hold takes n deliveries of different keys, and leaves them in flight. Under a limit
+// it takes those that arrive, but at least one.
+func (m *member) hold(t *testing.T, n int) []*handler.Delivery {
+	t.Helper()
+	return m.take(t, n, m.features.LimitedInFlight)
+}
+
+// holdOfKey is like hold, for messages of one key.
+func (m *member) holdOfKey(t *testing.T, n int) []*handler.Delivery {
+	t.Helper()
+	return m.take(t, n, m.features.limitsKey())
+}
+
+func (m *member) take(t *testing.T, n int, limited bool) []*handler.Delivery {
+	t.Helper()
+	out := []*handler.Delivery{m.next(t)}
+	for len(out) < n && (!limited || soon(m.sink.hasWaiting)) {
+		out = append(out, m.next(t))
+	}
+	return out
+}
+
+// awaitBlocked waits until Deliver blocks. Under a limit that may never happen, so it waits briefly.
+func (m *member) awaitBlocked(t *testing.T) {
+	t.Helper()
+	if m.features.LimitedInFlight {
+		soon(m.sink.isBlocked)
+		return
+	}
+	m.sink.AwaitBlocked(t)
+}
+
+// soon reports whether an optional event happens within the quiet time. It counts ticks,
+// so that a stall of the whole process does not use up the wait.
+func soon(happened func() bool) bool {
+	for range quiet / tick {
+		if happened() {
+			return true
+		}
+		time.Sleep(tick)
+	}
+	return false
 }
 
 // collect takes n deliveries and settles them.
@@ -78,7 +127,7 @@ func (m *member) collect(t *testing.T, n int) []*handler.Message {
 func (m *member) stop(t *testing.T) {
 	t.Helper()
 	m.cancel()
-	require.True(t, m.hasEnded(m.deadline), "Run did not return within %s after the end of its context", m.deadline)
+	require.True(t, m.hasEnded(m.features.Deadline), "Run did not return within %s after the end of its context", m.features.Deadline)
 	require.NoError(t, m.err, "Run returned an error after a clean shutdown")
 }
 
@@ -88,6 +137,7 @@ func (m *member) abort(t *testing.T) {
 	require.NotNil(t, m.Abort, "Features.Abort is declared and the member has no Abort")
 	m.Abort()
 	m.sink.Refuse(errTestOver) // a crashed process accepts no deliveries
+	m.copies.abandon(m.sink)
 }
 
 // hasEnded reports whether Run returns within timeout.

@@ -48,8 +48,16 @@ func checkMembersShare(t *testing.T, b *bundle) {
 }
 
 func checkMemberDies(t *testing.T, b *bundle) {
-	crashing, survivor := b.join(t, SinkConfig{}), b.join(t, SinkConfig{Settle: true})
-	b.publishUntilShared(t, crashing, survivor)
+	crashing := b.join(t, SinkConfig{})
+	var survivor *member
+	if b.features.LimitedInFlight { // the first member may use up the limit of the whole group
+		b.publish(t, numbered(3)...)
+		crashing.hold(t, 3)
+		survivor = b.join(t, SinkConfig{Settle: true})
+	} else {
+		survivor = b.join(t, SinkConfig{Settle: true})
+		b.publishUntilShared(t, crashing, survivor)
+	}
 	crashing.abort(t)
 
 	awaitIDs(t, b, ids(crashing.sink.Arrived()), survivor.sink)

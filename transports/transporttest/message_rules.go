@@ -13,9 +13,6 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// largePayload is just below a Kafka broker's default size limit.
-const largePayload = 900_000
-
 func messageRules() []rule {
 	return []rule{
 		{
@@ -37,11 +34,7 @@ func messageRules() []rule {
 		{
 			name:     "HeadersArrive",
 			sentence: "A header arrives with its name and value.",
-			check: headerCheck(handler.Headers{
-				{Name: "x-plain", Value: []byte("text")},
-				{Name: "x-Case", Value: []byte("Grüße ✓")},
-				{Name: "x-long", Value: []byte(strings.Repeat("long ", 2_000))},
-			}),
+			check:    checkHeadersArrive,
 		},
 		{
 			name:     "HeaderOrder",
@@ -103,7 +96,7 @@ func checkFieldsArrive(t *testing.T, b *bundle) {
 }
 
 func checkPayloadsArrive(t *testing.T, b *bundle) {
-	large := make([]byte, largePayload)
+	large := make([]byte, b.features.MaxPayload)
 	_, _ = rand.Read(large) // never fails; random, so that no compression hides its size
 	want := map[string][]byte{"empty": {}, "one": {0}, "binary": everyByte(), "large": large}
 	for id, payload := range want {
@@ -130,6 +123,18 @@ func checkTombstonesArrive(t *testing.T, b *bundle) {
 		require.Empty(t, got.Payload)
 		require.Equal(t, got.ID == "nil", got.Payload == nil, "payload %q arrived as %#v", got.ID, got.Payload)
 	}
+}
+
+func checkHeadersArrive(t *testing.T, b *bundle) {
+	long := strings.Repeat("long ", 2_000)
+	if b.features.TrimsHeaders {
+		long = strings.TrimSpace(long)
+	}
+	headerCheck(handler.Headers{
+		{Name: "x-plain", Value: []byte("text")},
+		{Name: "x-Case", Value: []byte("Grüße ✓")},
+		{Name: "x-long", Value: []byte(long)},
+	})(t, b)
 }
 
 // headerCheck returns a check that compares headers by name, because a

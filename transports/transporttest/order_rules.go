@@ -58,12 +58,15 @@ const sequenceLength = 10
 func checkReturnedKeepsOrder(t *testing.T, b *bundle) {
 	sequence := b.publishSequence(t, 1, sequenceLength)
 	m := b.join(t, SinkConfig{})
-	out := m.takeSequence(t, sequence)
-	out[0].Settled()
-	out[sequenceLength-1].Returned(errRetry)
+	m.requireSequence(t, sequence[:1])
+	out := m.takeSequence(t, sequence[1:])
+	earlier, last := out[:len(out)-1], out[len(out)-1]
+	last.Returned(errRetry)
 	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
-	m.sink.RequireQuiet(t)
-	returnScrambled(out[1 : sequenceLength-1])
+	if len(earlier) > 0 {
+		m.sink.RequireQuiet(t)
+	}
+	returnScrambled(earlier)
 
 	m.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
 	m.stop(t)
@@ -74,13 +77,13 @@ func checkPauseKeepsOrder(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{})
 	out := m.takeSequence(t, sequence)
 	pauser(t, m).Pause()
-	out[0].Settled()
-	returnScrambled(out[1:])
+	settled := settleFirstOfSeveral(out)
+	returnScrambled(out[settled:])
 	m.sink.RequireQuiet(t)
 	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	pauser(t, m).Resume()
 
-	m.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
+	m.requireSequence(t, sequenceIDs(settled+1, 2*sequenceLength))
 	m.stop(t)
 }
 
@@ -89,13 +92,13 @@ func checkStopKeepsOrder(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{})
 	out := m.takeSequence(t, sequence)
 	m.cancel()
-	out[0].Settled()
-	returnScrambled(out[1:])
+	settled := settleFirstOfSeveral(out)
+	returnScrambled(out[settled:])
 	m.stop(t)
 	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 
 	next := b.join(t, SinkConfig{})
-	next.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
+	next.requireSequence(t, sequenceIDs(settled+1, 2*sequenceLength))
 	next.stop(t)
 }
 
@@ -120,13 +123,13 @@ func checkTakeoverKeepsOrder(t *testing.T, b *bundle) {
 	two.sink.RequireQuiet(t)
 
 	one.cancel()
-	out[0].Settled()
+	settled := settleFirstOfSeveral(out)
 	two.sink.RequireQuiet(t)
 	b.publishSequence(t, 2*sequenceLength+1, 3*sequenceLength)
 	two.sink.RequireQuiet(t)
-	returnScrambled(out[1:])
+	returnScrambled(out[settled:])
 	one.stop(t)
-	two.requireSequence(t, sequenceIDs(2, 3*sequenceLength))
+	two.requireSequence(t, sequenceIDs(settled+1, 3*sequenceLength))
 	two.stop(t)
 }
 
@@ -147,23 +150,34 @@ func sequenceIDs(first, last int) (sequence []string) {
 	return sequence
 }
 
-// takeSequence requires deliveries with these ids and leaves them in flight.
-func (m *member) takeSequence(t *testing.T, sequence []string) (out []*handler.Delivery) {
+// takeSequence requires deliveries with these ids and leaves them in flight. Under a limit,
+// the start of the sequence is enough.
+func (m *member) takeSequence(t *testing.T, sequence []string) []*handler.Delivery {
 	t.Helper()
-	for _, id := range sequence {
-		d := m.next(t)
-		require.Equal(t, id, d.Message.ID, "of %q", sequence)
-		out = append(out, d)
-	}
+	out := m.holdOfKey(t, len(sequence))
+	require.Equal(t, sequence[:len(out)], deliveredIDs(out))
 	return out
 }
 
 // requireSequence requires deliveries with these ids and settles them.
 func (m *member) requireSequence(t *testing.T, sequence []string) {
 	t.Helper()
+	if m.features.limitsKey() {
+		require.Equal(t, sequence, ids(m.collect(t, len(sequence))))
+		return
+	}
 	for _, d := range m.takeSequence(t, sequence) {
 		d.Settled()
 	}
+}
+
+// settleFirstOfSeveral leaves at least one delivery in flight. It returns how many it has settled.
+func settleFirstOfSeveral(out []*handler.Delivery) int {
+	if len(out) == 1 {
+		return 0
+	}
+	out[0].Settled()
+	return 1
 }
 
 // returnScrambled returns the deliveries out of order: odd indexes descending,

@@ -2,6 +2,7 @@ package transporttest
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 	"time"
 
@@ -54,24 +55,32 @@ func checkOriginIsNamed(t *testing.T, b *bundle) {
 
 func checkPositions(t *testing.T, b *bundle) {
 	const n = 6
-	for range n { // one id for all: a position tells copies apart
-		b.publish(t, &handler.Message{ID: "evt_1"})
+	for i := range n {
+		msg := &handler.Message{ID: "evt_1"} // one id for all: a position tells copies apart
+		if b.features.Deduplicates || b.features.Duplicates {
+			msg.Payload = []byte(strconv.Itoa(i))
+		}
+		b.publish(t, msg)
 	}
 	m := b.join(t, SinkConfig{})
-	seen := map[string]bool{}
-	for range n {
-		d := m.next(t)
-		require.NotEmpty(t, d.Message.Origin.Position)
-		require.NotContains(t, seen, d.Message.Origin.Position)
-		seen[d.Message.Origin.Position] = true
+	var first, again []string
+	for _, d := range m.holdOfKey(t, n) {
+		first = appendPosition(t, first, d.Message)
 	}
 	m.sink.ReturnAll(errRetry)
 
-	for range n {
-		d := m.next(t)
-		require.Contains(t, seen, d.Message.Origin.Position)
-		d.Settled()
+	for _, msg := range m.collect(t, n) {
+		again = appendPosition(t, again, msg)
 	}
+	require.Subset(t, again, first)
+}
+
+// appendPosition requires that msg has a new position, and appends it to seen.
+func appendPosition(t *testing.T, seen []string, msg *handler.Message) []string {
+	t.Helper()
+	require.NotEmpty(t, msg.Origin.Position)
+	require.NotContains(t, seen, msg.Origin.Position)
+	return append(seen, msg.Origin.Position)
 }
 
 func checkBrokerTime(t *testing.T, b *bundle) {
@@ -91,6 +100,10 @@ func checkRedelivered(t *testing.T, b *bundle) {
 	require.False(t, first.Message.Origin.Redelivered, "the first delivery")
 	first.Returned(errRetry)
 	second := m.next(t)
+	if b.features.Duplicates && !second.Message.Origin.Redelivered { // it may be the broker's copy
+		second.Returned(errRetry)
+		second = m.next(t)
+	}
 	require.True(t, second.Message.Origin.Redelivered, "the second delivery")
 	second.Settled()
 }

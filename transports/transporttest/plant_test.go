@@ -20,10 +20,14 @@ type plant struct {
 	name   string
 	damage func(transporttest.Transport) transporttest.Transport
 	breaks []string // subtests that must fail
+
+	// on is the broker that has the fault. Nil means package memory.
+	on *broker
 }
 
 func plants() []plant {
-	return slices.Concat(publisherPlants(), messagePlants(), settlePlants(), orderPlants(), runPlants(), pausePlants(), memberPlants())
+	return slices.Concat(publisherPlants(), messagePlants(), settlePlants(), orderPlants(), runPlants(), pausePlants(), memberPlants(),
+		leasePlants(), undeclaredLimits(), plantsUnderLimits())
 }
 
 func publisherPlants() []plant {

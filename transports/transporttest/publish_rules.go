@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -34,6 +35,12 @@ func publishRules() []rule {
 			name:     "BadIDs",
 			sentence: "A message with an invalid id fails permanently or arrives unchanged. Later messages still arrive.",
 			check:    checkBadIDs,
+		},
+		{
+			name:     "ReusedIDArrives",
+			sentence: "Deduplication does not drop a message with the id of an earlier one and another payload.",
+			needs:    "Deduplicates",
+			check:    checkReusedIDArrives,
 		},
 	}
 }
@@ -133,6 +140,29 @@ func checkBadIDs(t *testing.T, b *bundle) {
 	for _, msg := range m.sink.Arrived() {
 		require.Equal(t, msg.ID == "", bytes.Equal(msg.Payload, []byte("no id")), "the transport generated an id: %.20q", msg.ID)
 	}
+}
+
+// The inbox reports a reused id to an operator, which it can do only if the message arrives.
+func checkReusedIDArrives(t *testing.T, b *bundle) {
+	b.publish(t, &handler.Message{ID: "evt_1", Payload: []byte("one")})
+	b.publish(t, &handler.Message{ID: "evt_1", Payload: []byte("two")})
+
+	got := b.join(t, SinkConfig{}).collect(t, 2)
+
+	require.ElementsMatch(t, []string{"one", "two"}, []string{string(got[0].Payload), string(got[1].Payload)})
+}
+
+func deliveredIDs(out []*handler.Delivery) []string {
+	all := make([]string, len(out))
+	for i, d := range out {
+		all[i] = d.Message.ID
+	}
+	return all
+}
+
+// idsExcept returns the ids of msgs, without that of d.
+func idsExcept(msgs []*handler.Message, d *handler.Delivery) []string {
+	return slices.DeleteFunc(ids(msgs), func(id string) bool { return id == d.Message.ID })
 }
 
 func ids(msgs []*handler.Message) []string {

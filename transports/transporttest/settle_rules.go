@@ -2,8 +2,10 @@ package transporttest
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -96,23 +98,20 @@ func checkSettledFromAnyGoroutine(t *testing.T, b *bundle) {
 	msgs := numbered(n)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
-	var deliveries []*handler.Delivery
-	for range n {
-		deliveries = append(deliveries, m.next(t))
-	}
+	deliveries := m.hold(t, n)
 
 	var wg sync.WaitGroup
+	unsettled := n
 	for i, d := range deliveries {
-		wg.Go(func() {
-			if i%5 == 0 {
-				d.Returned(errRetry)
-			} else {
-				d.Settled()
-			}
-		})
+		if i%5 == 0 {
+			wg.Go(func() { d.Returned(errRetry) })
+		} else {
+			wg.Go(d.Settled)
+			unsettled--
+		}
 	}
 	wg.Wait()
-	m.collect(t, n/5)
+	m.collect(t, unsettled)
 	m.stop(t)
 
 	require.Subset(t, ids(m.sink.Arrived()), ids(msgs))
@@ -123,15 +122,14 @@ func checkReturnedIsRedelivered(t *testing.T, b *bundle) {
 	msgs := numbered(3)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
-	var first []*handler.Message
-	for range msgs {
-		first = append(first, m.next(t).Message)
-	}
+	first := deliveredIDs(m.hold(t, len(msgs)))
 	m.sink.ReturnAll(errRetry)
 
 	again := m.collect(t, len(msgs))
 
-	require.ElementsMatch(t, ids(msgs), ids(first))
+	if len(first) == len(msgs) {
+		require.ElementsMatch(t, ids(msgs), first)
+	}
 	require.ElementsMatch(t, ids(msgs), ids(again))
 }
 
@@ -140,27 +138,22 @@ func checkRefusedIsRedelivered(t *testing.T, b *bundle) {
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{Limit: 1})
 	first := m.next(t)
-	m.sink.AwaitBlocked(t)
-	m.sink.Refuse(ErrRefused) // the second one is inside Deliver
+	m.awaitBlocked(t)
+	m.sink.Refuse(ErrRefused) // the second one is inside Deliver, unless a limit holds it back
 	first.Settled()
+	if b.features.LimitedInFlight {
+		m.sink.awaitRefusal(t)
+	}
 	m.stop(t)
 
-	want := make([]string, 0, len(msgs))
-	for _, id := range ids(msgs) {
-		if id != first.Message.ID {
-			want = append(want, id)
-		}
-	}
-	b.requireOnly(t, want)
+	b.requireOnly(t, idsExcept(msgs, first))
 }
 
 func checkUnsettledIsRedelivered(t *testing.T, b *bundle) {
 	msgs := numbered(3)
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
-	for range msgs {
-		m.next(t)
-	}
+	m.hold(t, len(msgs))
 	m.abort(t)
 
 	next := b.join(t, SinkConfig{Settle: true})
@@ -173,14 +166,19 @@ func checkLaterSettledKeepsEarlier(t *testing.T, b *bundle) {
 		b.publish(t, &handler.Message{ID: fmt.Sprintf("evt_%d", i), Key: []byte("one key")})
 	}
 	m := b.join(t, SinkConfig{})
-	first, second, third := m.next(t), m.next(t), m.next(t)
-	third.Settled()
-	second.Settled()
+	out := m.holdOfKey(t, 3)
+	settleBackward(out[1:])
 	m.abort(t)
 
 	next := b.join(t, SinkConfig{Settle: true})
-	awaitIDs(t, b, []string{first.Message.ID}, next.sink)
+	awaitIDs(t, b, deliveredIDs(out[:1]), next.sink)
 	next.stop(t)
+}
+
+func settleBackward(out []*handler.Delivery) {
+	for _, d := range slices.Backward(out) {
+		d.Settled()
+	}
 }
 
 // requireOnly requires that a new member is given the messages with these ids
@@ -189,6 +187,7 @@ func (b *bundle) requireOnly(t *testing.T, want []string) {
 	t.Helper()
 	m := b.join(t, SinkConfig{})
 	require.ElementsMatch(t, want, ids(m.collect(t, len(want))))
+	time.Sleep(b.features.Lease) // an unacknowledged message is invisible until then
 	m.sink.RequireQuiet(t)
 	m.stop(t)
 }

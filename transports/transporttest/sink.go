@@ -56,6 +56,9 @@ type Sink struct {
 
 	refuse error
 
+	// refused is set once a call of Deliver has returned refuse.
+	refused bool
+
 	// over is set once Run has returned.
 	over bool
 
@@ -85,7 +88,7 @@ func (s *Sink) Deliver(ctx context.Context, d *handler.Delivery) error {
 		}
 	})
 	defer s.update(func() { s.active-- })
-	if d == nil || d.Message == nil || d.Settled == nil || d.Returned == nil {
+	if isIncomplete(d) {
 		s.update(func() { s.faults = append(s.faults, "a delivery lacks its Message, Settled or Returned") })
 		return errIncomplete
 	}
@@ -99,13 +102,18 @@ func (s *Sink) Deliver(ctx context.Context, d *handler.Delivery) error {
 	return nil
 }
 
+func isIncomplete(d *handler.Delivery) bool {
+	return d == nil || d.Message == nil || d.Settled == nil || d.Returned == nil
+}
+
 // admit waits until the sink is below its limit, then accepts d.
 func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for {
+	for first := true; ; first = false {
 		switch {
 		case s.refuse != nil:
+			s.refused = true
 			return s.refuse
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -119,7 +127,9 @@ func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 			return nil
 		}
 		s.blocked++
-		s.notify()
+		if first { // otherwise two blocked calls would wake each other without end
+			s.notify()
+		}
 		changed := s.changed
 		s.mu.Unlock()
 		select {
@@ -183,6 +193,23 @@ func (s *Sink) next(t testing.TB, ended <-chan struct{}) *handler.Delivery {
 func (s *Sink) AwaitBlocked(t testing.TB) {
 	t.Helper()
 	s.await(t, "a delivery above the limit", nil, func() bool { return s.blocked > 0 })
+}
+
+func (s *Sink) awaitRefusal(t testing.TB) {
+	t.Helper()
+	s.await(t, "a delivery to refuse", nil, func() bool { return s.refused })
+}
+
+func (s *Sink) isBlocked() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.blocked > 0
+}
+
+func (s *Sink) hasWaiting() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.waiting) > 0
 }
 
 // RequireQuiet fails the test if a delivery is queued or arrives within 300 ms.

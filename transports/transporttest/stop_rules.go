@@ -44,29 +44,35 @@ func stopRules() []rule {
 }
 
 func checkStopWaitsForDeliveries(t *testing.T, b *bundle) {
-	b.publish(t, numbered(2)...)
+	msgs := numbered(2)
+	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{})
-	first, second := m.next(t), m.next(t)
+	out := m.hold(t, len(msgs))
+	last := out[len(out)-1]
 	m.cancel()
-	first.Settled()
+	settleFirstOfSeveral(out)
 	require.False(t, m.hasEnded(quiet), "Run returned while a delivery was in flight")
-	second.Settled()
+	last.Settled()
 	m.stop(t)
 
+	if len(out) < len(msgs) {
+		b.requireOnly(t, idsExcept(msgs, last))
+		return
+	}
 	b.requireNothingLeft(t)
 }
 
 func checkReturnedWhileStopping(t *testing.T, b *bundle) {
 	b.publish(t, &handler.Message{ID: "evt_1", Key: []byte("k")}, &handler.Message{ID: "evt_2", Key: []byte("k")})
 	m := b.join(t, SinkConfig{})
-	first, second := m.next(t), m.next(t)
+	out := m.holdOfKey(t, 2)
 	m.cancel()
-	second.Settled()
-	first.Returned(errRetry)
+	settleBackward(out[1:])
+	out[0].Returned(errRetry)
 	m.stop(t)
 
 	next := b.join(t, SinkConfig{Settle: true})
-	awaitIDs(t, b, []string{first.Message.ID}, next.sink)
+	awaitIDs(t, b, deliveredIDs(out[:1]), next.sink)
 	next.stop(t)
 }
 
@@ -75,7 +81,7 @@ func checkStopWhileTheSinkIsFull(t *testing.T, b *bundle) {
 	b.publish(t, msgs...)
 	m := b.join(t, SinkConfig{Limit: 1})
 	first := m.next(t)
-	m.sink.AwaitBlocked(t)
+	m.awaitBlocked(t)
 	m.cancel()
 	first.Returned(errRetry)
 	m.stop(t)

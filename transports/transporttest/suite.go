@@ -1,6 +1,7 @@
 package transporttest
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 	"testing"
@@ -12,7 +13,7 @@ import (
 )
 
 // Transport is a new, empty topic or queue with one consumer group. It must
-// accept messages of one megabyte and share messages between two members
+// accept [Features.MaxPayload] and share messages between two members
 // (Kafka: several partitions). The group must also receive messages published
 // before its first member joined.
 type Transport struct {
@@ -37,7 +38,7 @@ type Member struct {
 	Revoke func()
 }
 
-// Features lists the optional capabilities of a transport. The zero value
+// Features lists the optional capabilities of a transport, and the limits of its broker. The zero value
 // describes a transport that only delivers messages, in any order.
 type Features struct {
 	// Ordered: messages of one key arrive at one member in publish order.
@@ -87,10 +88,41 @@ type Features struct {
 	// Deadline bounds every wait for an expected event. Defaults to a minute,
 	// because a Kafka group waits for a crashed member's session to expire.
 	Deadline time.Duration
+
+	// Lease is the time after which the broker redelivers a message, unless the source renews its
+	// lease. Zero means that the broker has no leases. Some subtests wait for three leases, so
+	// configure broker and source for about two seconds.
+	Lease time.Duration
+
+	// MaxPayload is the size of the largest payload that the suite sends. Its bytes are random,
+	// so leave room for their encoding. Defaults to 900,000.
+	MaxPayload int
+
+	// LimitedInFlight: while one delivery is in flight, the transport may withhold all further
+	// messages. The suite then works with those that arrive. If false, it needs up to 30 at once.
+	LimitedInFlight bool
+
+	// LimitedPerKey is like LimitedInFlight, but only among the messages of one key, and
+	// among those without a key. An example is a FIFO queue of SQS.
+	LimitedPerKey bool
+
+	// Deduplicates: the broker confirms and drops a message that is identical to an earlier one.
+	Deduplicates bool
+
+	// Duplicates: the broker sometimes delivers a copy of a message that is in flight or settled.
+	// Each subtest then overlooks one copy, and one more for every ten messages. That can hide a
+	// single lost acknowledgement, so leave it unset on an emulator that makes no copies.
+	Duplicates bool
+
+	// TrimsHeaders: a header's value may lose its leading and trailing white space.
+	TrimsHeaders bool
 }
 
 const (
 	defaultDeadline = time.Minute
+
+	// defaultMaxPayload is just below a Kafka broker's default size limit.
+	defaultMaxPayload = 900_000
 
 	// quiet is how long a check waits for a forbidden event. A short wait can
 	// miss a fault, but cannot cause a false failure.
@@ -117,41 +149,51 @@ type rule struct {
 type bundle struct {
 	Transport
 	features Features
+	copies   copyFilter
 }
 
 // Run checks a transport against the contract. Subtests run in parallel, each
 // on a transport of its own.
 func Run(t *testing.T, newTransport func(t *testing.T) Transport, features Features) {
 	t.Helper()
-	if features.Deadline == 0 {
-		features.Deadline = defaultDeadline
-	}
+	require.GreaterOrEqual(t, features.Lease, time.Duration(0), "Features.Lease must not be negative")
+	require.GreaterOrEqual(t, features.MaxPayload, 0, "Features.MaxPayload must not be negative")
 	for _, r := range rules() {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			t.Cleanup(func() {
-				if t.Failed() {
-					t.Logf("violated contract rule: %s", r.sentence)
-				}
-			})
-			for _, field := range strings.Fields(r.needs) {
-				if !features.declare(field) {
-					t.Skipf("the transport does not declare Features.%s: %s", field, r.sentence)
-				}
-			}
-			if r.unless != "" && features.declare(r.unless) {
-				t.Skipf("the transport declares Features.%s: %s", r.unless, r.sentence)
-			}
-			r.check(t, &bundle{Transport: newTransport(t), features: features})
+			r.run(t, newTransport, features)
 		})
 	}
 }
 
-func (f Features) declare(field string) bool { return reflect.ValueOf(f).FieldByName(field).Bool() }
+// run checks the rule on a new transport, or skips the test if the rule does not apply.
+func (r rule) run(t *testing.T, newTransport func(t *testing.T) Transport, features Features) {
+	features.Deadline = cmp.Or(features.Deadline, defaultDeadline)
+	features.MaxPayload = cmp.Or(features.MaxPayload, defaultMaxPayload)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("violated contract rule: %s", r.sentence)
+		}
+	})
+	for _, field := range strings.Fields(r.needs) {
+		if !features.declare(field) {
+			t.Skipf("the transport does not declare Features.%s: %s", field, r.sentence)
+		}
+	}
+	if r.unless != "" && features.declare(r.unless) {
+		t.Skipf("the transport declares Features.%s: %s", r.unless, r.sentence)
+	}
+	r.check(t, &bundle{Transport: newTransport(t), features: features})
+}
+
+func (f Features) declare(field string) bool { return !reflect.ValueOf(f).FieldByName(field).IsZero() }
+
+// limitsKey reports whether a delivery in flight may hold back the other messages of its key.
+func (f Features) limitsKey() bool { return f.LimitedInFlight || f.LimitedPerKey }
 
 func rules() []rule {
 	var all []rule
-	for _, some := range [][]rule{publishRules(), messageRules(), originRules(), settleRules(), orderRules(), stopRules(), pauseRules(), memberRules()} {
+	for _, some := range [][]rule{publishRules(), messageRules(), originRules(), settleRules(), orderRules(), stopRules(), pauseRules(), memberRules(), leaseRules()} {
 		all = append(all, some...)
 	}
 	return all

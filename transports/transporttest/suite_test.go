@@ -76,11 +76,19 @@ func TestPlanted(t *testing.T) {
 	if name == "declares-nothing" {
 		features = transporttest.Features{Deadline: features.Deadline}
 	} else {
-		all := plants()
+		p := plantNamed(plants(), name)
+		if p.on != nil {
+			p.on.run(t, p.damage)
+			return
+		}
 		features.OneActive = name == "delivers-to-standby"
-		damage = all[slices.IndexFunc(all, func(p plant) bool { return p.name == name })].damage
+		damage = p.damage
 	}
 	transporttest.Run(t, func(*testing.T) transporttest.Transport { return damage(newMemory()) }, features)
+}
+
+func plantNamed(all []plant, name string) plant {
+	return all[slices.IndexFunc(all, func(p plant) bool { return p.name == name })]
 }
 
 // runPlanted runs the subtests that p breaks on p in a child process.
