@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -39,6 +40,9 @@ type GuardConfig struct {
 	// result means that the message is unversioned. It must not block. Defaults to
 	// the message's key. If the entity differs from the key, a guarded [handler.Batch] gets the
 	// message in a call of its own. A guarded [handler.Queued] then needs a round trip for it.
+	//
+	// Entity and Version get the message as it was received, before the inbox's Config.Key. So
+	// the default entity differs from a key that this function has changed.
 	Entity func(*handler.Message) []byte
 
 	// Version returns the entity version that a message carries, if any. It must
@@ -184,6 +188,7 @@ type guard struct {
 
 // admit reports whether msg may run. It marks a stale message as superseded.
 func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs bool, err error) {
+	msg = msgrow.AsReceived(msg) // under the key of their customer, one invoice would supersede another
 	entity := g.Entity(msg)
 	version, versioned := g.Version(msg)
 	if len(entity) == 0 || !versioned {

@@ -27,7 +27,7 @@ type Message struct {
 	Type string
 
 	// Key is the ordering key: messages with the same key are handled serially. A
-	// message with a nil or empty key waits for no other message.
+	// message with a nil or empty key waits for no other message. The inbox's Config.Key can replace it.
 	Key []byte
 
 	// Version is the sequence number of the aggregate the message is about.
@@ -120,6 +120,9 @@ type Header struct {
 
 	// Tag is the AMQP 0.9.1 type of the value ('S' text, 'l' 64-bit integer,
 	// 't' boolean, ...), 0 where there is none. Value then holds the text form.
+	//
+	// The tag '+' is reserved. It marks a header that an inbox has added for a derived key or a
+	// trace. The outbox leaves such headers out.
 	Tag byte
 }
 

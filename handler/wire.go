@@ -85,7 +85,7 @@ const headerDebeziumID = "id"
 // time, source, content type, correlation id and causation id.
 //
 // Only handlers and prepare functions see the result. The type keeps its quotes in Config.ID,
-// Config.Fingerprint, logs, stored messages and dead letters. The id, the key and the headers keep
+// Config.Key, Config.Fingerprint, logs, stored messages and dead letters. The id, the key and the headers keep
 // them everywhere.
 func (m *Message) ReadHeaders() {
 	m.readFields()

@@ -103,6 +103,30 @@ type Config struct {
 	// Ordering selects the order guarantee for messages of one key. Defaults to [PerKey].
 	Ordering Ordering
 
+	// Key, if set, returns the ordering key of a message, such as the customer in its payload. An empty
+	// result keeps the key that the message arrived with, its received key. Key applies to every source, to
+	// webhooks, and to calls such as Process and Store. Defaults to the received key.
+	//
+	// It runs before the message is queued, without a timeout, and may run again for the same message. It
+	// must return soon, be safe for concurrent use, and not modify msg. After a panic the message
+	// becomes a dead letter under its received key. A Codec does not encode keys.
+	//
+	// Setting or changing Key changes no id, fingerprint, call key or version guard, also in a replay.
+	// ID, Fingerprint, version guards and DeadLetterRoute get the message as it was received. That
+	// holds once no process of schema 25 or older runs, so upgrade all processes first.
+	//
+	// Handlers, middleware and operators see the result as [handler.Message.Key]. So check your own
+	// uses of that field, above all in the step or key of a call. If the keys differ, the message
+	// has both in the headers semel-received-key and semel-derived-key. Middleware before a
+	// version guard must keep them. A producer's headers of those names have no effect.
+	//
+	// Set it in every process that accepts messages. Timers, stored messages and dead letters keep their keys,
+	// also after an edit. So the new order holds once the earlier processes and messages are gone.
+	//
+	// Partitions, queues and buckets are chosen before Key runs, and no order spans them. If several processes
+	// receive messages of one key, only [ViaInbox] keeps those from running at the same time.
+	Key func(msg *handler.Message) []byte
+
 	// MaxStored limits this consumer's messages in the inbox; it is checked every few
 	// seconds. MaxStoredPerKey limits the ordered messages of one key. At a limit,
 	// [Inbox.Store] returns [ErrFull], and deliveries wait in memory, which slows their

@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -150,7 +151,7 @@ func (r *run) answer(t *task, err error) {
 //   - ID identifies copies. Without it the message becomes a dead letter bad_id, unless it has a
 //     position or [Config.ID] is set.
 //   - Payload is the body. If it is empty, [handler.JSON] makes the message a dead letter.
-//   - Key orders the messages of one entity. Without it, those of a ProcessBatch run in any order.
+//   - Key orders the messages of one entity. Without it or [Config.Key], those of a ProcessBatch run in any order.
 //   - Type selects the route of a [handler.Mux]. Other handlers do not need it.
 //   - Origin.Time is the broker's time. Without it, a message that is older than the purge runs
 //     again; see [Config.TooOld].
@@ -282,8 +283,8 @@ func (t *task) admit(ctx context.Context) result.Result {
 func (t *task) takeUp(ctx context.Context) result.Result {
 	t.admitted, t.lockedID = true, t.ID
 	t.in.copies.histories.recall(t)
-	if t.Rejection != nil {
-		return result.Result{Kind: result.Rejected, Err: t.Rejection}
+	if err := cmp.Or(t.Rejection, t.keyErr); err != nil {
+		return result.Result{Kind: result.Rejected, Err: err}
 	}
 	res := t.findDuplicate(ctx, &t.Job)
 	if res.Kind != 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // names is a message's id and fingerprint before they are checked and hashed.
@@ -115,6 +116,7 @@ func ownNames(msg *handler.Message) names {
 
 // findNames calls the user's functions. If one panics, n keeps the earlier results.
 func (c *Config) findNames(msg *handler.Message, n *names) (err error) {
+	msg = msgrow.AsReceived(msg)
 	if c.Fingerprint == nil {
 		*n = ownNames(msg)
 	} else {

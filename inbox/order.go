@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -8,11 +9,28 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // An ordering needs two things from outside: a source that keeps the order, and messages with keys.
-// This file refuses or reports their absence.
+// This file derives keys, and refuses or reports the absence of either.
+
+// withKey returns msg, or a copy with the result of [Config.Key]. After an error it returns msg.
+func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
+	if c.Key == nil {
+		return msg, nil
+	}
+	received := msgrow.AsReceived(msg) // a handler may forward a message whose key is derived already
+	var key []byte
+	if err := recovered(func() { key = c.Key(received) }); err != nil {
+		return msg, fmt.Errorf("run Config.Key: %w", err)
+	}
+	if len(key) == 0 || bytes.Equal(key, msg.Key) {
+		return msg, nil
+	}
+	return msgrow.WithKey(received, key), nil
+}
 
 // checkOrder refuses a source that cannot keep the order that was asked for.
 func (in *Inbox) checkOrder(src handler.Source) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -82,7 +83,7 @@ func (s *silence) reusesID(id dedup.ID, msg *handler.Message) bool {
 		payload = msg.Payload
 	}
 	before := s.content
-	s.content = maphash.Bytes(laneSeed, msg.Key) + maphash.Bytes(laneSeed, payload)
+	s.content = maphash.Bytes(laneSeed, msgrow.AsReceived(msg).Key) + maphash.Bytes(laneSeed, payload)
 	return before != 0 && before != s.content
 }
 

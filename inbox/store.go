@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 		t := in.newTask(msg, policy.Store)
 		tasks = append(tasks, t)
 		res := t.identify(ctx)
-		needsOwnTransaction := res.Kind != 0 || t.Rejection != nil || t.HasAliases() || in.cfg.Shadow
+		needsOwnTransaction := res.Kind != 0 || cmp.Or(t.Rejection, t.keyErr) != nil || t.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
 			break
 		}

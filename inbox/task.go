@@ -45,6 +45,9 @@ type task struct {
 	owner owner
 	span  span
 
+	// keyErr is the panic of Config.Key. Without its key, the message must not be handled or stored.
+	keyErr error
+
 	// admitted reports that the task has its id, and that its copies in this process wait for it.
 	admitted bool
 
@@ -87,8 +90,16 @@ type span struct {
 	endHandle func(handler.Outcome, error)
 }
 
+// newTask is the task of a message that has just arrived.
 func (in *Inbox) newTask(msg *handler.Message, caller policy.Caller) *task {
-	msg = in.cfg.formOf(msg)
+	msg, err := in.cfg.withKey(in.cfg.formOf(msg))
+	t := in.keyedTask(msg, caller)
+	t.keyErr = err
+	return t
+}
+
+// keyedTask is the task of a message whose key is final.
+func (in *Inbox) keyedTask(msg *handler.Message, caller policy.Caller) *task {
 	t := &task{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
 	t.Job = attempt.Job{
 		Message:   withUsableID(msg),
@@ -124,7 +135,7 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 	if letter != nil {
 		msg = unwrapped(msg)
 	}
-	t := in.newTask(msg, caller)
+	t := in.keyedTask(in.cfg.formOf(msg), caller) // the row has its place under the stored key
 	t.Row, t.Replay = row, letter
 	t.SentAt = time.Time{} // a message in the inbox is not checked against the last purge
 	t.entry.Passes = true  // it may pass a delivery that waits for room in the inbox

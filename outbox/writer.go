@@ -179,6 +179,7 @@ func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 		if e.ID == "" {
 			e.ID = NewID()
 		}
+		e.Headers = msgrow.WithoutAdded(e.Headers) // a handler may have copied those of its message
 		e.inherit(cause)
 		if err := e.check(); err != nil {
 			return nil, fmt.Errorf("write event %d of %d (%.64q) to the outbox: %w", i+1, len(events), e.Type, err)

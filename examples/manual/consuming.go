@@ -43,3 +43,12 @@ func InvoiceNumber(msg *handler.Message) (string, error) {
 	err := json.Unmarshal(msg.Payload, &invoice)
 	return invoice.Number, err
 }
+
+// Customer is a function for Config.Key. A message that names no customer keeps its own key.
+func Customer(msg *handler.Message) []byte {
+	var event struct {
+		Customer string `json:"customer"`
+	}
+	_ = json.Unmarshal(msg.Payload, &event) // the handler reports an invalid payload
+	return []byte(event.Customer)
+}

@@ -71,6 +71,9 @@ func (c *check) run(ctx context.Context) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
+	if err := c.findLanes(); err != nil {
+		return err
+	}
 	if len(c.lanes()) == 1 {
 		c.logf("inboxtest: order and lost updates are not checked: add a message with another key")
 	}

@@ -170,6 +170,23 @@ func TestInOrder_HoldsBesideMoreKeysThanWorkers(t *testing.T) {
 		inboxtest.Messages(make([]int, 9)...), inboxtest.Config(inbox.Config{Ordering: inbox.ViaInbox})))
 }
 
+// The handler relies on an order that only Config.Key and InOrder together give. The first
+// message shares its key with the second, and the third with the fourth.
+func TestCheck_OrdersByConfigKey(t *testing.T) {
+	t.Parallel()
+
+	tens := func(msg *handler.Message) []byte { return msg.Payload[:1] }
+	require.Empty(t, setup(t).check(t, func(p payment) error { return p.exec(`UPDATE totals SET total = 100 * total + $1`) },
+		inboxtest.Messages(11), inboxtest.InOrder(12, 21), inboxtest.Messages(22), inboxtest.Config(inbox.Config{Key: tens})))
+}
+
+func TestCheck_ConfigKeyPanics(t *testing.T) {
+	t.Parallel()
+
+	broken := inboxtest.Config(inbox.Config{Key: func(*handler.Message) []byte { panic("no customer") }})
+	require.Contains(t, setup(t).check(t, nil, inboxtest.Messages(1), broken), "Config.Key panicked: no customer")
+}
+
 func TestCalls_PrepareNeedsALedger(t *testing.T) {
 	t.Parallel()
 	services.Long(t)

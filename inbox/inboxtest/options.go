@@ -1,9 +1,11 @@
 package inboxtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -18,18 +20,19 @@ type Option func(*settings)
 func Messages[T any](values ...T) Option {
 	return func(s *settings) {
 		for _, value := range values {
-			s.add(value, nil)
+			s.add(value, nil, len(s.messages))
 		}
 	}
 }
 
 // InOrder is like [Messages], but gives its messages one new key. Every scenario
-// delivers them in this order.
+// delivers them in this order, also if [inbox.Config.Key] gives them different keys.
 func InOrder[T any](values ...T) Option {
 	return func(s *settings) {
-		key := fmt.Appendf(nil, "inboxtest-key-%d", len(s.messages)+1)
+		first := len(s.messages)
+		key := fmt.Appendf(nil, "inboxtest-key-%d", first+1)
 		for _, value := range values {
-			s.add(value, key)
+			s.add(value, key, first)
 		}
 	}
 }
@@ -65,13 +68,14 @@ func Config(config inbox.Config) Option {
 
 type settings struct {
 	messages []*handler.Message
+	laneOf   []int // laneOf has, for each message, the index of the first message of its lane.
 	queries  []string
 	counters []func() int
 	config   inbox.Config
 	err      error // err joins the errors of invalid options.
 }
 
-func (s *settings) add(value any, key []byte) {
+func (s *settings) add(value any, key []byte, lane int) {
 	var msg handler.Message
 	var err error
 	switch v := value.(type) {
@@ -98,7 +102,7 @@ func (s *settings) add(value any, key []byte) {
 	if key != nil {
 		msg.Key = key
 	}
-	s.messages = append(s.messages, &msg)
+	s.messages, s.laneOf = append(s.messages, &msg), append(s.laneOf, lane)
 }
 
 func (s *settings) validate() error {
@@ -115,16 +119,49 @@ func (s *settings) calls() (n int) {
 	return n
 }
 
-// lanes groups the messages by key. A message without a key has its own lane.
-func (s *settings) lanes() (lanes [][]*handler.Message) {
-	index := map[string]int{}
-	for _, msg := range s.messages {
-		if i, ok := index[string(msg.Key)]; ok && len(msg.Key) > 0 {
-			lanes[i] = append(lanes[i], msg)
-			continue
+// findLanes gives messages one lane if they share an ordering key or a call of [InOrder].
+func (s *settings) findLanes() error {
+	firstOfKey := map[string]int{}
+	for i, msg := range s.messages {
+		key, err := s.keyOf(msg)
+		if err != nil {
+			return fmt.Errorf("find the key of message %d: %w", i+1, err)
 		}
-		index[string(msg.Key)] = len(lanes)
-		lanes = append(lanes, []*handler.Message{msg})
+		if first, ok := firstOfKey[key]; ok {
+			s.joinLanes(s.laneOf[first], s.laneOf[i])
+		} else if key != "" {
+			firstOfKey[key] = i
+		}
 	}
-	return lanes
+	return nil
+}
+
+func (s *settings) joinLanes(a, b int) {
+	for i, lane := range s.laneOf {
+		if lane == max(a, b) {
+			s.laneOf[i] = min(a, b)
+		}
+	}
+}
+
+// keyOf returns the key by which the inbox orders msg.
+func (s *settings) keyOf(msg *handler.Message) (key string, err error) {
+	if s.config.Key == nil {
+		return string(msg.Key), nil
+	}
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("the function Config.Key panicked: %v", value)
+		}
+	}()
+	return cmp.Or(string(s.config.Key(msg)), string(msg.Key)), nil
+}
+
+// lanes returns the groups of messages that must keep their order. A message without a key has its own lane.
+func (s *settings) lanes() [][]*handler.Message {
+	lanes := make([][]*handler.Message, len(s.messages))
+	for i, lane := range s.laneOf {
+		lanes[lane] = append(lanes[lane], s.messages[i])
+	}
+	return slices.DeleteFunc(lanes, func(lane []*handler.Message) bool { return lane == nil })
 }

@@ -58,6 +58,9 @@ type Config struct {
 	// Key, if set, replaces the preset's ordering key, for example to order a
 	// charge with its payment intent. It receives the complete message and must
 	// not modify it. If it returns nil, the message waits for no other message.
+	//
+	// Version guards, and the inbox's Config.ID and Config.Fingerprint, see the result. To change
+	// only the order, set the inbox's Config.Key, which runs later.
 	Key func(msg *handler.Message) []byte
 
 	// RequireLive stores only live-mode events. Test events get status 200 and are

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // reducedPayload is how many bytes are kept of a payload that the database refused.
@@ -132,9 +133,9 @@ func (r *Runner) letter(j *Job) *dlq.Letter {
 	}
 	if refused := j.Plan.LetterRefused; refused != nil {
 		msg := *j.Message
-		msg.Headers, msg.Payload = nil, msg.Payload[:min(len(msg.Payload), reducedPayload)]
+		msg.Headers, msg.Payload = msgrow.KeyHeaders(j.Message), msg.Payload[:min(len(msg.Payload), reducedPayload)]
 		note := fmt.Sprintf("stored without its %d headers and with %d of %d payload bytes, because the database refused it whole: %s",
-			len(j.Message.Headers), len(msg.Payload), len(j.Message.Payload), refused)
+			len(j.Message.Headers)-len(msg.Headers), len(msg.Payload), len(j.Message.Payload), refused)
 		letter.Message, letter.Errors = &msg, append([]string{note}, letter.Errors...)
 	}
 	return letter

@@ -28,7 +28,7 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 
 // countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its letter.
 func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, j *Job) (isCopy bool, err error) {
-	msg := j.Message
+	msg := msgrow.AsReceived(j.Message)
 	if msg.Origin.Position != "" {
 		_, err := r.letters.Again(ctx, tx, r.consumer, j.ID)
 		return true, err

@@ -50,8 +50,10 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, received *handler.Message, 
 	}
 	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout) // the caller of Process is not the cause
 	defer cancel()
-	event := letterEvent(r.Name, letter, refused)
-	if len(letter.Message.Key) > 0 { // other processes may have letters of this key: their commits decide the order
+	original := *letter
+	original.Message = msgrow.AsReceived(letter.Message) // a derived key means nothing to other consumers
+	event := letterEvent(r.Name, &original, refused)
+	if len(original.Message.Key) > 0 { // other processes may have letters of this key: their commits decide the order
 		if err := outbox.Lock(ctx, tx, event.AggregateType, event.AggregateID); err != nil {
 			return err
 		}

@@ -115,6 +115,12 @@ func (c *consumer) config() inbox.Config {
 	if c.w.History.Settings.has(codec) {
 		cfg.Codec = reversingCodec{}
 	}
+	if c.w.History.Settings.has(derivedKeys) {
+		cfg.Key = func(msg *handler.Message) []byte {
+			key, _, _ := bytes.Cut(msg.Key, []byte("/"))
+			return key
+		}
+	}
 	for _, setting := range c.settings {
 		switch setting {
 		case strict:

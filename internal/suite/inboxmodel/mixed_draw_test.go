@@ -120,6 +120,9 @@ func drawHistory(seed uint64) history {
 		h.Settings = append(h.Settings, shortcut)
 		h.Steps = slices.Insert(h.Steps, 1+d.IntN(len(h.Steps)), step{Do: resend, All: true, After: 40})
 	}
+	if d.chance(0.3) {
+		h.Settings = append(h.Settings, derivedKeys)
+	}
 	h.Steps = withTimers(seed, h.Steps)
 	return withLimits(seed, h)
 }

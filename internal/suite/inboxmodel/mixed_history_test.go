@@ -67,6 +67,7 @@ const (
 const (
 	codec        feature = "Codec"
 	versionGuard feature = "VersionGuard"
+	derivedKeys  feature = "Config.Key"
 	twoProcesses feature = "two processes"
 	autoRecover  feature = "Kafka with AutoRecover"
 	rateLimits   feature = "rate limits"

@@ -274,6 +274,12 @@ func (w *world) resolve(reference *handler.Message) (*record, *handler.Message) 
 		Headers: handler.Headers{{Name: nameHeader, Value: []byte(r.Name)}},
 		Origin:  handler.Origin{Transport: "rabbitmq", Topic: "mixed", Redelivered: reference.Origin.Redelivered || reference.Type == "true"},
 	}
+	if w.History.Settings.has(derivedKeys) && r.Key != "" {
+		msg.Key = append(msg.Key, '/')
+		if !w.History.Settings.has(versionGuard) { // a guard's entity is the received key
+			msg.Key = append(msg.Key, r.Name...)
+		}
+	}
 	if r.HasPosition {
 		msg.Origin.Transport, msg.Origin.Position = "kafka", reference.ID
 		msg.Origin.Time = time.Now().Add(time.Duration(r.day-w.seen.today()) * day)

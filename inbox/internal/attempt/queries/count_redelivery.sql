@@ -1,4 +1,4 @@
--- Counts a redelivery in an open letter with type $4, key $5, routing key $6 and correlation id $7.
+-- Counts a redelivery in an open letter with type $4, received key $5, routing key $6 and correlation id $7.
 -- Its id is between $2 and $3: those ids were made from the same body. An edit or a redaction
 -- has changed that body.
 -- No row: there is no such letter.
@@ -16,7 +16,10 @@ WHERE (state = 'open') IS TRUE -- IS TRUE keeps the planner from scanning the in
             AND (d.state = 'open') IS TRUE
             AND d.redacted_at IS NULL
             AND coalesce(d.message_type, '') = $4::text
-            AND coalesce(d.key, '') = coalesce($5::bytea, '')
+            AND coalesce(CASE -- see msgrow.WithKey
+                WHEN d.header_tags LIKE '+%' AND d.header_names[1] = 'semel-received-key' THEN d.header_values[1]
+                ELSE d.key
+            END, '') = coalesce($5::bytea, '')
             AND coalesce(d.origin_routing_key, '') = $6::text
             AND coalesce(d.correlation_id, '') = $7::text
             AND NOT EXISTS (SELECT FROM semel.dead_letter_edits AS e WHERE e.dead_letter_id = d.id)

@@ -1,0 +1,93 @@
+package msgrow
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// A consumer adds headers to a message for a derived key and for a trace. As headers they need no
+// columns, and older processes carry them from the inbox to a dead letter.
+//
+// Their tag tells them from a producer's headers of the same name. Only AMQP has tags, and it
+// lacks this one. These values are stored, and SQL and telemetry/otel repeat them.
+const (
+	addedTag = '+'
+
+	// WithKey puts these two first, where SQL and [handler.Headers.First] find them.
+	headerReceivedKey = "semel-received-key"
+	headerDerivedKey  = "semel-derived-key"
+)
+
+// WithKey returns a copy of a received message with another key. [AsReceived] reverses it.
+func WithKey(received *handler.Message, key []byte) *handler.Message {
+	msg := *received
+	msg.Key = bytes.Clone(key)
+	msg.Headers = slices.Concat(handler.Headers{
+		{Name: headerReceivedKey, Value: received.Key, Tag: addedTag},
+		{Name: headerDerivedKey, Value: msg.Key, Tag: addedTag},
+	}, received.Headers)
+	return &msg
+}
+
+// KeyHeaders returns the two headers of [WithKey], or nil if the key of msg is not derived.
+// A key that a middleware or a forwarding handler has set since is the message's own.
+func KeyHeaders(msg *handler.Message) handler.Headers {
+	index := func(name string) int {
+		return slices.IndexFunc(msg.Headers, func(h handler.Header) bool { return isAdded(h) && h.Name == name })
+	}
+	received, derived := index(headerReceivedKey), index(headerDerivedKey)
+	if received < 0 || derived < 0 || !bytes.Equal(msg.Headers[derived].Value, msg.Key) {
+		return nil
+	}
+	return handler.Headers{msg.Headers[received], msg.Headers[derived]}
+}
+
+// WithTrace returns a copy of msg with the valid part of trace, which replaces a trace that was
+// added before. Without such a part it returns msg. [AsReceived] reverses it.
+func WithTrace(msg *handler.Message, trace handler.Headers) *handler.Message {
+	trace, _ = Trace(trace)
+	if trace == nil {
+		return msg
+	}
+	traced := *msg
+	traced.Headers = slices.DeleteFunc(slices.Clone(msg.Headers), func(h handler.Header) bool { return isAdded(h) && IsTrace(h) })
+	for _, h := range trace {
+		h.Tag = addedTag
+		traced.Headers = append(traced.Headers, h)
+	}
+	return &traced
+}
+
+// AsReceived returns msg with the key and the headers that it arrived with. Ids, fingerprints and
+// versions are stored, so they must be computed from this form. Without added headers it returns msg itself.
+func AsReceived(msg *handler.Message) *handler.Message {
+	if !slices.ContainsFunc(msg.Headers, isAdded) {
+		return msg
+	}
+	received := *msg
+	received.Headers = WithoutAdded(msg.Headers)
+	if keys := KeyHeaders(msg); keys != nil {
+		received.Key = keys[0].Value
+	}
+	if msg.Envelope != nil {
+		received.Envelope = AsReceived(msg.Envelope)
+	}
+	return &received
+}
+
+// WithoutAdded returns the headers that no consumer has added. It does not change the caller's slice.
+func WithoutAdded(headers handler.Headers) (kept handler.Headers) {
+	if !slices.ContainsFunc(headers, isAdded) {
+		return headers
+	}
+	for _, h := range headers {
+		if !isAdded(h) {
+			kept = append(kept, h)
+		}
+	}
+	return kept
+}
+
+func isAdded(h handler.Header) bool { return h.Tag == addedTag }
