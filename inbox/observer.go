@@ -146,6 +146,10 @@ type Step struct {
 
 	// Causes has one element for StepPrepare and StepHandle, and one for each message of
 	// StepBatch. StartStep may set [handler.Cause.Trace].
+	//
+	// StepDelivery and StepCall have one element too, with only Consumer and Message. If the message is
+	// stored, that Trace is appended to its headers, with the tag '+'. Config.ID and
+	// Config.Fingerprint never see those headers.
 	Causes []*handler.Cause
 }
 
@@ -173,13 +177,18 @@ const (
 
 // traceMessage starts the outermost step of a task.
 func (t *task) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
-	kind := StepCall
+	ctx = control.WithGroup(ctx, t.span.group)
 	if t.Row != nil {
-		kind = StepStored
-	} else if t.run != nil {
+		return t.startStep(ctx, StepStored, nil)
+	}
+	kind := StepCall
+	if t.run != nil {
 		kind = StepDelivery
 	}
-	return t.startStep(control.WithGroup(ctx, t.span.group), kind, nil)
+	cause := &handler.Cause{Consumer: t.in.consumer, Message: t.Message}
+	ctx, end := t.startStep(ctx, kind, []*handler.Cause{cause})
+	t.Trace = cause.Trace
+	return ctx, end
 }
 
 // traceCall starts the step of a run of user code.

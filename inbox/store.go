@@ -100,10 +100,16 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	}
 	var tasks []*task
 	var jobs []*attempt.Job
+	defer func() {
+		for _, t := range tasks { // an error leaves some of them unfinished
+			t.endSpan(0, err)
+		}
+	}()
 	for _, msg := range msgs {
 		t := in.newTask(msg, policy.Store)
 		tasks = append(tasks, t)
-		res := t.identify(ctx)
+		t.Context = t.begin(ctx)
+		res := t.identify(t.Context)
 		needsOwnTransaction := res.Kind != 0 || cmp.Or(t.Rejection, t.keyErr) != nil || t.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
 			break
@@ -126,10 +132,11 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	}
 	for i, t := range tasks {
 		if outcomes[i] != 0 {
-			t.countOutcome(ctx, outcomes[i])
+			t.countOutcome(t.Context, outcomes[i])
+			t.endSpan(outcomes[i], nil)
 			continue
 		}
-		outcomes[i], err = t.settle(ctx)
+		outcomes[i], err = t.pursue(t.Context, attemptAtOnce())
 		if err != nil {
 			return i, err
 		}

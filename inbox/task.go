@@ -81,7 +81,7 @@ type owner interface {
 // span is the time from a task's first slot to its outcome.
 type span struct {
 	began time.Time
-	end   func(handler.Outcome, error) // end is nil without a tracer.
+	end   func(handler.Outcome, error) // end is nil without a tracer, and after its call.
 
 	// group is the Kafka group that delivered the message, for the tracer.
 	group string
@@ -162,12 +162,18 @@ func (t *task) begin(ctx context.Context) context.Context {
 	return ctx
 }
 
+// endSpan tells the tracer the task's result. A second call does nothing.
+func (t *task) endSpan(outcome handler.Outcome, err error) {
+	if end := t.span.end; end != nil {
+		t.span.end = nil
+		end(outcome, err)
+	}
+}
+
 // finish releases the message's copies, counts its outcome and ends its span. After an
 // error the outcome is 0.
 func (t *task) finish(ctx context.Context, outcome handler.Outcome, err error) {
-	if t.span.end != nil {
-		defer t.span.end(outcome, err)
-	}
+	defer t.endSpan(outcome, err)
 	took := time.Since(t.span.began)
 	t.endSuspicion(ctx)
 	t.releaseCopies(outcome)

@@ -62,9 +62,13 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 		attrs = append(attrs, semconv.MessagingConsumerGroupName(figures.Text(group)))
 	}
 
-	ctx, links := t.parentOf(ctx, s)
+	carried := contextsOf(msg.Headers)
+	ctx, links := t.parentOf(ctx, s.Kind, carried)
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindConsumer), links,
 		trace.WithAttributes(attrs...), describe(msg), trace.WithAttributes(keyStored.Bool(stored)))
+	if len(s.Causes) > 0 && !t.joinsProducer(carried) { // a stored message has no cause, nor has any in an older library
+		s.Causes[0].Trace = inject(ctx)
+	}
 	p := &processing{consumer: s.Consumer, message: msg, span: span}
 	ctx = context.WithValue(ctx, processingKey{}, p)
 	if ctx.Value(batchKey{}) != nil { // a batch function has called another inbox
@@ -90,25 +94,21 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 	}
 }
 
-// parentOf prefers the span of a caller to the producer's. The span around Run or Work
-// belongs to no single message, so it is only linked.
-func (t *Telemetry) parentOf(ctx context.Context, s inbox.Step) (context.Context, trace.SpanStartOption) {
-	ambient, sent, created := trace.SpanContextFromContext(ctx), extract(s.Message.Headers), extractCloudEvent(s.Message.Headers)
-	if !sent.IsValid() {
-		sent = created
+// parentOf prefers the span of a caller, then the span that stored the message, then the producer's.
+// The span around Run or Work belongs to no single message, so it is only linked.
+func (t *Telemetry) parentOf(ctx context.Context, kind inbox.StepKind, c contexts) (context.Context, trace.SpanStartOption) {
+	ambient := trace.SpanContextFromContext(ctx)
+	if kind == inbox.StepCall && ambient.IsValid() {
+		return ctx, linksTo(c.sent, c.created)
 	}
-	if sent.SpanID() == created.SpanID() {
-		created = trace.SpanContext{}
+	parent := c.stored
+	if !parent.IsValid() && t.joinsProducer(c) {
+		parent = c.sent
 	}
-	if s.Kind == inbox.StepCall && ambient.IsValid() {
-		return ctx, linksTo(sent, created)
-	}
-	parent := sent
-	if t.newTraces {
-		parent = trace.SpanContext{}
-	}
-	return trace.ContextWithSpanContext(ctx, parent), linksTo(sent, created, ambient)
+	return trace.ContextWithSpanContext(ctx, parent), linksTo(c.sent, c.created, ambient)
 }
+
+func (t *Telemetry) joinsProducer(c contexts) bool { return c.sent.IsValid() && !t.newTraces }
 
 func (t *Telemetry) startAttempt(ctx context.Context, name string, cause *handler.Cause) (context.Context, trace.Span) {
 	ctx, span := t.tracer.Start(ctx, name+" "+cause.Consumer, trace.WithAttributes(keyAttempt.Int(cause.Attempt), keyReplay.Bool(cause.Replay)))

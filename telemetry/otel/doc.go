@@ -37,8 +37,9 @@
 //   - A duplicate has a process span without children. The attribute semel.outcome names each outcome.
 //   - A failed attempt adds the span event attempt_failed, and a dead letter adds dead_lettered.
 //     The error.type of a dead letter is its reason.
-//   - A retry from the inbox or a replay has a new process span, with semel.message.stored.
-//     Without a traceparent in the message, it starts a new trace.
+//   - A stored webhook, a retry from the inbox or a replay has a new process span, with semel.message.stored.
+//     Without a producer's span, or with NewTraces, its parent is the process span that stored it.
+//     The replay of a message that was never stored then starts a new trace.
 //   - In a batch, each message keeps its own trace. A [handler.BatchFunc] runs in a batch span,
 //     which links to all handle spans. Write its events with [handler.ContextOf].
 //     A [handler.Queued] runs in its handle span, and its statements are sent in a batch span.

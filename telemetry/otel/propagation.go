@@ -10,6 +10,45 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
+// addedTag marks the headers that an inbox has added. It repeats a constant of the library's
+// internal/msgrow, which older libraries lack.
+const addedTag = '+'
+
+// contexts holds the spans that the headers of a message name. Each may be invalid.
+type contexts struct {
+	// sent is the producer's span. If a CloudEvent was created in another span, created is that one.
+	sent, created trace.SpanContext
+
+	// stored is the span of this service that stored the message, or set the timer.
+	stored trace.SpanContext
+}
+
+func contextsOf(headers handler.Headers) contexts {
+	received, added := splitTraces(headers)
+	c := contexts{sent: extract(received), created: extractCloudEvent(headers), stored: extract(added)}
+	if !c.sent.IsValid() {
+		c.sent = c.created
+	}
+	if c.sent.SpanID() == c.created.SpanID() {
+		c.created = trace.SpanContext{}
+	}
+	return c
+}
+
+// splitTraces returns the trace headers of the producer, and those that an inbox has added.
+func splitTraces(headers handler.Headers) (received, added handler.Headers) {
+	for _, h := range headers {
+		switch {
+		case !msgrow.IsTrace(h):
+		case h.Tag == addedTag:
+			added = append(added, h)
+		default:
+			received = append(received, h)
+		}
+	}
+	return received, added
+}
+
 // extract returns the W3C trace context in headers, under the outbox's bounds. The
 // result is invalid if there is none.
 func extract(headers handler.Headers) trace.SpanContext {

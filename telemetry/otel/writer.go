@@ -48,7 +48,7 @@ func (w *Writer) traced(ctx context.Context, events []outbox.Event, write func([
 	spans := make([]trace.Span, 0, len(events))
 	for i := range events {
 		e := &events[i]
-		if extract(e.Headers).IsValid() {
+		if given, _ := splitTraces(e.Headers); extract(given).IsValid() {
 			continue
 		}
 		e.ID = cmp.Or(e.ID, outbox.NewID())

@@ -133,6 +133,9 @@ type Job struct {
 	Identity
 	Message *handler.Message
 
+	// Trace, if set, is added to the message when it is stored.
+	Trace handler.Headers
+
 	// Row is set if the message is in the inbox, and Replay if that row replays a dead letter.
 	Row    *stored.Row
 	Replay *dlq.Letter

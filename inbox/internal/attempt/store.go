@@ -116,7 +116,8 @@ func (r *Runner) newRow(ctx context.Context, j *Job) (*stored.NewRow, result.Res
 	if res := r.checkRoom(ctx, j); res.Kind != 0 {
 		return nil, res
 	}
-	row := &stored.NewRow{Delay: r.delay(j), Claim: r.entry(j, handler.Stored), Message: j.Message, Ordered: j.Ordered, OnlyOn: j.OnlyOn}
+	msg := msgrow.WithTrace(j.Message, j.Trace)
+	row := &stored.NewRow{Delay: r.delay(j), Claim: r.entry(j, handler.Stored), Message: msg, Ordered: j.Ordered, OnlyOn: j.OnlyOn}
 	if j.Ordered {
 		row.MaxPerKey = max(r.cfg.MaxStoredPerKey, 0)
 	}
