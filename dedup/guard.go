@@ -42,7 +42,7 @@ type GuardConfig struct {
 	// message in a call of its own. A guarded [handler.Queued] then needs a round trip for it.
 	//
 	// Entity and Version get the message as it was received, before the inbox's Config.Key. So
-	// the default entity differs from a key that this function has changed.
+	// the default entity differs from a key that Config.Key has changed. A timer has no default entity.
 	Entity func(*handler.Message) []byte
 
 	// Version returns the entity version that a message carries, if any. It must
@@ -123,6 +123,14 @@ func isThinEvent(msg *handler.Message) bool {
 	return json.Unmarshal(withoutBOM, &event) == nil && event.Object == thin
 }
 
+// ownEntity is the default of [GuardConfig.Entity]. A timer carries no state that a newer message could replace.
+func ownEntity(msg *handler.Message) []byte {
+	if msg.Origin.Transport == producers.Timer {
+		return nil
+	}
+	return msg.Key
+}
+
 // ownVersion is the default of [GuardConfig.Version]. Only the header can tell version 0
 // from no version. It may hold text, JSON text or a binary integer.
 func ownVersion(msg *handler.Message) (version int64, ok bool) {
@@ -158,7 +166,7 @@ func (s Store) VersionGuard(cfg GuardConfig) handler.Middleware {
 		panic("dedup: Hold and First of a version guard must not be negative")
 	}
 	if cfg.Entity == nil {
-		cfg.Entity = func(msg *handler.Message) []byte { return msg.Key }
+		cfg.Entity = ownEntity
 	}
 	if cfg.Version == nil {
 		cfg.Version = ownVersion

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -296,5 +297,21 @@ func TestByTime_CloudEvents(t *testing.T) {
 			require.True(t, ok, "%s %s", name, text)
 			require.EqualValues(t, 1_700_000_000_500_000, version)
 		}
+	}
+}
+
+// A renewal has the key of its customer. A newer event of that customer superseded it.
+func TestVersionGuard_KeyOfATimerIsNoEntity(t *testing.T) {
+	t.Parallel()
+
+	b := setupGuard(t)
+	h := b.store.VersionGuard(dedup.GuardConfig{})(recordRun)
+	renewal := order("1", 4)
+	renewal.Origin.Transport = producers.Timer
+
+	for _, msg := range []*handler.Message{order("1", 5), renewal} {
+		outcome, err := b.handle(t.Context(), h, "shipping", msg, false)
+		require.NoError(t, err)
+		require.Equal(t, handler.Processed, outcome)
 	}
 }
