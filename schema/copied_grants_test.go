@@ -213,3 +213,24 @@ func TestUp_CopiesGrantsForTimers(t *testing.T) {
 
 	b.refused(t, reader, `DELETE FROM semel.timers`)
 }
+
+// A role that could set timers sets named ones without new grants, even if functions are closed to PUBLIC.
+func TestUp_CopiesGrantsForNamedTimers(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 25)
+	require.NoError(t, err)
+	quoted := pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, "GRANT USAGE ON SCHEMA "+quoted,
+		`GRANT ALL ON semel.timers, semel.consumers, semel.processed_messages`, `GRANT EXECUTE ON FUNCTION semel.set_timer`)
+	b.up(t)
+	b.exec(t, "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA "+quoted+" FROM PUBLIC")
+
+	_, err = app.Exec(t.Context(), schema.Qualify(`
+		SELECT semel.schedule_timer(1, 'billing', gen_random_uuid(), 'renew#1', NULL, now(), NULL, NULL, NULL, NULL, NULL, NULL,
+			'ann', 1, 1, NULL, NULL, 'renew', gen_random_uuid());
+		DELETE FROM semel.timers`, b.name))
+
+	require.NoError(t, err)
+}

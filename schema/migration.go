@@ -12,7 +12,7 @@ import (
 )
 
 // Version is the newest migration this binary knows, and the one it needs.
-const Version = 27
+const Version = 28
 
 //go:embed migrations/*.sql
 var files embed.FS
