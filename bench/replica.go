@@ -87,7 +87,7 @@ func (r replica) config(pool *pgxpool.Pool, client *kgo.Client, seeds kgo.Opt) (
 	return semel.Config{Consumers: []semel.Consumer{consumer}}, nil
 }
 
-// handle credits one account, because a timer has no key that names another.
+// handle credits one account, because these timers have no key that names another.
 func (r replica) handle(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 	r.onWork(ctx)
 	_, err := tx.Exec(ctx, updateAccount, 1)

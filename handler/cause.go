@@ -29,7 +29,7 @@ type Cause struct {
 	Replay bool
 
 	// Trace holds the traceparent and tracestate of this attempt, if a tracer has
-	// set them. Events inherit them instead of those of Message.
+	// set them. Events and timers inherit them instead of those of Message.
 	Trace Headers
 
 	kept        any
@@ -91,7 +91,7 @@ type causeKey struct{}
 
 // WithCause returns a copy of ctx that carries cause. The engine calls it for
 // each attempt. Call it yourself only to run a handler without an inbox, as in
-// a unit test.
+// a unit test. Outside handlers, it can also give a timer its trace.
 func WithCause(ctx context.Context, cause *Cause) context.Context {
 	return context.WithValue(ctx, causeKey{}, cause)
 }

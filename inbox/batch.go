@@ -160,7 +160,7 @@ func (t *task) mayShare() bool {
 	// A message that has failed before, or may have crashed a process, could undo the batch.
 	neverFailed := t.Failures.Attempts == 0 && t.Plan.Claim == nil && t.Replay == nil && !t.isSuspect()
 	inLine := t.Row != nil && t.Row.Line.Valid
-	return t.Plan.Work == result.Handle && neverFailed && !inLine
+	return t.Plan.Work == result.Handle && neverFailed && !inLine && !isNamedTimer(t.Message)
 }
 
 // awaitsItsPoll reports whether the task waits for the other rows of the worker's poll, so that they

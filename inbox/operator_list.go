@@ -100,12 +100,12 @@ func (s Store) searchMessages(ctx context.Context, q Querier, w search) ([]Recor
 }
 
 func (s Store) searchTimers(ctx context.Context, q Querier, w search) ([]Record, error) {
-	if w.key.Valid || !slices.Contains([]State{"", StateReady, StateScheduled}, w.state) {
+	if w.before != 0 || !slices.Contains([]State{"", StateReady, StateScheduled}, w.state) {
 		return nil, nil
 	}
 	// A generic plan could use no index for the optional filters, and would read all timers.
 	return pgscan.All(ctx, q, decodeRecord, s.tables().sql("list_timers"),
-		pgx.QueryExecModeExec, w.consumer, string(w.state), w.kind, w.after, w.limit, w.id, w.seq)
+		pgx.QueryExecModeExec, w.consumer, string(w.state), w.kind, w.after, w.limit, w.id, w.seq, w.key)
 }
 
 // Whole is a message of the inbox with its payload, its dead letter and its
@@ -132,13 +132,24 @@ const (
 // Load returns a stored message with its payload, its dead letter and its
 // predecessors. The error wraps [ErrNotFound] when the inbox does not have it,
 // and [handler.ErrCodec] when the store has a codec that cannot decode the
-// payload.
+// payload. The id may also be a [Timer.Name].
 func (s Store) Load(ctx context.Context, q Querier, consumer, id string) (*Whole, error) {
 	w, err := s.load(ctx, q, searchFor(consumer, id))
+	if errors.Is(err, ErrNotFound) {
+		w, err = s.loadByName(ctx, q, consumer, id)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("load message %.255q of consumer %q: %w", result.Printable(id), consumer, err)
 	}
 	return w, nil
+}
+
+func (s Store) loadByName(ctx context.Context, q Querier, consumer, name string) (*Whole, error) {
+	id, err := s.timerOfName(ctx, q, consumer, name)
+	if id == "" {
+		return nil, cmp.Or(err, ErrNotFound)
+	}
+	return s.load(ctx, q, searchFor(consumer, id))
 }
 
 func searchFor(consumer, id string) search {
@@ -172,7 +183,7 @@ func (s Store) load(ctx context.Context, q Querier, one search) (*Whole, error) 
 		return nil, err
 	}
 	key := stored.KeyHash(w.Message.Key)
-	if !key.Valid {
+	if !key.Valid || w.State == StateScheduled {
 		return w, nil
 	}
 	of := pgtype.Int4{Int32: w.ConsumerID, Valid: true}

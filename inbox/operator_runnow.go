@@ -35,19 +35,30 @@ type RunNowResult struct {
 // timers due. It also readies the first message of a key if that has no ready time.
 // The messages keep their places and
 // their failed attempts. It returns a result for each id in order; after an error, the
-// results so far.
+// results so far. An id may also be a [Timer.Name].
 //
 // RunNow overrides no breaker. If that still holds a message, the message returns to its line.
 func (s Store) RunNow(ctx context.Context, q Querier, consumer string, ids ...string) ([]RunNowResult, error) {
 	results := make([]RunNowResult, 0, len(ids))
 	for _, id := range ids { // one row per statement avoids deadlocks
 		r, err := s.runNow(ctx, q, id, searchFor(consumer, id))
+		if err == nil && !r.Changed && r.State == "" {
+			r, err = s.runNowByName(ctx, q, consumer, id)
+		}
 		if err != nil {
 			return results, fmt.Errorf("run message %.255q of consumer %q now: %w", result.Printable(id), consumer, err)
 		}
 		results = append(results, r)
 	}
 	return results, nil
+}
+
+func (s Store) runNowByName(ctx context.Context, q Querier, consumer, name string) (RunNowResult, error) {
+	id, err := s.timerOfName(ctx, q, consumer, name)
+	if id == "" {
+		return RunNowResult{ID: name}, err
+	}
+	return s.runNow(ctx, q, name, searchFor(consumer, id))
 }
 
 // RunRecordNow is [Store.RunNow] for a record from [Store.List], [Store.Load] or

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -24,30 +25,61 @@ const (
 	// maxTimerPayload bounds the work of a poll, which moves many timers into the inbox.
 	maxTimerPayload = 256 << 10
 
+	// maxTimerName leaves room for the rest of an id.
+	maxTimerName = 200
+
 	maxTimerType = 255
+	maxTimerKey  = 64 << 10
 )
 
 // ErrTimerDue is wrapped by the error of [Timers.Set] when it comes too late. The timer of
 // that id is due or was handled, or another message of the consumer has the id.
+// With a name, the timer of that name is due and has not finished.
 // Nothing was changed, and the transaction can go on.
-var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id")
+var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id or name")
 
 // Timer is a message that a consumer handles later, once. Its handler sees the origin
-// "timer", and the time when it was set as OccurredAt.
+// "timer". Without a key, OccurredAt is the time when it was set.
 //
 // A worker looks for new timers once a second, so one that is due sooner can start that late.
 // No setting shortens that. For work that must start at once, use [Inbox.StoreTx].
 //
-// It has no key, under any [Ordering]: it blocks no message and waits for none. So its
-// handler must check, under a row lock, that the reason for the timer still holds.
+// A due timer cannot be cancelled, and can overtake a cancellation that is still in the broker.
+// So its handler must check, under a row lock, that the reason for the timer still holds.
 //
 // A message with the id of a timer counts as its duplicate, or as a mismatch.
 type Timer struct {
-	// ID is required, and is the id of the message, such as "expire:" plus an order's id.
+	// ID is the id of the message, such as "expire:" plus an order's id. A timer needs either ID or Name.
 	// No other message of the consumer may have it. If the timer leads to a call, that includes other
 	// databases and tenants, because the idempotency key follows from it. Their sequences give equal numbers.
 	// It stays in use until the timer is cancelled, or for [Config.Retention] after it was handled.
 	ID string
+
+	// Name replaces ID for a timer that is set again and again, such as "renew:" plus a subscription's
+	// id. It has at most 200 bytes. Like an ID, it must differ between databases if it leads to a call.
+	//
+	// A name has at most one unfinished timer. It is free again in that timer's own handler, and once
+	// the timer is handled, cancelled or discarded. A dead letter keeps it in use.
+	// A new name also addresses an unfinished timer that has it as its ID.
+	//
+	// Each timer of a name gets a new id: the name, "#" and 16 digits. In a handler, these follow from
+	// the message, so calls keep their idempotency keys after a restore. Elsewhere they are random.
+	// A timer with such an id never runs in a batch.
+	Name string
+
+	// Key is optional, and is the key of the message. It has at most 64 KiB, and no codec encodes it.
+	// A scheduled timer blocks nothing. Once it is due, a worker stores it behind the consumer's stored
+	// messages of that key. Timers of one key keep the order of their due times, if those differ.
+	//
+	// Only with [ViaInbox] does it never run beside another message of its key. With [Strict], another
+	// process may be handling one straight from the broker. With both, a dead timer blocks its key.
+	// With [PerKey], the key separates messages only within a process.
+	//
+	// A due timer waits while transactions store messages of its key, as [Inbox.StoreTx] does.
+	// That delays no timer of another key.
+	//
+	// The handler sees no OccurredAt, so that [dedup.ByTime] cannot drop the timer as an old state of its key.
+	Key []byte
 
 	// After is the time until the timer is due, and At is the alternative to it. The database's
 	// clock decides both. The limit is 100 years. Without either, or with a time that has
@@ -94,17 +126,18 @@ func (ts Timers) WithCodec(codec handler.Codec) Timers {
 	return ts
 }
 
-// Set schedules t in tx. If a timer of that id is still scheduled, t replaces it, with its time,
-// type and payload. In a handler, t inherits the message's correlation id, and has it as its cause.
+// Set schedules t in tx. If a timer of that id or name is still scheduled, t replaces its time, key,
+// type and payload. In a handler, t inherits the message's correlation id and trace, and has it as
+// its cause. Elsewhere, pass a trace as [handler.Cause.Trace] with [handler.WithCause].
 //
-// The error wraps [ErrTimerDue] if it is too late for that id. So a handler that sets its own
-// timer again needs a new id, such as one with a count. An invalid timer is refused before anything is sent.
+// The error wraps [ErrTimerDue] if it is too late for that id or name. So a handler that sets its own
+// timer again needs a [Timer.Name]. An invalid timer is refused before anything is sent.
 func (ts Timers) Set(ctx context.Context, tx pgx.Tx, t Timer) error {
 	args, err := ts.setArgs(ctx, &t)
 	if err == nil {
 		err = scanSet(tx.QueryRow(ctx, ts.sql("set_timer"), args...))
 	}
-	return ts.wrap("set", t.ID, err)
+	return ts.wrap("set", t.address(), err)
 }
 
 // SetSQL is [Timers.Set] in a transaction of database/sql, with any PostgreSQL driver.
@@ -113,33 +146,34 @@ func (ts Timers) SetSQL(ctx context.Context, tx *sql.Tx, t Timer) error {
 	if err == nil {
 		err = scanSet(tx.QueryRowContext(ctx, ts.sql("set_timer"), args...))
 	}
-	return ts.wrap("set", t.ID, err)
+	return ts.wrap("set", t.address(), err)
 }
 
 // QueueSet is [Timers.Set] for a [handler.Queued]: it adds one statement to b and sends
-// nothing. It copies the payload. After an error b is unchanged.
+// nothing. It copies key and payload. After an error b is unchanged.
 //
-// If it is too late for that id, the statement's callback returns the result of tooLate. If
-// tooLate is nil, it returns [ErrTimerDue] as a [handler.Permanent] error, because no retry can free the id.
+// If it is too late for that id or name, the statement's callback returns the result of tooLate. If
+// tooLate is nil, it returns [ErrTimerDue] as a [handler.Permanent] error, because no retry can free an id.
+// For a name the error is not permanent, as with Set.
 func (ts Timers) QueueSet(ctx context.Context, b *pgx.Batch, t Timer, tooLate func() error) error {
-	t.Payload = bytes.Clone(t.Payload) // pgx reads it only when the batch is sent
+	t.Key, t.Payload = bytes.Clone(t.Key), bytes.Clone(t.Payload) // pgx reads them only when the batch is sent
 	args, err := ts.setArgs(ctx, &t)
 	if err != nil {
-		return ts.wrap("set", t.ID, err)
+		return ts.wrap("set", t.address(), err)
 	}
 	b.Queue(ts.sql("set_timer"), args...).QueryRow(func(row pgx.Row) error {
 		switch err := scanSet(row); {
-		case !errors.Is(err, ErrTimerDue):
-			return ts.wrap("set", t.ID, err)
+		case !errors.Is(err, ErrTimerDue), tooLate == nil && t.Name != "":
+			return ts.wrap("set", t.address(), err)
 		case tooLate == nil:
-			return handler.Permanent(ts.wrap("set", t.ID, err))
+			return handler.Permanent(ts.wrap("set", t.address(), err))
 		}
 		return tooLate()
 	})
 	return nil
 }
 
-// Cancel deletes a scheduled timer in tx, and frees its id. It reports false if it is too
+// Cancel deletes the scheduled timer of a name or id in tx, and frees both. It reports false if it is too
 // late, because the timer is due or was handled. It also does so if there is no such timer.
 func (ts Timers) Cancel(ctx context.Context, tx pgx.Tx, id string) (cancelled bool, err error) {
 	args, err := ts.cancelArgs(id)
@@ -193,22 +227,41 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	if payload.Encoded {
 		hashed = nil // a reader of the database could confirm a guess of the payload with its hash
 	}
-	id := dedup.MessageID(t.ID)
-	correlation, causation := causeOf(ctx)
+	cause := handler.CauseFrom(ctx)
+	text, alias := t.ID, sql.NullString{}
+	if t.Name != "" {
+		text, alias = nextTimerID(t.Name, cause), sql.NullString{String: aliasOfName(t.Name).String(), Valid: true}
+	}
+	consumer, id, key := dedup.ConsumerID(ts.consumer), dedup.MessageID(text), stored.KeyHash(t.Key)
+	correlation, causation := causeOf(cause)
+	traceparent, tracestate := traceOf(cause)
 	const roundUp = time.Microsecond - 1 // the database drops nanoseconds
 	return []any{
-		dedup.ConsumerID(ts.consumer), ts.consumer, id.String(), t.ID,
-		sql.NullString{String: t.ID, Valid: dedup.Text(t.ID, id).Valid},
+		consumer, ts.consumer, id.String(), text,
+		sql.NullString{String: text, Valid: dedup.Text(text, id).Valid},
 		sql.NullTime{Time: t.At.Add(roundUp).Truncate(time.Microsecond).UTC(), Valid: t.At.Unix() > 0},
 		(max(t.After, 0) + roundUp).Microseconds(),
 		dedup.Fingerprint(t.Type, hashed), t.Type, correlation, causation,
 		sql.NullString{String: payload.KeyID, Valid: payload.Encoded},
 		sql.Null[[]byte]{V: payload.Bytes, Valid: payload.Bytes != nil},
+		sql.Null[[]byte]{V: t.Key, Valid: key.Valid},
+		sql.NullInt64(key),
+		sql.NullInt64{Int64: stored.LockNumber(consumer, key.Int64), Valid: key.Valid},
+		traceparent, tracestate, t.Name, alias,
 	}, nil
 }
 
+// address returns the text by which callers move and cancel t.
+func (t *Timer) address() string { return cmp.Or(t.Name, t.ID) }
+
 func (t *Timer) check() error {
 	switch {
+	case t.ID != "" && t.Name != "":
+		return errors.New("both ID and Name are set: choose one")
+	case len(t.Name) > maxTimerName:
+		return fmt.Errorf("name has %d bytes, at most %d are allowed", len(t.Name), maxTimerName)
+	case len(t.Key) > maxTimerKey:
+		return fmt.Errorf("key has %d bytes, at most %d are allowed", len(t.Key), maxTimerKey)
 	case t.After != 0 && !t.At.IsZero():
 		return errors.New("both After and At are set: choose one")
 	case t.After > maxTimerWait || time.Until(t.At) > maxTimerWait:
@@ -218,12 +271,11 @@ func (t *Timer) check() error {
 	case len(t.Payload) > maxTimerPayload:
 		return fmt.Errorf("payload has %d bytes, at most %d are allowed: store it elsewhere and pass a reference", len(t.Payload), maxTimerPayload)
 	}
-	return dedup.CheckID(t.ID)
+	return dedup.CheckID(t.address())
 }
 
 // causeOf returns the ids that a timer inherits from the message being handled, as an event does.
-func causeOf(ctx context.Context) (correlation, causation string) {
-	cause := handler.CauseFrom(ctx)
+func causeOf(cause *handler.Cause) (correlation, causation string) {
 	if cause == nil || cause.Message == nil {
 		return "", ""
 	}
@@ -238,6 +290,20 @@ func causeOf(ctx context.Context) (correlation, causation string) {
 	return causation, causation
 }
 
+// traceOf returns the valid part of the attempt's trace context, or else of the received one.
+func traceOf(cause *handler.Cause) (traceparent, tracestate string) {
+	if cause == nil {
+		return "", ""
+	}
+	trace, _ := msgrow.Trace(cause.Trace)
+	if trace == nil && cause.Message != nil {
+		trace, _ = msgrow.Trace(cause.Message.Headers)
+	}
+	parent, _ := trace.First(handler.HeaderTraceparent)
+	state, _ := trace.First(handler.HeaderTracestate)
+	return string(parent), string(state)
+}
+
 func scanSet(row pgx.Row) error {
 	var isSet bool
 	if err := row.Scan(&isSet); err != nil || isSet {
@@ -248,7 +314,7 @@ func scanSet(row pgx.Row) error {
 
 func (ts Timers) cancelArgs(id string) ([]any, error) {
 	err := cmp.Or(dedup.CheckConsumer(ts.consumer), dedup.CheckID(id))
-	return []any{dedup.ConsumerID(ts.consumer), dedup.MessageID(id).String()}, err
+	return []any{dedup.ConsumerID(ts.consumer), dedup.MessageID(id).String(), id}, err
 }
 
 func (ts Timers) wrap(operation, id string, err error) error {

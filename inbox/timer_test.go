@@ -192,6 +192,10 @@ func TestTimers_Refused(t *testing.T) {
 	}{
 		{"ZeroValue", inbox.Timers{}, inbox.Timer{ID: "a"}, "consumer"},
 		{"NoID", ts, inbox.Timer{}, "it is empty"},
+		{"IDAndName", ts, inbox.Timer{ID: "a", Name: "a"}, "choose one"},
+		{"LongName", ts, inbox.Timer{Name: strings.Repeat("n", 201)}, "at most 200"},
+		{"BinaryName", ts, inbox.Timer{Name: "a\x00"}, "NUL"},
+		{"LongKey", ts, inbox.Timer{ID: "a", Key: make([]byte, 64<<10+1)}, "65537 bytes"},
 		{"TwoTimes", ts, inbox.Timer{ID: "a", After: 1, At: time.Now()}, "choose one"},
 		{"LongestDuration", ts, inbox.Timer{ID: "a", After: math.MaxInt64}, "100 years"},
 		{"FarTime", ts, inbox.Timer{ID: "a", At: time.Date(300_000, 1, 1, 0, 0, 0, 0, time.UTC)}, "100 years"},
@@ -530,6 +534,7 @@ func TestPlans_TimersWithoutStatistics(t *testing.T) {
 	change := func(id string) {
 		for range 2 {
 			require.NoError(t, b.timers().Set(t.Context(), tx, inbox.Timer{ID: id, After: time.Hour}))
+			require.NoError(t, b.timers().Set(t.Context(), tx, inbox.Timer{Name: "name " + id, After: time.Hour}))
 		}
 	}
 	rowsRead := func() (n int) {
@@ -702,4 +707,58 @@ func TestTimers_FallbackSkipDropsNone(t *testing.T) {
 
 		b.awaitEffect(t, "remind:7")
 	})
+}
+
+var traceHeaders = handler.Headers{
+	{Name: handler.HeaderTraceparent, Value: []byte("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")},
+	{Name: handler.HeaderTracestate, Value: []byte("shop=7")},
+}
+
+// A timer continues the trace of its cause. Its headers must not displace that of the codec, or the handler gets ciphertext.
+func TestTimers_Trace(t *testing.T) {
+	t.Parallel()
+
+	// This is the move of release schema25, which knows neither key nor trace.
+	const olderMove = `
+		WITH t AS (DELETE FROM timers RETURNING *)
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, ready_at, origin_transport, payload, header_names, header_values, header_tags)
+		SELECT consumer_id, message_id, message_text, due_at, 'timer', payload, '{semel-key-id}', ARRAY[key_id::bytea], '*' FROM t`
+	traced := &handler.Message{ID: "cause", Headers: traceHeaders}
+	tests := []struct {
+		name  string
+		cause handler.Cause
+		move  string
+		want  handler.Headers
+	}{
+		{name: "Received", cause: handler.Cause{Message: traced}, want: traceHeaders},
+		{name: "OfTheAttempt", cause: handler.Cause{Message: traced, Trace: traceHeaders[:1]}, want: traceHeaders[:1]},
+		{name: "Invalid", cause: handler.Cause{Trace: handler.Headers{{Name: handler.HeaderTraceparent, Value: []byte{0}}}}},
+		{name: "OlderProcess", cause: handler.Cause{Trace: traceHeaders}, move: olderMove, want: traceHeaders},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, codec, ctx := setup(t), codectest.New("k1"), handler.WithCause(t.Context(), &tt.cause)
+			require.NoError(t, pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error {
+				return b.timers().WithCodec(codec).Set(ctx, tx, inbox.Timer{ID: "a", Key: []byte(b.Schema), Payload: []byte("secret")})
+			}))
+			b.Exec(t, tt.move)
+			var seen atomic.Pointer[handler.Message]
+
+			works(t, b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				seen.Store(new(*msg))
+				return effect(ctx, tx, msg)
+			}, inbox.Config{Codec: codec}))
+
+			b.awaitEffect(t, "a")
+			msg := seen.Load()
+			require.Equal(t, []string{b.Schema, "secret"}, []string{string(msg.Key), string(msg.Payload)})
+			require.Len(t, msg.Headers, len(tt.want))
+			for _, h := range tt.want {
+				value, _ := msg.Headers.First(h.Name)
+				require.Equal(t, h.Value, value)
+			}
+		})
+	}
 }

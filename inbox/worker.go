@@ -281,7 +281,7 @@ func (w *worker) admitTimers(ctx context.Context, n int) error {
 	if time.Now().Before(w.nextTimers) {
 		return nil
 	}
-	due, err := w.in.rows.AdmitTimers(ctx, w.in.watched, n)
+	due, err := w.in.rows.AdmitTimers(ctx, w.in.watched, n, w.in.cfg.Ordering != PerKey)
 	switch {
 	case sqlstate.Is(err, sqlstate.Forbidden): // a role with the grants of an earlier release handles all other messages
 		w.in.log().WarnContext(ctx, "timers cannot be handled: the role lacks a privilege", slog.Any("error", err))

@@ -35,7 +35,7 @@ func TestTakeover(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	program := buildReplica(t, "..")
+	program := buildProgram(t, "..", "replica")
 	for name, test := range map[string]func(*fleet, *testing.T){
 		"Kill": (*fleet).testKill, "Freeze": (*fleet).testFreeze, "SlowHandler": (*fleet).testSlowHandler,
 		"ExhaustedPool": (*fleet).testExhaustedPool, "Outage": (*fleet).testOutage, "Poison": (*fleet).testPoison,
@@ -54,7 +54,7 @@ func TestTakeover_Schema25(t *testing.T) {
 		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}
 
-	old, recent := buildReplica(t, *treeOfSchema25), buildReplica(t, "..")
+	old, recent := buildProgram(t, *treeOfSchema25, "replica"), buildProgram(t, "..", "replica")
 	for name, f := range map[string]*fleet{
 		"OldIsKilled": {owner: old, other: recent, lease: time.Minute},
 		"NewIsKilled": {owner: recent, other: old, lease: 10 * time.Second},
@@ -208,7 +208,7 @@ func (f *fleet) testPoison(t *testing.T) {
 	require.Len(t, f.sent("plain.a.poison", "attempt"), 3)
 }
 
-// fleet starts the programs of [buildReplica], and records their requests.
+// fleet starts the programs of [buildProgram], and records their requests.
 type fleet struct {
 	*testBundle
 
@@ -230,11 +230,11 @@ func (r replica) cutOff() {
 	r.database.Cut()
 }
 
-func buildReplica(t *testing.T, tree string) string {
+func buildProgram(t *testing.T, tree, name string) string {
 	t.Helper()
-	source, err := filepath.Abs("../internal/suite/systemtest/testdata/replica/main.go")
+	source, err := filepath.Abs("../internal/suite/systemtest/testdata/" + name + "/main.go")
 	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), "replica")
+	binary := filepath.Join(t.TempDir(), name)
 	build := exec.CommandContext(t.Context(), "go", "-C", tree, "build", "-o", binary, source)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	out, err := build.CombinedOutput()

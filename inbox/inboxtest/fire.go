@@ -15,12 +15,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Fire lets h handle the timer id of a consumer now, and returns after the commit. It changes
+// Fire lets h handle a consumer's timer of that id or name now, and returns after the commit. It changes
 // the rows of db. Meanwhile h also gets the consumer's other messages that are ready.
 //
-// The test fails with t.Fatalf if there is no such timer, as after a cancel, or if the first attempt
-// fails. Of the options only [Config] applies, without its retry schedule. If the test runs a
-// worker of its own, call [inbox.Store.RunNow] instead.
+// The test fails with t.Fatalf if there is no such timer, as after a cancel. It also fails if the first
+// attempt fails, or if a failed message blocks the timer's key. Of the options only [Config] applies,
+// without its retry schedule. If the test runs a worker of its own, call [inbox.Store.RunNow] instead.
 func Fire(t testing.TB, db *DB, consumer, id string, h handler.Func, options ...Option) {
 	t.Helper()
 	var s settings
@@ -45,12 +45,16 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 		return err
 	}
 	store := inbox.NewStore(cfg.Schema)
-	results, err := store.RunNow(ctx, db.Pool, consumer, id)
+	timer, err := store.Load(ctx, db.Pool, consumer, id)
+	if errors.Is(err, inbox.ErrNotFound) {
+		return errors.New("there is no such timer: it was not set, or was cancelled or handled")
+	}
 	if err != nil {
 		return err
 	}
-	if results[0].State == "" {
-		return errors.New("there is no such timer: it was not set, or was cancelled or handled")
+	id = timer.Message.ID // its handler may give the name to a further timer
+	if _, err := store.RunRecordNow(ctx, db.Pool, &timer.Record); err != nil {
+		return err
 	}
 	group, running := errgroup.WithContext(ctx)
 	working, stop := context.WithCancel(running)
@@ -58,14 +62,16 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 	group.Go(func() error {
 		defer stop()
 		return poll(running, func() (bool, error) {
-			switch waiting, err := store.Load(running, db.Pool, consumer, id); {
+			waiting, err := store.Load(running, db.Pool, consumer, id)
+			switch {
 			case errors.Is(err, inbox.ErrNotFound):
 				return true, nil
-			case err == nil && len(waiting.Errors) > 0: // such as a type without a route, which uses no attempt
-				return false, fmt.Errorf("it was postponed: %s", waiting.Errors[0])
-			default:
+			case err != nil:
 				return false, err
+			case waiting.MessageID != timer.MessageID, waiting.State == inbox.StateParked:
+				return true, nil
 			}
+			return false, obstacleOf(waiting)
 		})
 	})
 	if err := group.Wait(); err != nil {
@@ -78,4 +84,17 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 		}
 	}
 	return err
+}
+
+// obstacleOf returns an error if a waiting timer will not run soon.
+func obstacleOf(timer *inbox.Whole) error {
+	if timer.State == inbox.StateBehind && len(timer.Before) > 0 {
+		if first := timer.Before[0]; first.State == inbox.StateParked || first.State == inbox.StateDelayed {
+			return fmt.Errorf("it waits behind message %q of its key, which is %s", first.Message.ID, first.State)
+		}
+	}
+	if len(timer.Errors) > 0 { // such as a type without a route, which uses no attempt
+		return fmt.Errorf("it was postponed: %s", timer.Errors[0])
+	}
+	return nil
 }

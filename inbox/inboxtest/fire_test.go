@@ -47,3 +47,37 @@ func TestFire(t *testing.T) {
 	require.Contains(t, fire("fails"), "no such order")
 	require.Contains(t, fire("unknown"), "it was postponed")
 }
+
+// Each call fires the name's present timer, and leaves the next one. A blocked key fails the test at once.
+func TestFire_NameAndKey(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	set := func(ctx context.Context, tx pgx.Tx, name string) error {
+		return inbox.NewTimers("", "billing").Set(ctx, tx, inbox.Timer{Name: name, Type: name, Key: []byte("ann"), After: time.Hour})
+	}
+	require.NoError(t, pgx.BeginFunc(t.Context(), b.db.Pool, func(tx pgx.Tx) error {
+		return errors.Join(set(t.Context(), tx, "renew"), set(t.Context(), tx, "fails"))
+	}))
+	h := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.Type == "fails" {
+			return errors.New("no such plan")
+		}
+		_, err := tx.Exec(ctx, add, 7)
+		return errors.Join(err, set(ctx, tx, "renew"))
+	}
+	fire := func(name string) string {
+		return failureOf(t, func(t testing.TB) {
+			inboxtest.Fire(t, b.db, "billing", name, h, inboxtest.Config(inbox.Config{Ordering: inbox.ViaInbox}))
+		})
+	}
+
+	require.Empty(t, fire("renew"))
+	require.Empty(t, fire("renew"))
+	require.Regexp(t, "its handler failed.*no such plan", fire("fails"))
+	require.Contains(t, fire("renew"), `it waits behind message "fails#`)
+
+	var total int
+	require.NoError(t, b.db.Pool.QueryRow(t.Context(), `SELECT total FROM totals`).Scan(&total))
+	require.Equal(t, 14, total)
+}

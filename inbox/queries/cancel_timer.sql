@@ -1,17 +1,20 @@
 -- Deletes a timer that is not due, and returns whether there was one. Its record goes too,
 -- which frees the id. No worker has seen the timer, so no handler holds that record.
--- Locks: the timer, then its record. Index: timers_pkey, processed_messages_pkey.
+-- The name $3 goes before the id $2. IS TRUE keeps the search for it off the primary key.
+-- Locks: the timer, then its record. Index: timers_name_idx, timers_pkey, processed_messages_pkey.
 WITH cancelled AS (
     DELETE FROM semel.timers AS t
     WHERE t.consumer_id = $1::int
-        AND t.message_id = $2::uuid
+        AND t.message_id = coalesce(
+            (SELECT n.message_id FROM semel.timers AS n WHERE n.name = $3::text AND (n.consumer_id = $1) IS TRUE),
+            $2::uuid
+        )
         AND t.due_at > clock_timestamp()
-    RETURNING 1
+    RETURNING t.message_id
 ), forgotten AS (
     DELETE FROM semel.processed_messages AS p
     WHERE p.consumer_id = $1
-        AND p.message_id = $2
+        AND p.message_id = (SELECT c.message_id FROM cancelled AS c)
         AND p.outcome = 4 -- stored
-        AND EXISTS (SELECT FROM cancelled)
 )
 SELECT EXISTS (SELECT FROM cancelled)

@@ -11,7 +11,7 @@ WHERE i.consumer_id = $1
     AND i.message_id = $2
 UNION ALL
 SELECT
-    t.message_text, NULL, t.message_type, NULL, NULL, t.correlation_id, t.causation_id, NULL,
+    t.message_text, NULL, t.message_type, t.key, NULL, t.correlation_id, t.causation_id, NULL,
     NULL, timestamptz_send(t.set_at),
     t.payload,
     /* states/timer_headers.sql */,

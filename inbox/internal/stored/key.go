@@ -27,7 +27,7 @@ func KeyHash(key []byte) pgtype.Int8 {
 // it adds or removes a row, so that the order of seq is the order of commits.
 func (t *Table) QueueLock(b *pgx.Batch, key pgtype.Int8) {
 	if key.Valid {
-		b.Queue(t.sql("lock"), t.lockNumber(key.Int64))
+		b.Queue(t.sql("lock"), LockNumber(t.consumer, key.Int64))
 	}
 }
 
@@ -36,7 +36,7 @@ func (t *Table) QueueLockAll(b *pgx.Batch, keys []pgtype.Int8) {
 	numbers := make([]int64, 0, len(keys))
 	for _, key := range keys {
 		if key.Valid {
-			numbers = append(numbers, t.lockNumber(key.Int64))
+			numbers = append(numbers, LockNumber(t.consumer, key.Int64))
 		}
 	}
 	if len(numbers) > 0 {
@@ -121,9 +121,10 @@ func (t *Table) noteReadied(n int64) {
 	}
 }
 
-func (t *Table) lockNumber(key int64) int64 {
+// LockNumber returns the advisory lock of the key with that hash. Timers store it, so it must not change.
+func LockNumber(consumer int32, key int64) int64 {
 	var parts [12]byte
-	binary.BigEndian.PutUint32(parts[:], uint32(t.consumer))
+	binary.BigEndian.PutUint32(parts[:], uint32(consumer))
 	binary.BigEndian.PutUint64(parts[4:], uint64(key))
 	return number(dedup.HashID([]byte("inbox key"), parts[:]))
 }

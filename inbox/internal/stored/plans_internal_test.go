@@ -169,7 +169,7 @@ func TestPlans_AdmitTimers(t *testing.T) {
 			require.NoError(t, err)
 		}
 		admit := func(n int) time.Duration {
-			due, err := table.AdmitTimers(t.Context(), pool, n)
+			due, err := table.AdmitTimers(t.Context(), pool, n, true)
 			require.NoError(t, err)
 			return due
 		}
@@ -177,15 +177,16 @@ func TestPlans_AdmitTimers(t *testing.T) {
 		for range 10 { // the session now keeps its plans
 			admit(10)
 		}
-		exec(`INSERT INTO timers (consumer_id, message_id, message_text, due_at)
-			SELECT 1, gen_random_uuid(), n, now() + interval '1 hour' * CASE WHEN n <= 30 THEN -n ELSE 1 END FROM generate_series(1, 5000) AS n`)
+		exec(`INSERT INTO timers (consumer_id, message_id, message_text, key_hash, key_lock, due_at)
+			SELECT 1, gen_random_uuid(), n, CASE WHEN n % 2 = 0 THEN n END, random() * 1e18,
+				now() + interval '1 hour' * CASE WHEN n <= 30 THEN -n ELSE 1 END FROM generate_series(1, 5000) AS n`)
 		require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 			const rowsRead = `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'timers'::regclass`
 			var before, after int
 			b := &pgx.Batch{}
 			b.Queue(table.sql("poll_begin"), "timers_pkey")
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&before) })
-			b.Queue(table.sql("admit"), 1, 10, time.Time{})
+			b.Queue(table.sql("admit"), 1, 10, time.Time{}, true)
 			b.Queue(table.sql("next_timer"), 1, time.Time{}, nil)
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&after) })
 			err := tx.SendBatch(t.Context(), b).Close()

@@ -12,6 +12,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
+// lockedTimerDelay is the wait for a due timer that a poll had to leave. Its key is usually locked only briefly.
+const lockedTimerDelay = 100 * time.Millisecond
+
 // cursors holds the positions of a consumer's polls. Only the goroutine that polls uses rows and timers.
 type cursors struct {
 	rows, timers cursor
@@ -49,17 +52,21 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms,
 }
 
 // AdmitTimers moves at most n due timers into the inbox, and returns the time until it may have more to do.
+// If ordered is set, a timer waits behind the rows of its key.
 // The commit does not wait for the disk: after a crash the timers are back in their table.
-func (t *Table) AdmitTimers(ctx context.Context, db DB, n int) (due time.Duration, err error) {
+func (t *Table) AdmitTimers(ctx context.Context, db DB, n int, ordered bool) (due time.Duration, err error) {
 	c := &t.cursors.timers
 	p := c.begin(time.Now())
 	var earliest pgtype.Timestamptz
 	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", t.sql("next_timer"), func(b *pgx.Batch) {
-		b.Queue(t.sql("admit"), t.consumer, n, p.from).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
+		b.Queue(t.sql("admit"), t.consumer, n, p.from, ordered).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
 	})
 	t.cursors.rows.lower(earliest) // each row is ready since the due time of its timer
 	if err != nil || p.taken == n {
 		return 0, err
+	}
+	if p.left.Valid {
+		due = min(due, lockedTimerDelay)
 	}
 	return due, nil
 }
@@ -95,7 +102,7 @@ func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next
 	b := &pgx.Batch{}
 	b.Queue("begin isolation level read committed")
 	b.Queue(t.sql("poll_begin"), index).QueryRow(func(row pgx.Row) error {
-		return row.Scan(pgscan.Time(&at), &p.writers.oldest, &p.writers.next, &before, nil, nil, nil)
+		return row.Scan(pgscan.Time(&at), &p.writers.oldest, &p.writers.next, &before, nil, nil, nil, nil)
 	})
 	take(b)
 	b.Queue(next, t.consumer, p.from, p.ahead).QueryRow(func(row pgx.Row) error {

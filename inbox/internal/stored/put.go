@@ -147,7 +147,7 @@ func (t *Table) lockKeys(ctx context.Context, tx pgx.Tx, rows []*NewRow) (spans 
 	for _, r := range rows {
 		if r.Ordered {
 			key := KeyHash(r.Message.Key).Int64
-			locks[key] = t.lockNumber(key)
+			locks[key] = LockNumber(t.consumer, key)
 		}
 	}
 	spans = map[int64]span{}

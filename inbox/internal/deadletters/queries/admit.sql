@@ -6,7 +6,7 @@ WITH chosen AS (
     WHERE t.consumer_id = $1
         AND t.message_id = $2
         AND t.seq = $3
-    RETURNING t.*
+    RETURNING t.*, t.due_at AS ready_at
 ), admitted AS (
     /* states/timer_admitted.sql */
 )

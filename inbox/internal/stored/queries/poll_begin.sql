@@ -9,6 +9,7 @@ SELECT
     oldest::text::bigint + age(oldest::xid),
     coalesce(pg_stat_get_xact_tuples_returned(to_regclass($1::text)), 0),
     set_config('synchronous_commit', 'off', true),
+    set_config('jit', 'off', true),
     set_config('enable_seqscan', 'off', true),
     set_config('enable_bitmapscan', 'off', true)
 FROM pg_snapshot_xmin(pg_current_snapshot()) AS oldest

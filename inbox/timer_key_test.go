@@ -1,0 +1,195 @@
+package inbox_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+)
+
+// setInOrder sets n due timers of the schema's key, whose ids count from 0.
+func (b *testBundle) setInOrder(t *testing.T, n int) {
+	t.Helper()
+	batch := &pgx.Batch{}
+	for i := range n {
+		require.NoError(t, b.timers().QueueSet(t.Context(), batch, inbox.Timer{ID: fmt.Sprint(i), Key: []byte(b.Schema)}, nil))
+	}
+	require.NoError(t, b.Pool.SendBatch(t.Context(), batch).Close())
+}
+
+// A cancellation is running when the customer's renewal becomes due. On two replicas, the renewal
+// waits for it, and a later message waits for the renewal. A scheduled timer holds up nothing.
+func TestTimerKey_TakesItsPlace(t *testing.T) {
+	t.Parallel()
+
+	b, h := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}
+	b.Exec(t, `ALTER TABLE effects ADD n serial`)
+	cfg := inbox.Config{Ordering: inbox.ViaInbox}
+	in := b.Inbox(t, h.Handle, cfg)
+	require.NoError(t, b.setTimer(t, inbox.Timer{ID: "scheduled", Key: []byte(b.Schema), After: day}))
+	requireOutcome(t, in, keyed("cancel", b.Schema), handler.Stored)
+	works(t, in)
+	release := sync.OnceFunc(func() { close(h.Release) })
+	defer release()
+	testkit.Await(t, "the handler", func() bool { return h.Running.Load() > 0 })
+
+	b.setInOrder(t, 2)
+	works(t, b.Inbox(t, effect, cfg))
+	b.awaitCount(t, `stored WHERE state = 'behind'`, 2)
+	requireOutcome(t, b.Inbox(t, effect, cfg), keyed("later", b.Schema), handler.Stored)
+	require.Equal(t, 4, b.Count(t, `SELECT max(place) FROM inbox_messages`), "MaxStoredPerKey counts by places")
+	release()
+
+	b.awaitCount(t, "effects", 4)
+	var order []string
+	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT array_agg(message_id ORDER BY n) FROM effects`).Scan(&order))
+	require.Equal(t, []string{"cancel", "0", "1", "later"}, order)
+}
+
+// The guide states this limit. With Strict, a message from the broker has no row that a timer could wait behind.
+func TestTimerKey_StrictCanOverlap(t *testing.T) {
+	t.Parallel()
+
+	b, h, cfg := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}, inbox.Config{Ordering: inbox.Strict}
+	in, ended := b.Inbox(t, h.Handle, cfg), make(chan error, 1)
+	go func() {
+		_, err := in.Process(t.Context(), keyed("cancel", b.Schema))
+		ended <- err
+	}()
+	testkit.Await(t, "the handler", func() bool { return h.Running.Load() > 0 })
+	b.setInOrder(t, 1)
+
+	works(t, b.Inbox(t, effect, cfg))
+
+	b.awaitEffect(t, "0")
+	close(h.Release)
+	require.NoError(t, <-ended)
+}
+
+// One key has 1,000 due timers that cannot go on. They must fill neither a poll nor the worker, and must keep their order.
+func TestTimerKey_LockedKeyDelaysNoOther(t *testing.T) {
+	t.Parallel()
+
+	const due = 1000
+	tests := []struct {
+		name, lockedTimer string
+		locksKey          bool
+		wantLeft          int
+	}{
+		{name: "OpenStoreTx", locksKey: true, wantLeft: due},
+		{name: "FirstTimer", lockedTimer: "0", wantLeft: due},
+		{name: "ThirdTimer", lockedTimer: "2", wantLeft: due - 2},
+		{name: "StuckHandler"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, stuck := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}
+			defer close(stuck.Release)
+			in := b.Inbox(t, handler.Mux(map[string]handler.Func{"other": effect}, stuck.Handle),
+				inbox.Config{Ordering: inbox.ViaInbox, Workers: 2, WorkAhead: 100, HandlerTimeout: time.Hour})
+			b.setInOrder(t, due)
+			require.NoError(t, b.setTimer(t, inbox.Timer{ID: "other", Type: "other", Key: []byte(b.Schema + " other")}))
+			tx := b.begin(t)
+			_, err := tx.Exec(t.Context(), `SELECT FROM timers WHERE message_text = $1 FOR UPDATE`, tt.lockedTimer)
+			require.NoError(t, err)
+			if tt.locksKey {
+				_, err = in.StoreTx(t.Context(), tx, keyed("held", b.Schema))
+				require.NoError(t, err)
+			}
+
+			works(t, in)
+
+			b.awaitEffect(t, "other")
+			require.Equal(t, tt.wantLeft, b.Count(t, `SELECT count(*) FROM timers`))
+			require.NoError(t, tx.Rollback(t.Context()))
+			b.awaitCount(t, "timers", 0)
+			require.Equal(t, due, b.Count(t, `
+				SELECT count(*) FROM (SELECT message_text, place, rank() OVER (ORDER BY seq) FROM inbox_messages) AS m
+				WHERE message_text::int + 1 = rank AND place = rank`))
+		})
+	}
+}
+
+// A renewal is older than its customer's latest event. A version guard must not drop it as an old state.
+func TestTimerKey_IsNoVersion(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.Inbox(t, dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Version: dedup.ByTime})(effect), inbox.Config{})
+	b.setInOrder(t, 1)
+	event := keyed("updated", b.Schema)
+	event.OccurredAt = time.Now().Add(time.Minute)
+	requireOutcome(t, in, event, handler.Processed)
+
+	works(t, in)
+
+	b.awaitCount(t, "stored", 0)
+	require.Equal(t, 1, b.Effects(t, "0"))
+}
+
+// An operator finds a timer by its key, and removes it. Its letter keeps the key, and its name is free.
+func TestTimerKey_Removed(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	store, key := inbox.NewStore(b.Schema), []byte(b.Schema)
+	require.NoError(t, b.setTimer(t, inbox.Timer{Name: "renew", Key: key, After: day}))
+	require.NoError(t, b.setTimer(t, inbox.Timer{Name: "other", Key: []byte("ben"), After: day}))
+	records, err := store.List(t.Context(), b.Pool, inbox.Filter{Key: key})
+	require.NoError(t, err)
+	require.Len(t, records, 1)
+
+	_, err = store.Remove(t.Context(), b.AsApplication(t), records, "ann")
+
+	require.NoError(t, err)
+	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM dead_letters WHERE key = $1`, key))
+	require.NoError(t, b.setTimer(t, nextMonth))
+}
+
+// A process of release schema25 copies only the columns that it knows. First it runs alone, then
+// beside a new one. Each timer runs once, not early, and with its key and trace.
+func TestTimerKey_Schema25(t *testing.T) {
+	t.Parallel()
+	if *treeOfSchema25 == "" {
+		t.Skip("pass -schema25 FOLDER to build and run that release")
+	}
+
+	const each = 100
+	b := setup(t)
+	b.Exec(t, `CREATE TABLE fired (release text, id text, key text, trace text, due timestamptz, at timestamptz DEFAULT clock_timestamp())`)
+	ctx := handler.WithCause(t.Context(), &handler.Cause{Trace: traceHeaders})
+	for round, release := range []struct{ name, tree string }{{"old", *treeOfSchema25}, {"new", ".."}} {
+		command := exec.Command(buildProgram(t, release.tree, "timers"), b.URL, b.Schema, release.name)
+		command.Stderr = os.Stderr
+		process, err := child.Start(command)
+		require.NoError(t, err)
+		t.Cleanup(process.Kill)
+		b.awaitCount(t, `fired WHERE key = ''`, round+1) // the timer that each process sets
+		for i := range each {
+			at := time.Now().Add(time.Duration(i) * 30 * time.Millisecond)
+			timer := inbox.Timer{Name: fmt.Sprint(i), Key: fmt.Append(nil, b.Schema, i%7), At: at, Payload: []byte(at.Format(time.RFC3339Nano))}
+			require.NoError(t, b.setTimer(t, inbox.Timer{Name: timer.Name, After: day}))
+			require.NoError(t, pgx.BeginFunc(ctx, b.Pool, func(tx pgx.Tx) error { return b.timers().Set(ctx, tx, timer) }))
+		}
+		b.awaitCount(t, "stored", 0)
+	}
+
+	t.Log("handled by the new process:", b.Count(t, `SELECT count(*) FROM fired WHERE release = 'new'`))
+	require.Equal(t, 2*each+2, b.Count(t, `SELECT count(*) FROM fired`))
+	require.Equal(t, 2*each, b.Count(t, `SELECT count(DISTINCT id) FROM fired
+		WHERE at >= due AND trace = $1 AND key = $2::text || substring(id FROM '^\d+')::int % 7`, string(traceHeaders[0].Value), b.Schema))
+}

@@ -1,0 +1,47 @@
+package inbox
+
+import (
+	"context"
+	"crypto/rand"
+
+	"github.com/google/uuid"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// A name stands for a series of timers, of which at most one is unfinished (ADR 34). Each has an id
+// of its own, and so its own claim and idempotency keys. The name's record is an alias of the latest.
+
+func aliasOfName(name string) dedup.ID { return dedup.HashID(producers.TimerAlias(name)...) }
+
+// nextTimerID returns the id for a new timer of a name. In a handler, it follows from the message.
+// If that runs again after a restore, its timer repeats its calls under the same keys. So the hash must not change.
+func nextTimerID(name string, cause *handler.Cause) string {
+	var consumer string
+	var message dedup.ID
+	switch {
+	case cause != nil && cause.MessageID != uuid.Nil:
+		consumer, message = cause.Consumer, cause.MessageID
+	case cause != nil && cause.Message != nil && cause.Message.ID != "":
+		consumer, message = cause.Consumer, dedup.MessageID(cause.Message.ID)
+	default:
+		_, _ = rand.Read(message[:]) // it never fails
+	}
+	hash := dedup.HashID([]byte("timer"), []byte(name), []byte(consumer), message[:])
+	return producers.TimerID(name, [8]byte(hash[8:]))
+}
+
+// isNamedTimer reports whether msg is a timer with a name. Such a timer joins no batch.
+// Its claim frees the name for the whole transaction, so another handler's move would set a second timer.
+func isNamedTimer(msg *handler.Message) bool {
+	return msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) != ""
+}
+
+// timerOfName returns the id of the latest timer of a name, or "" if there is none.
+func (s Store) timerOfName(ctx context.Context, q Querier, consumer, name string) (id string, err error) {
+	err = pgscan.Each(ctx, q, []any{&id}, func() {}, s.tables().sql("named_timer"), dedup.ConsumerID(consumer), aliasOfName(name))
+	return id, err
+}
