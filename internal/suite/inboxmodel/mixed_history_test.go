@@ -156,6 +156,10 @@ type step struct {
 	Times  int `json:",omitempty"`
 	Writes int `json:",omitempty"`
 
+	// Named gives a new timer a name instead of an id. Key is the key of a new or moved timer.
+	Named bool   `json:",omitempty"`
+	Key   string `json:",omitempty"`
+
 	// At delays a crash until that event.
 	At inbox.EventKind `json:",omitempty"`
 
@@ -173,8 +177,8 @@ type sent struct {
 	HasPosition bool
 	NearLimit   bool
 
-	// SetsTimer makes its handler set a timer.
-	SetsTimer bool `json:",omitempty"`
+	// SetsTimer makes its handler set a timer. With NamesTimer, that has a name and the message's key.
+	SetsTimer, NamesTimer bool `json:",omitempty"`
 
 	// Unwanted is skipped or invalid for a message that must have no effect and make no call.
 	Unwanted feature `json:",omitempty"`
@@ -207,6 +211,8 @@ func (s step) String() string {
 	describe(&b, "pick", s.Pick)
 	describe(&b, "all", s.All)
 	describe(&b, "days", s.Days)
+	describe(&b, "named", s.Named)
+	describe(&b, "key", s.Key)
 	describe(&b, "for", s.For)
 	describe(&b, "times", s.Times)
 	describe(&b, "after_writes", s.Writes)
@@ -229,6 +235,7 @@ func (m sent) String() string {
 	describe(&b, "position", m.HasPosition)
 	describe(&b, "near_limit", m.NearLimit)
 	describe(&b, "sets_timer", m.SetsTimer)
+	describe(&b, "names_timer", m.NamesTimer)
 	describe(&b, "unwanted", m.Unwanted)
 	describe(&b, "failures", m.Failures)
 	describe(&b, "fails_until_fixed", m.Persistent)

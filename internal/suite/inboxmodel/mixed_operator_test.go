@@ -61,6 +61,9 @@ func (w *world) decide(ctx context.Context, do feature, letter *dlq.Letter) erro
 		w.seen.discard(name)
 		return store.Discard(ctx, w.pool, letter.ID, operator)
 	case reopen:
+		if err := w.allowRemovedTimer(ctx, letter); err != nil {
+			return err
+		}
 		err := store.Reopen(ctx, w.pool, letter.ID, operator)
 		if errors.Is(err, inbox.ErrNoDeadLetter) || errors.Is(err, inbox.ErrRedacted) {
 			return nil // a copy was handled after a purge, or the purge has redacted the letter

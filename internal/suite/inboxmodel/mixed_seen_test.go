@@ -108,7 +108,8 @@ type observations struct {
 	disturbances []period
 
 	// discards holds the names of all messages and timers that the operator has discarded.
-	discards []string
+	// stillDiscarded lacks those that were reopened since.
+	discards, stillDiscarded []string
 
 	// altered describes a message that reached the handler in another form than it was sent.
 	altered  string
@@ -173,7 +174,6 @@ func (o *observations) attempt(msg *handler.Message) (original sent, mode failur
 
 func (o *observations) failed(name string) { o.update(name, func(m *fate) { m.failures++ }) }
 func (o *observations) edit(name string)   { o.update(name, func(m *fate) { m.edited = true }) }
-func (o *observations) reopen(name string) { o.update(name, func(m *fate) { m.discarded = false }) }
 
 func (o *observations) unwanted(name string) (how feature) {
 	o.update(name, func(m *fate) { how = m.Unwanted })
@@ -192,13 +192,26 @@ func (o *observations) discard(name string) {
 	o.update(name, func(m *fate) { m.discarded, m.discardDays = true, append(m.discardDays, o.today()) })
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.discards = append(o.discards, name)
+	o.discards, o.stillDiscarded = append(o.discards, name), append(o.stillDiscarded, name)
 }
 
-func (o *observations) everDiscarded() []string {
+func (o *observations) reopen(name string) {
+	o.update(name, func(m *fate) { m.discarded = false })
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Clone(o.discards)
+	o.stillDiscarded = slices.DeleteFunc(o.stillDiscarded, func(other string) bool { return other == name })
+}
+
+func (o *observations) wasAlwaysOrdered() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return !slices.ContainsFunc(o.lives, func(l *life) bool { return !l.keepsOrder() })
+}
+
+func (o *observations) discarded() (ever, still []string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Clone(o.discards), slices.Clone(o.stillDiscarded)
 }
 
 func (o *observations) noteLetters(letters []*dlq.Letter) {
