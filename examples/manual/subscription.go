@@ -1,0 +1,62 @@
+package manual
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+var billingTimers = inbox.NewTimers("", "billing")
+
+// scheduleRenewal sets or moves the timer. Call it after each write of renews_at.
+func scheduleRenewal(ctx context.Context, tx pgx.Tx, customer string, at time.Time) error {
+	err := billingTimers.Set(ctx, tx, inbox.Timer{Name: "renew:" + customer, Key: []byte(customer), At: at, Type: "renew"})
+	if errors.Is(err, inbox.ErrTimerDue) {
+		return nil // renew will read the new date
+	}
+	return err
+}
+
+func renew(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	customer := string(msg.Key)
+	var active, due bool
+	var at time.Time
+	err := tx.QueryRow(ctx, `SELECT active, renews_at <= now(), renews_at FROM subscriptions WHERE customer = $1 FOR UPDATE`,
+		customer).Scan(&active, &due, &at)
+	if err == nil && active && due {
+		at, err = billMonth(ctx, tx, customer) // writes the invoice and the next renews_at
+	}
+	if err != nil || !active {
+		return err
+	}
+	return scheduleRenewal(ctx, tx, customer, at)
+}
+
+func unsubscribe(ctx context.Context, tx pgx.Tx, customer string) error {
+	if _, err := tx.Exec(ctx, `UPDATE subscriptions SET active = false WHERE customer = $1`, customer); err != nil {
+		return err
+	}
+	_, err := billingTimers.Cancel(ctx, tx, "renew:"+customer)
+	return err
+}
+
+func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time, err error) {
+	var invoice string
+	err = tx.QueryRow(ctx, `
+		WITH invoice AS (INSERT INTO invoices (customer) VALUES ($1) RETURNING id)
+		UPDATE subscriptions SET renews_at = renews_at + interval '1 month' FROM invoice WHERE customer = $1
+		RETURNING invoice.id::text, renews_at`, customer).Scan(&invoice, &next)
+	if err != nil {
+		return next, err
+	}
+	return next, mailInvoiceLater(ctx, tx, invoice)
+}
+
+func mailInvoiceLater(ctx context.Context, tx pgx.Tx, invoice string) error {
+	return inbox.NewTimers("", "mail").Set(ctx, tx, inbox.Timer{ID: "invoice:" + invoice, Payload: []byte(invoice)})
+}
