@@ -172,3 +172,36 @@ func TestTrace_StoreAllFails(t *testing.T) {
 	require.ErrorIs(t, err, inbox.ErrFull)
 	b.requireTraces(t, "process, stored\nprocess, stored\nprocess, _OTHER\nprocess, _OTHER\n")
 }
+
+// A webhook's handler sets an encrypted timer, which ran in a trace of its own. NewTraces
+// concerns only producers, so it does not cut this trace.
+func TestTrace_ThroughATimer(t *testing.T) {
+	t.Parallel()
+
+	b, codec := setup(t, semelotel.Config{NewTraces: true}), codectest.New("k1")
+	in := b.inbox(t, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.Type != "renew" {
+			renewal := inbox.Timer{Name: "renew:ann", Key: msg.Key, Type: "renew", After: time.Millisecond, Payload: []byte("plan")}
+			return inbox.NewTimers(b.Schema, "billing").WithCodec(codec).Set(ctx, tx, renewal)
+		}
+		if string(msg.Payload) != "plan" || string(msg.Key) != "customer-a" {
+			return handler.Permanent(errors.New("the timer has changed"))
+		}
+		return nil
+	}, inbox.Config{
+		Codec: codec, Ordering: inbox.ViaInbox,
+		Key: func(msg *handler.Message) []byte { return fmt.Appendf(nil, "customer-%s", msg.Payload) },
+	})
+
+	b.post(t, in, "a", "")
+	start(t, in.Work)
+
+	b.requireTraces(t, `
+POST
+  process bank, stored
+    process bank, processed
+      handle billing, 1
+        process, processed
+          handle billing, 1
+`)
+}
