@@ -94,7 +94,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 		return r.show("cause", v)
 	}
 	v.Cause = causes[0]
-	r.Title = "Cause in " + clip(maxName, v.Cause.Consumer)
+	r.Title = "Cause in “" + clip(maxName, v.Cause.Consumer) + "”"
 	if err := h.addFacts(ctx, &v); err != nil {
 		return err
 	}

@@ -2,6 +2,8 @@ package console
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/health"
@@ -23,6 +25,11 @@ type row struct {
 
 // NeedsPerson reports whether a person must act.
 func (r *row) NeedsPerson() bool { return r.Severity == health.NeedsPerson }
+
+// Title is the concern's summary, with the console's quotation marks around the consumer.
+func (r *row) Title() string {
+	return strings.Replace(r.Summary, strconv.Quote(r.Consumer), "“"+r.Consumer+"”", 1)
+}
 
 func rowOf(c *cause) *row {
 	return &row{

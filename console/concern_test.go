@@ -20,14 +20,14 @@ func TestOverview_Scenes(t *testing.T) {
 	t.Parallel()
 
 	first := map[string]string{
-		"EveryMessageFails":     "Messages of shipping keep failing",
-		"StoppedSinceYesterday": "shipping does not run",
+		"EveryMessageFails":     "Messages of “shipping” keep failing",
+		"StoppedSinceYesterday": "“shipping” does not run",
 		"FailingEvents":         "The relay fails to publish 30 events",
-		"OneBlockingKey":        "shipping: key account-7 holds up 50 messages",
-		"OneLimitedAccount":     "Messages of shipping wait for “acct_7”",
-		"MessagesHaveNoKey":     "shipping gets no message with a key, so Strict orders nothing",
-		"MessagesHaveNoType":    "shipping skips messages that have no type",
-		"EveryWebhookRefused":   "shipping refuses every request to endpoint stripe",
+		"OneBlockingKey":        "“shipping”: key account-7 holds up 50 messages",
+		"OneLimitedAccount":     "Messages of “shipping” wait for “acct_7”",
+		"MessagesHaveNoKey":     "“shipping” gets no message with a key, so Strict orders nothing",
+		"MessagesHaveNoType":    "“shipping” skips messages that have no type",
+		"EveryWebhookRefused":   "“shipping” refuses every request to endpoint stripe",
 	}
 	for _, scene := range scenes.All() {
 		t.Run(scene.Name, func(t *testing.T) {
@@ -66,15 +66,15 @@ func TestOverview_Retire(t *testing.T) {
 
 	b := setup(t)
 	scenes.StoppedSinceYesterday(t, b.DB)
-	b.visit(t, "viewer").get("").await("Retire").press("Retire shipping").says(http.StatusForbidden)
+	b.visit(t, "viewer").get("").await("Retire").press("Retire “shipping”").says(http.StatusForbidden)
 	stale := b.visit(t, "ben").get("").says(http.StatusOK, "The last count was 740, at ")
 
 	ann := b.visit(t, "ann")
-	ann.get("").press("Retire shipping").says(http.StatusOK, calm, "retired")
+	ann.get("").press("Retire “shipping”").says(http.StatusOK, calm, "retired")
 
 	ann.get("decisions").says(http.StatusOK, "annretired the consumershipping")
 	b.Exec(t, `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)
-	stale.press("Retire shipping").says(http.StatusConflict, "the consumer runs")
+	stale.press("Retire “shipping”").says(http.StatusConflict, "the consumer runs")
 }
 
 func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {

@@ -18,7 +18,7 @@ func TestLetter_Decisions(t *testing.T) {
 	ben.press("Discard 1").says(http.StatusConflict, "ann decided first", "ann replayed the message at")
 
 	b.Work(t)
-	dead := replayed.await("shipping has given up")
+	dead := replayed.await("“shipping” has given up")
 	ben.press("Replay 1").says(http.StatusConflict, "ann decided first")
 
 	b.Fixed.Store(true)

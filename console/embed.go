@@ -19,7 +19,7 @@ var (
 
 func parsePages() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"name": isolated, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
+		"name": isolated, "quoted": quoted, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
 		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText,
 	}).ParseFS(templates, "templates/*.html"))
 }

@@ -28,8 +28,8 @@ func TestOverview_Causes(t *testing.T) {
 	other.Type = "order.cancelled"
 	b.Kill(t, other)
 
-	ann.get("").says(http.StatusOK, "4 messages are dead. One cause accounts for 75%.", "shipping fails on order.cancelled").
-		follow("Look at this cause").says(http.StatusOK, "3 messages have died", "no carrier for order-3", "Fix the cause first", "Also dead in shipping: order.cancelled")
+	ann.get("").says(http.StatusOK, "4 messages are dead. One cause accounts for 75%.", "“shipping” fails on order.cancelled").
+		follow("Look at this cause").says(http.StatusOK, "3 messages have died", "no carrier for order-3", "Fix the cause first", "Also dead in “shipping”: order.cancelled")
 }
 
 // The page said "fails on messages without a type", as if the missing type were the cause.
@@ -41,7 +41,7 @@ func TestOverview_CauseWithoutAType(t *testing.T) {
 	msg.Type = ""
 	b.Kill(t, msg)
 
-	overview := b.visit(t, "ann").get("").says(http.StatusOK, "shipping fails on a message")
+	overview := b.visit(t, "ann").get("").says(http.StatusOK, "“shipping” fails on a message")
 	cause := overview.follow("Look at this cause").says(http.StatusOK, "its effect does not happen")
 
 	require.NotContains(t, textOf(overview.html+cause.html), "without a type")
@@ -120,12 +120,12 @@ func TestOverview_Concerns(t *testing.T) {
 		wantCalm        bool
 	}{
 		{name: "Runs", sql: process, want: "mailruns", wantCalm: true},
-		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "mail does not run"},
-		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "mail waits for smtp.example", wantCalm: true},
+		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "“mail” does not run"},
+		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "“mail” waits for smtp.example", wantCalm: true},
 		{name: "LongOutage", sql: pause + `'gate', '' FROM activity_processes; UPDATE activity_pauses SET began_at = now() - interval '1 h'`, want: "The outage does not end"},
-		{name: "ForgottenPause", sql: `UPDATE consumers SET paused_at = now() - interval '2 h'`, want: "mail is still paused"},
+		{name: "ForgottenPause", sql: `UPDATE consumers SET paused_at = now() - interval '2 h'`, want: "“mail” is still paused"},
 		{name: "FreshPause", sql: `UPDATE consumers SET paused_at = now()`, want: "Paused by an operator", wantCalm: true},
-		{name: "NoWorker", sql: ready, want: "mail may not run"},
+		{name: "NoWorker", sql: ready, want: "“mail” may not run"},
 		{name: "SlowWorkers", sql: process + ready, want: "Its workers do not keep up"},
 		{name: "NeverReported", want: "does not reportunknown unknown", wantCalm: true},
 		{name: "Credentials", sql: pause + `'gate', 'status 401' FROM activity_processes`, want: "smtp.example rejects our credentials"},
@@ -136,11 +136,11 @@ func TestOverview_Concerns(t *testing.T) {
 		{name: "Late", sql: event + relay + aged, want: "Events are published late"},
 		{name: "NewEvent", sql: event + relay, want: "1 relay runs", wantCalm: true},
 		{
-			name: "Duplicates", want: "mail receives duplicates", wantCalm: true,
+			name: "Duplicates", want: "“mail” receives duplicates", wantCalm: true,
 			sql: `INSERT INTO activity_figures (consumer_id, minute, duplicates) VALUES (consumer_id('mail'), date_trunc('minute', now()), 4100)`,
 		},
 		{
-			name: "Retrying", want: "mail tries failed messages again mailbox full", wantCalm: true,
+			name: "Retrying", want: "“mail” tries failed messages again mailbox full", wantCalm: true,
 			sql: `INSERT INTO inbox_messages (consumer_id, message_id, ready_at, errors) VALUES (consumer_id('mail'), gen_random_uuid(), now() + interval '1 h', '{mailbox full}')`,
 		},
 	}
@@ -248,7 +248,7 @@ func TestMessage_Search(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	for _, query := range []string{"order-4711", "+order-4711+", "4711", "Order+4711"} {
-		ann.get("message?q="+query).says(http.StatusOK, "order-4711: shipping has given up", "failed on order.paid 3 times", "Replay 1 message")
+		ann.get("message?q="+query).says(http.StatusOK, "order-4711: “shipping” has given up", "failed on order.paid 3 times", "Replay 1 message")
 	}
 	ann.get("message?q=invoice+4711").says(http.StatusOK, "Nothing is known about “invoice 4711”")
 	ann.get("message?q=1").says(http.StatusOK, "Nothing is known").follow("dead letter 1").says(http.StatusOK, "order-4711")

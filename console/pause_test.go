@@ -19,10 +19,10 @@ func TestPause(t *testing.T) {
 	const reason = "<b>bad</b> deploy"
 
 	bensForm := ben.get("").follow("Pause shipping")
-	firstPause := ann.get("").follow("Pause shipping").press("Pause", "why", reason).says(http.StatusOK, "shipping is paused", "ann", reason)
+	firstPause := ann.get("").follow("Pause shipping").press("Pause", "why", reason).says(http.StatusOK, "“shipping” is paused", "ann", reason)
 	bensForm.press("Pause", "why", "me too").says(http.StatusConflict, "ann decided first")
 	ben.get("").says(http.StatusOK, "ann paused it at", reason).
-		follow("Resume shipping").press("Resume").says(http.StatusOK, "shipping is not paused", "It was last resumed at").
+		follow("Resume shipping").press("Resume").says(http.StatusOK, "“shipping” is not paused", "It was last resumed at").
 		press("Pause", "why", "still bad")
 
 	firstPause.press("Resume").says(http.StatusConflict, "ben decided first")

@@ -45,6 +45,10 @@ func isolated(name any) template.HTML {
 	return template.HTML("<bdi>" + template.HTMLEscapeString(visible(text)) + "</bdi>")
 }
 
+// quoted is [isolated] in quotation marks. Every sentence names a consumer this way, because
+// a name such as "usage" would read as one of its words.
+func quoted(name any) template.HTML { return "“" + isolated(name) + "”" }
+
 // clip shortens s to n characters and an ellipsis.
 func clip(n int, s string) string {
 	for i := range s {

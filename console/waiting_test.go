@@ -62,12 +62,12 @@ func TestWaiting_RunNow(t *testing.T) {
 	}
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = now() + seq * interval '1 hour' WHERE ready_at IS NOT NULL`) // jitter may choose a short pause
 
-	p := b.visit(t, "ann").get("").follow("Waiting").says(http.StatusOK, "6 messages wait for a retry, from 3 causes", "billing fails on order.paid",
+	p := b.visit(t, "ann").get("").follow("Waiting").says(http.StatusOK, "6 messages wait for a retry, from 3 causes", "“billing” fails on order.paid",
 		"<b>no tariff</b> for *", "panics in console_test.packParcel", "panics in console_test.printLabel")
 	require.NotContains(t, p.html, "secret")
 	p.follow("order-1").says(http.StatusOK, "evt-1", "still waits")
 	p.follow("More messages").says(http.StatusOK, "4 messages wait for a retry, from 1 cause", "order-4")
-	p.get("waiting?consumer=shipping").says(http.StatusOK, "No message of shipping waits")
+	p.get("waiting?consumer=shipping").says(http.StatusOK, "No message of “shipping” waits")
 	b.visit(t, "viewer").get("waiting").says(http.StatusOK, "You may look, but not decide").press("Run 4 now").says(http.StatusForbidden)
 	p.press("Run 4 now", "token", "wrong").says(http.StatusForbidden)
 	p.press("Run 4 now", "at", "soon").says(http.StatusBadRequest)

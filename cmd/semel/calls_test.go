@@ -181,7 +181,7 @@ func TestCalls_NotFound(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"list", "-consumer", "biling"}, `no consumer "biling": there are billing`},
+		{[]string{"list", "-consumer", "biling"}, `no consumer "biling": there are "billing"`},
 		{[]string{"show", "-consumer", "billing", "evt_9"}, `message "evt_9" of consumer "billing" has made no call`},
 		{[]string{"resolve", "-consumer", "billing", "evt_1", "evt_9", "-retry", "-yes"}, `message "evt_9" of consumer "billing" has made no call`},
 		{[]string{"resolve", "-consumer", "billing", "evt_1", "-step", "pay", "-retry", "-yes"}, `has made no call of step "pay"`},

@@ -43,7 +43,7 @@ func TestCheck_Scenes(t *testing.T) {
 				require.Contains(t, findings, shown)
 			}
 			if scene.Name == "OneBlockingKey" {
-				require.Regexp(t, `blocked keys, consumer shipping: "account-7" for 10m\S* \(seq \d+, dead letter \d+, holds up 50 messages\), "order-.* and 109 more`, findings)
+				require.Regexp(t, `blocked keys, consumer "shipping": "account-7" for 10m\S* \(seq \d+, dead letter \d+, holds up 50 messages\), "order-.* and 109 more`, findings)
 			}
 		})
 	}
@@ -129,11 +129,11 @@ func TestConsumer_Retire(t *testing.T) {
 
 	preview := run("consumer", "retire", "shipping")
 	require.Equal(t, 1, preview.code)
-	require.Regexp(t, "^would retire shipping.*\nno process will handle its 1 stored message", preview.stdout)
+	require.Regexp(t, "^would retire \"shipping\".*\nno process will handle its 1 stored message", preview.stdout)
 	require.Contains(t, run("consumer", "retire", "billing", "-yes").stderr, `no consumer "billing"`)
 	require.Equal(t, 2, run("check").code)
 
-	require.Contains(t, mustRun(t, db, "consumer", "retire", "shipping", "-yes", "-by", "ann"), "retired shipping")
+	require.Contains(t, mustRun(t, db, "consumer", "retire", "shipping", "-yes", "-by", "ann"), `retired "shipping"`)
 	require.Equal(t, "nothing needs a person\n", mustRun(t, db, "check"))
 	require.Regexp(t, `ann +retire +the consumer +shipping`, mustRun(t, db, "audit", "list"))
 

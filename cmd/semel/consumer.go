@@ -231,10 +231,10 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 	case state.Paused() && p.wantPaused:
 		fmt.Fprintln(p.stdout, p.result(state, false))
 	case !state.Paused() && !p.wantPaused:
-		fmt.Fprintf(p.stdout, "%s is %s: -yes would only end a pause that a restore has removed, and delay its purge for %.0f hours\n",
-			display.Escape(p.consumer), pauseText(state), consumerpause.CatchUpFor.Hours())
+		fmt.Fprintf(p.stdout, "%q is %s: -yes would only end a pause that a restore has removed, and delay its purge for %.0f hours\n",
+			p.consumer, pauseText(state), consumerpause.CatchUpFor.Hours())
 	default:
-		fmt.Fprintf(p.stdout, "would %s %s, which is %s\n", p.verb, display.Escape(p.consumer), pauseText(state))
+		fmt.Fprintf(p.stdout, "would %s %q, which is %s\n", p.verb, p.consumer, pauseText(state))
 	}
 	if state.Paused() == p.wantPaused {
 		return nil
@@ -243,16 +243,15 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 }
 
 func (p *pauseChange) result(state consumerpause.State, changed bool) string {
-	name := display.Escape(p.consumer)
 	switch {
 	case p.wantPaused && !changed:
-		return fmt.Sprintf("nothing to do: %s is %s", name, pauseText(state))
+		return fmt.Sprintf("nothing to do: %q is %s", p.consumer, pauseText(state))
 	case p.wantPaused:
-		return fmt.Sprintf("paused %s: its processes stop within a few seconds, and running handlers finish", name)
+		return fmt.Sprintf("paused %q: its processes stop within a few seconds, and running handlers finish", p.consumer)
 	}
-	did := fmt.Sprintf("resumed %s: its processes continue within a few seconds", name)
+	did := fmt.Sprintf("resumed %q: its processes continue within a few seconds", p.consumer)
 	if !changed {
-		did = name + " is not paused by an operator: if a restore has removed a pause, its processes now continue"
+		did = fmt.Sprintf("%q is not paused by an operator: if a restore has removed a pause, its processes now continue", p.consumer)
 	}
 	return did + "\nafter this resume, it purges no records until " + output.Time(state.CaughtUpAt())
 }
@@ -326,7 +325,7 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 		}
 		return result
 	}
-	fmt.Fprintf(c.stdout, "%s %s: it need not run, and is watched again if it does\n", verb, display.Escape(name))
+	fmt.Fprintf(c.stdout, "%s %q: it need not run, and is watched again if it does\n", verb, name)
 	if stored > 0 {
 		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
 	}

@@ -50,7 +50,7 @@ func TestConsumer_ReplayNamesThePause(t *testing.T) {
 	require.NoError(t, err)
 
 	require.Contains(t, transcript(t, db, "dlq replay -consumer shipping -yes"),
-		"replays for shipping wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
+		"replays for \"shipping\" wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
 }
 
 // The replay of a group said that it waits for any paused consumer, also for an unrelated one.
@@ -67,7 +67,7 @@ func TestConsumer_ReplayOfAGroupNamesOnlyItsPause(t *testing.T) {
 
 	got := transcript(t, db, "dlq replay -group "+groups.List[0].ID+" -yes")
 
-	require.Contains(t, got, "replays for shipping wait")
+	require.Contains(t, got, "replays for \"shipping\" wait")
 	require.NotContains(t, got, "billing")
 }
 

@@ -129,7 +129,7 @@ func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed 
 	case req.Confirmed:
 		verb = "nothing to do for"
 	}
-	fmt.Fprintf(s.stdout, "%s %s: buckets %s in the database, and %s in the clone\n", verb, display.Escape(req.Consumer), req.Keep, plan.Rest)
+	fmt.Fprintf(s.stdout, "%s %q: buckets %s in the database, and %s in the clone\n", verb, req.Consumer, req.Keep, plan.Rest)
 	for _, group := range plan.Groups {
 		group = display.Escape(group)
 		fmt.Fprintf(s.stdout, "the groups %s and %s continue where %s has stopped\n", req.Keep.Group(group), plan.Rest.Group(group), plan.Whole.Group(group))

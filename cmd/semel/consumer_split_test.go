@@ -95,7 +95,7 @@ func TestConsumerSplit(t *testing.T) {
 	s := newSplitting(t)
 	s.publish(30)
 	preview := s.split("0-3/8")
-	require.Contains(t, preview.stdout, "would split shipping: buckets 0-3/8 in the database, and 4-7/8 in the clone")
+	require.Contains(t, preview.stdout, `would split "shipping": buckets 0-3/8 in the database, and 4-7/8 in the clone`)
 	clone := cloneOf(t, s.db)
 	require.Equal(t, preview, s.split("0-3/8", "-clone", clone.URL))
 	require.Zero(t, s.committed("shop.4-7of8"), "a preview copies nothing")
@@ -104,7 +104,7 @@ func TestConsumerSplit(t *testing.T) {
 		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE 'interrupted'; END$$;
 		CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON semel.consumers INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail()`)
 	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stderr, "interrupted")
-	require.Contains(t, bucketFindings(t, s.db, clone), "problem buckets 4-7/8, consumer shipping: these buckets have several owners")
+	require.Contains(t, bucketFindings(t, s.db, clone), `problem buckets 4-7/8, consumer "shipping": these buckets have several owners`)
 	valueOf(t, s.db, `DROP FUNCTION fail CASCADE`)
 	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stdout, "the groups shop.0-3of8 and shop.4-7of8 continue where shop has stopped")
 	again := s.split("0-3/8", "-clone", clone.URL, "-yes")
@@ -117,7 +117,7 @@ func TestConsumerSplit(t *testing.T) {
 	const decisions = `SELECT string_agg(concat_ws(' ', action, decided_by, detail), '; ') FROM semel.decisions`
 	require.Equal(t, "split ana buckets 0-3/8, of 0-7/8", valueOf(t, s.db, decisions))
 	require.Equal(t, "split ana buckets 4-7/8, of 0-7/8", valueOf(t, clone, decisions))
-	require.Contains(t, bucketFindings(t, s.db, clone), "ok buckets, consumer shipping: each of the 8 buckets has one owner")
+	require.Contains(t, bucketFindings(t, s.db, clone), `ok buckets, consumer "shipping": each of the 8 buckets has one owner`)
 	require.ErrorContains(t, s.failure(clone, nil, inbox.Config{}), "is none, but this database owns 4-7/8")
 
 	valueOf(t, s.db, `DELETE FROM effects WHERE account > 3`)
@@ -133,7 +133,7 @@ func TestConsumerSplit(t *testing.T) {
 	third := cloneOf(t, s.db)
 	require.Zero(t, s.split("0-1/8", "-clone", third.URL, "-yes").code)
 	require.Equal(t, s.published, s.committed("shop.2-3of8"))
-	require.Contains(t, bucketFindings(t, s.db, clone), "problem buckets 2-3/8, consumer shipping: none of the given databases owns these buckets")
+	require.Contains(t, bucketFindings(t, s.db, clone), `problem buckets 2-3/8, consumer "shipping": none of the given databases owns these buckets`)
 	require.Contains(t, bucketFindings(t, s.db), "not checked buckets 2-7/8")
 }
 
@@ -376,8 +376,8 @@ func TestConsumerSplit_NamesTheOtherConsumers(t *testing.T) {
 	clone := cloneOf(t, s.db)
 	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stdout, reminder)
 	require.Regexp(t, `"unsplit_consumers": \[\s*"billing"\s*\]`, s.split("0-3/8", "-clone", clone.URL, "-yes", "-json").stdout)
-	require.Contains(t, bucketFindings(t, s.db), "buckets, consumer billing: it reads Kafka without buckets")
-	require.Contains(t, bucketFindings(t, s.db, clone), "warning buckets, consumer billing: it reads Kafka without buckets")
+	require.Contains(t, bucketFindings(t, s.db), `buckets, consumer "billing": it reads Kafka without buckets`)
+	require.Contains(t, bucketFindings(t, s.db, clone), `warning buckets, consumer "billing": it reads Kafka without buckets`)
 
 	last := mustRun(t, s.db, "consumer", "split", "billing", "-kafka", s.Brokers[0], "-keep", "0-3/8", "-clone", clone.URL, "-yes")
 

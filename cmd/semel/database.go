@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/schema"
 )
@@ -163,5 +164,5 @@ func (c *invocation) checkConsumer(ctx context.Context, conn *pgx.Conn, name str
 	case len(names) == 0:
 		return fmt.Errorf("no consumer %q: none has run here yet", name)
 	}
-	return fmt.Errorf("no consumer %q: there are %s", name, strings.Join(names, ", "))
+	return fmt.Errorf("no consumer %q: there are %s", name, display.Names(names))
 }

@@ -330,7 +330,7 @@ func notePauses(ctx context.Context, c *invocation, conn *pgx.Conn, consumer str
 	states, _ := consumerpause.NewStore(c.schema).List(ctx, conn)
 	for _, s := range states {
 		if s.Paused() && (consumer == "" || consumer == s.Consumer) {
-			fmt.Fprintf(c.stderr, "replays for %s wait, because it is %s\n", display.Escape(s.Consumer), pauseText(s))
+			fmt.Fprintf(c.stderr, "replays for %q wait, because it is %s\n", s.Consumer, pauseText(s))
 		}
 	}
 }

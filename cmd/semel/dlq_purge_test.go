@@ -32,7 +32,7 @@ func TestDLQ_Purge(t *testing.T) {
 	require.Equal(t, "1, 2, 3, 4, 5, 6", remaining())
 
 	r = semel(t, db.URL, "dlq", "purge", "-older", "90d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
-	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are \"billing\", \"shipping\"\n", 1}, r)
 	require.Equal(t, "will delete dead letters of consumer \"shipping\" that were resolved or discarded more than 30d ago\n1 deleted\n0 redacted\n",
 		mustRun(t, db, "dlq", "purge", "-older", "30d", "-consumer", "shipping", "-yes"))
 	require.Equal(t, "1, 3, 4, 5, 6", remaining())

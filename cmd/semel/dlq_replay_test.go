@@ -92,7 +92,7 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	require.Equal(t, 1, r.code)
 	require.Equal(t, "semel: nothing was done: add -yes to do it\n", r.stderr)
 	requireGolden(t, "replay_many.txt", r.stdout)
-	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are shipping\n", 1}, s.semel(t, "dlq", "replay", "-consumer", "unknown", "-yes"))
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are \"shipping\"\n", 1}, s.semel(t, "dlq", "replay", "-consumer", "unknown", "-yes"))
 	require.Equal(t, "no dead letters\n", mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-reason", "exhausted"))
 	r = s.semel(t, "dlq", "replay", "-owner", "ann", "-limit", "2", "-json")
 	require.JSONEq(t, `{"ids": [1, 2]}`, r.stdout)

@@ -109,7 +109,7 @@ func TestDLQ(t *testing.T) {
 	t.Run("UnknownConsumer", func(t *testing.T) {
 		r := semel(t, db.URL, "dlq", "list", "-consumer", "billing", "-schema", db.Schema)
 		require.Equal(t, 1, r.code)
-		require.Equal(t, "semel: no consumer \"billing\": there are shipping\n", r.stderr)
+		require.Equal(t, "semel: no consumer \"billing\": there are \"shipping\"\n", r.stderr)
 	})
 
 	t.Run("UnknownLetter", func(t *testing.T) {

@@ -290,7 +290,7 @@ func (d *doctorCommand) print(findings []doctor.Finding) {
 			head += " " + f.Object
 		}
 		if f.Consumer != "" {
-			head += ", consumer " + f.Consumer
+			head += fmt.Sprintf(", consumer %q", f.Consumer)
 		}
 		fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%-*s", findingIndent, f.Level), head+": "+f.Found))
 		if f.Why != "" {

@@ -69,7 +69,7 @@ func TestDoctor_RecordedGroups(t *testing.T) {
 	operator := asRole(t, db, "-operator")
 	r := doctor(t, operator, nil, "-kafka", strings.Join(seeds, ","))
 	require.Equal(t, 2, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "problem topic "+topic+", consumer shipping: the topic keeps records for 30d")
+	require.Contains(t, oneSpaced(r.stdout), "problem topic "+topic+`, consumer "shipping": the topic keeps records for 30d`)
 	require.NotContains(t, oneSpaced(r.stdout), "not checked group")
 
 	// This is the state that an older release leaves.
@@ -77,5 +77,5 @@ func TestDoctor_RecordedGroups(t *testing.T) {
 	require.NoError(t, err)
 	r = doctor(t, operator, nil, "-kafka", strings.Join(seeds, ","))
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "not checked group, consumer shipping: no Kafka group of this consumer is known")
+	require.Contains(t, oneSpaced(r.stdout), `not checked group, consumer "shipping": no Kafka group of this consumer is known`)
 }

@@ -49,9 +49,9 @@ func TestDoctor_StrictOnSharedQueue(t *testing.T) {
 		for _, in := range replicas {
 			require.NoError(t, in.FlushActivity(t.Context()))
 		}
-		return strings.Contains(oneSpaced(semel(t, db.URL, "check", "-schema", db.Schema).stdout), "ledger can get messages out of order")
+		return strings.Contains(oneSpaced(semel(t, db.URL, "check", "-schema", db.Schema).stdout), `"ledger" can get messages out of order`)
 	})
 	r := doctor(t, db, nil, "-amqp-management", management.URL, "-queues", queue.Name)
 
-	require.Contains(t, oneSpaced(r.stdout), "problem queue "+queue.Name+", consumer ledger: the ordering is Strict, but the queue allows competing consumers")
+	require.Contains(t, oneSpaced(r.stdout), "problem queue "+queue.Name+`, consumer "ledger": the ordering is Strict, but the queue allows competing consumers`)
 }

@@ -117,7 +117,7 @@ func TestDoctor_MalformedSettings(t *testing.T) {
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "some requested checks could not run")
 	require.Contains(t, r.stdout, `read the settings of consumer "billing": `)
-	require.Contains(t, r.stdout, "retries, consumer shipping: retries end with attempt 8 or after 24h")
+	require.Contains(t, r.stdout, `retries, consumer "shipping": retries end with attempt 8 or after 24h`)
 }
 
 // Rows were purged, and then Kafka delivered their messages again
@@ -134,7 +134,7 @@ func TestDoctor_TopicOutlastsRetention(t *testing.T) {
 	r := doctor(t, db, []string{brokers}, "-topics", name, "-consumer", "shipping", "-retention", "14d")
 	require.Equal(t, 2, r.code, r.stdout+r.stderr)
 	require.Empty(t, r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "problem topic "+name+", consumer shipping: "+found+", the consumer keeps ids for 14d")
+	require.Contains(t, oneSpaced(r.stdout), "problem topic "+name+`, consumer "shipping": `+found+", the consumer keeps ids for 14d")
 	require.Contains(t, oneSpaced(r.stdout), "do: raise Config.Retention to 31d or more, or lower retention.ms of the topic to at most 13d")
 
 	// Without flags, it uses the recorded retention and the group's topics.
@@ -153,7 +153,7 @@ func TestDoctor_TopicOutlastsRetention(t *testing.T) {
 	started(t, db, 61*day, consumer) // segment.ms equals retention.ms
 	r = doctor(t, db, []string{brokers})
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), "ok topic "+name+", consumer "+consumer+": "+found+", the consumer keeps ids for 61d")
+	require.Contains(t, oneSpaced(r.stdout), "ok topic "+name+`, consumer "`+consumer+`": `+found+", the consumer keeps ids for 61d")
 }
 
 // oneSpaced collapses whitespace to single spaces.
@@ -182,7 +182,7 @@ func TestDoctor_Queues(t *testing.T) {
 		require.Equal(t, 2, r.code, r.stdout+r.stderr)
 		text := oneSpaced(r.stdout)
 		require.Contains(t, text, "problem queue payments: a message is redelivered at most 20 times, then it is dropped")
-		require.Contains(t, text, "problem queue payments, consumer shipping: the queue keeps messages for 30d, the consumer keeps ids for 14d")
+		require.Contains(t, text, `problem queue payments, consumer "shipping": the queue keeps messages for 30d, the consumer keeps ids for 14d`)
 		require.NotContains(t, r.stdout+r.stderr, "hunter2")
 	}
 

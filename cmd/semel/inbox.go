@@ -101,7 +101,7 @@ func printScheduled(w io.Writer, consumers []inbox.ConsumerStatus) {
 			if c.Scheduled >= control.MaxScheduled {
 				timers = "at least " + timers
 			}
-			fmt.Fprintf(w, "%s%s has %s\n", gap, display.Escape(nameOr(c.Consumer, c.ConsumerID)), timers)
+			fmt.Fprintf(w, "%s%q has %s\n", gap, nameOr(c.Consumer, c.ConsumerID), timers)
 			gap = ""
 		}
 	}

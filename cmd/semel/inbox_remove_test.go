@@ -148,8 +148,8 @@ func TestInbox_Timers(t *testing.T) {
 		return nil
 	}))
 
-	require.Contains(t, mustRun(t, s.db, "inbox", "status"), "shipping has 3 scheduled timers")
-	require.Contains(t, mustRun(t, s.db, "status"), "shipping has 3 scheduled timers")
+	require.Contains(t, mustRun(t, s.db, "inbox", "status"), `"shipping" has 3 scheduled timers`)
+	require.Contains(t, mustRun(t, s.db, "status"), `"shipping" has 3 scheduled timers`)
 	require.Contains(t, mustRun(t, s.db, "inbox", "status", "-json"), `"scheduled": 3`)
 	require.Regexp(t, `scheduled +2100-01-01 .* expire +c `, mustRun(t, s.db, "inbox", "list", "-state", "scheduled"))
 	require.Contains(t, mustRun(t, s.db, "inbox", "show", "-consumer", "shipping", "a"), "order 7")

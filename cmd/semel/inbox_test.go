@@ -90,7 +90,7 @@ func TestInbox(t *testing.T) {
 		require.Equal(t, result{"", "semel: load message \"stripe:nope\" of consumer \"shipping\": no such message in the inbox\n", 1}, s.semel(t, "inbox", "show", "-consumer", "shipping", "stripe:nope"))
 		require.Equal(t, result{"", "semel: load message at seq 99: no such message in the inbox\n", 1}, s.semel(t, "inbox", "show", "-seq", "99"))
 		require.Equal(t, result{"", "semel: load message \"stripe:nope\" of consumer \"shipping\": no such message in the inbox\n", 1}, s.semel(t, "inbox", "run-now", "-consumer", "shipping", "d1", "stripe:nope", "-yes"))
-		require.Equal(t, result{"", "semel: no consumer \"billing\": there are shipping\n", 1}, s.semel(t, "inbox", "list", "-consumer", "billing"))
+		require.Equal(t, result{"", "semel: no consumer \"billing\": there are \"shipping\"\n", 1}, s.semel(t, "inbox", "list", "-consumer", "billing"))
 	})
 
 	t.Run("RunNow", func(t *testing.T) {

@@ -33,7 +33,7 @@ func TestPurges(t *testing.T) {
 	require.Equal(t, []string{"pending", "waiting", "quarantined"}, []string{state(t, db, 1), state(t, db, 2), state(t, db, 3)})
 
 	r = semel(t, db.URL, "inbox", "purge", "-older", "14d", "-consumer", "unknown", "-yes", "-schema", db.Schema)
-	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are billing, shipping\n", 1}, r)
+	require.Equal(t, result{"", "semel: no consumer \"unknown\": there are \"billing\", \"shipping\"\n", 1}, r)
 	require.Equal(t, "will delete the records of messages that consumer \"shipping\" handled more than 14d ago\n7 deleted\n",
 		mustRun(t, db, "inbox", "purge", "-older", "14d", "-consumer", "shipping", "-yes"))
 	require.JSONEq(t, `{"deleted": 15}`, mustRun(t, db, "inbox", "purge", "-older", "10d", "-yes", "-json", "-batch", "1"))

@@ -261,18 +261,18 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 	}
 	fmt.Fprintln(r.stdout)
 	for _, s := range lostcommits.Summarize(decided) {
-		name, records := output.OneLine(s.Consumer, output.LineWidth), display.Count(s.Left, "record")
+		name, records := s.Consumer, display.Count(s.Left, "record")
 		switch {
 		case r.yes:
-			fmt.Fprintf(r.stdout, "%s goes back, reads %s again and continues in order\n", name, records)
+			fmt.Fprintf(r.stdout, "%q goes back, reads %s again and continues in order\n", name, records)
 		case s.State == lostcommits.Resend:
-			fmt.Fprintf(r.stdout, "%s: the loss from %s to %s is closed\n", name, output.Time(s.Since), output.Time(s.Until))
+			fmt.Fprintf(r.stdout, "%q: the loss from %s to %s is closed\n", name, output.Time(s.Since), output.Time(s.Until))
 		case s.State == lostcommits.Deleted:
-			fmt.Fprintf(r.stdout, "%s: the loss of up to %s that Kafka has deleted is closed\n", name, records)
+			fmt.Fprintf(r.stdout, "%q: the loss of up to %s that Kafka has deleted is closed\n", name, records)
 		case s.State == lostcommits.GoingBack:
-			fmt.Fprintf(r.stdout, "%s: the gap is closed with %s left. A consumer that has already gone back keeps reading; otherwise their effects stay lost\n", name, records)
+			fmt.Fprintf(r.stdout, "%q: the gap is closed with %s left. A consumer that has already gone back keeps reading; otherwise their effects stay lost\n", name, records)
 		default:
-			fmt.Fprintf(r.stdout, "%s continues without going back: the effects of up to %s stay lost\n", name, records)
+			fmt.Fprintf(r.stdout, "%q continues without going back: the effects of up to %s stay lost\n", name, records)
 		}
 	}
 	if len(inState(open, lostcommits.GoingBack))+len(inState(decided, lostcommits.Paused)) > 0 {
@@ -286,7 +286,7 @@ func (r *recoverCommand) printPauses(gaps []lostcommits.Loss, pauses []consumerp
 	for _, pause := range pauses {
 		hasGap := slices.ContainsFunc(gaps, func(l lostcommits.Loss) bool { return l.Consumer == pause.Consumer })
 		if hasGap && pause.Paused() {
-			fmt.Fprintf(r.stdout, "\n%s is %s\n", output.OneLine(pause.Consumer, output.LineWidth), pauseText(pause))
+			fmt.Fprintf(r.stdout, "\n%q is %s\n", pause.Consumer, pauseText(pause))
 			fmt.Fprintln(r.stdout, `Its recovery waits for the end of an operator's pause: run "semel consumer resume" with its name.`)
 		}
 	}

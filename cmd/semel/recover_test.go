@@ -167,12 +167,12 @@ func TestDoctor_Losses(t *testing.T) {
 
 	text, code := examine()
 	require.Equal(t, 2, code)
-	require.Contains(t, text, "problem lost commits, consumer shipping: the database has lost the effects of up to 41 Kafka records, handled since 2026-03-01T10:00:05Z")
-	require.Contains(t, text, "problem lost commits, consumer billing: the database has lost acknowledged messages between 2026-03-01T09:58:00Z and 2026-03-01T10:01:10Z")
+	require.Contains(t, text, `problem lost commits, consumer "shipping": the database has lost the effects of up to 41 Kafka records, handled since 2026-03-01T10:00:05Z`)
+	require.Contains(t, text, `problem lost commits, consumer "billing": the database has lost acknowledged messages between 2026-03-01T09:58:00Z and 2026-03-01T10:01:10Z`)
 
 	mustRun(t, db, "recover", "-yes")
 	text, _ = examine("-consumer", "shipping")
-	require.Contains(t, text, "warning lost commits, consumer shipping: up to 41 Kafka records")
+	require.Contains(t, text, `warning lost commits, consumer "shipping": up to 41 Kafka records`)
 	require.NotContains(t, text, "billing")
 }
 
@@ -205,7 +205,7 @@ func TestRecover_DeletedRecords(t *testing.T) {
 		SELECT consumer_id(name), source, lost_since, lost_until, topic, topic_id, partition, to_offset, to_offset, 15
 		FROM losses, unnest('{shipping,mail}'::text[]) AS name`)
 	require.NoError(t, err)
-	const report = "Kafka has deleted up to 15 records before mail read them: topic orders, partition 0, offsets 125-139"
+	const report = `Kafka has deleted up to 15 records before "mail" read them: topic orders, partition 0, offsets 125-139`
 	require.Contains(t, unwrapped(transcript(t, db, "check")), report)
 	require.Contains(t, unwrapped(transcript(t, db, "doctor")), report)
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -152,7 +153,7 @@ func printStory(w io.Writer, s *story.Story) {
 		printRequest(w, r)
 	}
 	for _, m := range s.Messages {
-		heading("message %s at %s: %s", m.ID, m.Consumer, messageState(&m))
+		heading("message %s at %s: %s", m.ID, strconv.Quote(m.Consumer), messageState(&m))
 		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID)
 		printSteps(w, m.Steps)
 		for _, l := range m.Letters {

@@ -280,7 +280,7 @@ func TestStatus_UnreadableJobsHideNothing(t *testing.T) {
 
 	require.Equal(t, 1, text.code)
 	require.Contains(t, text.stdout, "the jobs cannot be read")
-	require.Contains(t, text.stdout, "shipping has 3 open dead letters")
+	require.Contains(t, text.stdout, `"shipping" has 3 open dead letters`)
 	require.Contains(t, asJSON.stdout, `"jobs": null`)
 }
 
@@ -336,5 +336,5 @@ func TestConsumer_StateAgreesWithCondition(t *testing.T) {
 	db := withLosses(t)
 
 	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list", "-wide")), "shipping self-paused - - - paused: commits are lost")
-	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), "shipping is not paused by an operator")
+	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), `"shipping" is not paused by an operator`)
 }

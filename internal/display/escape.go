@@ -2,6 +2,7 @@ package display
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -30,6 +31,15 @@ func Escape(s string) string {
 		s = s[size:]
 	}
 	return b.String()
+}
+
+// Names lists names for a sentence, each in quotes as %q writes it.
+func Names(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = strconv.Quote(name)
+	}
+	return strings.Join(quoted, ", ")
 }
 
 // IsText reports whether bytes are UTF-8 without control characters other than

@@ -3,7 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/semel-go/semel/internal/display"
 )
 
 const poolCheck = "pool"
@@ -83,7 +84,7 @@ func (c Consumer) workersFit() Finding {
 	}
 	whose := ""
 	if len(others) > 0 {
-		whose = " of this consumer and of " + strings.Join(others, ", ")
+		whose = " of this consumer and of " + display.Names(others)
 	}
 	if workers <= size-engineConns {
 		f.Found = fmt.Sprintf("%d workers%s have a pool of %d connections", workers, whose, size)

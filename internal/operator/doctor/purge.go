@@ -28,7 +28,9 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 		}
 		var recently, old bool
 		if err := db.QueryRow(ctx, overdue, dedup.ConsumerID(c.Name), c.Retention).Scan(&recently, &old); err != nil {
-			findings = append(findings, QueryFailed(purgeCheck, "consumer "+c.Name, fmt.Errorf("find overdue records: %w", err)))
+			f = QueryFailed(purgeCheck, "", fmt.Errorf("find overdue records: %w", err))
+			f.Consumer = c.Name
+			findings = append(findings, f)
 			continue
 		}
 		f.Found = "no record is overdue for purging"

@@ -115,17 +115,17 @@ func ofAlarm(kind Kind, c *Consumer, a *Alarm, noun string) Concern {
 
 func untyped(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Untyped, c, a, "message")
-	found.Summary = c.Name + " skips messages that have no type"
+	found.Summary = c.quoted() + " skips messages that have no type"
 	found.Action = "pause the consumer, because a skipped message does not run again; then set the type in the producer, or in a middleware before the Mux"
 	return found
 }
 
 func noEffect(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(NoEffect, c, a, "message")
-	found.Summary, found.Error = c.Name+" receives messages, but none has an effect", a.Reason
+	found.Summary, found.Error = c.quoted()+" receives messages, but none has an effect", a.Reason
 	found.Action = "compare the producer's types, ids and versions with the consumer's code; if a type is skipped on purpose, give it a route to handler.Skip"
 	if a.Subject != "" {
-		found.Summary = fmt.Sprintf("%s drops every event of endpoint %s", c.Name, a.Subject)
+		found.Summary = fmt.Sprintf("%s drops every event of endpoint %s", c.quoted(), a.Subject)
 		found.Action = "compare the events that the provider sends with the endpoint's Types and RequireLive, then have the dropped ones sent again"
 	}
 	return found
@@ -133,21 +133,21 @@ func noEffect(c *Consumer, a *Alarm) Concern {
 
 func refused(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Refused, c, a, "request")
-	found.Summary, found.Error = fmt.Sprintf("%s refuses every request to endpoint %s", c.Name, a.Subject), a.Reason
+	found.Summary, found.Error = fmt.Sprintf("%s refuses every request to endpoint %s", c.quoted(), a.Subject), a.Reason
 	found.Action = "if the provider lists failed deliveries, check the endpoint's secret, limits, proxy and log, then have them sent again"
 	return found
 }
 
 func diskFull(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(DiskFull, c, a, "write")
-	found.Summary, found.Error = c.Name+" cannot write: a disk of the database is full", a.Detail
+	found.Summary, found.Error = c.quoted()+" cannot write: a disk of the database is full", a.Detail
 	found.Action = "free or add space, before the waiting messages use up their attempts"
 	return found
 }
 
 func keyless(c *Consumer, a *Alarm) Concern {
 	found := ofAlarm(Unordered, c, a, "message")
-	found.Summary = c.Name + " gets no message with a key, so Strict orders nothing"
+	found.Summary = c.quoted() + " gets no message with a key, so Strict orders nothing"
 	found.Action = "let the producer send a key, as the Kafka record's key or the header message-key, or set inbox.Config.Key; if these messages need no order, use PerKey"
 	return found
 }
@@ -155,7 +155,7 @@ func keyless(c *Consumer, a *Alarm) Concern {
 func unordered(c *Consumer, a *Alarm) Concern {
 	return Concern{
 		Kind: Unordered, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "source", Error: a.Detail, Growing: true,
-		Summary: fmt.Sprintf("%s can get messages out of order (%s)", c.Name, a.Subject),
+		Summary: fmt.Sprintf("%s can get messages out of order (%s)", c.quoted(), a.Subject),
 		Action:  "fix the cause, then check the effects that depend on the order",
 	}
 }
@@ -163,7 +163,7 @@ func unordered(c *Consumer, a *Alarm) Concern {
 func unwatched(c *Consumer, a *Alarm) Concern {
 	found := Concern{
 		Kind: Unwatched, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "check", Error: a.Detail,
-		Summary: c.Name + " does not watch for lost commits",
+		Summary: c.quoted() + " does not watch for lost commits",
 		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
 	}
 	if a.Subject != "" {

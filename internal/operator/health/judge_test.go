@@ -47,6 +47,9 @@ func judged(t *testing.T, s *health.State) (kinds []string) {
 		require.Contains(t, health.Kinds(), c.Kind)
 		require.NotEmpty(t, c.Summary)
 		require.NotEmpty(t, c.Action)
+		if c.Consumer != "" { // a consumer called usage read as prose
+			require.Contains(t, c.Summary, `"`+c.Consumer+`"`)
+		}
 		mark := map[health.Severity]string{health.NeedsPerson: "!", health.Unknown: "?"}
 		kinds = append(kinds, string(c.Kind)+mark[c.Severity])
 	}
@@ -136,6 +139,8 @@ func TestJudge_Consumer(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
+
+			tt.c.Name = "usage"
 
 			require.Equal(t, tt.want, fmt.Sprint(judged(t, &health.State{Consumers: []*consumer{&tt.c}})))
 		})

@@ -115,20 +115,20 @@ func held(c *Consumer) Concern {
 	oldest := c.Lines.List[0]
 	found := Concern{
 		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: c.Lines.Messages(), Unit: "waiting",
-		Summary: fmt.Sprintf("messages of %s wait for %.255q", c.Name, oldest.Breaker),
+		Summary: fmt.Sprintf("messages of %s wait for %.255q", c.quoted(), oldest.Breaker),
 		Action:  "if the wait is too long, check that account at its provider, or have its rate limit raised; waiting uses no attempt",
 	}
 	if n := c.Lines.Count(); n.N > 1 {
-		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.Name, n.of("breaker"), oldest.Breaker)
+		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
 	}
 	return found
 }
 
 func heldInMemory(c *Consumer, a *Alarm) Concern {
 	found := Concern{Kind: HeldInMemory, Consumer: c.Name, Since: a.BeganAt, Count: Count{Unknown: true}, Unit: "waiting", Growing: true}
-	found.Summary = "messages of " + c.Name + " wait in memory, and can hold up other accounts"
+	found.Summary = "messages of " + c.quoted() + " wait in memory, and can hold up other accounts"
 	if a.Detail != "" {
-		found.Summary = fmt.Sprintf("messages of %s wait in memory for %.255q, and can hold up other accounts", c.Name, a.Detail)
+		found.Summary = fmt.Sprintf("messages of %s wait in memory for %.255q, and can hold up other accounts", c.quoted(), a.Detail)
 	}
 	found.Action = "when all its processes are upgraded, set inbox.Config.Held to HeldInInbox; HeldInMemory accepts the delay"
 	return found
@@ -137,7 +137,7 @@ func heldInMemory(c *Consumer, a *Alarm) Concern {
 func shared(c *Consumer, waiting Count, since time.Time) Concern {
 	return Concern{
 		Kind: SharedBreaker, Consumer: c.Name, Since: since, Count: waiting, Unit: "waiting", Growing: true,
-		Summary: "accounts of " + c.Name + " share one breaker, and delay each other",
+		Summary: "accounts of " + c.quoted() + " share one breaker, and delay each other",
 		Action:  "raise httpbreaker.Config.MaxBreakers above the number of accounts that are limited or unavailable at once",
 	}
 }

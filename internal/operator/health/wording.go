@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
@@ -19,23 +20,23 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 	switch l.State {
 	case lostcommits.Paused:
 		found.Kind = LostCommits
-		found.Summary = fmt.Sprintf("%s has paused: the database has lost the effects of up to %s", c.Name, display.Count(l.Left, "Kafka record"))
+		found.Summary = fmt.Sprintf("%s has paused: the database has lost the effects of up to %s", c.quoted(), display.Count(l.Left, "Kafka record"))
 		found.Action = recoverAction
 	case lostcommits.GoingBack:
 		found.Kind = GoingBack
-		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
+		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.quoted(), display.Count(l.Left, "Kafka record"))
 		found.Action = "keep the consumer running; semel recover shows its progress"
 		if c.Operator.Paused() {
-			found.Summary = fmt.Sprintf("%s waits for the end of an operator's pause, and then reads up to %s again", c.Name, display.Count(l.Left, "Kafka record"))
+			found.Summary = fmt.Sprintf("%s waits for the end of an operator's pause, and then reads up to %s again", c.quoted(), display.Count(l.Left, "Kafka record"))
 			found.Action = resumeAction
 		}
 	case lostcommits.Deleted:
 		found.Kind, found.Unit = Deleted, "lost at most"
-		found.Summary = fmt.Sprintf("Kafka has deleted up to %s before %s read them: %s", display.Count(l.Left, "record"), c.Name, l.Place())
+		found.Summary = fmt.Sprintf("Kafka has deleted up to %s before %s read them: %s", display.Count(l.Left, "record"), c.quoted(), l.Place())
 		found.Action = "have the records that semel recover lists sent again, then run it with -accept and this -consumer"
 	case lostcommits.Resend:
 		found.Kind, found.Count, found.Unit = Resend, Count{N: 1}, "span to resend"
-		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.Name, utc(l.Since), utc(l.Until))
+		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.quoted(), utc(l.Since), utc(l.Until))
 		found.Action = "have the messages of that time sent again, then run semel recover -accept with this -consumer"
 	}
 	return found
@@ -55,13 +56,13 @@ func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
 
 func (s *State) stoppedByLoss(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(LostCommits, c, p.BeganAt)
-	found.Summary, found.Action = c.Name+" has paused: the database has lost its commits", recoverAction
+	found.Summary, found.Action = c.quoted()+" has paused: the database has lost its commits", recoverAction
 	return found
 }
 
 func (s *State) stopped(c *Consumer) Concern {
 	found := s.heldUp(Stopped, c, c.RanUntil)
-	found.Summary = c.Name + " does not run, and its backlog is unknown"
+	found.Summary = c.quoted() + " does not run, and its backlog is unknown"
 	if !c.Sample.At.IsZero() {
 		found.Summary += fmt.Sprintf("; the last count was %d, at %s", c.Sample.Backlog, utc(c.Sample.At))
 		if !c.Sample.HasBroker {
@@ -74,7 +75,7 @@ func (s *State) stopped(c *Consumer) Concern {
 
 func (s *State) paused(c *Consumer) Concern {
 	found := s.heldUp(Paused, c, c.Operator.Since)
-	found.Summary = fmt.Sprintf("%s was paused by %s", c.Name, cmp.Or(c.Operator.By, "an operator"))
+	found.Summary = fmt.Sprintf("%s was paused by %s", c.quoted(), cmp.Or(c.Operator.By, "an operator"))
 	if c.Operator.Reason != "" {
 		found.Summary += ": " + c.Operator.Reason
 	}
@@ -84,21 +85,21 @@ func (s *State) paused(c *Consumer) Concern {
 
 func (s *State) stalled(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(Stalled, c, p.BeganAt)
-	found.Summary, found.Error = c.Name+" has paused: its messages make no progress", p.Error
+	found.Summary, found.Error = c.quoted()+" has paused: its messages make no progress", p.Error
 	found.Action = "read its log: the database answers, but transactions do not complete"
 	return found
 }
 
 func (s *State) tooOld(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(TooOld, c, p.BeganAt)
-	found.Summary = c.Name + " has paused: it receives very old messages"
+	found.Summary = c.quoted() + " has paused: it receives very old messages"
 	found.Action = "check whether its position in the broker was reset; restore the position, then restart the consumer"
 	return found
 }
 
 func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
-	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.Name), p.Error
+	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.quoted()), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
 	if l := c.Lines.Of(p); l != nil {
 		found.Count = l.Messages
@@ -108,10 +109,10 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 
 func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
-	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.Name, dependency(p)), p.Error
+	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
 	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
 	if l := c.Lines.Of(p); l != nil {
-		found.Summary, found.Count = fmt.Sprintf("messages of %s wait for %.255q, which is unavailable", c.Name, l.Breaker), l.Messages
+		found.Summary, found.Count = fmt.Sprintf("messages of %s wait for %.255q, which is unavailable", c.quoted(), l.Breaker), l.Messages
 		found.Action = "check that dependency; its messages continue when it is back, and spend no attempt"
 	}
 	return found
@@ -122,7 +123,7 @@ func dependency(p *story.Pause) string { return cmp.Or(p.Dependency, "the databa
 func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 	found := Concern{
 		Kind: NoWorker, Consumer: c.Name, Since: since, Count: Count{N: c.Stored.Ready, AtLeast: c.StoredAtLeast}, Unit: "ready", Growing: true,
-		Summary: "stored messages of " + c.Name + " wait for a worker",
+		Summary: "stored messages of " + c.quoted() + " wait for a worker",
 		Action:  "add workers or processes, or find what slows the handler; semel inbox status shows the progress",
 	}
 	if s.HasNoWorker(c) {
@@ -134,7 +135,7 @@ func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 func lagging(c *Consumer, inBroker Count) Concern {
 	return Concern{
 		Kind: Lagging, Consumer: c.Name, Count: inBroker, Unit: "waiting", Growing: true,
-		Summary: c.Name + " falls behind: the broker holds " + inBroker.of("message") + " for it",
+		Summary: c.quoted() + " falls behind: the broker holds " + inBroker.of("message") + " for it",
 		Action:  "add workers or processes, or find what slows the handler",
 	}
 }
@@ -143,11 +144,11 @@ func (s *State) blockedKeys(c *Consumer) Concern {
 	worst, behind := c.Blocked.Worst[0], Count{N: c.Blocked.Behind, AtLeast: c.Blocked.IsPartial()}
 	found := Concern{
 		Kind: BlockedKeys, Consumer: c.Name, Since: s.At.Add(-worst.For), Count: behind, Unit: "held up",
-		Summary: fmt.Sprintf("key %.255q of %s holds up %s", worst.Key, c.Name, behind.of("message")),
+		Summary: fmt.Sprintf("key %.255q of %s holds up %s", worst.Key, c.quoted(), behind.of("message")),
 		Action:  fmt.Sprintf("read the error with semel inbox show -seq %d and fix the cause, then use semel inbox run-now", worst.Seq),
 	}
 	if c.Blocked.Holding > 1 {
-		found.Summary = fmt.Sprintf("%d keys of %s hold up %s; key %.255q holds up the most", c.Blocked.Holding, c.Name, behind.of("message"), worst.Key)
+		found.Summary = fmt.Sprintf("%d keys of %s hold up %s; key %.255q holds up the most", c.Blocked.Holding, c.quoted(), behind.of("message"), worst.Key)
 	}
 	if worst.DeadLetterID != 0 {
 		found.Action = fmt.Sprintf("read the error with semel dlq show %d, then replay or discard that dead letter", worst.DeadLetterID)
@@ -159,7 +160,7 @@ func failing(c *Consumer, since time.Time) Concern {
 	found := Concern{
 		Kind: Failing, Consumer: c.Name, Since: since, Count: c.Failures.Messages, Unit: "failing", Growing: true,
 		Error:   cmp.Or(c.LastError, c.Failures.Error),
-		Summary: "messages of " + c.Name + " keep failing",
+		Summary: "messages of " + c.quoted() + " keep failing",
 		Action:  "read the errors in semel inbox list; fix the cause or roll the deploy back, then use semel inbox run-now",
 	}
 	if found.Count.N == 0 { // no failed message is stored, as during quick attempts
@@ -170,14 +171,14 @@ func failing(c *Consumer, since time.Time) Concern {
 
 func panicking(c *Consumer) Concern {
 	found := failing(c, c.Failures.Since)
-	found.Summary, found.Error = "the handler of "+c.Name+" panics, and no message succeeds", c.Failures.PanicError
+	found.Summary, found.Error = "the handler of "+c.quoted()+" panics, and no message succeeds", c.Failures.PanicError
 	return found
 }
 
 func retrying(c *Consumer) Concern {
 	return Concern{
 		Kind: Failing, Consumer: c.Name, Since: c.Failures.Since, Count: c.Failures.Messages, Unit: "waiting", Error: c.Failures.Error,
-		Summary: c.Name + " tries " + c.Failures.Messages.of("failed message") + " again",
+		Summary: c.quoted() + " tries " + c.Failures.Messages.of("failed message") + " again",
 		Action:  "wait for the next attempt; semel inbox list shows the errors",
 	}
 }
@@ -185,7 +186,7 @@ func retrying(c *Consumer) Concern {
 func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 	return Concern{
 		Kind: Duplicates, Consumer: c.Name, Since: since, Count: Count{N: perMinute}, Unit: "a minute",
-		Summary: fmt.Sprintf("%s receives %d duplicates a minute, which have no effect", c.Name, perMinute),
+		Summary: fmt.Sprintf("%s receives %d duplicates a minute, which have no effect", c.quoted(), perMinute),
 		Action:  "ask the producer why it sends old messages again",
 	}
 }
@@ -193,7 +194,7 @@ func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 func (s *State) deadLetters(c *Consumer, n int64) Concern {
 	found := Concern{
 		Kind: DeadLetters, Consumer: c.Name, Count: s.Count(PartLetters, n), Unit: "dead",
-		Summary: c.Name + " has " + display.Count(n, "open dead letter"),
+		Summary: c.quoted() + " has " + display.Count(n, "open dead letter"),
 		Action:  "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard",
 	}
 	for _, g := range s.causesOf(c) {
@@ -228,7 +229,7 @@ func (s *State) causesOf(c *Consumer) []dlq.Group {
 func (s *State) unknownCalls(c *Consumer) Concern {
 	found := Concern{
 		Kind: UnknownCalls, Consumer: c.Name, Count: c.UnknownCalls, Unit: c.UnknownCalls.unit("call"),
-		Summary: c.Name + " has " + c.UnknownCalls.of("call") + " with an unknown outcome",
+		Summary: c.quoted() + " has " + c.UnknownCalls.of("call") + " with an unknown outcome",
 		Action:  "search the provider for each key in semel calls list, then use semel calls resolve",
 	}
 	for _, g := range s.causesOf(c) {
@@ -292,3 +293,6 @@ func unreadable(u *Unread) Concern {
 
 // IsForbidden reports whether the role lacks a privilege.
 func (u *Unread) IsForbidden() bool { return sqlstate.Is(u.Err, sqlstate.Forbidden) }
+
+// quoted is the consumer's name for a sentence. Without quotes, a name such as "usage" would read as one of its words.
+func (c *Consumer) quoted() string { return strconv.Quote(c.Name) }

@@ -134,6 +134,6 @@ func (b *lossBundle) requireDeleted(t *testing.T, n int) {
 			reports = append(reports, c.Summary)
 		}
 	}
-	want := fmt.Sprintf("Kafka has deleted up to %d records before %s read them: topic %s, partition 0, offsets %d-%d", n, consumer, b.topic.Name, lossRound, lossRound+n-1)
+	want := fmt.Sprintf("Kafka has deleted up to %d records before %q read them: topic %s, partition 0, offsets %d-%d", n, consumer, b.topic.Name, lossRound, lossRound+n-1)
 	require.Equal(t, []string{want}, reports)
 }
