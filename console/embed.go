@@ -4,6 +4,8 @@ import (
 	"embed"
 	"html/template"
 	"net/http"
+
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 var (
@@ -20,7 +22,7 @@ var (
 func parsePages() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"name": isolated, "quoted": quoted, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
-		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText,
+		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText, "timerName": producers.TimerName,
 	}).ParseFS(templates, "templates/*.html"))
 }
 

@@ -6,7 +6,7 @@ import "context"
 func (f *finder) readDecisions(ctx context.Context) error {
 	s := Step{Kind: Decision}
 	targets := []any{utc{&s.At}, &s.Detail, &s.Note, &s.By, &s.Letter}
-	err := f.eachOfTrails(ctx, f.sql("decisions"), "decisions", targets, func(t *trail) { t.Steps = append(t.Steps, s) })
+	err := f.eachOfTrails(ctx, f.found, f.sql("decisions"), "decisions", targets, func(t *trail) { t.Steps = append(t.Steps, s) })
 	if err != nil || len(f.story.Events) == 0 {
 		return err
 	}

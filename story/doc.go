@@ -24,6 +24,16 @@
 // finds it through a failed attempt, a dead letter, an inbox row or an event. With
 // inbox.ActivityAll it finds every message within the activity's retention.
 //
+// # Timers
+//
+// A story has the timers that its messages have set, while these are scheduled, in the inbox
+// or among the dead letters. It follows those to their own timers, up to 100 in all.
+// A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
+//
+// So a handled timer interrupts a chain, such as that of monthly renewals. Its name, key or
+// correlation id finds the current timer. If the first message had no correlation id, its own
+// id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
+//
 // # Large outboxes
 //
 // Find always sees an event by its id, and by the message that wrote it. By aggregate id

@@ -51,15 +51,11 @@ func (f *finder) readWrittenEvents(ctx context.Context) error {
 	if !f.readsOutbox {
 		return nil
 	}
-	var ids, causes []string
-	if f.text != "" { // its record may be purged, or be under the result of Config.ID
-		causes = append(causes, f.text)
-	}
+	var ids []string
 	for _, t := range f.found {
-		ids, causes = append(ids, t.claimedAs), append(append(causes, t.claimedAs), t.names...)
+		ids = append(ids, t.claimedAs)
 	}
-	slices.Sort(causes)
-	return f.readEvents(ctx, ids, slices.Compact(causes))
+	return f.readEvents(ctx, ids, f.causes())
 }
 
 // readEvents adds the events that have one of the ids or causation ids.

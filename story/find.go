@@ -25,11 +25,12 @@ const (
 var ErrBadQuery = errors.New("invalid search")
 
 // Find returns the story of id: a message id, an event id, a key, an aggregate id or a
-// correlation id. It may also be the Idempotency-Key of a request. Find compares exactly.
-// If nothing matches, the story is empty.
+// correlation id. It may also be the Idempotency-Key of a request, or a timer's name, which
+// finds the latest timer of that name. Find compares exactly. If nothing matches, the story is empty.
 //
 // The story follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
+// It also has the timers that a message set: see the package documentation.
 // It is bounded, and prefers recent matches; see [Story.Limits].
 //
 // Find runs several queries. For one consistent view, pass a REPEATABLE READ transaction.
@@ -42,8 +43,8 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 		f.text = id
 	}
 	for _, stage := range []func(context.Context) error{
-		f.readCatalog, f.matchMessages, f.matchEvents,
-		f.readMessages, f.readLetters, f.readActivity, f.readCalls, f.readWrittenEvents, f.readDecisions, f.readRequests,
+		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
+		f.readCandidates, f.followTimers, f.readWrittenEvents, f.readDecisions, f.readRequests,
 	} {
 		if err := stage(ctx); err != nil {
 			return nil, fmt.Errorf("find %.64q: %w", id, err)
@@ -97,6 +98,33 @@ func (f *finder) consider(messageID string) {
 	}
 }
 
+// readCandidates adds the candidates that a consumer knows.
+func (f *finder) readCandidates(ctx context.Context) error {
+	var ids []string
+	for _, id := range f.candidates {
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	cut, err := f.readTrails(ctx, ids, maxMessages)
+	if cut {
+		f.limit("More messages match: the story has at most %d.", maxMessages)
+	}
+	return err
+}
+
+// causes returns the causation ids that the events and timers of the found messages can have.
+func (f *finder) causes() (ids []string) {
+	if f.text != "" { // its record may be purged, or be under the result of Config.ID
+		ids = append(ids, f.text)
+	}
+	for _, t := range f.found {
+		ids = append(append(ids, t.claimedAs), t.names...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // keyHash returns the column key_hash of the inbox, whose form never changes.
 func keyHash(key []byte) int64 {
 	id := dedup.HashID([]byte("key"), key)
@@ -112,7 +140,11 @@ func (f *finder) limit(format string, args ...any) {
 func (f *finder) finish() *Story {
 	s := &f.story
 	for _, t := range f.found {
-		s.Messages = append(s.Messages, t.finish())
+		t.finish()
+	}
+	f.noteDeadTimers()
+	for _, t := range f.found {
+		s.Messages = append(s.Messages, t.Message)
 	}
 	for i := range s.Events {
 		sortSteps(s.Events[i].Steps)

@@ -33,7 +33,7 @@ func (e *explainer) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	return e.Pool.Query(ctx, sql, args...)
 }
 
-// Half of the rows share one key and correlation id, which tempts the planner to scan.
+// Half of the rows share one key, correlation id and cause, which tempts the planner to scan.
 const manyRows = `
 	INSERT INTO consumers (id, name) VALUES (0, 'mail'), (1, 'shipping');
 	CREATE TABLE many AS
@@ -44,6 +44,9 @@ const manyRows = `
 	SELECT consumer, id, CASE WHEN n % 3 = 0 THEN 'mismatch' ELSE 'permanent' END, n, name::bytea, name FROM many;
 	INSERT INTO inbox_messages (consumer_id, message_id, key_hash, key, correlation_id) SELECT consumer, id, hashtext(name), name::bytea, name FROM many;
 	INSERT INTO timers (consumer_id, message_id, message_text, due_at, correlation_id) SELECT consumer, id, id, now(), name FROM many;
+	UPDATE timers SET causation_id = correlation_id, key = correlation_id::bytea, key_hash = hashtext(correlation_id), key_lock = 1;
+	UPDATE dead_letters SET causation_id = correlation_id, origin_transport = 'timer';
+	UPDATE inbox_messages SET causation_id = correlation_id, origin_transport = 'timer';
 	INSERT INTO activity_messages (at, consumer_id, message_id, outcome, key, correlation_id) SELECT now(), consumer, id, 'failed', name::bytea, name FROM many;
 	INSERT INTO decisions (action, consumer_id, message_id, event_id) SELECT 'look', consumer, id, id FROM many;
 	INSERT INTO calls (consumer_id, message_id, step, idempotency_key) SELECT consumer, id, 'charge', name FROM many;

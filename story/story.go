@@ -8,7 +8,7 @@ import (
 // Story is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
 type Story struct {
-	Messages []Message // oldest first, at most 100
+	Messages []Message // oldest first, at most 100, and 100 timers that they have set
 	Events   []Event   // oldest first, at most 100
 	Requests []Request // oldest first, at most 100
 
@@ -37,6 +37,15 @@ type Message struct {
 	// long before ReadyAt. WaitsSince is the start of that wait, and zero for a message in no line.
 	WaitsFor   string
 	WaitsSince time.Time
+
+	// SetBy is the id of the message whose handler set this timer, or moved it last. It is empty
+	// for other messages, and for a timer that was handled without becoming a dead letter.
+	SetBy string
+
+	// DeadTimers has the ids of the story's dead timers that follow from this message. Its work
+	// is then unfinished, even if its State is processed. A timer does not record which consumer
+	// set it, so all consumers of the message have the same list.
+	DeadTimers []string
 
 	Steps   []Step // oldest first
 	Letters []Letter

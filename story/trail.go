@@ -47,39 +47,59 @@ func (t *trail) learn(l label) {
 	}
 }
 
-// readMessages finds the candidates at each consumer, with their records and inbox rows.
-func (f *finder) readMessages(ctx context.Context) error {
-	var candidates []string
-	for _, id := range f.candidates {
-		if !slices.Contains(candidates, id) {
-			candidates = append(candidates, id)
+func (t *trail) hasID(id string) bool { return id == t.claimedAs || slices.Contains(t.names, id) }
+
+// readTrails adds the messages that are claimed under ids and are not in the story yet.
+// It reads at most bound messages, and reports whether there are more.
+func (f *finder) readTrails(ctx context.Context, ids []string, bound int) (cut bool, err error) {
+	if len(ids) == 0 {
+		return false, nil
+	}
+	trails, err := f.readMessages(ctx, ids, bound+1)
+	if err != nil {
+		return false, err
+	}
+	cut = len(trails) > bound
+	trails = slices.DeleteFunc(trails[:min(len(trails), bound)], f.has)
+	for _, read := range []func(context.Context, []*trail) error{f.readLetters, f.readActivity, f.readCalls} {
+		if err := read(ctx, trails); err != nil {
+			return false, err
 		}
 	}
-	var t trail
-	var l label
-	var recordedID string
-	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind, &t.WaitsFor, utc{&t.WaitsSince}}
-	return f.each(ctx, f.sql("messages"), []any{candidates, f.consumers, maxMessages + 1}, append(targets, l.targets()...), func() {
-		if len(f.found) == maxMessages {
-			f.limit("More messages match: the story has at most %d.", maxMessages)
-			return
-		}
-		found := t
-		found.learn(label{id: recordedID})
-		found.learn(l)
-		f.found = append(f.found, &found)
+	f.found = append(f.found, trails...)
+	return cut, nil
+}
+
+func (f *finder) has(t *trail) bool {
+	return slices.ContainsFunc(f.found, func(known *trail) bool {
+		return known.consumerID == t.consumerID && known.claimedAs == t.claimedAs
 	})
 }
 
-// eachOfTrails runs a query about the found messages. Its first two columns are the
+// readMessages finds the ids at each consumer, with their records and inbox rows.
+func (f *finder) readMessages(ctx context.Context, ids []string, limit int) (trails []*trail, err error) {
+	var t trail
+	var l label
+	var recordedID string
+	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind, &t.WaitsFor, utc{&t.WaitsSince}, &t.SetBy}
+	err = f.each(ctx, f.sql("messages"), []any{ids, f.consumers, limit}, append(targets, l.targets()...), func() {
+		found := t
+		found.learn(label{id: recordedID})
+		found.learn(l)
+		trails = append(trails, &found)
+	})
+	return trails, err
+}
+
+// eachOfTrails runs a query about the given messages. Its first two columns are the
 // message's number and the row's number at that message, both from 1.
-func (f *finder) eachOfTrails(ctx context.Context, sql, rows string, targets []any, add func(*trail)) error {
-	if len(f.found) == 0 {
+func (f *finder) eachOfTrails(ctx context.Context, trails []*trail, sql, rows string, targets []any, add func(*trail)) error {
+	if len(trails) == 0 {
 		return nil
 	}
 	var consumers []int32
 	var ids []string
-	for _, t := range f.found {
+	for _, t := range trails {
 		consumers, ids = append(consumers, t.consumerID), append(ids, t.claimedAs)
 	}
 	var message, row int
@@ -88,31 +108,34 @@ func (f *finder) eachOfTrails(ctx context.Context, sql, rows string, targets []a
 			f.limit("A message has more than %d %s: the rest is left out.", maxPerMessage, rows)
 			return
 		}
-		add(f.found[message-1])
+		add(trails[message-1])
 	})
 }
 
-func (f *finder) readLetters(ctx context.Context) error {
+func (f *finder) readLetters(ctx context.Context, trails []*trail) error {
 	var d Letter
+	var setBy string
 	var l label
 	targets := []any{
 		&d.ID, &d.Reason, &d.State, &d.Owner, &d.Error, &d.Attempts, &d.Copies, &d.Origin, &d.DecidedBy,
 		utc{&d.CreatedAt},
 		utc{&d.LastFailedAt},
 		utc{&d.ResolvedAt},
+		&setBy,
 	}
-	return f.eachOfTrails(ctx, f.sql("letters"), "dead letters", append(targets, l.targets()...), func(t *trail) {
+	return f.eachOfTrails(ctx, trails, f.sql("letters"), "dead letters", append(targets, l.targets()...), func(t *trail) {
 		t.learn(l)
+		t.SetBy = cmp.Or(t.SetBy, setBy)
 		t.Letters = append(t.Letters, d)
 	})
 }
 
-func (f *finder) readActivity(ctx context.Context) error {
+func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 	var s Step
 	var outcome string
 	var l label
 	targets := []any{utc{&s.At}, &outcome, &s.Attempt, &s.Error, &s.Process}
-	return f.eachOfTrails(ctx, f.sql("activity"), "attempts and copies", append(targets, l.targets()...), func(t *trail) {
+	return f.eachOfTrails(ctx, trails, f.sql("activity"), "attempts and copies", append(targets, l.targets()...), func(t *trail) {
 		t.learn(l)
 		step := s
 		switch outcome {
@@ -134,11 +157,11 @@ func (f *finder) readActivity(ctx context.Context) error {
 	})
 }
 
-func (f *finder) readCalls(ctx context.Context) error {
+func (f *finder) readCalls(ctx context.Context, trails []*trail) error {
 	var c Call
 	var id string
 	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id}
-	return f.eachOfTrails(ctx, f.sql("calls"), "calls", targets, func(t *trail) {
+	return f.eachOfTrails(ctx, trails, f.sql("calls"), "calls", targets, func(t *trail) {
 		t.learn(label{id: id})
 		t.Calls = append(t.Calls, c)
 		t.Steps = append(t.Steps, Step{At: c.CreatedAt, Kind: Called, Detail: c.Step + ": " + c.State, Error: c.Error})
@@ -146,7 +169,7 @@ func (f *finder) readCalls(ctx context.Context) error {
 }
 
 // finish derives the message's state, and the steps that its rows imply.
-func (t *trail) finish() Message {
+func (t *trail) finish() {
 	sortSteps(t.Steps)
 	t.ID = t.claimedAs
 	if len(t.names) > 0 {
@@ -165,7 +188,6 @@ func (t *trail) finish() Message {
 		}
 	}
 	sortSteps(t.Steps)
-	return t.Message
 }
 
 // addDeaths adds the deaths that only the letters know. A letter keeps the times of its

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/display"
 )
 
@@ -18,6 +19,7 @@ func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	field := output.Fields(w)
 	field("message", m.ID)
 	field("claimed as", claimedAs)
+	field("timer name", timerName(m))
 	field("type", m.Type)
 	field("key", string(m.Key))
 	if m.Version != 0 {
@@ -41,6 +43,14 @@ func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	}
 }
 
+// timerName returns "" unless m is a timer with a name.
+func timerName(m *handler.Message) string {
+	if m.Origin.Transport != producers.Timer {
+		return ""
+	}
+	return producers.TimerName(m.ID)
+}
+
 // printErrors shows the chain of errors of the last attempt.
 func printErrors(w io.Writer, chain []string) {
 	if len(chain) == 0 {
@@ -55,6 +65,7 @@ func printErrors(w io.Writer, chain []string) {
 // putMessage sets the fields of m other than headers and payload.
 func putMessage(o output.Object, m *handler.Message) {
 	o.Put("message_id", []byte(m.ID))
+	o.PutText("timer_name", timerName(m))
 	o.PutText("message_type", m.Type)
 	o.PutText("key", string(m.Key))
 	o.PutText("correlation_id", m.CorrelationID)

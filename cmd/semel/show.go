@@ -19,8 +19,9 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id or the Idempotency-Key of a request.
-Put -- before an ID that begins with a dash. Payloads and responses are never printed.`
+const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
+or the Idempotency-Key of a request. Put -- before an ID that begins with a dash.
+Payloads and responses are never printed.`
 
 func storyCodes() exitCodes {
 	return exitCodes{zero: "the ID was found", one: "nothing was found, or the command failed"}
@@ -82,6 +83,10 @@ func storyMessage(m story.Message) output.Object {
 	o.PutText("type", m.Type)
 	o.PutText("key", m.Key)
 	o.PutText("correlation_id", m.CorrelationID)
+	o.PutText("set_by", m.SetBy)
+	if len(m.DeadTimers) > 0 {
+		o["dead_timers"] = m.DeadTimers
+	}
 	o.PutText("behind", m.Behind)
 	o.PutTime("ready_at", m.ReadyAt)
 	putWait(o, m.WaitsFor, m.WaitsSince)
@@ -153,8 +158,8 @@ func printStory(w io.Writer, s *story.Story) {
 		printRequest(w, r)
 	}
 	for _, m := range s.Messages {
-		heading("message %s at %s: %s", m.ID, strconv.Quote(m.Consumer), messageState(&m))
-		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID)
+		heading("message %s at %s: %s", m.ID, strconv.Quote(m.Consumer), messageState(&m)+deadTimersText(m.DeadTimers))
+		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy)
 		printSteps(w, m.Steps)
 		for _, l := range m.Letters {
 			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "copies", fmt.Sprint(l.Copies), "from", l.Origin)
@@ -220,6 +225,17 @@ func messageState(m *story.Message) string {
 		return "failed, and has no outcome yet"
 	}
 	return m.State
+}
+
+// deadTimersText continues the state of a message, so that "processed" does not read as "done".
+func deadTimersText(ids []string) string {
+	switch len(ids) {
+	case 0:
+		return ""
+	case 1:
+		return ", but its timer " + ids[0] + " is dead"
+	}
+	return ", but several of its timers are dead"
 }
 
 func eventState(e *story.Event) string {

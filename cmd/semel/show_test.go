@@ -3,10 +3,13 @@ package main_test
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -74,4 +77,39 @@ func TestUnknownID_ExplainsThePrefixOfWebhooks(t *testing.T) {
 			require.NotContains(t, s.semel(t, strings.Fields(command+" standard:evt_5")...).stderr, "stripe:evt_1")
 		})
 	}
+}
+
+// A message was only "processed", although the timer that it had set was dead.
+func TestShow_DeadTimer(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO consumers (id, name) VALUES (1, 'usage');
+		INSERT INTO processed_messages (consumer_id, message_id, message_text, outcome, processed_at)
+		VALUES (1, message_id('evt_1'), 'evt_1', 1, '2026-03-01 01:58:02Z');
+		INSERT INTO dead_letters (consumer_id, message_id, message_text, key, correlation_id, causation_id, reason, errors, origin_transport, created_at)
+		SELECT 1, message_id(id), id, 'cus_1', 'req-8f2c', 'evt_1', 'permanent', '{card expired}', 'timer', '2026-03-08 01:58:02Z'
+		FROM (VALUES ('renew:cus_1#0123456789abcdef')) AS timer (id);
+		UPDATE dead_letters SET last_failed_at = created_at`)
+	require.NoError(t, err)
+	operator := asRole(t, db, "-operator")
+
+	requireGolden(t, "story_timer.txt", mustRun(t, operator, "show", "evt_1"))
+	requireGolden(t, "story_timer.json", mustRun(t, operator, "show", "evt_1", "-json"))
+	require.Regexp(t, "timer name +renew:cus_1\n", mustRun(t, db, "dlq", "show", "1"))
+	require.Contains(t, mustRun(t, db, "dlq", "list", "-json"), `"timer_name": "renew:cus_1"`)
+}
+
+func TestShow_TimerByName(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
+		return inbox.NewTimers(db.Schema, "usage").Set(t.Context(), tx, inbox.Timer{Name: "renew:7", Key: []byte("cus_7"), After: time.Hour})
+	}))
+
+	require.Regexp(t, `^message renew:7#\w+ at "usage": scheduled for .*\n  key cus_7\n`, mustRun(t, db, "show", "renew:7"))
+	require.Regexp(t, `scheduled .* cus_7 .* renew:7#`, mustRun(t, db, "inbox", "list", "-key", "cus_7"))
+	require.Regexp(t, `(?s)timer name +renew:7\n.*key +cus_7\n`, mustRun(t, db, "inbox", "show", "-consumer", "usage", "renew:7"))
 }

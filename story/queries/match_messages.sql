@@ -1,6 +1,7 @@
 -- At most $5 ids of messages with key $1 or correlation id $2, and whether a table has
 -- more. $3 is the key's hash in the inbox, and $4 lists the consumers. Each table gives
 -- its latest messages in turn; the inbox gives the first of the key, which block the rest.
+-- Of the timers of a key, it reads those that are due first.
 -- A partial index has no statistics, so plain comparisons would get an estimated cost that
 -- grows with the table and starts JIT compilation. CASE lets the LIMIT bound the estimate,
 -- and BETWEEN with ORDER BY leaves only the right index. The hidden LIMIT keeps the
@@ -81,6 +82,21 @@ WITH matches AS (
         WHERE left(m.correlation_id, 255) COLLATE "C" BETWEEN left($2::text, 255) AND left($2::text, 255)
             AND CASE WHEN m.correlation_id = $2 THEN true END
         ORDER BY left(m.correlation_id, 255) COLLATE "C" DESC, m.seq DESC
+        LIMIT $5::int
+    )
+    UNION ALL
+    (
+        SELECT 8, m.message_id, -m.seq, $5::int
+        FROM unnest($4::int[]) AS c (id)
+        CROSS JOIN LATERAL (
+            SELECT t.message_id, t.seq, t.key
+            FROM semel.timers AS t
+            WHERE t.consumer_id = c.id
+                AND t.key_hash = $3::bigint
+            ORDER BY t.due_at
+            LIMIT $5::int
+        ) AS m
+        WHERE m.key = $1
         LIMIT $5::int
     )
 ), ranked AS (

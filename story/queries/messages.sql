@@ -24,8 +24,9 @@ SELECT
         LIMIT 1
     ), ''),
     coalesce(line.breaker, ''), timestamptz_send(line.since),
+    left(coalesce(CASE WHEN i.origin_transport = 'timer' THEN i.causation_id END, t.causation_id, ''), 1024),
     left(coalesce(i.message_text, t.message_text, ''), 1024), left(coalesce(i.message_type, t.message_type, ''), 1024),
-    substring(i.key FOR 1024), left(coalesce(i.correlation_id, t.correlation_id, ''), 1024)
+    substring(coalesce(i.key, t.key) FOR 1024), left(coalesce(i.correlation_id, t.correlation_id, ''), 1024)
 FROM unnest($1::uuid[]) WITH ORDINALITY AS m (id, rank)
 CROSS JOIN unnest((SELECT $2::int[])) AS c (id)
 LEFT JOIN LATERAL (
@@ -35,14 +36,16 @@ LEFT JOIN LATERAL (
     LIMIT 1
 ) AS p ON true
 LEFT JOIN LATERAL (
-    SELECT consumer_id, seq, waits_for, waits_since, parked_at, ready_at, lease_owner, stored_at, key_hash, message_text, message_type, key, correlation_id
+    SELECT
+        consumer_id, seq, waits_for, waits_since, parked_at, ready_at, lease_owner, stored_at, key_hash,
+        message_text, message_type, key, correlation_id, causation_id, origin_transport
     FROM semel.inbox_messages
     WHERE consumer_id = c.id AND message_id = m.id
     LIMIT 1
 ) AS i ON true
 LEFT JOIN LATERAL /* states/line.sql */ AS line ON true
 LEFT JOIN LATERAL (
-    SELECT due_at, set_at, message_text, message_type, correlation_id
+    SELECT due_at, set_at, message_text, message_type, key, correlation_id, causation_id
     FROM semel.timers
     WHERE consumer_id = c.id AND message_id = m.id
     LIMIT 1

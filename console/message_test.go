@@ -1,0 +1,42 @@
+package console_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+// The page called a message handled although its timer was dead.
+func TestMessage_Timer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	orders, err := inbox.New(b.Pool, "orders", func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+		return inbox.NewTimers(b.Schema, "shipping").Set(ctx, tx, inbox.Timer{Name: "renew:7", Key: []byte("cus_7"), Type: "renew", After: time.Hour})
+	}, inbox.Config{Schema: b.Schema, Workers: 2, Activity: inbox.ActivityOff})
+	require.NoError(t, err)
+	_, err = orders.Process(t.Context(), &handler.Message{ID: "evt_1", CorrelationID: "req-1"})
+	require.NoError(t, err)
+	ann := b.visit(t, "ann")
+
+	ann.get("message?q=renew:7").says(http.StatusOK, "renew is scheduled", "Id renew:7#", "key cus_7, a timer of evt_1").
+		follow("evt_1").says(http.StatusOK, "evt_1: “shipping” waits")
+
+	b.Exec(t, `UPDATE timers SET due_at = now()`)
+	b.Work(t)
+	b.Await(t, 1, `SELECT count(*) FROM dead_letters`)
+	ann.get("message?q=evt_1").says(http.StatusOK, "evt_1: “shipping” has given up", "Replay 1 message")
+	ann.get("dead").says(http.StatusOK, "cus_7 renew:7")
+
+	b.Exec(t, `
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key, ready_at, attempts, errors, first_failed_at, last_failed_at)
+		VALUES (consumer_id('orders'), gen_random_uuid(), 'renew:8#0123456789abcdef', 'cus_8', now() + interval '1 h', 1, '{declined}', now(), now())`)
+	ann.get("waiting").says(http.StatusOK, "cus_8 renew:8")
+}
