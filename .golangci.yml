@@ -144,6 +144,20 @@ linters:
           deny:
             - pkg: github.com/semel-go/semel
               desc: "an HTTP transport imports only the base layer and httpbreaker"
+        sqs-from-outside:
+          list-mode: lax
+          files:
+            - "**/transports/sqs/*.go"
+          deny:
+            - pkg: github.com/semel-go/semel/internal
+              desc: "transports/sqs shows that the public names are enough for a transport"
+        sqs-credentials:
+          list-mode: lax
+          files:
+            - "**/transports/sqs/**.go"
+          deny:
+            - pkg: github.com/aws/aws-sdk-go-v2/config
+              desc: "the default chain would find a contributor's real credentials"
         ledger-of-calls:
           list-mode: lax
           files:
@@ -237,6 +251,7 @@ linters:
             - "**/outbox/*_test.go"
             - "**/outbox/internal/**/*_test.go"
             - "**/transports/**/*_test.go"
+            - "!**/transports/sqs/internal/systemtest/*.go"
           deny:
             - pkg: github.com/semel-go/semel/inbox$
               desc: "a test that needs the engine belongs in a higher layer"

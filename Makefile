@@ -170,7 +170,7 @@ test-setup: services-up
 test-all: ## run make test-full and test-suites with the long tests, and test every other module
 	@scripts/versions.sh fetch 15 17
 	@SEMEL_TEST_ALL=1 $(MAKE) -k test-seeds test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium \
-		test-routers test-telemetry test-console test-migrators tidy-migrators test-install test-release \
+		test-routers test-sqs test-telemetry test-console test-migrators tidy-migrators test-install test-release \
 		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
@@ -223,6 +223,14 @@ test-telemetry: services-up tools ## test and lint the modules for Prometheus an
 		$(call check_in,$$module) && ($(with_services) $(call test_in,$$module) -parallel 4) || exit; \
 	done
 	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./internal/suite/alerts -count=1 -timeout $(TIMEOUT)
+
+# Not in make test-full or make lint: it would download ElasticMQ and compile the AWS SDK. Most of its tests wait.
+.PHONY: test-sqs
+test-sqs: services-up tools ## test and lint the module for Amazon SQS, on the emulator ElasticMQ (RUN=)
+	@scripts/compiler.sh
+	@$(with_services) cd transports/sqs && ../../scripts/elasticmq.sh \
+		../../scripts/gotest.sh ./... -race -count=1 -timeout $(TIMEOUT) -p 2 -parallel 16 -run '$(RUN)'
+	@$(call check_in,transports/sqs)
 
 # Not in make test-suites: it would download and compile both tools.
 .PHONY: test-migrators
@@ -292,14 +300,14 @@ lint-workflows: ## check the GitHub workflows with actionlint
 .PHONY: vuln
 vuln: ## check the public modules and this version of Go for known vulnerabilities (VULNDB=)
 	@scripts/tools.sh govulncheck
-	@status=0; for module in . $(EMBEDDED) telemetry/otel telemetry/prometheus; do \
+	@status=0; for module in . $(EMBEDDED) telemetry/otel telemetry/prometheus transports/sqs; do \
 		echo "== $$module"; \
 		bin/govulncheck -C $$module $(if $(VULNDB),-db '$(VULNDB)') ./... || status=1; \
 	done; exit $$status
 
 .PHONY: fmt
 fmt: tools ## format all Go files
-	@for module in . examples $(INTEGRATIONS) $(THIRD_PARTY) bench bench/peers $(EMBEDDED) telemetry/otel telemetry/prometheus; do \
+	@for module in . examples $(INTEGRATIONS) $(THIRD_PARTY) bench bench/peers $(EMBEDDED) telemetry/otel telemetry/prometheus transports/sqs; do \
 		(cd $$module && '$(CURDIR)/bin/golangci-lint' fmt) || exit; \
 	done
 
@@ -325,6 +333,11 @@ clusters: services-up ## fail real servers over under load; fail on lost, double
 .PHONY: bench
 bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s OLD=; see bench/README.md)
 	@$(with_services) go -C bench run . -run '$(RUN)' -rounds $(ROUNDS) -for $(FOR) -old '$(OLD)' $(BENCH_FLAGS)
+ifeq ($(OLD)$(BENCH_FLAGS),)
+	@if grep -qE -- '$(RUN)' <<<$$'sqs.vs_handwritten\nsqs.requests_per_message'; then \
+		$(with_services) scripts/elasticmq.sh go -C transports/sqs/internal/systemtest test -timeout 0 -run '^TestBench$$' -rounds $(ROUNDS); \
+	fi
+endif
 
 .PHONY: bench-peers
 bench-peers: services-up ## compare Semel with Watermill, River, DBOS and GORM (RUN= ROUNDS=5 FOR=5s)

@@ -52,6 +52,7 @@
 //     handles one message.
 //   - outbox: writes events in your transaction, then publishes and archives
 //     them.
+//   - transports/sqs: a source and a publisher for Amazon SQS, in a separate module.
 //   - transports/kafka, transports/rabbitmq, transports/memory: sources and
 //     publishers.
 //   - transports/webhook: receives and sends signed webhooks.

@@ -231,6 +231,8 @@ func withIDAdvice(err error, origin *handler.Origin) error {
 	switch origin.Transport {
 	case "rabbitmq":
 		return fmt.Errorf("%w: set the property message_id, the header message-id or Config.ID", err)
+	case "sqs":
+		return fmt.Errorf("%w: set the attribute message-id, Config.ID, or the source's UnwrapSNS, UnwrapEventBridge or FallBackToMessageID", err)
 	case "kafka":
 		if origin.Position == "" {
 			err = fmt.Errorf("%w, and the record has no position (the broker sends no topic ids, or your own loop sets none)", err)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the fuzz targets of this module and of the examples sequentially, because
+# Runs the fuzz targets of all modules but bench sequentially, because
 # Go fuzzes only one target at a time.
 #
 #   scripts/fuzz.sh                     each for a minute
@@ -27,9 +27,7 @@ failed=()
 for i in "${!chosen[@]}"; do
 	read -r package name <<<"${chosen[i]}"
 	echo "== $((i + 1)) of ${#chosen[@]}: $name in $package, for $for_each"
-	module=.
-	[[ $package != ./examples/* ]] || module=./examples package=./${package#./examples/} # a module of its own
-	go -C "$module" test -run '^$' -fuzz "^$name\$" -fuzztime "$for_each" "$package" || failed+=("$name in $package")
+	GOWORK=off go -C "$package" test -run '^$' -fuzz "^$name\$" -fuzztime "$for_each" || failed+=("$name in $package")
 done
 [ ${#failed[@]} = 0 ] || { printf 'FAILED: %s\n' "${failed[@]}" >&2; exit 1; }
 echo "== all ${#chosen[@]} passed"

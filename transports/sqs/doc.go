@@ -1,0 +1,45 @@
+// Package sqs consumes from and publishes to Amazon SQS, with standard and FIFO queues.
+// It is tested on the emulator ElasticMQ, and has not been run on AWS.
+//
+// [Source] and [Publisher] take your client of the AWS SDK for Go v2, with its region,
+// credentials and retries:
+//
+//	source := sqs.NewSource(client, sqs.SourceConfig{QueueURL: url})
+//	publisher := sqs.NewPublisher(client, sqs.PublisherConfig{QueueURL: url})
+//
+// # Visibility
+//
+// SQS hides a received message for the queue's visibility timeout. The source renews that lease
+// after each third of it, until the message is deleted or released. It uses at least 2 seconds.
+// SQS ends every lease after 12 hours, so the source releases a waiting message just before that.
+//
+// A redrive policy moves a message away after maxReceiveCount receives. Once a message has used more
+// than half of them, the inbox stores it if it can: see [handler.Delivery.NearLimit].
+// The source reads the timeout and the policy when Run starts.
+//
+// # Wire format
+//
+// This format will not change. The body is the payload, if that is text which SQS accepts.
+// Otherwise the attribute semel-body says how to read it:
+//
+//	base64  The body is the payload in standard Base64, with padding.
+//	empty   The payload is empty. The body is "-", because SQS needs one.
+//	null    The payload is nil, a tombstone. The body is "-".
+//
+// Each header of [handler.Message.WriteHeaders] becomes an attribute of the type String. SQS allows
+// ten, and these come first: message-id, message-type, message-key, content-type,
+// content-encoding and traceparent.
+//
+// The attribute semel-headers holds all further headers, as a URL query such as "a=1&b=x+y".
+// It also holds repeated headers, and those whose name or value SQS could refuse.
+// A name without "=" has a nil value. Headers of one name keep their order. [handler.Header.Tag] is not sent.
+//
+// On a FIFO queue, the message group is the key. If SQS would refuse that, the group is "semel-key-" and
+// the key's SHA-256 in hexadecimal. A message without a key has its own group, which begins with "semel-none-".
+//
+// The deduplication id is a hash of id, type, key and payload. So SQS drops a retry, but delivers
+// a message that reuses an id for other content.
+//
+// The source makes a header of every attribute. If it cannot read semel-body or semel-headers, it logs
+// a warning and delivers the message unchanged, without an id.
+package sqs

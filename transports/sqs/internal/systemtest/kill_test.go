@@ -1,0 +1,106 @@
+package systemtest_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
+)
+
+// victim consumes, and kills itself at the point in VICTIM_POINT: a request's action or "handler", and its number.
+func victim(ctx context.Context) error {
+	child.ExitWithParent()
+	var fatal string
+	var nth int64
+	if _, err := fmt.Sscan(os.Getenv("VICTIM_POINT"), &fatal, &nth); err != nil {
+		return err
+	}
+	var passed atomic.Int64
+	pass := func(point string) {
+		if point == fatal && passed.Add(1) == nth {
+			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		}
+	}
+	config, err := pgxpool.ParseConfig(os.Getenv("VICTIM_DATABASE"))
+	if err != nil {
+		return err
+	}
+	config.MaxConns = 6
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	source := newSource(os.Getenv("VICTIM_QUEUE"), sqstest.Observe(pass))
+	return consume(ctx, pool, os.Getenv("VICTIM_SCHEMA"), source, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		defer pass("handler")
+		return effect(ctx, tx, msg)
+	})
+}
+
+// Two replicas at a time die before a commit, between a commit and its deletion, or with fresh messages.
+//
+// It runs before the parallel tests, to warm up the emulator. A cold one can stall for longer than their leases.
+func TestKills(t *testing.T) {
+	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
+		b := setup(t, sqstest.Spec{FIFO: fifo, Visibility: 2, MaxReceives: 1000})
+		points := []string{"handler 7", "DeleteMessageBatch 1", "ReceiveMessage 3", "handler 23", "DeleteMessageBatch 3"}
+		for kill := 0; kill < services.Size(30, 100); kill += 2 {
+			b.publish(t, 60, 20)
+			var victims [2]*child.Process
+			for i := range victims {
+				victims[i] = child.Spawn(t, "VICTIM_QUEUE="+b.queue.URL, "VICTIM_DATABASE="+b.URL, "VICTIM_SCHEMA="+b.Schema,
+					"VICTIM_POINT="+points[(kill+i)%len(points)])
+			}
+			for _, p := range victims {
+				b.feedUntilExit(t, p)
+				require.True(t, p.KilledBy(syscall.SIGKILL), p.Status())
+			}
+		}
+
+		b.replica(t, b.Pool, newSource(b.queue.URL), effect)
+		await(t, "an empty queue", func() bool {
+			drained := b.isDrained(t)
+			return b.replayCrashed(t) == 0 && drained
+		})
+		b.requirePromise(t, fifo)
+	})
+}
+
+func (b *testBundle) feedUntilExit(t *testing.T, p *child.Process) {
+	t.Helper()
+	await(t, "the kill", func() bool {
+		select {
+		case <-p.Exited():
+			return true
+		default:
+			b.replayCrashed(t)
+			b.publish(t, 2, 20)
+			return false
+		}
+	})
+}
+
+// replayCrashed does an operator's job: a healthy message becomes a dead letter if it runs during three kills.
+func (b *testBundle) replayCrashed(t *testing.T) int {
+	t.Helper()
+	rows, _ := b.Pool.Query(t.Context(), "SELECT id FROM dead_letters WHERE state = 'open' AND reason = 'crashed'")
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
+	require.NoError(t, err)
+	for _, id := range ids {
+		t.Logf("replay of dead letter %d: %v", id, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "test"))
+	}
+	return len(ids)
+}

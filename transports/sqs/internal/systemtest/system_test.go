@@ -1,0 +1,171 @@
+package systemtest_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/transports/sqs"
+	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
+	"github.com/semel-go/semel/transports/transporttest"
+)
+
+// The guide's relay and consumer carry events from the outbox to their effects.
+func TestGuide(t *testing.T) {
+	t.Parallel()
+
+	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
+		b := setup(t, sqstest.Spec{FIFO: fifo, Visibility: 30, MaxReceives: 3})
+		var events []outbox.Event
+		for b.published < 60 {
+			b.published++
+			events = append(events, outbox.Event{
+				AggregateType: "order", AggregateID: fmt.Sprint(b.published % 4), Type: "paid", Version: int64(b.published), Payload: []byte("{}"),
+			})
+		}
+		require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+			return outbox.NewWriter(b.Schema).Write(t.Context(), tx, events...)
+		}))
+		consumer, relay := QueueConsumer(sqstest.Client(), b.queue.URL, effect), QueueRelay(sqstest.Client(), b.queue.URL)
+		consumer.Config.Schema, relay.Config.Schema = b.Schema, b.Schema
+		service, err := semel.New(b.Pool, semel.Config{Consumers: []semel.Consumer{consumer}, Relays: []semel.Relay{relay}})
+		require.NoError(t, err)
+		start(t, func(ctx context.Context) error { return service.Run(ctx) })
+
+		await(t, "all effects", func() bool { return b.count(t, "effects") >= b.published })
+		b.requirePromise(t, fifo)
+	})
+}
+
+// logSlowRenewals shows whether a failed test has met a stalled emulator.
+func logSlowRenewals(t *testing.T) sqstest.Option {
+	type output = awssqs.ChangeMessageVisibilityBatchOutput
+	return sqstest.Intercept(func(_ *awssqs.ChangeMessageVisibilityBatchInput, next func() (*output, error)) (*output, error) {
+		began := time.Now()
+		out, err := next()
+		if took := time.Since(began); took > 300*time.Millisecond {
+			t.Logf("a renewal took %s: %v", took, err)
+		}
+		return out, err
+	})
+}
+
+// compete runs the source of a replica that has not paused, and takes any message that becomes visible.
+func (b *testBundle) compete(t *testing.T, d time.Duration) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	sink := transporttest.NewSink(transporttest.SinkConfig{})
+	sink.Refuse(transporttest.ErrRefused)
+	require.NoError(t, newSource(b.queue.URL, logSlowRenewals(t)).Run(ctx, sink))
+}
+
+// One handler takes five visibility timeouts, and nine messages of its key wait behind it.
+// Without renewals, the source itself would receive them again until they reach the limit.
+func TestSlowHandler(t *testing.T) {
+	t.Parallel()
+
+	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
+		b := setup(t, sqstest.Spec{FIFO: fifo, Visibility: 2, MaxReceives: 3})
+		b.publish(t, 10, 1)
+		var started atomic.Bool
+		b.replica(t, b.Pool, newSource(b.queue.URL, logSlowRenewals(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			if !started.Swap(true) {
+				time.Sleep(10 * time.Second)
+			}
+			return effect(ctx, tx, msg)
+		})
+
+		b.requirePromise(t, fifo)
+	})
+}
+
+// The database fails for fifteen visibility timeouts, while the consumer holds messages.
+func TestDatabaseOutage(t *testing.T) {
+	t.Parallel()
+
+	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
+		b := setup(t, sqstest.Spec{FIFO: fifo, Visibility: 2, MaxReceives: 3})
+		config := b.Pool.Config()
+		proxy := faultproxy.New(t, net.JoinHostPort(config.ConnConfig.Host, fmt.Sprint(config.ConnConfig.Port)))
+		config.ConnConfig.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", proxy.Addr())
+		}
+		pool, err := pgxpool.NewWithConfig(t.Context(), config)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		b.publish(t, 10, 1)
+		var failed atomic.Bool
+		b.replica(t, pool, newSource(b.queue.URL, logSlowRenewals(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			if !failed.Swap(true) {
+				proxy.Refuse(true)
+				proxy.Cut()
+			}
+			return effect(ctx, tx, msg)
+		})
+		await(t, "the outage", failed.Load)
+
+		b.compete(t, 15*time.Second)
+		b.publish(t, 150, 15) // a paused source leaves these in the queue
+		time.Sleep(15 * time.Second)
+		require.Zero(t, b.count(t, "effects"))
+		proxy.Refuse(false)
+
+		b.requirePromise(t, fifo)
+	})
+}
+
+// A message takes effect, its deletion fails, and it ends in the queue's dead letters. An operator redrives it.
+// SQS then assigns a new MessageId. ElasticMQ does not, so the test sends the message anew.
+func TestRedrive(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name, body       string
+		attributes       map[string]string
+		fallBack         bool
+		effects, letters int
+	}{
+		{name: "Header", body: "{}", attributes: map[string]string{"message-id": "evt_1"}, fallBack: true, effects: 1},
+		{name: "SNS", body: `{"Type":"Notification","MessageId":"1","TopicArn":"t","Message":"{}"}`, fallBack: true, effects: 1},
+		{name: "EventBridge", body: `{"id":"1","source":"s","detail-type":"t","detail":{}}`, fallBack: true, effects: 1},
+		{name: "NoID", body: "{}", letters: 2},
+		{name: "MessageIDDoublesTheEffect", body: "{}", fallBack: true, effects: 2},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, sqstest.Spec{Visibility: 2, MaxReceives: 2})
+			config := sqs.SourceConfig{QueueURL: b.queue.URL, WaitTime: time.Second, UnwrapSNS: true, UnwrapEventBridge: true, FallBackToMessageID: tt.fallBack}
+			var redriven atomic.Bool
+			client := sqstest.Client(sqstest.Fail(400, "ReceiptHandleIsInvalid", func(action string) bool {
+				return action == "DeleteMessageBatch" && !redriven.Load()
+			}))
+			b.queue.Send(t, tt.body, tt.attributes)
+			b.replica(t, b.Pool, sqs.NewSource(client, config), effect)
+			await(t, "the queue's dead letter", func() bool { return b.queue.DeadLetters.Len(t) == 1 })
+
+			redriven.Store(true)
+			dead := b.queue.DeadLetters.Receive(t)[0]
+			b.queue.Send(t, *dead.Body, sqstest.Texts(dead.MessageAttributes))
+			await(t, "an empty queue", func() bool { return b.isDrained(t) })
+
+			require.Equal(t, tt.effects, b.count(t, "effects"))
+			require.Equal(t, tt.letters, b.count(t, "dead_letters"))
+			require.Equal(t, tt.letters, b.count(t, "dead_letters WHERE reason = 'bad_id' AND errors[1] LIKE '%attribute message-id%FallBackToMessageID%'"))
+		})
+	}
+}

@@ -1,0 +1,89 @@
+package sqs
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// message converts a received message. The inbox stores its id, key, type and payload or their
+// hashes, so these rules must not change.
+//
+// It sets no Origin.Position. The inbox would identify messages by it, but a redrive changes SQS's MessageId.
+func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message {
+	msg := &handler.Message{
+		Payload: []byte(aws.ToString(m.Body)),
+		Headers: headersOf(m.MessageAttributes),
+		Origin:  handler.Origin{Transport: "sqs", Topic: s.name, Redelivered: receiveCount(m) > 1},
+	}
+	if sent, err := strconv.ParseInt(m.Attributes["SentTimestamp"], 10, 64); err == nil {
+		msg.Origin.Time = time.UnixMilli(sent).UTC()
+	}
+	var notification, event envelope
+	if s.config.UnwrapSNS {
+		notification = unwrapSNS(msg)
+	}
+	err := decode(msg)
+	msg.Key = keyOf(msg.Headers, s.groupOf(m))
+	if err != nil { // without an id, the inbox keeps the wrong bytes from the handler
+		if s.health.formatLog.allow() {
+			s.health.log.WarnContext(ctx, "message has an unreadable encoding: delivered without an id", slog.Any("error", err))
+		}
+		return msg
+	}
+	if s.config.UnwrapEventBridge {
+		event = unwrapEventBridge(msg)
+	}
+	msg.ReadHeaders()
+	// The id that was given nearest to the producer is shared by the most copies.
+	event.fill(msg)
+	notification.fill(msg)
+	if s.config.FallBackToMessageID {
+		msg.ID = cmp.Or(msg.ID, aws.ToString(m.MessageId))
+	}
+	return msg
+}
+
+func headersOf(attributes map[string]types.MessageAttributeValue) (headers handler.Headers) {
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		value := attributes[name].BinaryValue
+		if text := attributes[name].StringValue; text != nil {
+			value = []byte(*text)
+		}
+		headers = append(headers, handler.Header{Name: name, Value: value})
+	}
+	return headers
+}
+
+// groupOf returns "" on a standard queue, where a group names a tenant and gives no order.
+func (s *Source) groupOf(m *types.Message) string {
+	if !isFIFO(s.queue.url) {
+		return ""
+	}
+	return m.Attributes["MessageGroupId"]
+}
+
+func keyOf(headers handler.Headers, group string) []byte {
+	if key, _ := headers.First(handler.HeaderKey); len(key) > 0 {
+		return key
+	}
+	if group == "" || strings.HasPrefix(group, groupWithoutKey) {
+		return nil
+	}
+	return []byte(group)
+}
+
+func receiveCount(m *types.Message) int {
+	n, _ := strconv.Atoi(m.Attributes["ApproximateReceiveCount"])
+	return n
+}

@@ -1,0 +1,91 @@
+package sqs_test
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/transports/sqs"
+	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
+)
+
+const event = `{"version":"0","id":"eb-1","detail-type":"order.paid","source":"shop","account":"111122223333",
+	"time":"2026-01-02T03:04:05Z","region":"eu-west-1","resources":["arn:order"],"detail":{"cents": 9007199254740993}}`
+
+func notification(message, attributes string) string {
+	return fmt.Sprintf(`{"Type":"Notification","MessageId":"sns-1","TopicArn":"arn:topic","Subject":null,"Message":%q,
+		"Timestamp":"2026-01-02T03:04:06.789Z","SignatureVersion":"1","Signature":"c2ln","MessageAttributes":{%s}}`, message, attributes)
+}
+
+// Producers without Semel send these messages. Their ids, types, keys and payloads are stored data.
+func TestMessage(t *testing.T) {
+	t.Parallel()
+
+	type texts = map[string]string
+	both := sqs.SourceConfig{UnwrapSNS: true, UnwrapEventBridge: true}
+	tests := []struct {
+		name, body string
+		attributes texts
+		config     sqs.SourceConfig
+		fifo       bool
+
+		id, kind, key, time string
+		payload             string // defaults to the body
+		headers             texts
+	}{
+		{name: "GroupIsKey", fifo: true, body: "x", key: "group"},
+		{name: "HeaderBeforeGroup", fifo: true, body: "x", attributes: texts{"message-key": "k"}, key: "k"},
+		{name: "SNSNotAskedFor", body: notification("x", "")},
+		{name: "EventBridgeNotAskedFor", body: event},
+		{name: "NoEnvelope", config: both, body: `{"id":"order-1","source":"web","Type":"Notification","Message":"x"}`},
+		{name: "NoJSON", config: both, body: `{"Type":`},
+		{
+			name: "SNS", config: both, body: notification("x", `"bytes":{"Type":"Binary","Value":"AP8="}`),
+			id: "sns-1", payload: "x", time: "2026-01-02T03:04:06.789Z", headers: texts{"bytes": "\x00\xff", "sns-topic-arn": "arn:topic"},
+		},
+		{
+			name: "ProducerBeforeSNS", config: both, id: "evt_1", payload: "x",
+			body: notification("x", `"message-id":{"Type":"String","Value":"evt_1"}`),
+		},
+		{
+			name: "CloudEventInSNS", config: both, id: "/shop 1", kind: "paid", payload: "42",
+			body: notification(`{"specversion":"1.0","id":"1","source":"/shop","type":"paid","data":42}`,
+				`"content-type":{"Type":"String","Value":"application/cloudevents+json"}`),
+		},
+		{
+			name: "EventBridge", config: both, body: event, id: "eb-1", kind: "order.paid", payload: `{"cents": 9007199254740993}`,
+			headers: texts{"eventbridge-account": "111122223333", "eventbridge-region": "eu-west-1", "eventbridge-resource": "arn:order"},
+		},
+		{
+			name: "EventBridgeInSNS", config: both, body: notification(event, ""),
+			id: "eb-1", kind: "order.paid", payload: `{"cents": 9007199254740993}`, time: "2026-01-02T03:04:05Z",
+		},
+		{name: "UnknownEncoding", body: "x", attributes: texts{"message-id": "evt_1", "semel-body": "zip"}, headers: texts{"semel-body": "zip"}},
+		{name: "BrokenBase64", body: "!", attributes: texts{"message-id": "evt_1", "semel-body": "base64"}},
+		{name: "NotEmpty", body: "x", attributes: texts{"message-id": "evt_1", "semel-body": "empty"}},
+		{name: "BrokenHeaders", body: "x", attributes: texts{"message-id": "evt_1", "semel-headers": "a=%"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			q := sqstest.NewQueue(t, sqstest.Spec{FIFO: tt.fifo, Visibility: hour})
+			q.Send(t, tt.body, tt.attributes)
+			tt.config.QueueURL = q.URL
+			sink, _ := consume(t, newSource(tt.config))
+			msg := sink.Next(t).Message
+
+			require.Equal(t, []string{tt.id, tt.kind, tt.key}, []string{msg.ID, msg.Type, string(msg.Key)})
+			require.Equal(t, cmp.Or(tt.payload, tt.body), string(msg.Payload))
+			if tt.time != "" {
+				require.Equal(t, tt.time, msg.OccurredAt.Format(time.RFC3339Nano))
+			}
+			for name, want := range tt.headers {
+				require.Equal(t, [][]byte{[]byte(want)}, msg.Headers.All(name))
+			}
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package sqs
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease].
+type run struct {
+	source *Source
+	sink   handler.Sink
+
+	// settings is read before the first receive, and then never changes.
+	settings settings
+
+	// batch is the number of messages that a receive asks for.
+	batch int
+
+	// room limits the held messages, and helpers the goroutines that receive beside poll.
+	room, helpers *semaphore.Weighted
+
+	// helping and leasing count the goroutines of help and of the leases.
+	helping, leasing sync.WaitGroup
+
+	// pollsEnded is closed after the run's last receive.
+	pollsEnded chan struct{}
+}
+
+// drain waits for all goroutines, after poll has returned.
+func (r *run) drain() {
+	r.helping.Wait()
+	close(r.pollsEnded)
+	r.leasing.Wait()
+}
+
+// poll receives until ctx ends. It returns only a refusal before the first successful receive.
+func (r *run) poll(ctx context.Context) error {
+	tries := &retry{health: &r.source.health}
+	defer tries.reset()
+	started := false
+	for {
+		if r.source.pause() != nil {
+			tries.reset() // a paused source would not notice the end of an outage
+		}
+		err := r.readSettings(ctx)
+		if err == nil {
+			_, err = r.receive(ctx)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			started = true
+			tries.reset()
+		case !started && (classify(err) == refused || classify(err) == invalid):
+			return err
+		default:
+			sleep(ctx, tries.fail(ctx, err))
+		}
+	}
+}
+
+func (r *run) readSettings(ctx context.Context) (err error) {
+	if r.settings == (settings{}) && r.source.awaitResume(ctx) {
+		r.settings, err = r.source.queue.settings(ctx)
+	}
+	return err
+}
+
+// receive makes one request, and reports whether it got a full batch. It first waits until
+// such a batch has room, because SQS charges the same for one message as for ten.
+func (r *run) receive(ctx context.Context) (full bool, err error) {
+	if err := r.room.Acquire(ctx, int64(r.batch)); err != nil {
+		return false, err
+	}
+	if !r.source.awaitResume(ctx) {
+		return false, ctx.Err()
+	}
+	asked := time.Now()
+	received, err := r.source.queue.receive(ctx, r.batch, r.source.config.WaitTime, r.settings.visibility)
+	r.room.Release(int64(r.batch - len(received)))
+	if len(received) == 0 {
+		return false, err
+	}
+	r.startLease(ctx, received, asked)
+	full = len(received) == r.batch
+	if full && r.helpers.TryAcquire(1) {
+		r.helping.Go(func() { r.help(ctx) })
+	}
+	return full, nil
+}
+
+// help receives beside poll while there is a backlog. One receive at a time would allow only
+// ten messages for each round trip. It leaves failures to poll, which meets them too.
+func (r *run) help(ctx context.Context) {
+	defer r.helpers.Release(1)
+	for full := true; full; {
+		full, _ = r.receive(ctx)
+	}
+}

@@ -1,0 +1,151 @@
+package sqs
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/semel-go/semel/handler"
+)
+
+var (
+	_ handler.OrderedSource = (*Source)(nil)
+	_ handler.BacklogSource = (*Source)(nil)
+	_ handler.Pauser        = (*Source)(nil)
+)
+
+// Source consumes one queue. Create it with [NewSource]. It is safe for concurrent use.
+//
+// It needs the permissions sqs:GetQueueAttributes, sqs:ReceiveMessage,
+// sqs:ChangeMessageVisibility and sqs:DeleteMessage.
+type Source struct {
+	config SourceConfig
+	queue  queue
+	name   string
+	health health
+
+	// configErr is the reason why the source cannot run.
+	configErr error
+
+	// mu guards resumed, which is nil unless the source is paused. Resume closes it.
+	mu      sync.Mutex
+	resumed chan struct{}
+}
+
+// NewSource returns a source that uses client. It makes no request. [Source.Run] reports an invalid config.
+func NewSource(client *awssqs.Client, config SourceConfig) *Source {
+	config = config.withDefaults()
+	name := queueName(config.QueueURL)
+	s := &Source{
+		config:    config,
+		queue:     queue{client: client, url: config.QueueURL},
+		name:      name,
+		health:    health{log: config.Logger.With(slog.String("queue", name)), failing: map[*retry]error{}},
+		configErr: config.validate(),
+	}
+	if client == nil {
+		s.configErr = errNoClient
+	}
+	return s
+}
+
+// Run delivers messages to sink until ctx ends. It then waits for its long poll and its deliveries,
+// deletes the settled messages, releases the others, and returns nil.
+// If SQS is unavailable at that time, those messages return after their visibility timeout.
+//
+// Run returns an error if the config is invalid, or if SQS refuses it before its first successful receive.
+// The queue is then missing, or the credentials or permissions are wrong. Run waits out all other
+// failures, also a later refusal, and [Source.Backlog] reports them.
+func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
+	if s.configErr != nil {
+		return fmt.Errorf("consume from SQS: %w", s.configErr)
+	}
+	r := &run{
+		source:     s,
+		sink:       sink,
+		batch:      min(s.config.Prefetch, maxBatch),
+		room:       semaphore.NewWeighted(int64(s.config.Prefetch)),
+		helpers:    semaphore.NewWeighted(int64(max(s.config.Prefetch/(2*maxBatch)-1, 0))),
+		pollsEnded: make(chan struct{}),
+	}
+	defer r.drain()
+	if err := r.poll(ctx); err != nil {
+		return fmt.Errorf("consume queue %q: %w", s.name, err)
+	}
+	return nil
+}
+
+// KeepsOrder implements [handler.OrderedSource]. It returns nil for a FIFO queue.
+//
+// A message's key is its header message-key, or else its message group. Producers must
+// send all messages of one key to one group. A message that moves to the queue's
+// dead-letter queue, or expires, no longer holds up its group.
+func (s *Source) KeepsOrder() error {
+	if !isFIFO(s.queue.url) {
+		return fmt.Errorf("the standard queue %q keeps no order: use a FIFO queue", s.name)
+	}
+	return nil
+}
+
+// Backlog implements [handler.BacklogSource]. It returns SQS's estimate of the visible messages, by the
+// queue's name, which costs one request. While a request of Run keeps failing, it returns that error,
+// marked by [handler.BrokerDown].
+func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
+	if s.configErr != nil {
+		return nil, s.configErr
+	}
+	if err := s.health.outage(); err != nil {
+		return nil, handler.BrokerDown(fmt.Errorf("consume queue %q: %w", s.name, err))
+	}
+	n, err := s.queue.backlog(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("count the messages of queue %q: %w", s.name, err)
+	}
+	return map[string]int64{s.name: n}, nil
+}
+
+// Pause implements [handler.Pauser]. A paused source receives and delivers no messages.
+// It keeps those that it has, so other replicas do not get them.
+func (s *Source) Pause() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.resumed == nil {
+		s.resumed = make(chan struct{})
+	}
+}
+
+// Resume ends a pause.
+func (s *Source) Resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.resumed != nil {
+		close(s.resumed)
+		s.resumed = nil
+	}
+}
+
+// pause returns nil, or a channel that is closed when the current pause ends.
+func (s *Source) pause() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.resumed
+}
+
+// awaitResume waits while the source is paused. It returns false if ctx has ended.
+func (s *Source) awaitResume(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		resumed := s.pause()
+		if resumed == nil {
+			return true
+		}
+		select {
+		case <-resumed:
+		case <-ctx.Done():
+		}
+	}
+	return false
+}

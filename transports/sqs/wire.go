@@ -1,0 +1,210 @@
+package sqs
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/semel-go/semel/handler"
+)
+
+// The package comment describes the wire format. Other programs read it, so it must not change.
+const (
+	attributeBody    = "semel-body"
+	attributeHeaders = "semel-headers"
+
+	bodyBase64 = "base64"
+	bodyEmpty  = "empty"
+	bodyNull   = "null"
+
+	groupOfHashedKey = "semel-key-"
+	groupWithoutKey  = "semel-none-"
+
+	// maxHeaders bounds the memory of a received message, where one byte can stand for a header.
+	maxHeaders = 10_000
+)
+
+var (
+	validName    = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	reservedName = regexp.MustCompile(`(?i)^(aws\.|amazon\.|semel-body$|semel-headers$)`)
+	validGroup   = regexp.MustCompile(`^[!-~]{1,128}$`)
+)
+
+// encode returns msg as an entry of a batch, and the size that SQS counts for it.
+func encode(msg *handler.Message, fifo bool) (entry types.SendMessageBatchRequestEntry, size int, err error) {
+	headers := msg.WriteHeaders()
+	if len(headers) > maxHeaders {
+		return entry, 0, fmt.Errorf("the message has %d headers, limit %d", len(headers), maxHeaders)
+	}
+	body, encoding := encodeBody(msg.Payload)
+	entry.MessageBody, size = &body, len(body)
+	entry.MessageAttributes = map[string]types.MessageAttributeValue{}
+	for name, value := range encodeHeaders(headers, encoding) {
+		entry.MessageAttributes[name] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: aws.String(value)}
+		size += len(name) + len("String") + len(value)
+	}
+	if size > maxBytes {
+		return entry, 0, fmt.Errorf("%w: %d bytes with its encoding and headers, but SQS takes %d", handler.ErrPayloadTooLarge, size, maxBytes)
+	}
+	if fifo {
+		key := keyOf(headers, "")
+		id := deduplicationID(msg, key)
+		entry.MessageDeduplicationId, entry.MessageGroupId = &id, aws.String(groupID(key, id))
+	}
+	return entry, size, nil
+}
+
+func encodeBody(payload []byte) (body, encoding string) {
+	switch {
+	case payload == nil:
+		return "-", bodyNull
+	case len(payload) == 0:
+		return "-", bodyEmpty
+	case isText(payload):
+		return string(payload), ""
+	}
+	return base64.StdEncoding.EncodeToString(payload), bodyBase64
+}
+
+// isText reports whether value is not blank, and has only the characters of XML, as SQS requires.
+func isText(value []byte) bool {
+	forbidden := func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\n\r", r) || r == 0xFFFE || r == 0xFFFF }
+	return len(bytes.TrimSpace(value)) > 0 && utf8.Valid(value) && !bytes.ContainsFunc(value, forbidden)
+}
+
+// encodeHeaders returns all attributes of a message. It sorts headers.
+func encodeHeaders(headers handler.Headers, bodyEncoding string) map[string]string {
+	attributes := map[string]string{}
+	if bodyEncoding != "" {
+		attributes[attributeBody] = bodyEncoding
+	}
+	slices.SortStableFunc(headers, func(a, b handler.Header) int { return rank(a) - rank(b) })
+	var packed []string
+	seen := map[string]bool{}
+	for i, h := range headers {
+		free := maxAttributes - len(attributes)
+		if len(packed) > 0 || i < len(headers)-1 {
+			free-- // for semel-headers
+		}
+		if free > 0 && !seen[h.Name] && fitsAttribute(h) {
+			attributes[h.Name] = string(h.Value)
+		} else {
+			packed = append(packed, pack(h))
+		}
+		seen[h.Name] = true
+	}
+	if len(packed) > 0 {
+		attributes[attributeHeaders] = strings.Join(packed, "&")
+	}
+	return attributes
+}
+
+// rank is lower for the headers that a reader without Semel needs most.
+func rank(h handler.Header) int {
+	switch h.Name {
+	case handler.HeaderID, handler.HeaderType, handler.HeaderKey,
+		handler.HeaderContentType, handler.HeaderContentEncoding, handler.HeaderTraceparent:
+		return 0
+	}
+	return 1
+}
+
+func fitsAttribute(h handler.Header) bool {
+	return len(h.Name) <= 256 && validName.MatchString(h.Name) && !reservedName.MatchString(h.Name) && isText(h.Value)
+}
+
+// pack never returns "", because an attribute cannot be empty.
+func pack(h handler.Header) string {
+	if h.Value == nil && h.Name != "" {
+		return url.QueryEscape(h.Name)
+	}
+	return url.QueryEscape(h.Name) + "=" + url.QueryEscape(string(h.Value))
+}
+
+// deduplicationID omits the headers, because a relay numbers its attempts there.
+func deduplicationID(msg *handler.Message, key []byte) string {
+	if msg.ID == "" { // equal content does not make it a copy
+		return rand.Text()
+	}
+	hash := sha256.New()
+	for _, part := range [][]byte{[]byte(msg.ID), []byte(msg.Type), key, msg.Payload} {
+		fmt.Fprintf(hash, "%d:%s", len(part), part)
+	}
+	return hex.EncodeToString(hash.Sum(nil))
+}
+
+func groupID(key []byte, deduplicationID string) string {
+	switch {
+	case len(key) == 0:
+		return groupWithoutKey + deduplicationID
+	case validGroup.Match(key):
+		return string(key)
+	}
+	return fmt.Sprintf("%s%x", groupOfHashedKey, sha256.Sum256(key))
+}
+
+// decode undoes the encoding of the payload and the headers. After an error, msg is unchanged.
+func decode(msg *handler.Message) error {
+	encoding, _ := msg.Headers.First(attributeBody)
+	payload, err := decodeBody(msg.Payload, string(encoding))
+	if err != nil {
+		return fmt.Errorf("read %s: %w", attributeBody, err)
+	}
+	packed, _ := msg.Headers.First(attributeHeaders)
+	further, err := unpack(string(packed))
+	if err != nil {
+		return fmt.Errorf("read %s: %w", attributeHeaders, err)
+	}
+	plain := slices.DeleteFunc(msg.Headers, func(h handler.Header) bool { return h.Name == attributeBody || h.Name == attributeHeaders })
+	msg.Payload, msg.Headers = payload, append(plain, further...)
+	return nil
+}
+
+func decodeBody(body []byte, encoding string) ([]byte, error) {
+	switch {
+	case encoding == "":
+		return body, nil
+	case encoding == bodyBase64:
+		return base64.StdEncoding.DecodeString(string(body))
+	case encoding == bodyEmpty && string(body) == "-":
+		return []byte{}, nil
+	case encoding == bodyNull && string(body) == "-":
+		return nil, nil
+	}
+	return nil, errors.New("the encoding is unknown, or does not fit the body")
+}
+
+func unpack(packed string) (headers handler.Headers, err error) {
+	if packed == "" {
+		return nil, nil
+	}
+	if strings.Count(packed, "&") >= maxHeaders {
+		return nil, fmt.Errorf("it has more than %d headers", maxHeaders)
+	}
+	for pair := range strings.SplitSeq(packed, "&") {
+		name, value, hasValue := strings.Cut(pair, "=")
+		name, nameErr := url.QueryUnescape(name)
+		value, valueErr := url.QueryUnescape(value)
+		if nameErr != nil || valueErr != nil {
+			return nil, errors.New("it is not a URL query")
+		}
+		h := handler.Header{Name: name}
+		if hasValue {
+			h.Value = []byte(value)
+		}
+		headers = append(headers, h)
+	}
+	return headers, nil
+}
