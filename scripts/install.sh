@@ -9,7 +9,8 @@ export LC_ALL=C GOWORK=off
 
 semel=github.com/semel-go/semel
 telemetry=(telemetry/otel telemetry/prometheus)
-addons=("${telemetry[@]}" inbox/inboxtest/embedded)
+dependents=("${telemetry[@]}" transports/sqs) # they require the library
+addons=("${dependents[@]}" inbox/inboxtest/embedded)
 
 checkout=$PWD
 tmp=$(mktemp -d)
@@ -87,27 +88,27 @@ tag_working_tree() {
 	done
 }
 
-# invent_history lets the telemetry modules require the working tree, in place of a missing commit.
+# invent_history lets the dependents require the working tree, in place of a missing commit.
 invent_history() {
 	local module
 	echo "INSTALL INCOMPLETE: this checkout lacks the git history, so released telemetry modules and the version that they require are not checked." \
 		"For a shallow clone, run: git fetch --unshallow" >&2
 	in_published commit -q -m 'working tree'
-	for module in "${telemetry[@]}"; do
+	for module in "${dependents[@]}"; do
 		go -C "$published/$module" mod edit -require "$semel@$(version_of HEAD)"
 	done
 }
 
-# required_version prints the version of the library that the telemetry modules require.
+# required_version prints the version of the library that the modules $@ require.
 required_version() {
 	local version commit
-	version=$(cd "$published" && awk -v semel="$semel" '$1 == semel { print $2 }' "${telemetry[@]/%//go.mod}" | sort -u)
-	[[ $version != *$'\n'* ]] || fail "the telemetry modules must require the library at one version, not at ${version//$'\n'/ and }"
+	version=$(cd "$published" && awk -v semel="$semel" '$1 == semel { print $2 }' "${@/%//go.mod}" | sort -u)
+	[[ $version != *$'\n'* ]] || fail "$* must require the library at one version, not at ${version//$'\n'/ and }"
 	commit=$(commit_of "$version")
 	in_published cat-file -e "$commit" 2>/dev/null ||
-		fail "the telemetry modules require the library at $version, which is not in the history of HEAD: run git fetch --tags, or require a commit of main"
+		fail "$*: go.mod requires the library at $version, which is not in the history of HEAD: run git fetch --tags, or require a commit of main"
 	[ "$version" = "$(version_of "$commit")" ] ||
-		fail "the telemetry modules require the library at $version, but the version of that commit is $(version_of "$commit")"
+		fail "$*: go.mod requires the library at $version, but the version of that commit is $(version_of "$commit")"
 	echo "$version"
 }
 
@@ -150,13 +151,14 @@ tidy_and_build() {
 	[ "$selected" = "$1" ] || fail "${PWD##*/} has the library at $selected, not at $1"
 }
 
-# check_telemetry installs only the telemetry modules, which bring the library that they require.
-check_telemetry() {
-	local source=$1
-	new_module "$source-telemetry"
-	quietly go get "${telemetry[@]/#/$semel/}"
-	import_packages "${telemetry[@]}"
-	tidy_and_build "$required"
+# check_alone installs only the modules after its first argument, which is a name. They bring the library that they require.
+check_alone() {
+	local version modules=("${@:2}")
+	version=$(required_version "${modules[@]}")
+	new_module "$1"
+	quietly go get "${modules[@]/#/$semel/}"
+	import_packages "${modules[@]}"
+	tidy_and_build "$version"
 }
 
 # check_together installs all modules by their addresses, and runs the programs of the manual.
@@ -203,14 +205,15 @@ check_older() {
 }
 
 check_source() {
-	check_telemetry "$1"
+	check_alone "$1-telemetry" "${telemetry[@]}"
+	check_alone "$1-sqs" transports/sqs
 	check_together "$1"
 	echo "INSTALL $1 ok"
 }
 
 publish
 newest=$(version_of HEAD)
-required=$(required_version)
+required=$(required_version "${telemetry[@]}")
 go test -vet=off -c -o "$tmp/docs.test" ./internal/suite/docs
 
 # A private module cache neither holds nor leaves a version of Semel. Other modules come from the shared cache, if it has them.

@@ -9,8 +9,8 @@ export LC_ALL=C GOWORK=off
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 
 semel=github.com/semel-go/semel
-telemetry=(telemetry/otel telemetry/prometheus)
-addons=("${telemetry[@]}" inbox/inboxtest/embedded)
+dependents=(telemetry/otel telemetry/prometheus transports/sqs) # they require the library
+addons=("${dependents[@]}" inbox/inboxtest/embedded)
 host=$(go env GOHOSTOS)/$(go env GOHOSTARCH)
 others=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
 
@@ -157,7 +157,7 @@ check_installation() {
 # check_afterwards checks that development can go on: with the recipe of RELEASING.md, and with make test-install.
 check_afterwards() {
 	local module ours theirs
-	for module in "${telemetry[@]}"; do
+	for module in "${dependents[@]}"; do
 		quietly go -C "$module" mod tidy -diff
 	done
 

@@ -10,7 +10,7 @@ caller=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
-public_modules=(. inbox/inboxtest/embedded telemetry/otel telemetry/prometheus)
+public_modules=(. inbox/inboxtest/embedded telemetry/otel telemetry/prometheus transports/sqs)
 suite=$PWD/internal/suite/released
 records=$suite/testdata
 apidiff=$PWD/bin/apidiff
@@ -153,6 +153,7 @@ check_data() {
 record_api() {
 	local module
 	for module in "${public_modules[@]}"; do
+		[ -d "$module" ] || continue # the release is older than the module
 		export_api "$module" "$tmp/api.zip"
 		# apidiff ignores internal packages, which are half of its file. Status 12: there are none.
 		zip -dq "$tmp/api.zip" '*/internal/*' >/dev/null || [ $? = 12 ]
