@@ -104,7 +104,7 @@ func (tr trial) work(ctx context.Context, tx pgx.Tx) error {
 func (tr trial) consumer(t *testing.T, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	return tr.inbox(t, tr.serializable, tr.id, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if msg.ID != tr.id {
+		if !strings.HasPrefix(msg.ID, tr.id) { // the id of a named timer begins with its name
 			return nil
 		}
 		return tr.work(ctx, tx)
@@ -132,11 +132,11 @@ func (tr trial) transact(t *testing.T, write func(pgx.Tx) error) {
 	require.NoError(t, pgx.BeginFunc(t.Context(), tr.serializable, both))
 }
 
-func (tr trial) setTimer(t *testing.T, after time.Duration) inbox.Timers {
+func (tr trial) setTimer(t *testing.T, timer inbox.Timer) inbox.Timers {
 	t.Helper()
 	timers := inbox.NewTimers(tr.schema, tr.id)
 	require.NoError(t, pgx.BeginFunc(t.Context(), tr.pool, func(tx pgx.Tx) error {
-		return timers.Set(t.Context(), tx, inbox.Timer{ID: tr.id, After: after})
+		return timers.Set(t.Context(), tx, timer)
 	}))
 	return timers
 }
@@ -166,7 +166,11 @@ func ways() map[string]func(*testing.T, trial) {
 			tr.handleStored(t)
 		},
 		"DueTimer": func(t *testing.T, tr trial) {
-			tr.setTimer(t, 0)
+			tr.setTimer(t, inbox.Timer{ID: tr.id})
+			tr.handleStored(t)
+		},
+		"DueNamedTimer": func(t *testing.T, tr trial) {
+			tr.setTimer(t, inbox.Timer{Name: tr.id, Key: []byte("ann")})
 			tr.handleStored(t)
 		},
 		"Response": func(t *testing.T, tr trial) {
@@ -206,8 +210,13 @@ func ways() map[string]func(*testing.T, trial) {
 				return inbox.NewTimers(tr.schema, tr.id).Set(t.Context(), tx, inbox.Timer{ID: tr.id, After: time.Hour})
 			})
 		},
+		"SetNamedTimer": func(t *testing.T, tr trial) {
+			tr.transact(t, func(tx pgx.Tx) error {
+				return inbox.NewTimers(tr.schema, tr.id).Set(t.Context(), tx, inbox.Timer{Name: tr.id, Key: []byte("ann"), After: time.Hour})
+			})
+		},
 		"CancelTimer": func(t *testing.T, tr trial) {
-			timers := tr.setTimer(t, time.Hour)
+			timers := tr.setTimer(t, inbox.Timer{ID: tr.id, After: time.Hour})
 			tr.transact(t, func(tx pgx.Tx) error {
 				cancelled, err := timers.Cancel(t.Context(), tx, tr.id)
 				require.True(t, cancelled)
