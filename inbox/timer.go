@@ -100,6 +100,7 @@ type Timer struct {
 // only if that commits. It waits for an open transaction that has moved or cancelled the same
 // timer, and never for the timer's handler. A timer does not start while such a transaction is open.
 // Cancel does not see a new timer of another transaction before that commits.
+// Above READ COMMITTED, Set returns a serialization failure if the timer of a name has finished since the snapshot.
 //
 // A program that sets timers needs the privileges of an application. The first timer registers its
 // consumer, so a misspelt name shows only when that timer is overdue. A restore takes timers back

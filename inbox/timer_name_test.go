@@ -155,11 +155,14 @@ func TestTimerName_NeverWaitsForTheHandler(t *testing.T) {
 	}, inbox.Config{}))
 	defer close(h.Release)
 	testkit.Await(t, "the handler", func() bool { return h.Running.Load() > 0 })
-	tx := b.begin(t)
-	_, err := tx.Exec(t.Context(), `SET LOCAL lock_timeout = 1`)
-	require.NoError(t, err)
 
-	require.ErrorIs(t, b.timers().Set(t.Context(), tx, nextMonth), inbox.ErrTimerDue)
+	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ"} {
+		tx := b.begin(t)
+		_, err := tx.Exec(t.Context(), `SET LOCAL lock_timeout = 1; SET TRANSACTION ISOLATION LEVEL `+level)
+		require.NoError(t, err)
+
+		require.ErrorIs(t, b.timers().Set(t.Context(), tx, nextMonth), inbox.ErrTimerDue)
+	}
 }
 
 // Two transactions set a free name at once: first a new name, then a used one. The later one moves the timer of the earlier.
@@ -179,6 +182,31 @@ func TestTimerName_TwoWriters(t *testing.T) {
 		require.Equal(t, "later", b.loadTimer(t, "renew").Message.Type)
 		require.True(t, b.cancelTimer(t, "renew"))
 		require.Zero(t, b.Count(t, `SELECT count(*) FROM stored`))
+	}
+}
+
+// A customer subscribes again just after the last renewal has ended without a successor. An older
+// snapshot still showed that renewal. So Set returned ErrTimerDue, and the subscription got no timer.
+func TestTimerName_FinishedAfterTheSnapshot(t *testing.T) {
+	t.Parallel()
+
+	for name, level := range map[string]pgx.TxIsoLevel{"RepeatableRead": pgx.RepeatableRead, "Serializable": pgx.Serializable} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, ctx := setup(t), t.Context()
+			require.NoError(t, b.setTimer(t, inbox.Timer{Name: "renew"}))
+
+			err := pgx.BeginTxFunc(ctx, b.Pool, pgx.TxOptions{IsoLevel: level}, func(tx pgx.Tx) error {
+				require.ErrorIs(t, b.timers().Set(ctx, tx, nextMonth), inbox.ErrTimerDue)
+				works(t, b.Inbox(t, effect, inbox.Config{}))
+				b.awaitCount(t, "effects", 1) // the refusal has left no lock
+				return b.timers().Set(ctx, tx, nextMonth)
+			})
+
+			require.ErrorContains(t, err, "SQLSTATE 40001")
+			require.NoError(t, b.setTimer(t, nextMonth))
+		})
 	}
 }
 

@@ -68,7 +68,7 @@ CREATE INDEX IF NOT EXISTS dead_letters_timer_causation_id_idx
 
 -- The successor of set_timer. With a name, it moves that name's latest timer, or else creates
 -- the given one. Each step has a new snapshot, and a writer that has lost a race begins a new round.
--- A call that comes too late only reads, so it never waits for the timer's handler.
+-- A call that comes too late keeps no lock, and never waits for the timer's handler.
 -- Locks: the timer or the name's alias, then the timer's record.
 CREATE FUNCTION semel.schedule_timer(
     consumer        int,
@@ -153,6 +153,19 @@ BEGIN
             )
         );
         IF too_late THEN
+            -- The caller relies on the handler to set the name again. If that has finished since
+            -- the transaction's snapshot, this lock raises a serialization failure.
+            IF timer_name IS NOT NULL AND current_setting('transaction_isolation') <> 'read committed' THEN
+                BEGIN
+                    PERFORM FROM semel.processed_messages AS p
+                    WHERE p.consumer_id = consumer
+                        AND p.message_id = latest
+                    FOR SHARE SKIP LOCKED;
+                    RAISE no_data_found;
+                EXCEPTION WHEN no_data_found THEN
+                    NULL; -- the rollback of this block releases the lock
+                END;
+            END IF;
             RETURN false;
         END IF;
         CONTINUE WHEN NOT too_late; -- another transaction has just scheduled it
