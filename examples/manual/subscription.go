@@ -29,7 +29,7 @@ func renew(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	err := tx.QueryRow(ctx, `SELECT active, renews_at <= now(), renews_at FROM subscriptions WHERE customer = $1 FOR UPDATE`,
 		customer).Scan(&active, &due, &at)
 	if err == nil && active && due {
-		at, err = billMonth(ctx, tx, customer) // writes the invoice and the next renews_at
+		at, err = billMonth(ctx, tx, customer) // writes the invoice and the next renews_at, and calls chargeLater
 	}
 	if err != nil || !active {
 		return err
@@ -46,17 +46,22 @@ func unsubscribe(ctx context.Context, tx pgx.Tx, customer string) error {
 }
 
 func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time, err error) {
-	var invoice string
+	var period string
+	var invoice []byte
 	err = tx.QueryRow(ctx, `
-		WITH invoice AS (INSERT INTO invoices (customer) VALUES ($1) RETURNING id)
+		WITH invoice AS (
+			INSERT INTO invoices (customer, period)
+			SELECT customer, to_char(renews_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') FROM subscriptions WHERE customer = $1
+			RETURNING period
+		)
 		UPDATE subscriptions SET renews_at = renews_at + interval '1 month' FROM invoice WHERE customer = $1
-		RETURNING invoice.id::text, renews_at`, customer).Scan(&invoice, &next)
+		RETURNING period, json_build_object('customer', customer, 'period', period), renews_at`, customer).Scan(&period, &invoice, &next)
 	if err != nil {
 		return next, err
 	}
-	return next, mailInvoiceLater(ctx, tx, invoice)
+	return next, chargeLater(ctx, tx, customer, period, invoice)
 }
 
-func mailInvoiceLater(ctx context.Context, tx pgx.Tx, invoice string) error {
-	return inbox.NewTimers("", "mail").Set(ctx, tx, inbox.Timer{ID: "invoice:" + invoice, Payload: []byte(invoice)})
+func chargeLater(ctx context.Context, tx pgx.Tx, customer, period string, invoice []byte) error {
+	return inbox.NewTimers("", "charges").Set(ctx, tx, inbox.Timer{ID: customer + ":" + period, Payload: invoice})
 }

@@ -22,7 +22,7 @@ func TestSubscription(t *testing.T) {
 	services.Postgres(t)
 	ctx := t.Context()
 	db := inboxtest.Database(t, `CREATE TABLE subscriptions (customer text PRIMARY KEY, active bool, renews_at timestamptz);
-		CREATE TABLE invoices (id serial, customer text, mailed bool); INSERT INTO subscriptions VALUES ('ann')`)
+		CREATE TABLE invoices (id serial, customer text, period text, charged bool); INSERT INTO subscriptions VALUES ('ann')`)
 	renewIn := func(d time.Duration) {
 		require.NoError(t, pgx.BeginFunc(ctx, db.Pool, func(tx pgx.Tx) error {
 			at := time.Now().Add(d)
@@ -43,7 +43,7 @@ func TestSubscription(t *testing.T) {
 	const renewals = `semel.stored WHERE consumer = 'billing'`
 
 	for month := range 2 {
-		renewIn(-time.Hour)
+		renewIn(time.Duration(month-2) * 48 * time.Hour)
 		fire()
 		require.Equal(t, []int{month + 1, 1}, []int{count("invoices"), count(renewals)})
 	}
@@ -61,9 +61,12 @@ func TestSubscription(t *testing.T) {
 	fire()
 	require.Equal(t, []int{2, 0}, []int{count("invoices"), count(renewals)}, "cancelled too late")
 
-	inboxtest.Fire(t, db, "mail", "invoice:2", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE invoices SET mailed = true WHERE id::text = $1`, string(msg.Payload))
+	require.Equal(t, 2, count(`semel.stored WHERE consumer = 'charges'`))
+	var period string
+	require.NoError(t, db.Pool.QueryRow(ctx, `SELECT period FROM invoices WHERE id = 2`).Scan(&period))
+	inboxtest.Fire(t, db, "charges", "ann:"+period, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		_, err := tx.Exec(ctx, `UPDATE invoices SET charged = true WHERE period = $1::json->>'period'`, msg.Payload)
 		return err
 	})
-	require.Equal(t, 1, count("invoices WHERE id = 2 AND mailed"))
+	require.Equal(t, 1, count("invoices WHERE id = 2 AND charged"))
 }
