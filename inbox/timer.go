@@ -34,12 +34,13 @@ const (
 
 // ErrTimerDue is wrapped by the error of [Timers.Set] when it comes too late. The timer of
 // that id is due or was handled, or another message of the consumer has the id.
-// With a name, the timer of that name is due and has not finished.
+// With a name, the timer of that name is due and has not finished, or the same message has set an earlier one.
 // Nothing was changed, and the transaction can go on.
 var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id or name")
 
 // Timer is a message that a consumer handles later, once. Its handler sees the origin
-// "timer". Without a key, OccurredAt is the time when it was set.
+// "timer". Without a key, OccurredAt is the time when it was set. The message does not have
+// the due time, so keep that in your own row or in the payload.
 //
 // A worker looks for new timers once a second, so one that is due sooner can start that late.
 // No setting shortens that. For work that must start at once, use [Inbox.StoreTx].
@@ -60,10 +61,12 @@ type Timer struct {
 	//
 	// A name has at most one unfinished timer. It is free again in that timer's own handler, and once
 	// the timer is handled, cancelled or discarded. A dead letter keeps it in use.
+	// A discarded letter that an operator reopens runs in addition to a later timer of its name.
 	// A new name also addresses an unfinished timer that has it as its ID.
 	//
 	// Each timer of a name gets a new id: the name, "#" and 16 digits. In a handler, these follow from
 	// the message, so calls keep their idempotency keys after a restore. Elsewhere they are random.
+	// That includes a [handler.BatchFunc], unless it passes the result of [handler.ContextOf].
 	// A timer with such an id never runs in a batch.
 	Name string
 
@@ -73,10 +76,11 @@ type Timer struct {
 	//
 	// Only with [ViaInbox] does it never run beside another message of its key. With [Strict], another
 	// process may be handling one straight from the broker. With both, a dead timer blocks its key.
-	// With [PerKey], the key separates messages only within a process.
+	// With [PerKey], the key separates messages only within a process. Its due timers then wait in
+	// memory, as stored messages do. If they fill [Config.WorkAhead], those of other keys wait too.
 	//
 	// A due timer waits while transactions store messages of its key, as [Inbox.StoreTx] does.
-	// That delays no timer of another key.
+	// If those overlap, it waits until a poll finds the key free. That delays no timer of another key.
 	//
 	// The handler sees no OccurredAt, so that [dedup.ByTime] cannot drop the timer as an old state of its key.
 	Key []byte
