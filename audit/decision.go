@@ -43,6 +43,9 @@ const (
 // Split narrows the buckets of a consumer. Its detail has the range before and after.
 const Split Action = "split"
 
+// Erase is the start or the end of an erasure. Its detail has counts, and nothing about the person.
+const Erase Action = "erase"
+
 // maxByBytes is the length of the longest name of an operator.
 const maxByBytes = 255
 
@@ -77,7 +80,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split, Erase}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

@@ -108,7 +108,7 @@ func (h *Handler) loadPayload(ctx context.Context, r *request, id int64) (*dlq.L
 	case err != nil:
 		return nil, err
 	case !l.RedactedAt.IsZero():
-		return nil, &problem{Status: http.StatusGone, Title: "The payload was deleted", Text: "Its retention ended at " + r.Minute(l.RedactedAt) + ".", Next: page}
+		return nil, &problem{Status: http.StatusGone, Title: "The payload was deleted", Text: "Its retention ended, or it was erased, at " + r.Minute(l.RedactedAt) + ".", Next: page}
 	}
 	return l, nil
 }

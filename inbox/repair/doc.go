@@ -1,5 +1,6 @@
 // Package repair replays, discards or assigns many dead letters at once, and
 // replays a letter with a corrected payload. It needs no handler.
+// [Store.Erase] removes one person's data from all of Semel's tables.
 //
 //	sel, err := store.Select(ctx, pool, dlq.Filter{Group: group.ID})
 //	job, err := store.Start(ctx, pool, sel, repair.Config{Action: repair.Replay, By: "ann", Try: 5})

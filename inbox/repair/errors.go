@@ -3,7 +3,7 @@ package repair
 import "errors"
 
 var (
-	// ErrInvalid is returned for a malformed [Selection] or [Config].
+	// ErrInvalid is returned for a malformed [Selection], [Config] or [Erasure].
 	ErrInvalid = errors.New("invalid request")
 
 	// ErrEmpty is returned by [Store.Start] when no letter of the selection is still open.

@@ -30,6 +30,7 @@ type Store struct {
 
 // tables has the statements of one schema.
 type tables struct {
+	schema    string
 	sql       sqlfiles.Set
 	decisions deadletters.Store
 	letters   dlq.Store
@@ -40,6 +41,7 @@ var defaultTables = NewStore(schema.Default).t
 // NewStore returns the store of the named schema. An empty name means the default schema.
 func NewStore(schemaName string) Store {
 	return Store{t: &tables{
+		schema:    cmp.Or(schemaName, schema.Default),
 		sql:       sqlfiles.Load(queries, schemaName),
 		decisions: deadletters.NewStore(schemaName),
 		letters:   dlq.NewStore(schemaName),
@@ -47,7 +49,8 @@ func NewStore(schemaName string) Store {
 }
 
 // WithCodec returns a copy of the store that encodes and decodes the payloads of
-// edits. Jobs need no codec.
+// edits. [Store.Erase] searches all encoded columns with it, so it should know the keys of
+// consumers, writers, ledgers and APIs. Jobs need no codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s

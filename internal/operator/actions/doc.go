@@ -33,6 +33,10 @@
 //   - Divide its buckets between a database and its clone: [Store.Split].
 //   - Go back after lost commits, or accept the loss: [Store.DecideLoss].
 //
+// # Personal data
+//
+//   - Erase: [github.com/semel-go/semel/inbox/repair.Store.Erase].
+//
 // # Looks at payloads
 //
 // A view records the look before it shows a payload: [Store.LookAtLetter], [Store.LookAtMessage],

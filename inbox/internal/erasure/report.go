@@ -1,0 +1,109 @@
+package erasure
+
+import (
+	"cmp"
+	"hash/maphash"
+	"slices"
+)
+
+const (
+	maxExamples = 3
+
+	// maxGroups bounds a list of a report. Further rows are counted without their owner.
+	maxGroups = 1000
+
+	// maxRemembered bounds the rows that are remembered, so that each counts once. Beyond it, only the counts
+	// of a preview and of unfinished rows can be too high, because a blank row does not match again.
+	maxRemembered = 100_000
+)
+
+// Report is the result of [Run]. Package repair documents its fields.
+type Report struct {
+	Blanked, Unfinished, Unsearched, Kept, Similar Groups
+	PlainKeys                                      int
+}
+
+// Group counts the rows of one table and owner. It converts to repair.ErasedRows.
+type Group struct {
+	Table, Column, Of string
+	Count             int64
+	Examples          []string
+	Advice            string
+}
+
+// Groups is sorted by table, column and owner.
+type Groups []Group
+
+// add counts one row in the group that g names.
+func (gs *Groups) add(g Group, example string) {
+	i, found := slices.BinarySearchFunc(*gs, g, compareGroups)
+	if !found && len(*gs) >= maxGroups {
+		g.Of = ""
+		i, found = slices.BinarySearchFunc(*gs, g, compareGroups)
+	}
+	if !found {
+		*gs = slices.Insert(*gs, i, g)
+	}
+	group := &(*gs)[i]
+	group.Count++
+	if example != "" && len(group.Examples) < maxExamples && !slices.Contains(group.Examples, example) {
+		group.Examples = append(group.Examples, example)
+	}
+}
+
+func compareGroups(a, b Group) int {
+	return cmp.Or(cmp.Compare(a.Table, b.Table), cmp.Compare(a.Column, b.Column), cmp.Compare(a.Of, b.Of))
+}
+
+func (gs Groups) total() (rows int64) {
+	for _, g := range gs {
+		rows += g.Count
+	}
+	return rows
+}
+
+// tally fills a report. An erasure can meet a row several times: in its table, and through each row of its message.
+type tally struct {
+	Report
+	seed maphash.Seed
+
+	// counted has the hashes of the selected rows, and whether each was free.
+	counted map[uint64]bool
+}
+
+func newTally() *tally { return &tally{seed: maphash.MakeSeed(), counted: map[uint64]bool{}} }
+
+// addSelected counts a row as blanked or as unfinished.
+func (t *tally) addSelected(r *row) {
+	hash := maphash.String(t.seed, r.id())
+	if free, ok := t.counted[hash]; ok && free == r.free {
+		return
+	}
+	if len(t.counted) < maxRemembered {
+		t.counted[hash] = r.free
+	}
+	if r.free {
+		t.Blanked.add(Group{Table: r.table.name, Of: r.owner}, r.example)
+	} else {
+		t.Unfinished.add(Group{Table: r.table.name, Of: r.owner, Advice: r.table.adviceOrDefault()}, r.example)
+	}
+}
+
+// addSearched counts the findings of a row that no blanking removes.
+func (t *tally) addSearched(r *row) {
+	for _, name := range r.kept {
+		t.Kept.add(Group{Table: r.table.name, Column: name, Of: r.owner}, "")
+	}
+	if r.selected || !r.unsearched && r.similar == "" {
+		return
+	}
+	if _, followed := t.counted[maphash.String(t.seed, r.id())]; followed {
+		return
+	}
+	if r.unsearched {
+		t.Unsearched.add(Group{Table: r.table.name, Of: r.owner}, "")
+	}
+	if r.similar != "" {
+		t.Similar.add(Group{Table: r.table.name, Of: r.owner}, r.similar)
+	}
+}

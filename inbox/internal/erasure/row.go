@@ -1,0 +1,112 @@
+package erasure
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
+
+// row is the result of searching one row. It holds none of its content.
+type row struct {
+	table *statements
+	key   []string
+	owner string
+	verdict
+
+	// Only a lookup reads the remaining fields. free reports that the row is finished, and that no other transaction holds it.
+	example string
+	message message
+	free    bool
+}
+
+// message is a consumer's id and a message's id, as text. id is empty if the row belongs to no message.
+type message struct{ consumer, id string }
+
+// verdict says how a row relates to the person.
+type verdict struct {
+	// selected reports that the row is about the person, and ownsMessage that its whole message is.
+	selected, ownsMessage bool
+
+	// hasContent reports that blanking would change the row.
+	hasContent bool
+
+	// unsearched reports that a column is encoded, and could not be decoded.
+	unsearched bool
+
+	// kept lists the columns that name the person and stay.
+	kept []string
+
+	// similar is a word that resembles a search text.
+	similar string
+}
+
+// id identifies the row among those of all tables.
+func (r *row) id() string { return r.table.name + "\x00" + strings.Join(r.key, "\x00") }
+
+// each runs a page's query or a lookup's read, and passes each row to f.
+func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql string, args []any, f func(row)) error {
+	current := row{table: t, key: make([]string, len(t.primaryKey))}
+	values, keyIDs := make([][]byte, len(t.columns)), make([][]byte, len(t.columns))
+	var targets []any
+	for i := range current.key {
+		targets = append(targets, &current.key[i])
+	}
+	targets = append(targets, &current.owner)
+	for i, c := range t.columns {
+		targets = append(targets, pgscan.Bytes(&values[i]))
+		if c.keyID != "" {
+			targets = append(targets, pgscan.Bytes(&keyIDs[i]))
+		}
+	}
+	if isLookup := sql == t.byKey.read || sql == t.byMessage.read; isLookup {
+		targets = append(targets, &current.example, &current.message.consumer, &current.message.id, &current.free)
+	}
+	rows, err := q.Query(ctx, sql, args...)
+	if err != nil {
+		return err
+	}
+	_, err = pgx.ForEachRow(rows, targets, func() (err error) {
+		found := current
+		found.key = slices.Clone(current.key)
+		if len(r.Only) == 0 || found.owner == "" || slices.Contains(r.Only, found.owner) {
+			found.verdict, err = r.judge(ctx, t.columns, values, keyIDs)
+		}
+		f(found)
+		return err
+	})
+	return err
+}
+
+// judge searches the values of one row. It fails only if the codec's key is temporarily unavailable.
+func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]byte) (v verdict, err error) {
+	for i := range columns {
+		c, value := &columns[i], values[i]
+		if len(value) == 0 {
+			continue
+		}
+		v.hasContent = v.hasContent || c.blank != ""
+		value, err = msgrow.Payload{Bytes: value, KeyID: string(keyIDs[i]), Encoded: keyIDs[i] != nil}.Decode(ctx, r.Codec)
+		if err != nil && msgrow.IsAway(err) {
+			return verdict{}, err
+		}
+		v.unsearched = v.unsearched || err != nil
+
+		named, similar := r.person.find(value)
+		if !named && (c.role != orderingKey || !r.person.hasKey(value)) {
+			v.similar = cmp.Or(v.similar, similar)
+			continue
+		}
+		v.selected = v.selected || c.role != label
+		v.ownsMessage = v.ownsMessage || c.role == identity || c.role == orderingKey
+		if c.blank == "" && c.name != "" {
+			v.kept = append(v.kept, c.name)
+		}
+	}
+	return v, nil
+}

@@ -1,0 +1,118 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/internal/erasure"
+)
+
+// Erasure names the person whose data [Store.Erase] removes. It needs a key or a text.
+type Erasure struct {
+	// Keys are compared with the keys of messages, timers and versions, the aggregate ids of events,
+	// and the scopes of responses. A key such as cus_1 is also searched as a text. That needs four
+	// letters or digits, with a letter and with a digit, "_" or "@". A plain word or number
+	// is not searched, because it can occur in any person's data.
+	Keys []string
+
+	// Texts are searched as whole words in all columns. Each needs at least four letters or digits.
+	// The escapes of JSON and URLs are resolved first. Case matters, except in an email address.
+	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. As an exception,
+	// such an id may follow "_", as in renew_cus_1. Compressed and Base64 content cannot match.
+	Texts []string
+
+	// Only leaves out the rows of other consumers, aggregate types and APIs than these. Empty means all.
+	// It is required if a key is a number, because customer 42 and order 42 have the same key.
+	Only []string
+
+	// Apply makes the changes, which cannot be undone. Without it, [Store.Erase] only previews them.
+	Apply bool
+
+	// By names the operator in the audit. It may be empty, and must not match a key or a text.
+	By string
+
+	// Progress, if set, is called between transactions, with the current table and the number of all rows searched.
+	Progress func(table string, rows int64)
+}
+
+// Erased is the result of an erasure or of its preview.
+type Erased struct {
+	// Complete reports that the erasure was applied to its end, and that Unfinished and Unsearched are empty.
+	Complete bool
+
+	// Blanked counts the rows that lost their content, or would lose it.
+	Blanked []ErasedRows
+
+	// Unfinished counts the person's rows that are still needed or were locked. Follow their advice, and erase again.
+	Unfinished []ErasedRows
+
+	// Unsearched counts the encoded rows of any person that the store could not decode. See [Store.WithCodec].
+	Unsearched []ErasedRows
+
+	// Kept counts the matches in columns that an erasure never changes, such as the scope of a response.
+	Kept []ErasedRows
+
+	// Similar counts the unchanged rows with a word that resembles a text, such as cus_1-2 or CUS_1.
+	// Its examples are those words. If one means the same person, add it to the texts.
+	Similar []ErasedRows
+
+	// PlainKeys is the number of keys that were not searched as texts.
+	PlainKeys int
+}
+
+// ErasedRows counts some rows of one table.
+type ErasedRows struct {
+	// Column is set only in [Erased.Kept]. Of names the rows' consumer, aggregate type or API, if they have one.
+	Table, Column, Of string
+
+	// Count can be too high in a preview and for unfinished rows, if the person has over 100,000 rows.
+	Count int64
+
+	// Examples has up to three ids, as the command semel takes them.
+	Examples []string
+
+	// Advice is set only in [Erased.Unfinished]. It is for operators, and its wording may change.
+	Advice string
+}
+
+// Erase removes a person's data from the tables of one schema. It blanks each finished row that
+// names the person, even if that row also names others. If a message's key or id names the person,
+// it also blanks that message's record, dead letter, calls and activity. Events must match by themselves.
+//
+// It deletes no row, so a copy of a message stays a duplicate for as long as before. A dead letter
+// can no longer be reopened, and the result of a call gives calls.ErrNotKept. A repeated API request
+// gets its original status without headers or body. If only a custom fingerprint made it a repeat, it gets 422.
+//
+// Erase reads every row once, in short transactions and bounded memory. It is safe beside running
+// consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
+// The audit gets a decision at its start and one with the counts at its end, without keys or texts.
+//
+// The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege
+// of the tables' owner. With any other error, the result counts the work done so far.
+func (s Store) Erase(ctx context.Context, db inbox.DB, e Erasure) (Erased, error) {
+	cfg := erasure.Config{
+		Schema: s.tables().schema, Codec: s.codec,
+		Keys: e.Keys, Texts: e.Texts, Only: e.Only, Apply: e.Apply, By: e.By, Progress: e.Progress,
+	}
+	if err := cfg.Check(); err != nil {
+		return Erased{}, fmt.Errorf("erase: %w: %w", ErrInvalid, err)
+	}
+	report, err := erasure.Run(ctx, db, cfg)
+	erased := Erased{
+		Blanked: rowsOf(report.Blanked), Unfinished: rowsOf(report.Unfinished), Unsearched: rowsOf(report.Unsearched),
+		Kept: rowsOf(report.Kept), Similar: rowsOf(report.Similar), PlainKeys: report.PlainKeys,
+	}
+	if err != nil {
+		return erased, fmt.Errorf("erase: %w", err)
+	}
+	erased.Complete = e.Apply && len(erased.Unfinished)+len(erased.Unsearched) == 0
+	return erased, nil
+}
+
+func rowsOf(groups erasure.Groups) (rows []ErasedRows) {
+	for _, g := range groups {
+		rows = append(rows, ErasedRows(g))
+	}
+	return rows
+}
