@@ -124,6 +124,7 @@ func benchmarks() []benchmark {
 		{"cdc.vs_polling", atLeast(0.85), (*bench).cdcAgainstPolling},
 		{"cdc.beside_bulk_ms", atMost(1000), (*bench).cdcBesideBulk},
 		{"purge.writers_p99", atMost(1.5), (*bench).purgeWriters},
+		{"erase.seconds", atMost(30), (*bench).erase},
 		{"takeover.stored_s", atMost(15), takeover(storedMessages)},
 		{"takeover.timers_s", atMost(15), takeover(dueTimers)},
 		{"takeover.calls_s", atMost(20), takeover(outboundCalls)},

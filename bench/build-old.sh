@@ -22,6 +22,7 @@ tags=
 [[ -e $dir/library/handler/batch.go ]] || tags=nobatch
 [[ -e $dir/library/handler/sqltx ]] || tags+=,nosqltx
 [[ -e $dir/library/inbox/repair ]] || tags+=,norepair
+[[ -e $dir/library/inbox/repair/erase.go ]] || tags+=,noerase
 [[ -e $dir/library/outbox/replication ]] || tags+=,nocdc
 [[ -e $dir/library/story ]] || tags+=,nostory
 [[ -e $dir/library/inbox/timer.go ]] || tags+=,notimers
