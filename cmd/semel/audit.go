@@ -67,6 +67,8 @@ func subjectOf(d *audit.Decision) string {
 		return "dead letter " + strconv.FormatInt(d.LetterID, 10)
 	case d.EventID != "":
 		return "event " + d.EventID
+	case d.Action == audit.Erase:
+		return "a person's data"
 	case concernsLoss(d):
 		return "lost commits"
 	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire || d.Action == audit.Split:

@@ -12,6 +12,9 @@ import (
 type exitCodes struct {
 	zero, one, two string
 
+	// three is empty unless the command has that code.
+	three string
+
 	// twoIsFinding reserves code 2 for a finding. An invalid command line then gives 1.
 	twoIsFinding bool
 }
@@ -29,6 +32,9 @@ func serverCodes() exitCodes {
 func (e exitCodes) print(w io.Writer) {
 	fmt.Fprintf(w, "\nExit codes:\n  0  %s\n  1  %s\n  2  %s\n",
 		cmp.Or(e.zero, "success"), cmp.Or(e.one, "the command failed or was interrupted"), cmp.Or(e.two, "the command line is invalid"))
+	if e.three != "" {
+		fmt.Fprintf(w, "  3  %s\n", e.three)
+	}
 }
 
 // helpFor prints the help of the subcommand that names lead to. It ignores flags and a

@@ -25,12 +25,14 @@ func (e *usageError) Error() string {
 }
 
 // exitCode returns 0 for success or requested help. It returns 2 for a usage
-// error, an exceeded limit or a problem that doctor found, and 1 otherwise.
+// error, an exceeded limit or a problem that doctor found, and 1 otherwise. Only erase has a code 3.
 func exitCode(err error) int {
 	var usage *usageError
 	switch {
 	case err == nil, errors.Is(err, flag.ErrHelp):
 		return 0
+	case errors.Is(err, errKept):
+		return 3
 	case errors.As(err, &usage), isFinding(err):
 		return 2
 	}
@@ -38,7 +40,9 @@ func exitCode(err error) int {
 }
 
 // isFinding reports whether err stands for a finding that is already printed.
-func isFinding(err error) bool { return errors.Is(err, errOver) || errors.Is(err, errProblem) }
+func isFinding(err error) bool {
+	return errors.Is(err, errOver) || errors.Is(err, errProblem) || errors.Is(err, errRowsLeft) || errors.Is(err, errKept)
+}
 
 // command is a node in the tree of commands, such as "dlq" or its subcommand "list".
 type command struct {
@@ -72,7 +76,7 @@ const asApplication = "This command changes rows: the database role needs the ap
 func root() command {
 	return command{
 		name: "semel", summary: "Manage the tables, dead letters and outbox of Semel.", group: commands(),
-		exits: exitCodes{two: "the command line is invalid; with check and doctor, 2 means only that they found a problem"},
+		exits: exitCodes{two: "the command line is invalid; with check, doctor and erase, 2 means only that they found a problem"},
 	}
 }
 
@@ -88,6 +92,7 @@ func commands() []command {
 		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
 		{name: "audit", summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},
 		{name: "import", synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
+		{name: "erase", synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
 		{name: "check", synopsis: " [flags]", summary: "Tell a monitoring system whether anything needs a person.", note: checkNote, exits: monitorCodes("nothing needs a person, or no limit is exceeded", "a concern needs a person, or a limit is exceeded"), declare: check},
 		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
 		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},

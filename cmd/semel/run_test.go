@@ -12,6 +12,7 @@ func TestHelp(t *testing.T) {
 
 	for name, args := range map[string][]string{
 		"help.txt":                {"-h"},
+		"help_erase.txt":          {"erase", "-h"},
 		"help_migrate.txt":        {"migrate", "-h"},
 		"help_migrate_down.txt":   {"migrate", "down", "-h"},
 		"help_migrate_grants.txt": {"migrate", "grants", "-h"},

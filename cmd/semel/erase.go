@@ -1,0 +1,181 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/display"
+)
+
+const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so copies stay duplicates.
+A key such as cus_1 is also searched as a text; a plain word or number is not.
+A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address.
+Consumers may keep running. Run the command again after an interruption.
+The database role must own the tables. The audit records the counts, but no key or text.`
+
+var (
+	// errRowsLeft and errKept end an erasure whose report is printed. They only choose the exit code.
+	errRowsLeft = errors.New("rows are unfinished or unsearched")
+	errKept     = errors.New("columns that stay still match")
+)
+
+func eraseCodes() exitCodes {
+	return exitCodes{
+		zero:         "no match is left",
+		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
+		two:          "rows are unfinished or could not be searched: follow the advice, and erase again",
+		three:        "the only matches left are in columns that an erasure never changes",
+		twoIsFinding: true,
+	}
+}
+
+func erase(c *invocation) runFunc {
+	var e repair.Erasure
+	c.needsDatabase()
+	repeated := func(values *[]string, name, usage string) {
+		c.flags.Func(name, usage+"; may be repeated", func(value string) error {
+			*values = append(*values, value)
+			return nil
+		})
+	}
+	repeated(&e.Keys, "key", "the person's `key`: that of messages and timers, an aggregate id, or an API's scope")
+	repeated(&e.Texts, "text", "a `text` that names only this person, with at least 4 letters or digits")
+	repeated(&e.Only, "only", "search only the consumer, aggregate type or API of this `name`; required if a key is a number")
+	by := c.byFlag()
+	f := c.confirmFlags("counts")
+	return func(ctx context.Context) (err error) {
+		if len(e.Keys)+len(e.Texts) == 0 {
+			return c.usage("%s needs -key or -text", c.path)
+		}
+		e.By, err = c.operatorName(*by)
+		if err != nil {
+			return err
+		}
+		line := c.progressBar(f.asJSON)
+		e.Apply = f.yes
+		e.Progress = func(table string, rows int64) {
+			text := fmt.Sprintf("%s: %s searched", table, display.Count(rows, "row"))
+			line.Unknown(text)
+			line.Log(text)
+		}
+		var erased repair.Erased
+		err = c.withDatabase(ctx, func(conn *pgx.Conn) (err error) {
+			defer line.Clear()
+			erased, err = repair.NewStore(c.schema).Erase(ctx, conn, e)
+			return err
+		})
+		switch {
+		case errors.Is(err, repair.ErrInvalid):
+			return c.usage("%s", err)
+		case err != nil && f.yes && len(erased.Blanked) > 0:
+			return fmt.Errorf("%w; some rows are already blank: run the command again", err)
+		case err != nil:
+			return err
+		}
+		if err := printErased(c.stdout, f, &erased); err != nil {
+			return err
+		}
+		return endOfErasure(f, &erased)
+	}
+}
+
+func endOfErasure(f *confirmation, erased *repair.Erased) error {
+	switch {
+	case !f.yes:
+		return errNotConfirmed
+	case !erased.Complete:
+		return errRowsLeft
+	case len(erased.Kept) > 0:
+		return errKept
+	}
+	return nil
+}
+
+// erasedSection is one list of an erasure's report.
+type erasedSection struct {
+	field, heading, advice string
+	rows                   []repair.ErasedRows
+}
+
+func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
+	blanked := "would blank"
+	if f.yes {
+		blanked = "blanked"
+	}
+	return []erasedSection{
+		{"blanked", blanked, "", e.Blanked},
+		{"unfinished", "not erased, because they are unfinished", "Then erase again.", e.Unfinished},
+		{"unsearched", "not searched, because they are encoded", "This command has no codec. Call repair.Store.Erase from Go, with WithCodec.", e.Unsearched},
+		{"kept", "kept, because Semel needs these columns", "They go when their rows are purged: see docs/operating/personal-data.md.", e.Kept},
+		{"similar", "left unchanged, because the word differs", "If such a word means the same person, add it with -text.", e.Similar},
+	}
+}
+
+func printErased(w io.Writer, f *confirmation, e *repair.Erased) error {
+	var notes []string
+	if e.PlainKeys > 0 {
+		notes = append(notes, "a key that is a plain word or number was not searched in payloads and ids: use -text for that")
+	}
+	notes = append(notes,
+		"compressed or Base64 content cannot match, nor can a row that does not name the person",
+		"other schemas and databases, archives, backups, logs and brokers keep their copies")
+	if f.asJSON {
+		o := output.Object{"dry_run": !f.yes, "complete": e.Complete, "notes": notes}
+		for _, s := range erasedSections(f, e) {
+			o[s.field] = output.Objects(s.rows, erasedObject)
+		}
+		return output.JSON(w, o)
+	}
+	if len(e.Blanked) == 0 {
+		fmt.Fprint(w, "no rows to blank\n\n")
+	}
+	for _, s := range erasedSections(f, e) {
+		if err := s.print(w); err != nil {
+			return err
+		}
+	}
+	for _, note := range notes {
+		fmt.Fprintf(w, "note: %s\n", note)
+	}
+	return nil
+}
+
+func (s *erasedSection) print(w io.Writer) error {
+	if len(s.rows) == 0 {
+		return nil
+	}
+	fmt.Fprintf(w, "%s:\n", s.heading)
+	t := output.NewTable(w, "PLACE", "OF", "ROWS", "EXAMPLES")
+	t.Fit(output.Shares{"OF": 1}) // the examples stay whole, for copying
+	var advice []string
+	for _, r := range s.rows {
+		t.Row(strings.TrimSuffix(r.Table+"."+r.Column, "."), r.Of, r.Count, strings.Join(r.Examples, " "))
+		if r.Advice != "" {
+			advice = append(advice, r.Table+": "+r.Advice)
+		}
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	if s.advice != "" {
+		fmt.Fprintln(w, strings.Join(append(slices.Compact(advice), s.advice), "\n"))
+	}
+	fmt.Fprintln(w)
+	return nil
+}
+
+func erasedObject(r repair.ErasedRows) output.Object {
+	o := output.Object{"table": r.Table, "rows": r.Count, "examples": append([]string{}, r.Examples...)}
+	o.PutText("column", r.Column)
+	o.PutText("of", r.Of)
+	o.PutText("advice", r.Advice)
+	return o
+}
