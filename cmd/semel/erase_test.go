@@ -39,7 +39,7 @@ type textClasses struct {
 var classesOfText = map[string]textClasses{
 	"processed_messages": {blanked: "message_text", labels: "variant", row: map[string]string{"outcome": "1"}},
 	"inbox_messages":     {unfinished: contentColumns + envelopeColumns + "message_type waits_for"},
-	"timers":             {unfinished: "payload message_text message_type correlation_id causation_id key_id"},
+	"timers":             {unfinished: "payload message_text message_type correlation_id causation_id key_id key name traceparent tracestate"},
 	"dead_letters": {
 		blanked: contentColumns + envelopeColumns, labels: "message_type owner decided_by", fixed: "reason state",
 		row: map[string]string{"state": "'resolved'", "resolved_at": "now()"},

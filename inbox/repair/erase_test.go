@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/outbox"
@@ -255,6 +256,52 @@ func TestErase_WithACodec(t *testing.T) {
 	require.Equal(t, []string{"calls 1", "dead_letter_edits 1", "dead_letters 1", "outbox 1", "responses 1"}, counts(erased.Blanked))
 	require.Equal(t, []string{"timers 1"}, counts(erased.Unfinished))
 	require.Empty(t, b.erase(t).Unsearched, "a blank row is not encoded")
+}
+
+// With Config.Key, a dead letter has two keys, and the event of its route has only the received one.
+func TestErase_DerivedKey(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	in := b.charging(t, inbox.Config{DeadLetterRoute: "dead", Key: func(msg *handler.Message) []byte { return msg.Payload }})
+	for i, customer := range []string{"ann", "cleo", "dan"} {
+		inboxkit.ProcessAll(t, in, &handler.Message{ID: fmt.Sprint("m", i), Key: fmt.Append(nil, "in", i), Payload: []byte(customer)})
+		inboxkit.RequireReplayed(t, in, int64(i+1), handler.Processed)
+	}
+	b.Exec(t, `UPDATE outbox SET published_at = now()`)
+
+	for _, key := range []string{"ann", "in1"} {
+		b.request.Keys = []string{key}
+		require.Equal(t, []string{"calls 1", "dead_letters 1", "outbox 1", "processed_messages 1"}, counts(b.erase(t).Blanked), key)
+	}
+
+	require.Equal(t, "dan", b.text(t, `SELECT string_agg(as_text(payload), '') FROM outbox`))
+}
+
+// A name finds its dead timer through the text of an alias. Without that text, setting the name would charge a second time.
+func TestErase_NamedTimer(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	in := b.charging(t, inbox.Config{})
+	set := func() error {
+		return pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+			return inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, inbox.Timer{Name: "renew:cus_1", Key: []byte("cus_1"), Type: "renew", After: time.Millisecond})
+		})
+	}
+	require.NoError(t, set())
+	b.requireOnlyUnfinished(t, "processed_messages 2", "timers 1")
+	stop := inboxkit.Works(t, in)
+	testkit.Await(t, "the dead timer", func() bool { return len(b.Letters(t)) == 1 })
+	stop()
+	require.Empty(t, b.erase(t).Blanked)
+	require.ErrorIs(t, set(), inbox.ErrTimerDue)
+	inboxkit.RequireReplayed(t, in, 1, handler.Processed)
+
+	require.True(t, b.erase(t).Complete)
+
+	require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, "cus_1"))
+	require.NoError(t, set(), "the name can be used again")
 }
 
 // Customer 1500 is neither order 1500 nor an amount.

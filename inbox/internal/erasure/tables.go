@@ -137,7 +137,7 @@ func timers() table {
 		name: "timers", primaryKey: messageKey(), owner: consumerName, example: "t.seq",
 		columns: []column{
 			binary("payload").encodedBy(utf8Of("t.key_id")), text("key_id"), text("message_text"), text("message_type"),
-			text("correlation_id"), text("causation_id"),
+			text("correlation_id"), text("causation_id"), binary("key").as(orderingKey), text("name"), text("traceparent"), text("tracestate"),
 		},
 		finished: never, advice: `Cancel these timers, or use "semel inbox remove -seq N".`,
 	}
