@@ -17,7 +17,8 @@ type Erasure struct {
 	Keys []string
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits.
-	// The escapes of JSON and URLs are resolved first. Case matters, except in an email address.
+	// The escapes of JSON and URLs are resolved first, but not those of XML. Accents must have the same Unicode form.
+	// Case matters, except in an email address, a name of several words, or a UUID.
 	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. As an exception,
 	// such an id may follow "_", as in renew_cus_1. Compressed and Base64 content cannot match.
 	Texts []string

@@ -29,6 +29,9 @@ const (
 // idPattern matches a generated id, such as cus_1, cus_NffrFe or a UUID, but not a name such as mary_ann.
 var idPattern = regexp.MustCompile(`^[[:alnum:]]+[_-]([\w-]*\d|[\w-]+[A-Z])[\w-]*$`)
 
+// anyCasePattern matches an email address, a name of several words, or a UUID.
+var anyCasePattern = regexp.MustCompile(`@|^[\pL\pM.,'’-]+( [\pL\pM.,'’-]+)+$|^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+
 // person is the keys and texts that identify one person. It is not safe for concurrent use.
 type person struct {
 	keys  []string
@@ -52,7 +55,7 @@ func newPerson(keys, texts []string) (*person, error) {
 		case strings.TrimSpace(key) == "":
 			return nil, fmt.Errorf("key %d is empty", i+1)
 		case isDistinctive(key):
-			p.words = append(p.words, newWord(key))
+			p.words = append(p.words, spellings(key)...)
 		case !slices.Contains(texts, key):
 			p.plainKeys++
 		}
@@ -61,7 +64,7 @@ func newPerson(keys, texts []string) (*person, error) {
 		if !isLongEnough(text) {
 			return nil, fmt.Errorf("text %d must be UTF-8 with at least %d letters or digits: a shorter one would match other people", i+1, minText)
 		}
-		p.words = append(p.words, newWord(text))
+		p.words = append(p.words, spellings(text)...)
 	}
 	return p, nil
 }
@@ -95,13 +98,14 @@ func (p *person) find(value []byte) (found bool, similar string) {
 	}
 	value = unescape(value)
 	p.lower = appendLower(p.lower[:0], value)
-	for _, w := range p.words {
+	for i := range p.words {
+		w := &p.words[i]
 		for from := 0; ; from++ {
-			i := bytes.Index(p.lower[from:], w.lower)
-			if i < 0 {
+			skip := bytes.Index(p.lower[from:], w.lower)
+			if skip < 0 {
 				break
 			}
-			from += i
+			from += skip
 			before, hit, after := value[:from], value[from:from+len(w.text)], value[from+len(w.text):]
 			if w.is(before, hit, after) {
 				return true, ""
@@ -118,7 +122,10 @@ func (p *person) find(value []byte) (found bool, similar string) {
 type word struct {
 	text, lower []byte
 
-	// anyCase is set for an email address. Ids that differ in case belong to different people.
+	// joiners are the characters that connect this word to a neighbour.
+	joiners string
+
+	// anyCase is not set for an id, because ids that differ in case belong to different people.
 	anyCase bool
 
 	// isID is set for a text such as cus_1, which is also found in renew_cus_1.
@@ -126,22 +133,29 @@ type word struct {
 	isID bool
 }
 
-func newWord(text string) word {
-	w := word{text: unescape([]byte(strings.TrimSpace(text)))}
+// spellings returns the word of a text. If that has spaces, it adds the word as a web form encodes it.
+func spellings(text string) []word {
+	w := word{text: unescape([]byte(strings.TrimSpace(text))), joiners: joiners}
 	w.lower = appendLower(nil, w.text)
-	w.anyCase = bytes.ContainsRune(w.text, '@')
+	w.anyCase = anyCasePattern.Match(w.text)
 	w.isID = idPattern.Match(w.text) && !isNumber(text)
-	return w
+	if !bytes.ContainsRune(w.text, ' ') {
+		return []word{w}
+	}
+	form := w
+	form.text = bytes.ReplaceAll(w.text, []byte(" "), []byte("+"))
+	form.lower, form.joiners = appendLower(nil, form.text), strings.ReplaceAll(joiners, "+", "")
+	return []word{w, form}
 }
 
 // is reports whether hit, which equals w in lower case, is w as a whole word.
-func (w word) is(before, hit, after []byte) bool {
+func (w *word) is(before, hit, after []byte) bool {
 	if !w.anyCase && !bytes.Equal(hit, w.text) {
 		return false
 	}
 	// An apostrophe only joins on the left: O'Brien is not Brien, but Brien's is.
-	left, _ := utf8.DecodeLastRune(bytes.TrimRight(tail(before), joiners))
-	right, _ := utf8.DecodeRune(bytes.TrimLeft(head(after), strings.TrimSuffix(joiners, "'")))
+	left, _ := utf8.DecodeLastRune(bytes.TrimRight(tail(before), w.joiners))
+	right, _ := utf8.DecodeRune(bytes.TrimLeft(head(after), strings.TrimSuffix(w.joiners, "'")))
 	switch {
 	case bytes.HasPrefix(after, []byte("_")), continues(hit[len(hit)-1], right):
 		return false
@@ -181,12 +195,17 @@ func separatesBySpace(r rune) bool {
 
 func isAlphanumeric(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mark) }
 
-// appendLower changes only ASCII letters, so that each byte keeps its position.
+// appendLower skips the few letters whose lower case has another length, so that each byte keeps its position.
 func appendLower(dst, text []byte) []byte {
 	dst = append(dst, text...)
 	for i, c := range dst {
 		if 'A' <= c && c <= 'Z' {
 			dst[i] = c + 'a' - 'A'
+		} else if c >= utf8.RuneSelf {
+			r, size := utf8.DecodeRune(dst[i:])
+			if lower := unicode.ToLower(unicode.ToUpper(r)); utf8.RuneLen(lower) == size { // Σ has two lower cases
+				utf8.EncodeRune(dst[i:], lower)
+			}
 		}
 	}
 	return dst

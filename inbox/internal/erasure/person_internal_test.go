@@ -31,6 +31,14 @@ func TestFind(t *testing.T) {
 			another: []string{"joann@example.com", "ann@example.community"},
 		},
 		{text: "Zoë 𠮷田", same: []string{`"Zo\u00eb \ud842\udfb7\u7530"`}, similar: []string{"Zoë 𠮷田中"}},
+		{
+			text: "Zoë Müller", same: []string{"ZOË MÜLLER", "to=Zo%C3%AB+M%C3%BCller&a=1", "Dear+Zo%C3%AB+M%C3%BCller+and+Bob", "İ\xff zoë müller"},
+			similar: []string{"Zoë Müller-Ray", "Zoë+Müller-Ray"}, another: []string{"ZOË MÜLLERIN", "Zoe Muller"},
+		},
+		{text: "Νίκος", similar: []string{"ΝΊΚΟΣ"}},
+		{text: "éric+a@example.com", same: []string{"Éric+a@example.com"}, another: []string{"éric a@example.com"}},
+		{text: "0d809693-7a8e-4929-922e-9faca57951ba", same: []string{"0D809693-7A8E-4929-922E-9FACA57951BA"}},
+		{text: `"id": "aBcd"`, similar: []string{`"id": "abcd"`}},
 		{text: "ann_lee", same: []string{"user ann_lee"}, similar: []string{"mary_ann_lee"}},
 		{text: "+4915112345", same: []string{"tel:+4915112345", "%2B4915112345"}, another: []string{"+49151123456"}},
 		{text: "a.*b[cd]", same: []string{"a.*b[cd]"}, another: []string{"axxxxxbc"}},
@@ -41,7 +49,9 @@ func TestFind(t *testing.T) {
 		for want, values := range map[[2]bool][]string{{true, false}: tt.same, {false, true}: tt.similar, {false, false}: tt.another} {
 			for _, value := range values {
 				found, similar := p.find([]byte(value))
-				require.Equal(t, want, [2]bool{found, similar != ""}, "%q in %q: found, similar", tt.text, value)
+				if got := [2]bool{found, similar != ""}; got != want {
+					t.Errorf("%q in %q: found and similar are %v, want %v", tt.text, value, got, want)
+				}
 			}
 		}
 	}
