@@ -278,6 +278,23 @@ func TestErase_DerivedKey(t *testing.T) {
 	require.Equal(t, "dan", b.text(t, `SELECT string_agg(as_text(payload), '') FROM outbox`))
 }
 
+// The first erasure took the key from a letter whose route's event was still pending.
+// The second then could not find that event, and called itself complete.
+func TestErase_PendingCopyOfALetter(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	in := b.charging(t, inbox.Config{DeadLetterRoute: "dead", Key: func(*handler.Message) []byte { return []byte("cus_1") }})
+	inboxkit.ProcessAll(t, in, &handler.Message{ID: "m1", Payload: []byte("Elm Street")})
+	inboxkit.RequireReplayed(t, in, 1, handler.Processed)
+	require.False(t, b.erase(t).Complete)
+	b.Exec(t, `UPDATE outbox SET published_at = now()`)
+
+	require.True(t, b.erase(t).Complete)
+
+	require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, "Elm Street"))
+}
+
 // A name finds its dead timer through the text of an alias. Without that text, setting the name would charge a second time.
 func TestErase_NamedTimer(t *testing.T) {
 	t.Parallel()

@@ -75,6 +75,10 @@ type run struct {
 	tables []*statements
 	tally  *tally
 
+	// copied has the messages whose dead letter has an unfinished copy in the outbox, up to maxRemembered.
+	// They stay, because the next erasure may need the letter's key to find that copy.
+	copied map[message]bool
+
 	// searched counts the rows that were read so far.
 	searched int64
 }
@@ -85,7 +89,7 @@ func Run(ctx context.Context, db DB, cfg Config) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	r := &run{Config: cfg, db: db, sql: sqlfiles.Load(queries, cfg.Schema), person: p, tally: newTally()}
+	r := &run{Config: cfg, db: db, sql: sqlfiles.Load(queries, cfg.Schema), person: p, tally: newTally(), copied: map[message]bool{}}
 	r.tally.PlainKeys = p.plainKeys
 	for _, t := range tables() {
 		r.tables = append(r.tables, newStatements(t, cfg.Schema, r.sql("finished")))
@@ -229,7 +233,7 @@ func (r *run) withTheirMessages(ctx context.Context, tx pgx.Tx, rows []row) ([]r
 	known := map[string]bool{}
 	for _, found := range rows {
 		known[found.id()] = true
-		if found.ownsMessage && found.message.id != "" {
+		if found.ownsMessage && found.table.copyOf == "" && found.message.id != "" {
 			messages = append(messages, []string{found.message.consumer, found.message.id})
 		}
 	}
@@ -247,10 +251,13 @@ func (r *run) withTheirMessages(ctx context.Context, tx pgx.Tx, rows []row) ([]r
 	for _, found := range rows {
 		if !found.free && found.message.id != "" {
 			busy[found.message] = true
+			if found.table.copyOf != "" && len(r.copied) < maxRemembered {
+				r.copied[found.message] = true
+			}
 		}
 	}
 	for i := range rows {
-		rows[i].free = rows[i].free && !busy[rows[i].message]
+		rows[i].free = rows[i].free && !busy[rows[i].message] && !r.copied[rows[i].message]
 	}
 	return rows, nil
 }

@@ -50,7 +50,7 @@ func newStatements(t table, schemaName, messageFinished string) *statements {
 
 	// The order of the values is that of the targets in run.each.
 	values := list(keyTexts) + ", " + orEmpty(t.owner) + ", " + t.values()
-	finished, message := cmp.Or(t.finished, "true"), "NULL::int, NULL::uuid"
+	finished, message := cmp.Or(t.finished, "true"), cmp.Or(t.copyOf, "NULL::int, NULL::uuid")
 	if t.message != "" {
 		finished, message = finished+" AND\n"+messageFinished, "t.consumer_id, "+t.message
 	}

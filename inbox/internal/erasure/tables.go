@@ -19,6 +19,9 @@ type table struct {
 	// message is the id of the row's message. The row is unfinished while that message is.
 	message string
 
+	// copyOf is the consumer's id and the message's id of the dead letter that the row copies, or two NULLs.
+	copyOf string
+
 	// follows is set if the table's rows are erased with their message. It is the condition of the index that finds them.
 	follows string
 
@@ -156,11 +159,14 @@ func events() table {
 		return "semel.as_text(t.header_values[array_position(t.header_names, '" + name + "')])"
 	}
 	// The event of a dead-letter route copies the letter's payload, but lacks a key that Config.Key has derived.
-	keyOfLetter := `CASE WHEN array_ndims(t.header_names) = 1 AND ` + header("semel-reason") + ` <> 'mismatch' THEN (
+	ifCopy := func(sql string) string {
+		return "CASE WHEN array_ndims(t.header_names) = 1 AND " + header("semel-reason") + " <> 'mismatch' THEN (" + sql + ") END"
+	}
+	consumerID, messageID := "semel.consumer_id("+header("semel-consumer")+")", "semel.message_id("+header("semel-original-id")+")"
+	keyOfLetter := ifCopy(`
 		SELECT d.key FROM semel.dead_letters AS d
-		WHERE d.consumer_id = semel.consumer_id(` + header("semel-consumer") + `)
-			AND d.message_id = semel.message_id(` + header("semel-original-id") + `)
-			AND d.message_text = ` + header("semel-original-id") + ` AND d.reason <> 'mismatch') END`
+		WHERE d.consumer_id = ` + consumerID + ` AND d.message_id = ` + messageID + `
+			AND d.message_text = ` + header("semel-original-id") + ` AND d.reason <> 'mismatch'`)
 	return table{
 		name: "outbox", primaryKey: []string{"id uuid"}, owner: "t.aggregatetype", example: "t.id",
 		columns: slices.Concat(
@@ -168,6 +174,7 @@ func events() table {
 			[]column{text("aggregateid").as(orderingKey).replacedBy("'erased'"), linkedKey(keyOfLetter), text("last_error")},
 			labels("aggregatetype", "type"),
 		),
+		copyOf: ifCopy(consumerID) + ", " + ifCopy(messageID),
 		// Another aggregate id is another shard, so an event that a relay still needs must not change.
 		finished: `coalesce(t.published_at, t.discarded_at) IS NOT NULL
 			AND NOT EXISTS (SELECT FROM semel.archive_batches AS b WHERE b.done_at IS NULL AND t.id = ANY (b.event_ids))`,
