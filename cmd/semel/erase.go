@@ -16,7 +16,7 @@ import (
 )
 
 const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so copies stay duplicates.
-A key such as cus_1 is also searched as a text; a plain word or number is not.
+A key such as cus_1 is also searched as a text. A plain word or number inside a text is only reported.
 A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address, a full name or a UUID.
 Consumers may keep running. Run the command again after an interruption.
 The database role must own the tables. The audit records the counts, but no key or text.`
@@ -29,7 +29,7 @@ var (
 
 func eraseCodes() exitCodes {
 	return exitCodes{
-		zero:         "no match is left",
+		zero:         "no match is left, except for the rows listed as left unchanged",
 		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
 		two:          "rows are unfinished or could not be searched: follow the advice, and erase again",
 		three:        "the only matches left are in columns that an erasure never changes",
@@ -48,7 +48,7 @@ func erase(c *invocation) runFunc {
 	}
 	repeated(&e.Keys, "key", "the person's `key`: that of messages and timers, an aggregate id, or an API's scope")
 	repeated(&e.Texts, "text", "a `text` that names only this person, with at least 4 letters or digits")
-	repeated(&e.Only, "only", "search only the consumer, aggregate type or API of this `name`; required if a key is a number")
+	repeated(&e.Only, "only", "erase only in the consumer, aggregate type or API of this `name`; required if a key is a number")
 	by := c.byFlag()
 	f := c.confirmFlags("counts")
 	return func(ctx context.Context) (err error) {
@@ -115,18 +115,16 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 		{"unfinished", "not erased, because they are unfinished", "Then erase again.", e.Unfinished},
 		{"unsearched", "not searched, because they are encoded", "This command has no codec. Call repair.Store.Erase from Go, with WithCodec.", e.Unsearched},
 		{"kept", "kept, because Semel needs these columns", "They go when their rows are purged: see docs/operating/personal-data.md.", e.Kept},
-		{"similar", "left unchanged, because the word differs", "If such a word means the same person, add it with -text.", e.Similar},
+		{"similar", "left unchanged, because the word may mean another person", "If such a word means the same person, add it with -text.", e.Similar},
+		{"excluded", "left unchanged, because -only excludes them", "If they are about the same person, add their names with -only.", e.Excluded},
 	}
 }
 
 func printErased(w io.Writer, f *confirmation, e *repair.Erased) error {
-	var notes []string
-	if e.PlainKeys > 0 {
-		notes = append(notes, "a key that is a plain word or number was not searched in payloads and ids: use -text for that")
-	}
-	notes = append(notes,
+	notes := []string{
 		"compressed or Base64 content cannot match, nor can a row that does not name the person",
-		"other schemas and databases, archives, backups, logs and brokers keep their copies")
+		"other schemas and databases, archives, backups, logs and brokers keep their copies",
+	}
 	if f.asJSON {
 		o := output.Object{"dry_run": !f.yes, "complete": e.Complete, "notes": notes}
 		for _, s := range erasedSections(f, e) {

@@ -13,7 +13,7 @@ type Erasure struct {
 	// Keys are compared with the keys of messages, timers and versions, the aggregate ids of events,
 	// and the scopes of responses. A key such as cus_1 is also searched as a text. That needs four
 	// letters or digits, with a letter and with a digit, "_" or "@". A plain word or number
-	// is not searched, because it can occur in any person's data.
+	// is only reported in [Erased.Similar], because it can occur in any person's data.
 	Keys []string
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits.
@@ -25,6 +25,8 @@ type Erasure struct {
 
 	// Only leaves out the rows of other consumers, aggregate types and APIs than these. Empty means all.
 	// It is required if a key is a number, because customer 42 and order 42 have the same key.
+	// The same holds for a text that is a number of under 7 characters.
+	// A name without any row may be misspelled, so it is an error if [Erased.Excluded] has rows.
 	Only []string
 
 	// Apply makes the changes, which cannot be undone. Without it, [Store.Erase] only previews them.
@@ -55,11 +57,11 @@ type Erased struct {
 	Kept []ErasedRows
 
 	// Similar counts the unchanged rows with a word that resembles a text, such as cus_1-2 or CUS_1.
-	// Its examples are those words. If one means the same person, add it to the texts.
+	// Its examples are those words, so keep them out of logs. If one means the same person, add it to the texts.
 	Similar []ErasedRows
 
-	// PlainKeys is the number of keys that were not searched as texts.
-	PlainKeys int
+	// Excluded counts the matching rows that [Erasure.Only] has left out.
+	Excluded []ErasedRows
 }
 
 // ErasedRows counts some rows of one table.
@@ -102,7 +104,7 @@ func (s Store) Erase(ctx context.Context, db inbox.DB, e Erasure) (Erased, error
 	report, err := erasure.Run(ctx, db, cfg)
 	erased := Erased{
 		Blanked: rowsOf(report.Blanked), Unfinished: rowsOf(report.Unfinished), Unsearched: rowsOf(report.Unsearched),
-		Kept: rowsOf(report.Kept), Similar: rowsOf(report.Similar), PlainKeys: report.PlainKeys,
+		Kept: rowsOf(report.Kept), Similar: rowsOf(report.Similar), Excluded: rowsOf(report.Excluded),
 	}
 	if err != nil {
 		return erased, fmt.Errorf("erase: %w", err)

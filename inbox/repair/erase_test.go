@@ -330,9 +330,26 @@ func TestErase_NumberAsKey(t *testing.T) {
 		SELECT gen_random_uuid(), a, k, 't', now(), '{"cents":1500}' FROM (VALUES ('customer', '1500'), ('customer', '7'), ('order', '1500')) AS e (a, k)`)
 	b.request.Keys, b.request.Only = []string{"1500"}, []string{"customer"}
 
-	require.Equal(t, 1, b.erase(t).PlainKeys)
+	erased := b.erase(t)
 
+	require.Equal(t, []repair.ErasedRows{{Table: "outbox", Of: "customer", Count: 1, Examples: []string{"1500"}}}, erased.Similar)
+	require.Equal(t, []repair.ErasedRows{{Table: "outbox", Of: "order", Count: 1}}, erased.Excluded)
 	require.Equal(t, "erased 7 1500", b.text(t, `SELECT string_agg(aggregateid, ' ' ORDER BY seq) FROM outbox`))
+}
+
+// A misspelled name left out every row, and the erasure called itself complete.
+func TestErase_UnknownName(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	b.addEvents(t, 1, "'cus_1'")
+	b.request.Only = []string{"orders"}
+
+	_, err := b.store.Erase(t.Context(), b.Pool, b.request)
+
+	require.ErrorContains(t, err, `no row belongs to "orders"`)
+	b.request.Only = []string{"order", "an API without requests"}
+	require.True(t, b.erase(t).Complete)
 }
 
 // An interrupted erasure is in the audit, and a second one does the rest. Poolers and session settings change nothing.
@@ -395,6 +412,7 @@ func TestErase_Invalid(t *testing.T) {
 		"ShortText":        {Texts: []string{" ann "}},
 		"Punctuation":      {Texts: []string{`":"%20%20`}},
 		"NumberEverywhere": {Keys: []string{"42"}},
+		"AmountAsText":     {Texts: []string{"4200"}},
 		"EmptyOnly":        {Keys: []string{"42"}, Only: []string{""}},
 		"PersonInTheAudit": {Keys: []string{"cus_1"}, By: "request of cus_1"},
 	} {

@@ -56,8 +56,8 @@ func (c *Config) Check() error {
 	switch {
 	case slices.Contains(c.Only, ""):
 		return errors.New("the name of a consumer, aggregate type or API is empty")
-	case len(c.Only) == 0 && slices.ContainsFunc(c.Keys, isNumber):
-		return errors.New("a number can be the key of a customer and of another person's order: name the only consumers, aggregate types and APIs to search")
+	case len(c.Only) == 0 && (slices.ContainsFunc(c.Keys, isNumber) || slices.ContainsFunc(c.Texts, isShortNumber)):
+		return errors.New("a number can be the key of a customer and of another person's order: name the only consumers, aggregate types and APIs to erase in")
 	case isOperator || p.hasKey([]byte(c.By)):
 		return errors.New("the operator's name matches the search, and would stay in the audit: give another name")
 	case dlq.CheckOwner(c.By) != nil:
@@ -79,6 +79,9 @@ type run struct {
 	// They stay, because the next erasure may need the letter's key to find that copy.
 	copied map[message]bool
 
+	// unseen has the names in Only to which no row has belonged so far.
+	unseen []string
+
 	// searched counts the rows that were read so far.
 	searched int64
 }
@@ -90,7 +93,7 @@ func Run(ctx context.Context, db DB, cfg Config) (Report, error) {
 		return Report{}, err
 	}
 	r := &run{Config: cfg, db: db, sql: sqlfiles.Load(queries, cfg.Schema), person: p, tally: newTally(), copied: map[message]bool{}}
-	r.tally.PlainKeys = p.plainKeys
+	r.unseen = slices.Clone(cfg.Only)
 	for _, t := range tables() {
 		r.tables = append(r.tables, newStatements(t, cfg.Schema, r.sql("finished")))
 	}
@@ -110,6 +113,9 @@ func (r *run) eraseAll(ctx context.Context) error {
 		if err := r.eraseTable(ctx, t); err != nil {
 			return fmt.Errorf("table %s: %w", t.name, err)
 		}
+	}
+	if len(r.unseen) > 0 && len(r.tally.Excluded) > 0 {
+		return fmt.Errorf("no row belongs to %q, but other consumers, aggregate types or APIs have matches: correct that name, or leave it out", r.unseen[0])
 	}
 	return r.record(ctx, fmt.Sprintf("ended: %d blanked, %d unfinished, %d unsearched, %d kept",
 		r.tally.Blanked.total(), r.tally.Unfinished.total(), r.tally.Unsearched.total(), r.tally.Kept.total()))
@@ -158,6 +164,7 @@ func (r *run) eraseTable(ctx context.Context, t *statements) error {
 		rows := 0
 		err := r.each(ctx, r.db, t, sql, cursor, func(found row) {
 			rows, last = rows+1, found.key
+			r.unseen = slices.DeleteFunc(r.unseen, func(name string) bool { return name == found.owner })
 			r.tally.addSearched(&found)
 			if found.selected && found.hasContent {
 				matches = append(matches, found.key)

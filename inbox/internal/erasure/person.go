@@ -19,6 +19,9 @@ const (
 	// minText is the fewest letters and digits of a search text.
 	minText = 4
 
+	// minNumber is the length from which a number, such as a phone's, is unlikely to be an amount or a year.
+	minNumber = 7
+
 	// joiners connect the parts of one word, as in cus_1-2 or jo.ann+shop@example.com.
 	joiners = "_-.+@'"
 
@@ -37,9 +40,6 @@ type person struct {
 	keys  []string
 	words []word
 
-	// plainKeys counts the keys that are not among words.
-	plainKeys int
-
 	// lower is a buffer for the value that is being searched.
 	lower []byte
 }
@@ -51,13 +51,12 @@ func newPerson(keys, texts []string) (*person, error) {
 	}
 	p := &person{keys: keys}
 	for i, key := range keys {
-		switch {
-		case strings.TrimSpace(key) == "":
+		if strings.TrimSpace(key) == "" {
 			return nil, fmt.Errorf("key %d is empty", i+1)
-		case isDistinctive(key):
-			p.words = append(p.words, spellings(key)...)
-		case !slices.Contains(texts, key):
-			p.plainKeys++
+		}
+		for _, w := range spellings(key) {
+			w.isPlain = !isDistinctive(key)
+			p.words = append(p.words, w)
 		}
 	}
 	for i, text := range texts {
@@ -79,7 +78,7 @@ func isLongEnough(text string) bool {
 	return n >= minText && utf8.ValidString(text)
 }
 
-// isDistinctive reports whether a key may be searched as a text. A plain word or number may not:
+// isDistinctive reports whether a key may select rows as a text. A plain word or number may not:
 // the key 1500 is also an amount, and the key "admin" a role.
 func isDistinctive(key string) bool {
 	return isLongEnough(key) && !isNumber(key) && strings.ContainsAny(key, "0123456789_@")
@@ -87,15 +86,16 @@ func isDistinctive(key string) bool {
 
 func isNumber(key string) bool { return strings.Trim(key, "0123456789+-.,:/ ") == "" }
 
+func isShortNumber(text string) bool {
+	return isNumber(text) && len(strings.TrimSpace(text)) < minNumber
+}
+
 func (p *person) hasKey(key []byte) bool {
 	return slices.ContainsFunc(p.keys, func(own string) bool { return own == string(key) })
 }
 
 // find reports whether value names the person. If not, it may return a similar word, which only an operator can judge.
 func (p *person) find(value []byte) (found bool, similar string) {
-	if len(value) < minText || len(p.words) == 0 {
-		return false, ""
-	}
 	value = unescape(value)
 	p.lower = appendLower(p.lower[:0], value)
 	for i := range p.words {
@@ -107,10 +107,12 @@ func (p *person) find(value []byte) (found bool, similar string) {
 			}
 			from += skip
 			before, hit, after := value[:from], value[from:from+len(w.text)], value[from+len(w.text):]
-			if w.is(before, hit, after) {
+			switch whole := w.is(before, hit, after); {
+			case whole && !w.isPlain:
 				return true, ""
-			}
-			if similar == "" {
+			case whole:
+				similar = string(hit)
+			case similar == "" && !w.isPlain:
 				similar = similarWord(before, hit, after)
 			}
 		}
@@ -131,6 +133,9 @@ type word struct {
 	// isID is set for a text such as cus_1, which is also found in renew_cus_1.
 	// An address is not: jo_ann@example.com is not ann@example.com.
 	isID bool
+
+	// isPlain is set for a key that is not distinctive. Its occurrences are only reported as similar.
+	isPlain bool
 }
 
 // spellings returns the word of a text. If that has spaces, it adds the word as a web form encodes it.

@@ -19,8 +19,7 @@ const (
 
 // Report is the result of [Run]. Package repair documents its fields.
 type Report struct {
-	Blanked, Unfinished, Unsearched, Kept, Similar Groups
-	PlainKeys                                      int
+	Blanked, Unfinished, Unsearched, Kept, Similar, Excluded Groups
 }
 
 // Group counts the rows of one table and owner. It converts to repair.ErasedRows.
@@ -91,6 +90,9 @@ func (t *tally) addSelected(r *row) {
 
 // addSearched counts the findings of a row that no blanking removes.
 func (t *tally) addSearched(r *row) {
+	if r.excluded {
+		t.Excluded.add(Group{Table: r.table.name, Of: r.owner}, "")
+	}
 	for _, name := range r.kept {
 		t.Kept.add(Group{Table: r.table.name, Column: name, Of: r.owner}, "")
 	}

@@ -33,6 +33,9 @@ type verdict struct {
 	// selected reports that the row is about the person, and ownsMessage that its whole message is.
 	selected, ownsMessage bool
 
+	// excluded reports that only Config.Only keeps the row from being selected.
+	excluded bool
+
 	// hasContent reports that blanking would change the row.
 	hasContent bool
 
@@ -74,8 +77,9 @@ func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql str
 	_, err = pgx.ForEachRow(rows, targets, func() (err error) {
 		found := current
 		found.key = slices.Clone(current.key)
-		if len(r.Only) == 0 || found.owner == "" || slices.Contains(r.Only, found.owner) {
-			found.verdict, err = r.judge(ctx, t.columns, values, keyIDs)
+		found.verdict, err = r.judge(ctx, t.columns, values, keyIDs)
+		if len(r.Only) > 0 && found.owner != "" && !slices.Contains(r.Only, found.owner) {
+			found.verdict = verdict{excluded: found.selected && found.hasContent}
 		}
 		f(found)
 		return err
