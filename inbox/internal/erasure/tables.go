@@ -69,6 +69,7 @@ func utf8Of(sql string) string { return "convert_to(" + sql + ", 'UTF8')" }
 
 // text and binary return a column that selects its row, and becomes NULL.
 func text(name string) column { return binary(name).reading(utf8Of("t." + name + "::text")) }
+
 func binary(name string) column {
 	return column{name: name, role: mention, value: "t." + name, blank: "NULL"}
 }
