@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // Names of the headers of a dead letter that is published to a broker. Numbers
@@ -64,7 +65,7 @@ const (
 // that the record fits. Other added values are truncated to 2 KB. A truncated
 // value ends with its original length.
 func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
-	own := l.Message.Headers
+	own := msgrow.WithoutAdded(l.Message.Headers)
 	deadLetteredBefore := slices.ContainsFunc(own, func(h handler.Header) bool {
 		return h.Name == HeaderReason || strings.HasPrefix(h.Name, headerOriginal)
 	})

@@ -122,9 +122,12 @@ type Header struct {
 	// 't' boolean, ...), 0 where there is none. Value then holds the text form.
 	//
 	// The tag '+' is reserved. It marks a header that an inbox has added for a derived key or a
-	// trace. The outbox leaves such headers out.
+	// trace. The outbox and publishers leave such headers out.
 	Tag byte
 }
+
+// addedTag repeats a constant of internal/msgrow, which imports this package.
+const addedTag = '+'
 
 // Headers is a list of headers in their received order. Names may repeat.
 type Headers []Header

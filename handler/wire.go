@@ -130,7 +130,7 @@ func (m *Message) readFields() {
 
 // WriteHeaders returns the headers that a publisher sends for m: m.Headers and
 // one header for each field that is set. A field replaces existing headers of
-// the same name.
+// the same name. Headers that an inbox has added are left out: see [Header.Tag].
 func (m *Message) WriteHeaders() Headers {
 	fields := [...]struct{ name, value string }{
 		{HeaderID, m.ID},
@@ -149,7 +149,7 @@ func (m *Message) WriteHeaders() Headers {
 		for _, f := range fields {
 			replaced = replaced || (f.name == h.Name && f.value != "")
 		}
-		if !replaced {
+		if !replaced && h.Tag != addedTag {
 			out = append(out, h)
 		}
 	}

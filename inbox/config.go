@@ -120,6 +120,9 @@ type Config struct {
 	// has both in the headers semel-received-key and semel-derived-key. Middleware before a
 	// version guard must keep them. A producer's headers of those names have no effect.
 	//
+	// If you pass such a message or its dead letter to a publisher, first restore the received key.
+	// Otherwise the receivers get the derived one, also for their ids and version guards.
+	//
 	// Set it in every process that accepts messages. Timers, stored messages and dead letters keep their keys,
 	// also after an edit. So the new order holds once the earlier processes and messages are gone.
 	//

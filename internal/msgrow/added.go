@@ -11,7 +11,7 @@ import (
 // columns, and older processes carry them from the inbox to a dead letter.
 //
 // Their tag tells them from a producer's headers of the same name. Only AMQP has tags, and it
-// lacks this one. These values are stored, and SQL and telemetry/otel repeat them.
+// lacks this one. These values are stored, and SQL, handler and telemetry/otel repeat them.
 const (
 	addedTag = '+'
 

@@ -76,14 +76,15 @@ func (p *publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 
 // start returns msg if it has a trace context. Otherwise it returns a copy that carries the send span.
 func (p *publisher) start(ctx context.Context, msg *handler.Message) (*handler.Message, sending) {
-	created, kind := extract(msg.Headers), trace.SpanKindClient
+	given, added := splitTraces(msg.Headers)
+	created, kind := extract(given), trace.SpanKindClient
 	if !created.IsValid() {
-		kind = trace.SpanKindProducer
+		created, kind = extract(added), trace.SpanKindProducer // publishers do not send added headers
 	}
 	name, attrs := p.t.operation(semconv.MessagingOperationTypeSend, p.t.system, outbox.AggregateType(msg))
 	ctx, span := p.t.tracer.Start(trace.ContextWithSpanContext(ctx, created), name,
 		trace.WithSpanKind(kind), linksTo(created, trace.SpanContextFromContext(ctx)), trace.WithAttributes(attrs...), describe(msg))
-	if !created.IsValid() {
+	if kind == trace.SpanKindProducer {
 		traced := *msg
 		traced.Headers = withTrace(ctx, msg.Headers)
 		msg = &traced

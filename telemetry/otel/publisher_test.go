@@ -46,6 +46,27 @@ func TestPublisher(t *testing.T) {
 	require.Equal(t, 3.0, b.total(t, "messaging.client.operation.duration"))
 }
 
+// A handler publishes its stored message. Publishers leave out the trace that the inbox has
+// added, so the message needs that of the send span.
+func TestPublisher_StoredMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelotel.Config{})
+	msg := b.produced(t, "a")
+	for i := range msg.Headers {
+		msg.Headers[i].Tag = '+'
+	}
+	var parent []byte
+
+	b.tel.Publisher(publisherFunc(func(sent []*handler.Message) []error {
+		parent, _ = sent[0].WriteHeaders().First(handler.HeaderTraceparent)
+		return []error{nil}
+	})).Publish(t.Context(), []*handler.Message{msg})
+
+	b.requireTraces(t, "producer\n  send orders -> producer\n")
+	require.Contains(t, string(parent), b.named("send orders")[0].SpanContext().SpanID().String())
+}
+
 // A wrapper that claimed an order of its own would let the relay reorder events.
 func TestPublisher_KeepsAbilities(t *testing.T) {
 	t.Parallel()
