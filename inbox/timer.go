@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -68,6 +69,8 @@ type Timer struct {
 	// the message, so calls keep their idempotency keys after a restore. Elsewhere they are random.
 	// That includes a [handler.BatchFunc], unless it passes the result of [handler.ContextOf].
 	// A timer with such an id never runs in a batch.
+	//
+	// If a timer's handler sets the same name again, the new timer keeps the causation id.
 	Name string
 
 	// Key is optional, and is the key of the message. It has at most 64 KiB, and no codec encodes it.
@@ -238,7 +241,7 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 		text, alias = nextTimerID(t.Name, cause), sql.NullString{String: aliasOfName(t.Name).String(), Valid: true}
 	}
 	consumer, id, key := dedup.ConsumerID(ts.consumer), dedup.MessageID(text), stored.KeyHash(t.Key)
-	correlation, causation := causeOf(cause)
+	correlation, causation := causeOf(cause, t.Name)
 	traceparent, tracestate := traceOf(cause)
 	const roundUp = time.Microsecond - 1 // the database drops nanoseconds
 	return []any{
@@ -280,7 +283,10 @@ func (t *Timer) check() error {
 }
 
 // causeOf returns the ids that a timer inherits from the message being handled, as an event does.
-func causeOf(cause *handler.Cause) (correlation, causation string) {
+//
+// A timer that sets its own name again passes its own cause on. Its record will not have that
+// cause, so a story could not follow the first message to later renewals.
+func causeOf(cause *handler.Cause, name string) (correlation, causation string) {
 	if cause == nil || cause.Message == nil {
 		return "", ""
 	}
@@ -288,6 +294,9 @@ func causeOf(cause *handler.Cause) (correlation, causation string) {
 		causation = cause.Message.ID
 	} else if cause.MessageID != uuid.Nil {
 		causation = uuid.UUID(cause.MessageID).String()
+	}
+	if name != "" && cause.Message.Origin.Transport == producers.Timer && producers.TimerName(cause.Message.ID) == name {
+		causation = cmp.Or(cause.Message.CausationID, causation)
 	}
 	if dedup.CheckID(cause.Message.CorrelationID) == nil {
 		return cause.Message.CorrelationID, causation

@@ -30,9 +30,13 @@
 // or among the dead letters. It follows those to their own timers, up to 100 in all.
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
-// So a handled timer interrupts a chain, such as that of monthly renewals. Its name, key or
-// correlation id finds the current timer. If the first message had no correlation id, its own
+// A named timer that renews itself stays in the story of its first message and of each renewal.
+// Any other chain is interrupted by a handled timer. A later timer's name, key or
+// correlation id finds it. If the first message had no correlation id, its own
 // id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
+//
+// Timers and events name their cause by the producer's id. If the inbox's Config.ID gives a
+// message another id, search for both.
 //
 // # Large outboxes
 //

@@ -44,7 +44,7 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	}
 	for _, stage := range []func(context.Context) error{
 		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
-		f.readCandidates, f.followTimers, f.readWrittenEvents, f.readDecisions, f.readRequests,
+		f.readCandidates, f.followNames, f.followTimers, f.readWrittenEvents, f.readDecisions, f.readRequests,
 	} {
 		if err := stage(ctx); err != nil {
 			return nil, fmt.Errorf("find %.64q: %w", id, err)

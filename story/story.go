@@ -8,7 +8,7 @@ import (
 // Story is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
 type Story struct {
-	Messages []Message // oldest first, at most 100, and 100 timers that they have set
+	Messages []Message // oldest first, at most 100, and 200 timers that follow from them
 	Events   []Event   // oldest first, at most 100
 	Requests []Request // oldest first, at most 100
 
@@ -40,6 +40,7 @@ type Message struct {
 
 	// SetBy is the id of the message whose handler set this timer, or moved it last. It is empty
 	// for other messages, and for a timer that was handled without becoming a dead letter.
+	// A timer that sets its own name again passes its SetBy on.
 	SetBy string
 
 	// DeadTimers has the ids of the story's dead timers that follow from this message. Its work

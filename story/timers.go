@@ -12,11 +12,44 @@ import (
 // or a busy key would leave no room for a dead timer.
 const maxTimers = 100
 
-// matchTimerName finds the latest timer of that name at each consumer.
+// matchTimerName takes the search text for the name of a timer.
 func (f *finder) matchTimerName(ctx context.Context) error {
-	alias := dedup.HashID(producers.TimerAlias(f.text)...)
+	ids, err := f.latestTimers(ctx, []string{f.text})
+	f.candidates = append(f.candidates, ids...)
+	return err
+}
+
+// latestTimers returns the claimed id of the latest timer of each name, at each consumer.
+func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string, err error) {
+	var aliases []string
+	for _, name := range names {
+		aliases = append(aliases, dedup.HashID(producers.TimerAlias(name)...).String())
+	}
 	var id string
-	return f.each(ctx, f.sql("match_timer_name"), []any{alias.String(), f.consumers}, []any{&id}, func() { f.consider(id) })
+	err = f.each(ctx, f.sql("match_timer_name"), []any{aliases, f.consumers}, []any{&id}, func() {
+		ids = append(ids, dedup.MessageID(id).String())
+	})
+	return ids, err
+}
+
+// followNames adds the latest timer of each name in the story. It has the cause of the
+// first timer of that name, so followTimers does not reach it from an earlier renewal.
+func (f *finder) followNames(ctx context.Context) error {
+	var names []string
+	for _, id := range f.causes() {
+		if name := producers.TimerName(id); name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	ids, err := f.latestTimers(ctx, names)
+	if err != nil {
+		return err
+	}
+	f.candidates = ids
+	return f.readCandidates(ctx)
 }
 
 // followTimers adds the timers that the messages have set, and those that these timers have set.
@@ -61,7 +94,7 @@ func (f *finder) noteDeadTimers() {
 // timers get that message's id as theirs. That bridges the handled timers between them.
 func (f *finder) noteAtCauses(timer *trail, dead string) {
 	for _, t := range f.found {
-		isCause := t.hasID(timer.SetBy) || t.hasID(timer.CorrelationID)
+		isCause := t.hasID(timer.SetBy) || t.hasID(timer.CorrelationID) || t.isRenewedBy(timer)
 		if !isCause || t == timer || slices.Contains(t.DeadTimers, dead) {
 			continue
 		}
@@ -70,4 +103,11 @@ func (f *finder) noteAtCauses(timer *trail, dead string) {
 			f.noteAtCauses(t, dead)
 		}
 	}
+}
+
+// isRenewedBy reports whether t is a handled timer with the name of a dead one.
+func (t *trail) isRenewedBy(timer *trail) bool {
+	name := producers.TimerName(t.ID)
+	sameName := name != "" && name == producers.TimerName(timer.ID) && t.consumerID == timer.consumerID
+	return sameName && t.State == "processed" && timer.State == "dead"
 }

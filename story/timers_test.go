@@ -83,6 +83,7 @@ func TestFind_TimersInEachState(t *testing.T) {
 }
 
 // A subscription renews twice, and its third renewal dies. The handled renewals have left no link.
+// So the first message and the first renewal looked done, if that message had a correlation id of its own.
 func TestFind_Renewals(t *testing.T) {
 	t.Parallel()
 
@@ -106,17 +107,47 @@ func TestFind_Renewals(t *testing.T) {
 		return id
 	}
 
-	process(t, b.inbox(t, "orders", renew, inbox.Config{}), &handler.Message{ID: "evt_1"}, handler.Processed)
+	process(t, b.inbox(t, "orders", renew, inbox.Config{}), paid("evt_1"), handler.Processed)
 	first := requireTimer("ready")
 	start(t, billing.Work)
 	testkit.Await(t, "a dead letter", func() bool { return billing.Stats().Dead == 1 })
 	third := requireTimer("dead")
 
 	require.NotEqual(t, first, third)
-	s := b.find(t, "evt_1")
-	require.Equal(t, []string{"orders evt_1 processed", "billing " + third + " dead"}, states(s))
-	require.Equal(t, []string{third}, s.Messages[0].DeadTimers)
 	require.Empty(t, b.find(t, "renew:cus_10").Messages)
+	for consumer, id := range map[string]string{"orders": "evt_1", "billing": first} {
+		t.Run(consumer, func(t *testing.T) {
+			t.Parallel()
+
+			s := b.find(t, id)
+			require.Equal(t, []string{consumer + " " + id + " processed", "billing " + third + " dead"}, states(s))
+			require.Equal(t, []string{third}, s.Messages[0].DeadTimers)
+			require.Empty(t, s.Messages[1].DeadTimers)
+		})
+	}
+}
+
+// A renewal sets a timer of another name, which dies. That timer's cause is the renewal.
+// Only the correlation id leads to it from the first message.
+func TestFind_TimerOfAHandledTimer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	billing := b.inbox(t, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.Type == "charge" {
+			return handler.Permanent(errCarrier)
+		}
+		return b.sets(inbox.Timer{Name: "charge", Type: "charge"})(ctx, tx, msg)
+	}, inbox.Config{})
+	process(t, b.inbox(t, "orders", b.sets(inbox.Timer{Name: "renew"}), inbox.Config{}), &handler.Message{ID: "evt_1"}, handler.Processed)
+	start(t, billing.Work)
+	testkit.Await(t, "a dead letter", func() bool { return billing.Stats().Dead == 1 })
+
+	s := b.find(t, "evt_1")
+
+	require.Len(t, s.Messages, 2)
+	require.Equal(t, []string{s.Messages[1].ID}, s.Messages[0].DeadTimers)
+	require.Contains(t, s.Messages[1].SetBy, "renew#")
 }
 
 // A key fills the story with messages, and they have set too many timers. Each still names a dead one.
