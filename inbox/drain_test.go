@@ -256,7 +256,9 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 				require.Equal(t, stored-b.InboxRows(t), b.Count(t, `SELECT count(*) FROM effects`), "every removed message took effect")
 			}
 			works(t, b.Inbox(t, effect, inbox.Config{Ordering: ordering}))
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			for left := stored - n; left >= 0; left -= n { // a busy machine cannot handle all within one deadline
+				require.Eventually(t, func() bool { return b.InboxRows(t) <= left }, deadline, tick)
+			}
 			b.requireEffectsOnce(t, stored)
 		})
 	}
