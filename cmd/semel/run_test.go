@@ -62,7 +62,7 @@ func TestCommandLine_Refused(t *testing.T) {
 		code int
 		want string
 	}{
-		{name: "Nothing", code: 2, want: "semel needs a command: status, migrate, dlq, outbox, inbox, consumer, calls, show, audit, import, check, doctor, recover, console, passwd, relay, completion, version\nRun \"semel -h\" for help."},
+		{name: "Nothing", code: 2, want: "semel needs a command: status, migrate, dlq, outbox, inbox, consumer, calls, show, audit, import, erase, check, doctor, recover, console, passwd, relay, completion, version\nRun \"semel -h\" for help."},
 		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat"; its commands are: status, migrate, dlq, outbox`},
 		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\"; its commands are: groups, list, show, assign, replay, discard, edit, jobs, stop, resume, purge\nRun \"semel dlq -h\" for help."},
 		{name: "NoSubcommand", args: []string{"migrate"}, code: 2, want: "semel migrate needs a command: up, down, status, print, grants"},
