@@ -2,6 +2,7 @@ package sqs_test
 
 import (
 	"context"
+	"fmt"
 	"path"
 	"sync/atomic"
 	"testing"
@@ -117,7 +118,13 @@ func TestSource_RequestsPerMessage(t *testing.T) {
 	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
 		const n = 600
 		q := sqstest.NewQueue(t, sqstest.Spec{FIFO: fifo, Visibility: hour})
-		publish(t, q, numbered(n)...)
+		// On a FIFO queue, the emulator copies its list of groups for each hidden group and received
+		// message. With 600 groups, receives timed out and other tests stalled.
+		msgs := numbered(n)
+		for i, msg := range msgs {
+			msg.Key = fmt.Append(nil, i%60)
+		}
+		publish(t, q, msgs...)
 		var requests atomic.Int64
 		sink, stop := consume(t, newSource(sqs.SourceConfig{QueueURL: q.URL}, sqstest.Observe(func(string) { requests.Add(1) })))
 		for range n {
