@@ -13,7 +13,7 @@ import (
 func TestConformance(t *testing.T) {
 	t.Parallel()
 
-	const visibility = 3
+	const visibility = 10 // the source's minimum
 	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
 		transporttest.Run(t, func(t *testing.T) transporttest.Transport {
 			q := sqstest.NewQueue(t, sqstest.Spec{FIFO: fifo, Visibility: visibility})

@@ -10,7 +10,7 @@
 // # Visibility
 //
 // SQS hides a received message for the queue's visibility timeout. The source renews that lease
-// after each third of it, until the message is deleted or released. It uses at least 2 seconds.
+// after each third of it, until the message is deleted or released. It uses at least 10 seconds.
 // SQS ends every lease after 12 hours, so the source releases a waiting message just before that.
 //
 // A redrive policy moves a message away after maxReceiveCount receives. Once a message has used more

@@ -28,7 +28,7 @@ var errLeaseEnded = errors.New("SQS hides a message for at most 12 hours")
 // lease holds the messages of one receive, until each is deleted or released. They are at most
 // ten, so one request serves all. One goroutine runs deliver. Another runs keep, and owns the state.
 //
-// SQS gives out no message of a FIFO group while another is hidden. So order needs no
+// SQS gives out no message of a FIFO group while an earlier one is hidden. So order needs no
 // coordination between leases: each delivers its own messages in order, without a gap.
 type lease struct {
 	run  *run
@@ -261,8 +261,8 @@ func (l *lease) request(ctx context.Context, send func(context.Context, []string
 	if len(chosen) == 0 {
 		return nil
 	}
-	// A request without an answer must leave time for a renewal.
-	timeout := min(max(l.run.settings.visibility/6, time.Second), requestTimeout)
+	// Two requests without an answer must leave time for a renewal.
+	timeout := min(l.run.settings.visibility/4, requestTimeout)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	results := make(map[*receipt]error, len(chosen))

@@ -27,6 +27,9 @@ type model struct {
 	// failures is the number of further entries for "a" that fail with code.
 	failures int
 	code     string
+
+	// stalledUntil delays the renewals.
+	stalledUntil time.Time
 }
 
 func newModel(visibility int) (*model, *sqs.Source) {
@@ -58,6 +61,7 @@ func (m *model) receive(in *awssqs.ReceiveMessageInput, _ func() (*awssqs.Receiv
 func (m *model) hide(
 	in *awssqs.ChangeMessageVisibilityBatchInput, _ func() (*awssqs.ChangeMessageVisibilityBatchOutput, error),
 ) (*awssqs.ChangeMessageVisibilityBatchOutput, error) {
+	time.Sleep(time.Until(m.stalledUntil))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	out := &awssqs.ChangeMessageVisibilityBatchOutput{}
@@ -157,6 +161,19 @@ func TestLease_PartialFailures(t *testing.T) {
 		a.Settled()
 		b.Settled()
 		m.requireAfter(t, time.Minute, 0)
+	})
+}
+
+// The queue's timeout is 2 seconds, and a busy machine delays a renewal by more. That cost each message a receive.
+func TestLease_LateRenewal(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		m, source := newModel(2)
+		m.stalledUntil = time.Now().Add(9 * time.Second)
+		consume(t, source)
+
+		m.requireAfter(t, time.Minute, 2)
 	})
 }
 

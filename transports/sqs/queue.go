@@ -17,8 +17,8 @@ const (
 	// requestTimeout bounds a request of the source. The SDK sets no limit of its own.
 	requestTimeout = 10 * time.Second
 
-	// minVisibility leaves time for a renewal. A queue's own timeout may be zero.
-	minVisibility = 2 * time.Second
+	// minVisibility lets a renewal be slow, or fail and be repeated. A queue's own timeout may be zero.
+	minVisibility = 10 * time.Second
 )
 
 // queue makes the requests to one queue. It decides and repeats nothing.

@@ -43,7 +43,7 @@ func victim(ctx context.Context) error {
 		return err
 	}
 	defer pool.Close()
-	source := newSource(os.Getenv("VICTIM_QUEUE"), sqstest.Observe(pass))
+	source := newSource(os.Getenv("VICTIM_QUEUE"), sqstest.Observe(pass), expireEarly())
 	return consume(ctx, pool, os.Getenv("VICTIM_SCHEMA"), source, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		defer pass("handler")
 		return effect(ctx, tx, msg)

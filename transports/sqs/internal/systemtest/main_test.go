@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -66,6 +67,15 @@ func (b *testBundle) publish(t *testing.T, n, keys int) {
 
 func newSource(queueURL string, options ...sqstest.Option) *sqs.Source {
 	return sqs.NewSource(sqstest.Client(options...), sqs.SourceConfig{QueueURL: queueURL, WaitTime: time.Second})
+}
+
+// expireEarly hides received messages only for the queue's timeout, even below the source's minimum.
+// They then return soon after a kill, and sometimes while their replica still holds them.
+func expireEarly() sqstest.Option {
+	return sqstest.Intercept(func(in *awssqs.ReceiveMessageInput, next func() (*awssqs.ReceiveMessageOutput, error)) (*awssqs.ReceiveMessageOutput, error) {
+		in.VisibilityTimeout = 0 // the SDK omits it
+		return next()
+	})
 }
 
 // consume runs a replica, with Strict ordering on a FIFO queue.

@@ -49,16 +49,19 @@ func TestGuide(t *testing.T) {
 	})
 }
 
-// logSlowRenewals shows whether a failed test has met a stalled emulator.
-func logSlowRenewals(t *testing.T) sqstest.Option {
-	type output = awssqs.ChangeMessageVisibilityBatchOutput
-	return sqstest.Intercept(func(_ *awssqs.ChangeMessageVisibilityBatchInput, next func() (*output, error)) (*output, error) {
-		began := time.Now()
+// forbidRedelivery fails the test if a message is received twice, long before it reaches the queue's limit.
+func forbidRedelivery(t *testing.T) sqstest.Option {
+	return sqstest.Intercept(func(_ *awssqs.ReceiveMessageInput, next func() (*awssqs.ReceiveMessageOutput, error)) (*awssqs.ReceiveMessageOutput, error) {
 		out, err := next()
-		if took := time.Since(began); took > 300*time.Millisecond {
-			t.Logf("a renewal took %s: %v", took, err)
+		if err != nil {
+			return nil, err
 		}
-		return out, err
+		for _, m := range out.Messages {
+			if n := m.Attributes["ApproximateReceiveCount"]; n != "1" {
+				t.Errorf("a message was received %s times", n)
+			}
+		}
+		return out, nil
 	})
 }
 
@@ -69,11 +72,11 @@ func (b *testBundle) compete(t *testing.T, d time.Duration) {
 	defer cancel()
 	sink := transporttest.NewSink(transporttest.SinkConfig{})
 	sink.Refuse(transporttest.ErrRefused)
-	require.NoError(t, newSource(b.queue.URL, logSlowRenewals(t)).Run(ctx, sink))
+	require.NoError(t, newSource(b.queue.URL, forbidRedelivery(t)).Run(ctx, sink))
 }
 
-// One handler takes five visibility timeouts, and nine messages of its key wait behind it.
-// Without renewals, the source itself would receive them again until they reach the limit.
+// One handler outlasts the queue's timeout and the source's minimum, and nine messages of its key wait behind it.
+// Without renewals, the source itself would receive them again.
 func TestSlowHandler(t *testing.T) {
 	t.Parallel()
 
@@ -81,9 +84,9 @@ func TestSlowHandler(t *testing.T) {
 		b := setup(t, sqstest.Spec{FIFO: fifo, Visibility: 2, MaxReceives: 3})
 		b.publish(t, 10, 1)
 		var started atomic.Bool
-		b.replica(t, b.Pool, newSource(b.queue.URL, logSlowRenewals(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		b.replica(t, b.Pool, newSource(b.queue.URL, forbidRedelivery(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			if !started.Swap(true) {
-				time.Sleep(10 * time.Second)
+				time.Sleep(15 * time.Second)
 			}
 			return effect(ctx, tx, msg)
 		})
@@ -108,7 +111,7 @@ func TestDatabaseOutage(t *testing.T) {
 		t.Cleanup(pool.Close)
 		b.publish(t, 10, 1)
 		var failed atomic.Bool
-		b.replica(t, pool, newSource(b.queue.URL, logSlowRenewals(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		b.replica(t, pool, newSource(b.queue.URL, forbidRedelivery(t)), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			if !failed.Swap(true) {
 				proxy.Refuse(true)
 				proxy.Cut()
@@ -151,7 +154,7 @@ func TestRedrive(t *testing.T) {
 			b := setup(t, sqstest.Spec{Visibility: 2, MaxReceives: 2})
 			config := sqs.SourceConfig{QueueURL: b.queue.URL, WaitTime: time.Second, UnwrapSNS: true, UnwrapEventBridge: true, FallBackToMessageID: tt.fallBack}
 			var redriven atomic.Bool
-			client := sqstest.Client(sqstest.Fail(400, "ReceiptHandleIsInvalid", func(action string) bool {
+			client := sqstest.Client(expireEarly(), sqstest.Fail(400, "ReceiptHandleIsInvalid", func(action string) bool {
 				return action == "DeleteMessageBatch" && !redriven.Load()
 			}))
 			b.queue.Send(t, tt.body, tt.attributes)
