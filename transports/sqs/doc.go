@@ -37,9 +37,6 @@
 // On a FIFO queue, the message group is the key. If SQS would refuse that, the group is "semel-key-" and
 // the key's SHA-256 in hexadecimal. A message without a key has its own group, which begins with "semel-none-".
 //
-// The deduplication id is a hash of id, type, key and payload. So SQS drops a retry, but delivers
-// a message that reuses an id for other content.
-//
 // The source makes a header of every attribute. If it cannot read semel-body or semel-headers, it logs
 // a warning and delivers the message unchanged, without an id.
 package sqs

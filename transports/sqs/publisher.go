@@ -48,12 +48,15 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // A message waits for the confirmation of its key's previous one, and fails if that has failed.
 // In one batch, SQS could accept it and refuse its predecessor. So each message of a key takes a round trip.
 //
+// For 5 minutes, a FIFO queue confirms and drops a repeat with the same id, fields, headers and payload.
+// Only the trace context and a relay's header publish-attempt may differ.
+//
 // The error is permanent if SQS refuses the message's content, or if QueueURLOf returns no URL. Above 1 MiB
 // with its encoding and headers, it also wraps [handler.ErrPayloadTooLarge].
 //
 // Throttling, a failure to connect and an invalid config are marked by [handler.BrokerDown], so a relay's events wait.
-// So are a missing queue and refused access. With QueueURLOf these two are ordinary errors, because
-// the message chose the queue. Timeouts and server errors satisfy [handler.IsUnavailable].
+// So are a missing queue and refused access. With QueueURLOf the message may have caused these two,
+// so they are only [handler.Unavailable], like timeouts and server errors.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	if p.configErr != nil {
 		return slices.Repeat([]error{handler.BrokerDown(fmt.Errorf("publish to SQS: %w", p.configErr))}, len(msgs))
@@ -187,10 +190,8 @@ func (p *Publisher) mark(err error) error {
 	switch kind := classify(err); {
 	case kind == invalid:
 		return handler.Permanent(err)
-	case kind == uncertain:
+	case kind == uncertain, kind == refused && p.config.QueueURLOf != nil:
 		return handler.Unavailable(err)
-	case kind == refused && p.config.QueueURLOf != nil:
-		return err
 	}
 	return handler.BrokerDown(err)
 }

@@ -45,7 +45,26 @@ func TestPublisher_WireFormat(t *testing.T) {
 		"semel-body": "base64", "semel-headers": "nil&a=x+y&b%3A=x+y&g=x+y",
 	}, sqstest.Texts(encoded.MessageAttributes))
 	require.Equal(t, "semel-key-c8687a08aa5d6ed2044328fa6a697ab8e96dc34291e8c2034ae8c38e6fcc6d65", encoded.Attributes["MessageGroupId"])
-	require.Equal(t, "5d9c8d5ec074f637a2a13b6c939775532a2fb4b795b5e5d6782d20fc8a6c18ff", encoded.Attributes["MessageDeduplicationId"])
+}
+
+// Two tenants both send a message "order-1". SQS confirmed the second and dropped it, although
+// its headers differ. Only a relay's retry may be dropped.
+func TestPublisher_DeduplicatesOnlyRetries(t *testing.T) {
+	t.Parallel()
+
+	q := sqstest.NewQueue(t, sqstest.Spec{FIFO: true, Visibility: hour})
+	send := func(name, value string) {
+		publish(t, q, &handler.Message{ID: "order-1", Payload: []byte("{}"), Headers: handler.Headers{{Name: name, Value: []byte(value)}}})
+	}
+	for _, name := range []string{"publish-attempt", handler.HeaderTraceparent, handler.HeaderTracestate} {
+		send(name, "2")
+	}
+	require.Equal(t, 1, q.Len(t))
+
+	send("tenant", "a")
+	send("tenant", "b")
+	send(handler.HeaderSource, "a")
+	require.Equal(t, 4, q.Len(t))
 }
 
 // verdicts says how a relay understands each result.
@@ -116,6 +135,8 @@ func TestPublisher_Failures(t *testing.T) {
 		{"NoClient", "down", sqs.NewPublisher(nil, sqs.PublisherConfig{QueueURL: q.URL})},
 		{"NoConnection", "down", newPublisher(q.URL, answer(nil, &net.OpError{Op: "dial", Err: errors.New("refused")}))},
 		{"ServerError", "unavailable", newPublisher(q.URL, sqstest.Fail(500, "InternalFailure", always))},
+		{"ExpiredWithSeveralQueues", "unavailable", sqs.NewPublisher(sqstest.Client(sqstest.Fail(403, "ExpiredToken", always)),
+			sqs.PublisherConfig{QueueURLOf: func(*handler.Message) string { return q.URL }})},
 		{"NoResult", "unavailable", newPublisher(q.URL, answer(&sendOutput{}, nil))},
 	}
 	for _, tt := range tests {
@@ -132,7 +153,7 @@ func TestPublisher_QueueURLOf(t *testing.T) {
 
 	results := publisher.Publish(t.Context(), append(numbered(4), nil))
 
-	require.Equal(t, []string{"sent", "sent", "failed", "permanent", "permanent"}, verdicts(results))
+	require.Equal(t, []string{"sent", "sent", "unavailable", "permanent", "permanent"}, verdicts(results))
 	require.Equal(t, []int{1, 1}, []int{one.Len(t), two.Len(t)})
 }
 

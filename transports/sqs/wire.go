@@ -59,9 +59,8 @@ func encode(msg *handler.Message, fifo bool) (entry types.SendMessageBatchReques
 		return entry, 0, fmt.Errorf("%w: %d bytes with its encoding and headers, but SQS takes %d", handler.ErrPayloadTooLarge, size, maxBytes)
 	}
 	if fifo {
-		key := keyOf(headers, "")
-		id := deduplicationID(msg, key)
-		entry.MessageDeduplicationId, entry.MessageGroupId = &id, aws.String(groupID(key, id))
+		id := deduplicationID(msg, headers)
+		entry.MessageDeduplicationId, entry.MessageGroupId = &id, aws.String(groupID(keyOf(headers, ""), id))
 	}
 	return entry, size, nil
 }
@@ -133,14 +132,19 @@ func pack(h handler.Header) string {
 	return url.QueryEscape(h.Name) + "=" + url.QueryEscape(string(h.Value))
 }
 
-// deduplicationID omits the headers, because a relay numbers its attempts there.
-func deduplicationID(msg *handler.Message, key []byte) string {
+// deduplicationID covers the headers, because a consumer may tell messages apart by one, such as a tenant.
+func deduplicationID(msg *handler.Message, headers handler.Headers) string {
 	if msg.ID == "" { // equal content does not make it a copy
 		return rand.Text()
 	}
 	hash := sha256.New()
-	for _, part := range [][]byte{[]byte(msg.ID), []byte(msg.Type), key, msg.Payload} {
-		fmt.Fprintf(hash, "%d:%s", len(part), part)
+	fmt.Fprintf(hash, "%d:%s", len(msg.Payload), msg.Payload)
+	for _, h := range headers {
+		switch h.Name {
+		case "publish-attempt", handler.HeaderTraceparent, handler.HeaderTracestate: // a relay's retry changes these
+		default:
+			fmt.Fprintf(hash, "%q%q", h.Name, h.Value)
+		}
 	}
 	return hex.EncodeToString(hash.Sum(nil))
 }
