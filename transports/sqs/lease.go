@@ -140,7 +140,8 @@ func (l *lease) keep(ctx context.Context) {
 		}
 		next = time.Now().Add(min(tries.fail(ctx, err), interval/2))
 		// An unavailable SQS must not hold up the shutdown. It will redeliver the messages.
-		isOutage := tries.failures >= outageAfter || errors.Is(err, context.DeadlineExceeded)
+		// A short timeout shows no outage yet, so that request is repeated.
+		isOutage := tries.failures >= outageAfter || time.Since(began) >= requestTimeout/2
 		if ctx.Err() != nil && isOutage && l.isAnswered() {
 			return
 		}

@@ -1,6 +1,7 @@
 package sqs_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -30,6 +31,9 @@ type model struct {
 
 	// stalledUntil delays the renewals.
 	stalledUntil time.Time
+
+	// timeouts is the number of further deletions that time out.
+	timeouts int
 }
 
 func newModel(visibility int) (*model, *sqs.Source) {
@@ -83,6 +87,10 @@ func (m *model) hide(
 func (m *model) delete(in *awssqs.DeleteMessageBatchInput, _ func() (*awssqs.DeleteMessageBatchOutput, error)) (*awssqs.DeleteMessageBatchOutput, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.timeouts > 0 {
+		m.timeouts--
+		return nil, context.DeadlineExceeded
+	}
 	out := &awssqs.DeleteMessageBatchOutput{}
 	for _, e := range in.Entries {
 		if m.fails(*e.ReceiptHandle) {
@@ -174,6 +182,22 @@ func TestLease_LateRenewal(t *testing.T) {
 		consume(t, source)
 
 		m.requireAfter(t, time.Minute, 2)
+	})
+}
+
+// A deletion exceeded its short timeout during a shutdown. The source gave up at once, and settled messages came back.
+func TestLease_TimeoutAtShutdown(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		m, source := newModel(2)
+		m.timeouts = 2
+		sink, stop := consume(t, source)
+		sink.Next(t).Settled()
+		sink.Next(t).Settled()
+		stop()
+
+		m.requireAfter(t, 0, 0)
 	})
 }
 
