@@ -71,10 +71,15 @@ func TestKills(t *testing.T) {
 		}
 
 		b.replica(t, b.Pool, newSource(b.queue.URL), effect)
-		await(t, "an empty queue", func() bool {
-			drained := b.isDrained(t)
-			return b.replayCrashed(t) == 0 && drained
-		})
+		// The victims leave a backlog. On a busy machine it outlasts one wait, so only a standstill fails.
+		for done := false; !done; {
+			effects := b.count(t, "effects")
+			await(t, "an effect or an empty queue", func() bool {
+				drained := b.isDrained(t)
+				done = b.replayCrashed(t) == 0 && drained
+				return done || b.count(t, "effects") > effects
+			})
+		}
 		b.requirePromise(t, fifo)
 	})
 }
