@@ -80,7 +80,8 @@ func expireEarly() sqstest.Option {
 
 // consume runs a replica, with Strict ordering on a FIFO queue.
 func consume(ctx context.Context, pool *pgxpool.Pool, schema string, source *sqs.Source, h handler.Func) error {
-	config := inbox.Config{Schema: schema, Workers: 4, OutageMaxDelay: time.Second}
+	// By default, a stored message waits a minute after its second kill. That is as long as a test waits.
+	config := inbox.Config{Schema: schema, Workers: 4, OutageMaxDelay: time.Second, Lease: 10 * time.Second}
 	if source.KeepsOrder() == nil {
 		config.Ordering = inbox.Strict
 	}
@@ -121,10 +122,17 @@ func (b *testBundle) isDrained(t *testing.T) bool {
 	return b.queue.Len(t) == 0 && b.count(t, "inbox_messages") == 0
 }
 
+// awaitDrained waits in two steps, so that a failure says where a message is stuck.
+func (b *testBundle) awaitDrained(t *testing.T) {
+	t.Helper()
+	await(t, "an empty queue", func() bool { return b.queue.Len(t) == 0 })
+	await(t, "an empty inbox", func() bool { return b.isDrained(t) })
+}
+
 // requirePromise waits for all messages. Each must have one effect, in order on a FIFO queue.
 func (b *testBundle) requirePromise(t *testing.T, fifo bool) {
 	t.Helper()
-	await(t, "an empty queue", func() bool { return b.isDrained(t) })
+	b.awaitDrained(t)
 	distinct := b.count(t, "(SELECT DISTINCT version FROM effects) e")
 	got, want := fmt.Sprintf("lost=%d doubled=%d", b.published-distinct, b.count(t, "effects")-distinct), "lost=0 doubled=0"
 	if fifo {

@@ -164,7 +164,7 @@ func TestRedrive(t *testing.T) {
 			redriven.Store(true)
 			dead := b.queue.DeadLetters.Receive(t)[0]
 			b.queue.Send(t, *dead.Body, sqstest.Texts(dead.MessageAttributes))
-			await(t, "an empty queue", func() bool { return b.isDrained(t) })
+			b.awaitDrained(t)
 
 			require.Equal(t, tt.effects, b.count(t, "effects"))
 			require.Equal(t, tt.letters, b.count(t, "dead_letters"))
