@@ -57,7 +57,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
 		{"LineBehind", q.sql("line_behind"), `0, 1, 9223372036854775807`, []string{lineKey}},
 		{"LineAny", q.sql("line_any"), `0, '{1,2}'`, []string{lineKey}},
-		{"LineJoin", q.sql("line_join"), `0, ` + id + `, NULL, '1 s', 0, NULL, NULL, '1', '1 h', true, true, '1 s', false`, []string{lineKey, byID}},
+		{"LineJoin", q.sql("line_join"), `0, ` + id + `, NULL, '1 s', 0, NULL, NULL, '1', '1 h', true, false, '1 s', false`, []string{lineKey, byID}},
 		{"LineNext", q.sql("line_next"), `0, 1`, []string{lineKey, "Tid Scan"}},
 		{"LineNames", q.sql("line_names"), `0, '', 1000`, []string{line}},
 		{"LineState", q.sql("line_state"), `0, '1', 16`, []string{line}},
