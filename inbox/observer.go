@@ -146,10 +146,6 @@ type Step struct {
 
 	// Causes has one element for StepPrepare and StepHandle, and one for each message of
 	// StepBatch. StartStep may set [handler.Cause.Trace].
-	//
-	// StepDelivery and StepCall have one element too, with only Consumer and Message. If the message is
-	// stored, that Trace is appended to its headers, with the tag '+'. Config.ID and
-	// Config.Fingerprint never see those headers.
 	Causes []*handler.Cause
 }
 
@@ -175,6 +171,10 @@ const (
 	StepBatch
 )
 
+// storedTraceKey holds a pointer to the headers that a message gains if it is stored. telemetry/otel sets them
+// as StepDelivery or StepCall starts. The type has no name, so that module can spell it. Never change it.
+type storedTraceKey = struct{ SemelStoredTrace struct{} }
+
 // traceMessage starts the outermost step of a task.
 func (t *task) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
 	ctx = control.WithGroup(ctx, t.span.group)
@@ -185,10 +185,7 @@ func (t *task) traceMessage(ctx context.Context) (context.Context, func(handler.
 	if t.run != nil {
 		kind = StepDelivery
 	}
-	cause := &handler.Cause{Consumer: t.in.consumer, Message: t.Message}
-	ctx, end := t.startStep(ctx, kind, []*handler.Cause{cause})
-	t.Trace = cause.Trace
-	return ctx, end
+	return t.startStep(context.WithValue(ctx, storedTraceKey{}, &t.Trace), kind, nil)
 }
 
 // traceCall starts the step of a run of user code.

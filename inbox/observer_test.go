@@ -81,8 +81,8 @@ func TestTracer_Steps(t *testing.T) {
 		"m /call/handle causes=1 outcome=0 first",
 		"m /call/prepare causes=1 outcome=0 <nil>",
 		"m /call/handle causes=1 outcome=0 <nil>",
-		"m /call causes=1 outcome=1 <nil>",
-		"m /call causes=1 outcome=6 <nil>",
+		"m /call causes=0 outcome=1 <nil>",
+		"m /call causes=0 outcome=6 <nil>",
 	}, steps.ended)
 	require.Equal(t, []any{"/call/handle", "/call/handle"}, paths)
 }

@@ -34,6 +34,10 @@ type (
 	// groupKey holds the Kafka group of a delivery. It repeats the type in the library's
 	// internal/control, which older libraries lack.
 	groupKey = struct{ SemelConsumerGroup struct{} }
+
+	// storedTraceKey holds a pointer to the headers that a message gains if it is stored.
+	// It repeats the type in the library's inbox. Older libraries set no such value.
+	storedTraceKey = struct{ SemelStoredTrace struct{} }
 )
 
 // StartStep implements [inbox.Tracer].
@@ -66,8 +70,8 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 	ctx, links := t.parentOf(ctx, s.Kind, carried)
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindConsumer), links,
 		trace.WithAttributes(attrs...), describe(msg), trace.WithAttributes(keyStored.Bool(stored)))
-	if len(s.Causes) > 0 && !t.joinsProducer(carried) { // a stored message has no cause, nor has any in an older library
-		s.Causes[0].Trace = inject(ctx)
+	if headers, ok := ctx.Value(storedTraceKey{}).(*handler.Headers); ok && !stored && !t.joinsProducer(carried) {
+		*headers = inject(ctx)
 	}
 	p := &processing{consumer: s.Consumer, message: msg, span: span}
 	ctx = context.WithValue(ctx, processingKey{}, p)

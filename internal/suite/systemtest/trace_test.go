@@ -26,7 +26,7 @@ type groupTracer struct {
 func (g *groupTracer) StartStep(ctx context.Context, s inbox.Step) (context.Context, func(handler.Outcome, error)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if s.Kind == inbox.StepDelivery || s.Kind == inbox.StepCall || s.Kind == inbox.StepStored {
+	if s.Causes == nil {
 		g.groups[s.Kind] = control.Group(ctx)
 	}
 	return ctx, nil
