@@ -60,12 +60,7 @@ func TestNotSent(t *testing.T) {
 		url  func(t *testing.T) string
 		want bool
 	}{
-		{name: "ConnectionRefused", want: true, url: func(t *testing.T) string {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			require.NoError(t, err)
-			require.NoError(t, l.Close())
-			return "http://" + l.Addr().String()
-		}},
+		{name: "ConnectionRefused", want: true, url: func(*testing.T) string { return "http://127.0.0.1:1" }},
 		{name: "UnknownHost", want: true, url: func(*testing.T) string { return "http://unknown..invalid" }}, // refused without a query
 		{name: "NoTLS", want: true, url: func(*testing.T) string { return strings.Replace(refusing, "http:", "https:", 1) }},
 		{name: "UntrustedCertificate", want: true, url: func(t *testing.T) string {

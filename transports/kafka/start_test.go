@@ -2,7 +2,6 @@ package kafka_test
 
 import (
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -88,10 +87,7 @@ func TestSource_Defaults(t *testing.T) {
 func TestSource_BrokerUnavailableAtStart(t *testing.T) {
 	t.Parallel()
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	const address = "127.0.0.1:1"
 	var logged log
 	r := start(t, kafka.NewSource(kafka.SourceConfig{Group: "g", Topics: []string{"t"}, Logger: logged.logger()}, kgo.SeedBrokers(address)),
 		transporttest.SinkConfig{})

@@ -67,11 +67,8 @@ func TestProxy_Refuse(t *testing.T) {
 
 func TestProxy_UpstreamDown(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
 
-	requireClosed(t, dial(t, faultproxy.New(t, l.Addr().String())))
+	requireClosed(t, dial(t, faultproxy.New(t, "127.0.0.1:1")))
 }
 
 func TestProxy_BlackHole(t *testing.T) {

@@ -118,9 +118,9 @@ func status(pid int) (state string, parent int) {
 	return fields[0], parent
 }
 
-// reservePort binds a free port without listening. The server can still listen on it,
+// ReservePort binds a free port without listening. The server can still listen on it,
 // but the kernel gives it to no other socket while the server is stopped.
-func reservePort() (port int, release func(), err error) {
+func ReservePort() (port int, release func(), err error) {
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return 0, nil, err

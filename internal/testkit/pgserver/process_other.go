@@ -20,8 +20,8 @@ func (s *Server) Kill() error {
 	return nil
 }
 
-// reservePort only finds a port that is free now.
-func reservePort() (port int, release func(), err error) {
+// ReservePort only finds a port that is free now.
+func ReservePort() (port int, release func(), err error) {
 	free, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		return 0, nil, err

@@ -92,7 +92,7 @@ func createStopped(ctx context.Context, bin, settings string) (s *Server, err er
 }
 
 func newServer(bin, password string) (*Server, error) {
-	port, release, err := reservePort()
+	port, release, err := ReservePort()
 	if err != nil {
 		return nil, fmt.Errorf("reserve a port: %w", err)
 	}

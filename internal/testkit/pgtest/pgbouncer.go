@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -49,7 +50,9 @@ func (db *DB) pgBouncer(tb testing.TB, mode string, maxPrepared int) string {
 	bin := findPgBouncer(tb)
 	server, err := pgx.ParseConfig(db.URL)
 	require.NoError(tb, err)
-	port := freePort(tb)
+	port, release, err := pgserver.ReservePort()
+	require.NoError(tb, err)
+	tb.Cleanup(release)
 	dir, err := os.MkdirTemp("", "semel-pgbouncer-")
 	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
@@ -137,14 +140,6 @@ func canKeepPrepared(tb testing.TB, bin string) bool {
 	_, err = fmt.Sscanf(string(out), "PgBouncer %d.%d", &major, &minor)
 	require.NoError(tb, err, "read the version of PgBouncer from %q", out)
 	return major > 1 || minor >= 21
-}
-
-func freePort(tb testing.TB) int {
-	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(tb, err)
-	require.NoError(tb, l.Close())
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func isListening(addr string) bool {

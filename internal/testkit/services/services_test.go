@@ -94,7 +94,7 @@ func TestNotInstalled(t *testing.T) { // changes the environment: not parallel
 }
 
 func TestKafka(t *testing.T) {
-	listener, silent := listen(t), closedPort(t)
+	listener, silent := listen(t), closedPort
 
 	t.Setenv(services.KafkaVariable, silent+", "+listener)
 	require.Equal(t, []string{silent, listener}, services.Kafka(t))
@@ -110,7 +110,7 @@ func TestRabbitMQ(t *testing.T) {
 	t.Setenv(services.RabbitMQVariable, answering)
 	require.Equal(t, answering, services.RabbitMQ(t))
 
-	for _, url := range []string{"amqp://user:secret@" + closedPort(t) + "/", "amqp://user:secret@%zz/", "amqp://user:secret\x7f@host/"} {
+	for _, url := range []string{"amqp://user:secret@" + closedPort + "/", "amqp://user:secret@%zz/", "amqp://user:secret\x7f@host/"} {
 		t.Setenv(services.RabbitMQVariable, url)
 		tb := run(func(tb testing.TB) { services.RabbitMQ(tb) })
 		require.Contains(t, tb.failed, services.RabbitMQVariable)
@@ -126,10 +126,5 @@ func listen(t *testing.T) string {
 	return l.Addr().String()
 }
 
-func closedPort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
-}
+// closedPort is outside the range from which other tests get their ports.
+const closedPort = "127.0.0.1:1"
