@@ -39,7 +39,8 @@ type SourceConfig struct {
 	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
 	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
 	// headers give these fields. The headers eventbridge-account, eventbridge-region and
-	// eventbridge-resource hold the rest. A producer that puts an event again gets a new id.
+	// eventbridge-resource hold those fields, and others are dropped. A producer that puts an
+	// event again gets a new id. So may a replay from an archive, or a copy in another region.
 	//
 	// A body that is no such event stays unchanged.
 	UnwrapEventBridge bool
