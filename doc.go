@@ -101,7 +101,7 @@
 //   - handler: the function that applies the effect of a message
 //   - middleware: a function that wraps a handler
 //   - delivery: one arrival of a message
-//   - source: supplies deliveries from Kafka, RabbitMQ or memory
+//   - source: supplies deliveries from a broker or from memory
 //   - Kafka group: the processes that share the partitions of a topic
 //   - claim: the insert of a message id into processed_messages, in the
 //     handler's transaction; it detects duplicates
