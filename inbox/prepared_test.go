@@ -360,7 +360,7 @@ func TestPrepared_FirstPassIsNoFailure(t *testing.T) {
 	require.Equal(t, []string{
 		"m /call/handle/prepare causes=1 outcome=0 <nil>",
 		"m /call/handle causes=1 outcome=0 <nil>",
-		"m /call causes=1 outcome=1 <nil>",
+		"m /call causes=0 outcome=1 <nil>",
 	}, steps.ended)
 	require.Len(t, log.Lines("handler ran"), 1)
 	require.NotContains(t, log.String(), handler.ErrNotPrepared.Error())
@@ -380,7 +380,7 @@ func TestPrepared_FailureEndsTheStepOfTheHandler(t *testing.T) {
 	require.Equal(t, []string{
 		"m /call/handle/prepare causes=1 outcome=0 refused",
 		"m /call/handle causes=1 outcome=0 refused",
-		"m /call causes=1 outcome=5 <nil>",
+		"m /call causes=0 outcome=5 <nil>",
 	}, steps.ended)
 }
 
