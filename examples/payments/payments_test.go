@@ -58,8 +58,8 @@ func TestPayments_BrokenVersionGuard(t *testing.T) {
 }
 
 // RESULT must report duplicates when the claim is disabled. The killed consumer
-// ships redelivered events again. A run has none if it had acknowledged all
-// committed events, so the test retries.
+// ships redelivered events again, and a killed relay repeats events for both consumers.
+// A run has neither if the kills find all committed work acknowledged, so the test retries.
 func TestPayments_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -72,8 +72,7 @@ func TestPayments_ReportsDuplicates(t *testing.T) {
 		if n["doubled"] == 0 {
 			continue
 		}
-		require.Positive(t, n["doubled"])
-		require.Greater(t, n["shipped"]+n["invoiced"], 2*min(n["shipped"], n["invoiced"]))
+		require.Contains(t, output, "result check failed")
 		require.Equal(t, 1, status)
 		return
 	}
