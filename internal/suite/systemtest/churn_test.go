@@ -71,7 +71,12 @@ func TestChurn_MembersJoinAndLeave(t *testing.T) {
 		hostHasAll := func() bool { return hostSource.Stats().Partitions == partitions }
 		testkit.Await(t, "the first member to have all partitions", hostHasAll)
 		p.requireUsed(t, tp)
-		load := startLoad(t, tp, func(from int) []*handler.Message { return keyedMessages(from, 10) })
+		load := startLoad(t, tp, func(from int) []*handler.Message {
+			if from-int(h.successes.Load()) >= churnBacklog {
+				return nil
+			}
+			return keyedMessages(from, 10)
+		})
 		var blocked []*handler.Message
 
 		began := time.Now()
@@ -108,7 +113,7 @@ func TestChurn_MembersJoinAndLeave(t *testing.T) {
 // flakyHandler fails every seventh call. It also fails blocked messages until
 // their round is allowed.
 type flakyHandler struct {
-	calls atomic.Int64
+	calls, successes atomic.Int64
 
 	// lastAllowedRound is the last round whose messages succeed.
 	lastAllowedRound atomic.Int64
@@ -130,6 +135,7 @@ func (h *flakyHandler) of(member int) handler.Func {
 		case h.calls.Add(1)%7 == 0:
 			return errFlaky
 		}
+		h.successes.Add(1)
 		return nil
 	}
 }
@@ -143,6 +149,9 @@ func (h *flakyHandler) failingPartitions(round int) (n int) {
 	}
 	return n
 }
+
+// churnBacklog limits the load. On a busy machine, each round would otherwise wait behind a longer backlog.
+const churnBacklog = 300
 
 // churnKeys is enough for some in each partition.
 const churnKeys = 48

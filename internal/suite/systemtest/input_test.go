@@ -19,9 +19,9 @@ import (
 
 // Any input either takes effect or becomes an unchanged dead letter. No message
 // is lost, loops, or causes a panic.
+//
+// It runs alone: under -race and beside other tests, decoding 10 MB can outlast the handler's time limit.
 func TestInput_ThroughBrokers(t *testing.T) {
-	t.Parallel()
-
 	unit := services.Size(64<<10, 1<<20)
 	maxPayload := 12 * unit // RabbitMQ 4 refuses a message above 16 MB
 	large := append(append([]byte(`{"blob":"`), bytes.Repeat([]byte("x"), 10*unit)...), `"}`...)

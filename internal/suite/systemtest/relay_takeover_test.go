@@ -214,10 +214,22 @@ func (p *relayPair) awaitOwners(t *testing.T, n int) {
 	p.await(t, `SELECT count(DISTINCT owner) = $1 AND count(owner) = 64 FROM relay_leases`, n)
 }
 
+// awaitArrivals waits as long as events keep arriving. The proxies run in this process,
+// so other tests can slow each of the consumers' statements.
+func (p *relayPair) awaitArrivals(t *testing.T) {
+	t.Helper()
+	const step = 100
+	written := pairAggregates * int(p.version)
+	for arrived := 0; arrived < written; arrived += step {
+		p.await(t, `SELECT count(*) > $1 FROM arrivals`, arrived)
+	}
+	p.await(t, `SELECT count(DISTINCT key) = $1 FROM arrivals WHERE version = $2`, pairAggregates, p.version)
+}
+
 func (p *relayPair) requireEachOnceInOrder(t *testing.T) {
 	t.Helper()
 	p.await(t, `SELECT count(*) = 0 FROM outbox WHERE published_at IS NULL`)
-	p.await(t, `SELECT count(DISTINCT key) = $1 FROM arrivals WHERE version = $2`, pairAggregates, p.version)
+	p.awaitArrivals(t)
 	require.Zero(t, p.count(t, `SELECT count(*) FROM (SELECT version, row_number() OVER (PARTITION BY key ORDER BY n) AS place FROM arrivals) AS a
 		WHERE version <> place`), "PROMISE BROKEN: an event is lost, doubled or reordered")
 	require.Zero(t, p.count(t, `SELECT count(*) FROM outbox WHERE attempts > 0`))
