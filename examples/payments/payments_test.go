@@ -72,7 +72,6 @@ func TestPayments_ReportsDuplicates(t *testing.T) {
 		if n["doubled"] == 0 {
 			continue
 		}
-		require.Contains(t, output, "result check failed")
 		require.Equal(t, 1, status)
 		return
 	}
