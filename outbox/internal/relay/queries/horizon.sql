@@ -2,14 +2,21 @@
 -- The lateral reference and OFFSET 0 force the sequence to be read first. So an
 -- unlisted transaction can only get higher seqs. A new or restarted sequence
 -- has not yet assigned its last_value.
--- Locks: nothing. A writer holds its table lock until it ends, and its rows are
--- visible before the lock is released.
-SELECT CASE WHEN s.is_called THEN s.last_value ELSE s.last_value - 1 END, l.writers
-FROM semel.outbox_seq_seq AS s
+-- nextval changes the sequence's row in place, so its columns can show different
+-- moments. The function behind pg_sequences reads them together, and returns NULL
+-- for an unused sequence.
+-- Locks: the sequence, as nextval does. A writer holds its table lock until it
+-- ends, and its rows are visible before the lock is released.
+SELECT s.assigned, l.writers
+FROM (
+    SELECT coalesce(pg_catalog.pg_sequence_last_value(q.tableoid), q.last_value - 1) AS assigned
+    FROM semel.outbox_seq_seq AS q
+    OFFSET 0
+) AS s
 CROSS JOIN LATERAL (
     SELECT coalesce(array_agg(k.virtualtransaction), '{}') AS writers
     FROM pg_catalog.pg_locks AS k
-    WHERE s.last_value > 0
+    WHERE s.assigned >= 0
       AND k.locktype = 'relation'
       AND k.mode = 'RowExclusiveLock'
       AND k.granted
