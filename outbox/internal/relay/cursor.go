@@ -20,6 +20,10 @@ type cursor struct {
 	pace  *pace
 	limit int   // limit is how many events to take at most.
 	after int64 // after is the seq after which the read starts.
+
+	// upTo is the horizon at the start of the read. It may move between two spans. If the second
+	// read further, it would carry the cursor past unread events of the first.
+	upTo int64
 }
 
 // progress is the result of a read.
@@ -109,6 +113,7 @@ func (r *reader) start(c *cursor, p *plan) {
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
 	c.after = min(r.state.position.Start(c.name), p.back)
+	c.upTo = r.horizon.Last()
 }
 
 // advance moves a cursor to the end of a read, but not past events that may have
@@ -168,7 +173,7 @@ func (p *progress) add(span progress) {
 
 // readSpan reads the next events of one span.
 func (r *reader) readSpan(ctx context.Context, c *cursor, span lease.Span, p *plan) (progress, error) {
-	found, err := r.table.read(ctx, span, c.after, r.horizon.Last(), c.limit)
+	found, err := r.table.read(ctx, span, c.after, c.upTo, c.limit)
 	if err != nil || len(found.events) == 0 {
 		return progress{}, err
 	}
@@ -184,7 +189,7 @@ func (r *reader) readSpan(ctx context.Context, c *cursor, span lease.Span, p *pl
 // scanSpan scans many events without their payloads, and loads those that are
 // not held back.
 func (r *reader) scanSpan(ctx context.Context, c *cursor, span lease.Span, p *plan) (progress, error) {
-	scanned, err := r.table.scan(ctx, span, c.after, r.horizon.Last())
+	scanned, err := r.table.scan(ctx, span, c.after, c.upTo)
 	if err != nil {
 		return progress{}, err
 	}

@@ -4,7 +4,7 @@
 -- has not yet assigned its last_value.
 -- nextval changes the sequence's row in place, so its columns can show different
 -- moments. The function behind pg_sequences reads them together, and returns NULL
--- for an unused sequence.
+-- for an unused sequence. The executor has copied last_value before that call.
 -- Locks: the sequence, as nextval does. A writer holds its table lock until it
 -- ends, and its rows are visible before the lock is released.
 SELECT s.assigned, l.writers
