@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/semel-go/semel/handler"
@@ -134,6 +135,17 @@ func (s *sender) dropSuccessor(e *event) {
 		return
 	}
 	s.state.skip(e)
+}
+
+// dropQueuedSuccessors drops the queued events of all failed aggregates, blocked or not.
+func (s *sender) dropQueuedSuccessors(o *outcome) {
+	o.stream.queue = slices.DeleteFunc(o.stream.queue, func(e *event) bool {
+		if !o.failed[e.aggregate] {
+			return false
+		}
+		s.dropSuccessor(e)
+		return true
+	})
 }
 
 // claimsOutage reports whether an answer says that the broker is unavailable, or did not

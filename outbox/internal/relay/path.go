@@ -128,7 +128,7 @@ func (s *sender) conclude(stream *stream, batch []*event, answers []error) *outc
 			s.fail(o, e, answers[i])
 		}
 	}
-	s.state.prune(stream, time.Now())
+	s.dropQueuedSuccessors(o)
 	s.slowDown(o)
 	return o
 }

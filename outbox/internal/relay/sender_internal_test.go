@@ -52,3 +52,23 @@ func TestConclude_PrunesTheStream(t *testing.T) {
 	require.Equal(t, events[3:], orders.queue)
 	require.False(t, b.state.memory.has(3))
 }
+
+// A certain outage blocks no aggregate, and a doubtful one beside it starts a search, which keeps
+// the queue. The successor of the first event must still leave it.
+func TestConclude_MixedOutagesKeepOrder(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	events := []*event{orderEvent("a", 1, owned), orderEvent("b", 2, owned), orderEvent("a", 3, owned), orderEvent("c", 4, owned)}
+	for _, e := range events {
+		b.state.admit(e)
+	}
+	orders := b.state.streams.of("order")
+	batch := b.sender.takeBatch(orders, 2)
+
+	b.sender.conclude(orders, batch, []error{handler.BrokerDown(errNoAnswer), errAttemptTimeout})
+
+	require.Equal(t, events[3:], orders.queue)
+	require.False(t, b.state.memory.has(3))
+	require.Zero(t, b.state.position.Start(position.Cursor{Own: true, Kind: "order"}), "the reader returns to the first event")
+}
