@@ -49,8 +49,7 @@ type Publisher struct {
 	// in-sync replicas.
 	unsafe bool
 
-	// safeSize is the size in bytes up to which the client and a usual topic accept every record.
-	safeSize int
+	limits sizeLimits
 
 	// All publishers that stem from one NewPublisher share these fields.
 	locks       *topicLocks
@@ -58,10 +57,6 @@ type Publisher struct {
 	producerID  *producerID
 	refusals    *refusals
 }
-
-// usualTopicLimit is the client's default size of a batch, which fits a topic with Kafka's
-// defaults. A client with a higher limit may still write to such topics.
-const usualTopicLimit = 1_000_012
 
 // described tells a relay the publisher's destination.
 type described = relayhint.Description
@@ -77,9 +72,8 @@ type described = relayhint.Description
 func NewPublisher(client *kgo.Client) *Publisher {
 	topic, _ := client.OptValue(kgo.DefaultProduceTopic).(string)
 	unsafe := client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()
-	limit, _ := client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	p := &Publisher{
-		client: client, unsafe: unsafe, safeSize: min(int(limit), usualTopicLimit),
+		client: client, unsafe: unsafe, limits: sizeLimitsOf(client),
 		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
 	}
 	return p.To(topic)
@@ -253,7 +247,7 @@ func (c *publishing) round(ctx context.Context, indexes []int, mode lockMode) (r
 		}
 		c.errs[i] = errUnanswered
 		sent++
-		risky = sizeOf(r) > c.safeSize
+		risky = !c.limits.admit(r)
 		c.lateAnswers.ForgetKey(c.msgs[i], r.Topic)
 		c.client.Produce(ctx, r, func(r *kgo.Record, err error) { answers <- answer{i, r, err} })
 	}
@@ -296,7 +290,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 		select {
 		case got := <-answers:
 			c.errs[got.i] = publishError(c.msgs[got.i], got.err)
-			if isBatchError(got.err) && sizeOf(got.record) <= c.safeSize { // a larger record has ended its round
+			if isBatchError(got.err) && c.limits.admit(got.record) { // a larger record has ended its round
 				c.refusals.note(got.record.Topic)
 			}
 			if mode == shared && isBatchError(got.err) {
@@ -344,22 +338,6 @@ func (c *publishing) fail(i int, r *kgo.Record, err error) {
 }
 
 func orderKeyOf(r *kgo.Record) orderKey { return orderKey{r.Topic, string(r.Key)} }
-
-// Upper bounds of the encoding overhead in bytes: for a batch with one record,
-// and for each header.
-const (
-	overhead       = 128
-	headerOverhead = 10
-)
-
-// sizeOf returns the maximum size in bytes of a batch that contains only r.
-func sizeOf(r *kgo.Record) int {
-	size := overhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += headerOverhead + len(h.Key) + len(h.Value)
-	}
-	return size
-}
 
 // errUnanswered marks a message whose confirmation is pending.
 var errUnanswered = errors.New("unanswered")

@@ -312,6 +312,34 @@ func TestPublisher_BehindFailed(t *testing.T) {
 	})
 }
 
+// The client refuses a message that would fit its usual batch. The next one of its key must wait.
+func TestPublisher_LowerClientLimits(t *testing.T) {
+	t.Parallel()
+
+	const limit = 256 << 10
+	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
+		ofTopic := func(topic string) int32 {
+			if topic == b.topic {
+				return limit
+			}
+			return 1_000_000
+		}
+		for name, option := range map[string]kgo.Opt{"buffer": kgo.MaxBufferedBytes(limit), "topic": kgo.ProducerBatchMaxBytesFn(ofTopic)} {
+			p := kafka.NewPublisher(b.producer(t, option)).To(b.topic)
+
+			errs := p.Publish(t.Context(), []*handler.Message{
+				{ID: "1", Key: []byte("a"), Payload: make([]byte, limit+1)},
+				{ID: "2", Key: []byte("a")},
+				{ID: "3", Key: []byte("b")},
+			})
+
+			require.ErrorIs(t, errs[0], kerr.MessageTooLarge, name)
+			require.ErrorIs(t, errs[1], kafka.ErrBehindFailed, name)
+			require.NoError(t, errs[2], name)
+		}
+	})
+}
+
 // The topic's size limit is below the client's, so the broker refuses a whole
 // batch. Only the large message fails permanently.
 func TestPublisher_TopicSizeLimit(t *testing.T) {
