@@ -45,6 +45,30 @@ func TestHorizon_OmitsASeqDrawnMeanwhile(t *testing.T) {
 	}
 }
 
+// COMMIT PREPARED shows the rows while the locks are still listed unchanged. If that writer
+// counted as open, the reader would accept its second event without returning to its first.
+func TestHorizon_PreparedWriterEndsBeforeItsLocks(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	writer, err := b.db.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer writer.Rollback(t.Context()) //nolint:errcheck // it has committed, unless the test fails
+	writeToShard(t, writer, 0)
+	_, err = b.db.Pool.Exec(t.Context(), `CREATE TABLE prepared_locks AS TABLE pg_locks; UPDATE prepared_locks SET pid = NULL`)
+	require.NoError(t, err)
+	horizon := strings.ReplaceAll(b.sql("horizon"), "pg_catalog.pg_locks", "prepared_locks")
+	openWriters := func() (writers []string) {
+		require.NoError(t, b.db.Pool.QueryRow(t.Context(), horizon, b.db.Schema).Scan(nil, &writers))
+		return writers
+	}
+	require.Len(t, openWriters(), 1)
+
+	require.NoError(t, writer.Commit(t.Context()))
+
+	require.Empty(t, openWriters())
+}
+
 // With an open writer, the horizon moves after the read of the first span. The second span must
 // not carry their cursor past the events that the first has got since.
 func TestHorizon_MovesBetweenSpans(t *testing.T) {

@@ -7,6 +7,8 @@
 -- for an unused sequence. The executor has copied last_value before that call.
 -- Locks: the sequence, as nextval does. A writer holds its table lock until it
 -- ends, and its rows are visible before the lock is released.
+-- COMMIT changes virtualtransaction as it shows the rows, but COMMIT PREPARED does
+-- not. So a prepared transaction, which has no pid, must be open in the snapshot.
 SELECT s.assigned, l.writers
 FROM (
     SELECT coalesce(pg_catalog.pg_sequence_last_value(q.tableoid), q.last_value - 1) AS assigned
@@ -22,5 +24,12 @@ CROSS JOIN LATERAL (
       AND k.granted
       AND k.relation = format('%I.outbox', $1::text)::regclass
       AND k.database = (SELECT d.oid FROM pg_catalog.pg_database AS d WHERE d.datname = current_database())
+      AND (k.pid IS NOT NULL OR k.virtualtransaction IN (
+          SELECT x.virtualtransaction
+          FROM pg_catalog.pg_locks AS x, pg_current_snapshot() AS snapshot
+          WHERE x.locktype = 'transactionid'
+            AND (age(x.transactionid) <= age(pg_snapshot_xmax(snapshot)::xid)
+                 OR x.transactionid IN (SELECT pg_snapshot_xip(snapshot)::xid))
+      ))
     OFFSET 0
 ) AS l
