@@ -318,14 +318,20 @@ func TestPublisher_LowerClientLimits(t *testing.T) {
 
 	const limit = 256 << 10
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
-		ofTopic := func(topic string) int32 {
-			if topic == b.topic {
-				return limit
-			}
-			return 1_000_000
+		batchBytes := func(ofTopic, ofOthers int32) kgo.Opt {
+			return kgo.ProducerBatchMaxBytesFn(func(topic string) int32 {
+				if topic == b.topic {
+					return ofTopic
+				}
+				return ofOthers
+			})
 		}
-		for name, option := range map[string]kgo.Opt{"buffer": kgo.MaxBufferedBytes(limit), "topic": kgo.ProducerBatchMaxBytesFn(ofTopic)} {
-			p := kafka.NewPublisher(b.producer(t, option)).To(b.topic)
+		for name, options := range map[string][]kgo.Opt{
+			"buffer":  {kgo.MaxBufferedBytes(limit)},
+			"topic":   {batchBytes(limit, 1_000_000)},
+			"request": {batchBytes(1_000_000, limit), kgo.BrokerMaxWriteBytes(limit)},
+		} {
+			p := kafka.NewPublisher(b.producer(t, options...)).To(b.topic)
 
 			errs := p.Publish(t.Context(), []*handler.Message{
 				{ID: "1", Key: []byte("a"), Payload: make([]byte, limit+1)},

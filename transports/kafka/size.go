@@ -8,28 +8,31 @@ const usualTopicLimit = 1_000_012
 
 // sizeLimits are the sizes in bytes above which a client refuses a single record.
 type sizeLimits struct {
-	batch  func(topic string) int32
-	buffer int64 // buffer is zero without a limit.
+	batch   func(topic string) int32
+	buffer  int64 // buffer is zero without a limit.
+	request int32
 }
 
 func sizeLimitsOf(client *kgo.Client) sizeLimits {
 	batch, _ := client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	buffer, _ := client.OptValue(kgo.MaxBufferedBytes).(int64)
-	return sizeLimits{batch: batch, buffer: buffer}
+	request, _ := client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
+	return sizeLimits{batch: batch, buffer: buffer, request: request}
 }
 
 // admit reports whether the client and a usual topic certainly accept the size of r.
 func (l sizeLimits) admit(r *kgo.Record) bool {
 	size := sizeOf(r)
 	fitsBuffer := l.buffer == 0 || int64(size) <= l.buffer
-	return fitsBuffer && size <= min(int(l.batch(r.Topic)), usualTopicLimit)
+	return fitsBuffer && size <= int(min(l.batch(r.Topic), l.request-requestOverhead, usualTopicLimit))
 }
 
 // Upper bounds of the encoding overhead in bytes: for a batch with one record,
-// and for each header.
+// for each header, and for the request with the names of client and topic.
 const (
-	overhead       = 128
-	headerOverhead = 10
+	overhead        = 128
+	headerOverhead  = 10
+	requestOverhead = 1024
 )
 
 // sizeOf returns the maximum size in bytes of a batch that contains only r.
