@@ -64,7 +64,8 @@ type described = relayhint.Description
 // NewPublisher returns a publisher to the client's kgo.DefaultProduceTopic. Use
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
 // idempotently with the acknowledgement of all in-sync replicas, as it does by
-// default. For a relay, build it with [WithinAttempt] too.
+// default. For a relay, build it with [WithinAttempt] too. The publisher calls the
+// client's kgo.ProducerBatchMaxBytesFn for each record, and concurrently.
 //
 // While the client's user may write to no topic, a relay's events wait as in an outage. They are
 // published once you grant the ACL. But if other code produces with the same client before that,
@@ -112,6 +113,10 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // refuses a batch, a message can overtake an earlier one of its key at that moment.
 // For the next 10 minutes, each message of that topic waits for the confirmation of
 // its key's previous one.
+//
+// A message can also overtake if another record of its partition expires while Publish
+// passes msgs to the client. That takes only a moment, unless the client's buffer is
+// full. To rule out both cases, pass one message of each key per call.
 //
 // A message that is too large or that the brokers refuse has a permanent error.
 // If its topic is missing or forbidden, the error is an ordinary one, so a
