@@ -28,7 +28,7 @@ func (l sizeLimits) admit(r *kgo.Record) bool {
 }
 
 // Upper bounds of the encoding overhead in bytes: for a batch with one record,
-// for each header, and for the request with the names of client and topic.
+// and for each header. That of a request includes the names of client and topic.
 const (
 	overhead        = 128
 	headerOverhead  = 10
