@@ -50,7 +50,21 @@ type judge struct {
 	works   map[string]int    // of the provider, by name
 	open    []*dlq.Letter
 	routed  []string // the names in the outbox
+	behind  []string // the names in the inbox that wait behind an open letter
 }
+
+// findBehindLetters returns the header $1 of the stored messages whose key an open letter holds.
+// A replayed message keeps its headers in its own letter.
+const findBehindLetters = `
+	SELECT coalesce(convert_from(coalesce(
+		i.header_values[array_position(i.header_names, $1)],
+		own.header_values[array_position(own.header_names, $1)]), 'UTF8'), '')
+	FROM inbox_messages AS i
+	LEFT JOIN dead_letters AS own ON own.id = i.dead_letter_id
+	WHERE i.parked_at IS NULL AND EXISTS (
+		SELECT FROM inbox_messages AS parked JOIN dead_letters AS d ON d.id = parked.dead_letter_id
+		WHERE parked.key_hash = i.key_hash AND parked.seq < i.seq AND parked.parked_at IS NOT NULL AND d.state = 'open'
+	)`
 
 func (w *world) settleAndJudge(ctx context.Context) error {
 	if err := w.settle(ctx); err != nil {
@@ -59,15 +73,22 @@ func (w *world) settleAndJudge(ctx context.Context) error {
 	if err := cmp.Or(w.judgeFalseLoss(ctx), w.judgeTimers(ctx)); err != nil {
 		return err
 	}
+	// A process with PerKey may still take a message past a letter. So the inbox is read
+	// first: a message that has left it by then already has its effect or its own letter.
+	rows, _ := w.pool.Query(ctx, findBehindLetters, nameHeader)
+	behind, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return err
+	}
 	letters, err := w.letters(ctx, "")
 	if err != nil {
 		return err
 	}
 	w.seen.noteLetters(letters)
-	j := &judge{observations: w.seen, settings: w.History.Settings, effects: map[string][]took{}, works: w.provider.worksByName()}
+	j := &judge{observations: w.seen, settings: w.History.Settings, effects: map[string][]took{}, works: w.provider.worksByName(), behind: behind}
 	j.open = slices.DeleteFunc(letters, func(l *dlq.Letter) bool { return l.State != dlq.Open })
 
-	rows, _ := w.pool.Query(ctx, `SELECT name, moment, day, edited FROM took ORDER BY moment`)
+	rows, _ = w.pool.Query(ctx, `SELECT name, moment, day, edited FROM took ORDER BY moment`)
 	effects, err := pgx.CollectRows(rows, pgx.RowToStructByPos[took])
 	if err != nil {
 		return err
@@ -143,17 +164,11 @@ func routesLetters(l *life) bool { return l.settings.has(letterRoute) }
 // rightly left out.
 func (j *judge) isAccountedFor(m *fate) bool {
 	return len(j.effects[m.Name]) > 0 || j.hasOpenLetter(m) || m.discarded || m.Unwanted == skipped ||
-		j.waitsBehindLetter(m) || j.isSuperseded(m) || j.looksLikeRedelivery(m) || j.ranUnderAlias(m)
+		slices.Contains(j.behind, m.Name) || j.isSuperseded(m) || j.looksLikeRedelivery(m) || j.ranUnderAlias(m)
 }
 
 func (j *judge) hasOpenLetter(m *fate) bool {
 	return slices.ContainsFunc(j.open, func(l *dlq.Letter) bool { return nameOf(l.Message) == m.Name })
-}
-
-// waitsBehindLetter reports whether an open letter may block the message's key.
-func (j *judge) waitsBehindLetter(m *fate) bool {
-	wasOrdered := slices.ContainsFunc(j.lives, (*life).keepsOrder)
-	return wasOrdered && m.Key != "" && slices.ContainsFunc(j.open, func(l *dlq.Letter) bool { return string(l.Message.Key) == m.Key })
 }
 
 func (j *judge) isSuperseded(m *fate) bool {

@@ -193,20 +193,18 @@ func (w *world) judgeReaction(ctx context.Context, witnessed map[*life]string) e
 }
 
 // followManual repeats the operator's last pause or resume, and has the messages sent again.
-// With AutoRecover nothing is sent again, and the messages of the gap must keep their order.
+// With AutoRecover nothing is sent again, and all messages must keep their order.
 func (w *world) followManual(ctx context.Context) (err error) {
 	if store := inbox.NewStore(w.Schema); w.paused {
 		_, err = store.Pause(ctx, w.pool, w.consumerName(), operator, "")
 	} else {
 		_, err = store.Resume(ctx, w.pool, w.consumerName(), operator)
 	}
-	displaced := w.originals[:w.backup.sent]
 	if w.topic == nil {
-		displaced = w.originals
 		w.sendAgain(ctx, step{Do: resend, All: true})
-	}
-	for _, r := range displaced {
-		w.seen.update(r.Name, func(m *fate) { m.displaced = true })
+		for _, r := range w.originals {
+			w.seen.update(r.Name, func(m *fate) { m.displaced = true })
+		}
 	}
 	return errors.Join(err, w.replaceCrashed())
 }

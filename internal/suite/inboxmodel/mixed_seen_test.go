@@ -76,7 +76,7 @@ type fate struct {
 	// replayedHere reports that the operator has passed its letter to Inbox.Replay.
 	replayedHere bool
 
-	// displaced reports that a restore may have put it behind its successors.
+	// displaced reports that it was sent again after a restore, and may follow its successors.
 	displaced bool
 
 	// behaviour holds the failures that are still to come.
