@@ -123,6 +123,7 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 func printErased(w io.Writer, f *confirmation, e *repair.Erased) error {
 	notes := []string{
 		"compressed or Base64 content cannot match, nor can a row that does not name the person",
+		"a key can miss the calls of its messages: pass the person's data in their results with -text",
 		"other schemas and databases, archives, backups, logs and brokers keep their copies",
 	}
 	if f.asJSON {

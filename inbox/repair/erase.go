@@ -14,6 +14,7 @@ type Erasure struct {
 	// and the scopes of responses. A key such as cus_1 is also searched as a text. That needs four
 	// letters or digits, with a letter and with a digit, "_" or "@". A plain word or number
 	// is only reported in [Erased.Similar], because it can occur in any person's data.
+	// A message that succeeds at once stores no key by default, so its calls must match as texts.
 	Keys []string
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits.
