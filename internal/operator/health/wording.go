@@ -187,7 +187,7 @@ func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 	return Concern{
 		Kind: Duplicates, Consumer: c.Name, Since: since, Count: Count{N: perMinute}, Unit: "a minute",
 		Summary: fmt.Sprintf("%s receives %d duplicates a minute, which have no effect", c.quoted(), perMinute),
-		Action:  "ask the producer why it sends old messages again",
+		Action:  "unless you expect these copies, ask the producer why it sends them",
 	}
 }
 
