@@ -32,21 +32,8 @@ import (
 //
 // # Keys in use
 //
-// This query counts the rows of each key, by the header [HeaderKeyID]:
-//
-//	SELECT convert_from(header_values[cardinality(header_names)], 'UTF8') AS key_id, count(*)
-//	FROM (
-//		SELECT header_names, header_values, header_tags FROM semel.inbox_messages
-//		UNION ALL
-//		SELECT header_names, header_values, header_tags FROM semel.dead_letters WHERE payload IS NOT NULL
-//		UNION ALL
-//		SELECT header_names, header_values, header_tags FROM semel.outbox
-//	) AS stored
-//	WHERE header_tags LIKE '%*'
-//	GROUP BY key_id;
-//
-// The other key ids are in the columns calls.result_codec, calls.error_body_codec, timers.key_id
-// and responses.response_codec.
+// A message or an event names its key in the header [HeaderKeyID]. Calls, timers, edits and
+// responses have a column for it. docs/guides/encryption.md has a query that lists all those keys.
 //
 // # Failures
 //
