@@ -98,12 +98,17 @@ func (b *testBundle) relayOn(t *testing.T, pool *pgxpool.Pool, p handler.Publish
 	return &running{Relay: relay, stop: stop}
 }
 
-// awaitPublished waits until n rows are marked as published.
+// awaitPublished waits until n rows are marked as published. It fails only if their number
+// stands still, because a busy machine cannot publish a long backlog within one deadline.
 func (b *testBundle) awaitPublished(t *testing.T, n int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
-		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NOT NULL`) == n
-	}, deadline, 10*time.Millisecond, "%d events published", n)
+	for published := 0; published != n; {
+		before := published
+		require.Eventually(t, func() bool {
+			published = query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NOT NULL`)
+			return published != before
+		}, deadline, 10*time.Millisecond, "%d of %d events published", before, n)
+	}
 }
 
 // requireOrder requires that the versions of each aggregate rise without a gap

@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -167,7 +168,17 @@ func (r *running) finish(t *testing.T) {
 // awaitSettled waits until n deliveries were settled.
 func (r *running) awaitSettled(t *testing.T, n int) {
 	t.Helper()
-	testkit.Await(t, strconv.Itoa(n)+" deliveries settled", func() bool { return r.passed().settled >= n })
+	awaitCount(t, "deliveries settled", n, func() int { return r.passed().settled })
+}
+
+// awaitCount waits until count reaches n. Each 200 get their own deadline, so a large n
+// needs no faster machine.
+func awaitCount(t *testing.T, what string, n int, count func() int) {
+	t.Helper()
+	for reached := 0; reached < n; reached += 200 {
+		next := min(reached+200, n)
+		testkit.Await(t, fmt.Sprintf("%s: %d of %d", what, next, n), func() bool { return count() >= next })
+	}
 }
 
 // consumeRest consumes the remaining messages with a new consumer, and requires
@@ -208,7 +219,7 @@ func (b *testBundle) effects(t *testing.T) map[string]int {
 // awaitEffects waits until there are at least n effects.
 func (b *testBundle) awaitEffects(t *testing.T, n int) {
 	t.Helper()
-	testkit.Await(t, strconv.Itoa(n)+" effects", func() bool { return b.count(t) >= n })
+	awaitCount(t, "effects", n, func() int { return b.count(t) })
 }
 
 // requireOneEffectEach requires exactly one effect for each name, and no

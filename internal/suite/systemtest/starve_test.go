@@ -107,15 +107,6 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 	}
 }
 
-// awaitCount waits until count reaches n. Each 200 get their own deadline, so a large n
-// needs no faster machine.
-func awaitCount(t *testing.T, what string, n int, count func() int) {
-	t.Helper()
-	for reached := 0; reached < n; reached += 200 {
-		testkit.Await(t, what, func() bool { return count() >= min(reached+200, n) })
-	}
-}
-
 // waiting is how many messages are in the inbox.
 func (b *testBundle) waiting(t *testing.T) int {
 	t.Helper()
