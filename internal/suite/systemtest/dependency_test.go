@@ -195,7 +195,7 @@ func TestOutage_DependencyUnavailableKeepsOrder(t *testing.T) {
 			testkit.Await(t, "several trials", func() bool { return d.requests.Load() > paused+6 })
 			require.Less(t, b.count(t), n)
 			d.down.Store(false)
-			testkit.Await(t, "all effects", func() bool { return b.count(t) >= n })
+			b.awaitEffects(t, n)
 			r.finish(t)
 			b.consumeRest(t)
 			b.requireOneEffectEach(t, ids(sent))
