@@ -90,8 +90,6 @@ func recordInputs(listFile string) error {
 	return os.WriteFile(path, log, 0o600)
 }
 
-func flagValue(name string) string { return flag.Lookup(name).Value.String() }
-
 // testedPackage is the package whose tests this process runs.
 type testedPackage struct {
 	path     string // such as ./inbox

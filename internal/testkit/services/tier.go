@@ -1,9 +1,37 @@
 package services
 
 import (
+	"flag"
 	"os"
 	"testing"
+
+	"github.com/semel-go/semel/internal/testkit/runpattern"
 )
+
+// Slow marks a test that takes more than about half a second, depends on timing, or needs
+// an installed program. A plain "go test" and "make test" skip it. It runs if it is [Named],
+// in CI, and in every other target.
+func Slow(tb testing.TB) {
+	tb.Helper()
+	if !required() && !All() && !Named() {
+		tb.Skipf("%s: use -run '^%s$', or 'make test-full test-suites'", SlowReason, tb.Name())
+	}
+}
+
+// SlowReason begins the message with which [Slow] skips a test.
+const SlowReason = "a slow test"
+
+// Named reports whether -run or -fuzz has chosen the tests of this process. A pattern that
+// matches every test, such as . or ^Test, is no choice.
+func Named() bool {
+	if flagValue("test.fuzz") != "" {
+		return true
+	}
+	matches, err := runpattern.TopLevel(flagValue("test.run"))
+	return err == nil && !matches("Test") // package testing reports an invalid pattern
+}
+
+func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 
 // AllVariable turns the long tests on if it is "1". "make test-all" sets it.
 const AllVariable = "SEMEL_TEST_ALL"
